@@ -9,7 +9,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "storage/backup_inner.h"
+#include "storage/backup_internal.h"
 
 enum { CHUNK_BYTES = 128 << 10 };
 

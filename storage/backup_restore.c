@@ -11,7 +11,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "storage/backup_inner.h"
+#include "storage/backup_internal.h"
 
 /* Initial map size. It grows while the environment is filled, and a manager later maps its own
  * size. */

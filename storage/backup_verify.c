@@ -11,7 +11,7 @@
 #include "proto/base/endian.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "storage/backup_inner.h"
+#include "storage/backup_internal.h"
 
 struct scan {
     int fd;

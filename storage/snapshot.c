@@ -9,7 +9,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "storage/snapshot_inner.h"
+#include "storage/snapshot_internal.h"
 
 enum {
     /* Offset of the last key read, after the stage and the digest. */

@@ -10,7 +10,7 @@
 #include "proto/base/endian.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "storage/snapshot_inner.h"
+#include "storage/snapshot_internal.h"
 
 enum { COMMIT_BYTES = 4 << 20 }; /* Per transaction. */
 

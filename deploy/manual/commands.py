@@ -1,6 +1,6 @@
 """The verbs of a `cais` with their options, read from what --help prints for each of them.
 
-Help has two forms: a table of verbs (server/cli/verb.c), and argp's list of options.
+Help has two forms: a table of verbs (server/cli/cli_command.c), and argp's list of options.
 """
 import dataclasses
 import re

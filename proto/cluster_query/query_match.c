@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "proto/cluster_query/query_inner.h"
+#include "proto/cluster_query/query_internal.h"
 
 struct match_state {
     const struct query *query;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "proto/cluster_query/query_inner.h"
+#include "proto/cluster_query/query_internal.h"
 #include "proto/limits/ecs.h"
 
 #define LETTERS         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "proto/cluster_query/query_inner.h"
+#include "proto/cluster_query/query_internal.h"
 
 static bool is_digit(char c)
 {

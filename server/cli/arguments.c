@@ -6,7 +6,7 @@
 
 #include "proto/base/must.h"
 #include "server/base/settings.h"
-#include "server/cli/verb.h"
+#include "server/cli/cli_command.h"
 
 struct parsing {
     const struct arguments *arguments;

@@ -9,7 +9,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
-#include "server/cli/answer.h"
+#include "server/cli/response_parser.h"
 #include "server/net/local.h"
 
 #define HTTP  "http://"

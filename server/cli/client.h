@@ -9,7 +9,7 @@
 #include <stdbool.h>
 
 #include "proto/base/bytes.h"
-#include "server/cli/answer.h"
+#include "server/cli/response_parser.h"
 #include "server/net/channel.h"
 
 struct client_response {

@@ -7,10 +7,10 @@
 #include "proto/base/mem.h"
 #include "proto/base/timestamp.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"
 #include "server/cli/reply.h"
-#include "server/cli/verb.h"
 
 enum {
     DEFAULT_COUNT = 50, /* Events shown without --after. */

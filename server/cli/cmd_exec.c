@@ -16,10 +16,10 @@
 #include "proto/base/mem.h"
 #include "server/base/output.h"
 #include "server/cli/arguments.h"
-#include "server/cli/ask.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
+#include "server/cli/query_client.h"
 #include "server/cli/screen.h"
-#include "server/cli/verb.h"
 
 enum {
     ARGS_MAX = 1000,

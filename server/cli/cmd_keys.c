@@ -2,11 +2,11 @@
 #include <stdio.h>
 
 #include "proto/base/mem.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
-#include "server/cli/verb.h"
 
 /* Print a key as shell commands that set the variables of the aws CLI and the SDKs. */
 static void print_exports(const json_t *response)

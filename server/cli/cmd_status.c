@@ -10,11 +10,11 @@
 
 #include "proto/base/mem.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/contact/contact.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
-#include "server/cli/verb.h"
 
 enum { TIMEOUT_MS = 3000 };
 

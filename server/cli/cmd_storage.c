@@ -20,9 +20,9 @@
 #include "server/api/state/verify.h"
 #include "server/base/disk_secret.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/unlock.h"
-#include "server/cli/verb.h"
 #include "storage/env/disk_key.h"
 
 struct options {

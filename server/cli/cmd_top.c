@@ -13,12 +13,12 @@
 #include "proto/base/mem.h"
 #include "server/base/output.h"
 #include "server/cli/arguments.h"
-#include "server/cli/ask.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
+#include "server/cli/query_client.h"
 #include "server/cli/reply.h"
 #include "server/cli/screen.h"
 #include "server/cli/table.h"
-#include "server/cli/verb.h"
 
 enum {
     REFRESH_MS = 3000,

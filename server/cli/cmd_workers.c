@@ -5,12 +5,12 @@
 
 #include "proto/base/mem.h"
 #include "server/base/duration.h"
-#include "server/cli/ask.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"
+#include "server/cli/query_client.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
-#include "server/cli/verb.h"
 
 /* ---- list */
 

@@ -5,11 +5,11 @@
 #include <time.h>
 
 #include "proto/base/mem.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
-#include "server/cli/verb.h"
 
 enum {
     POLL_INTERVAL_MS = 500,

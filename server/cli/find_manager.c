@@ -7,8 +7,8 @@
 
 #include "proto/base/mem.h"
 #include "server/base/settings.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/logs/task_files.h"
-#include "server/cli/verb.h"
 #include "server/net/local.h"
 #include "storage/files/directory.h"
 

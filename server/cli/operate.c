@@ -7,8 +7,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/base/disk_secret.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
-#include "server/cli/verb.h"
 
 enum {
     TIMEOUT_MS = 10000, /* Longer than the manager's own timeout. */

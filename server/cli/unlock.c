@@ -5,7 +5,7 @@
 #include "proto/base/mem.h"
 #include "server/base/disk_secret.h"
 #include "server/base/settings.h"
-#include "server/cli/verb.h"
+#include "server/cli/cli_command.h"
 
 void unlock_flags(struct unlock *unlock, struct arguments_flag out[UNLOCK_FLAGS])
 {

@@ -10,11 +10,11 @@
 
 #include <stddef.h>
 
-#include "server/lab/faults/errands.h"
+#include "server/lab/faults/active_faults.h"
+#include "server/lab/faults/fault_jobs.h"
 #include "server/lab/faults/fault_log.h"
-#include "server/lab/faults/ledger.h"
+#include "server/lab/faults/lab_inventory.h"
 #include "server/lab/faults/power.h"
-#include "server/lab/faults/roster.h"
 #include "server/lab/hardware/hardware.h"
 #include "server/lab/layout.h"
 #include "server/lab/links/fabric.h"

@@ -22,8 +22,8 @@
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
-#include "server/lab/down/hunt.h"
-#include "server/lab/home.h"
+#include "server/lab/down/force_kill.h"
+#include "server/lab/lab_dir.h"
 #include "storage/files/file.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "server/base/log.h"
 #include "server/lab/daemon.h"
-#include "server/lab/home.h"
+#include "server/lab/lab_dir.h"
 #include "server/lab/launch.h"
 #include "server/lab/machine.h"
 

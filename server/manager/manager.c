@@ -31,7 +31,7 @@
 #include "server/manager/gateway/s3_store.h"
 #include "server/manager/http/http_server.h"
 #include "server/manager/listeners.h"
-#include "server/manager/logs/log_keeper.h"
+#include "server/manager/logs/log_service.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/manager_options.h"
 #include "server/manager/manager_store.h"
@@ -43,7 +43,7 @@
 #include "server/manager/start_problem.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
-#include "server/net/master.h"
+#include "server/net/directory_lock.h"
 #include "storage/rewrite.h"
 
 /* ---- starting */

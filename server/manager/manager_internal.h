@@ -9,7 +9,7 @@
 #include "server/manager/certificates/certificate.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/gateway/gateway.h"
-#include "server/manager/impair/curtain.h"
+#include "server/manager/impair/pause_gate.h"
 #include "server/manager/listeners.h"
 #include "server/manager/manager_options.h"
 #include "server/manager/manager_store.h"

@@ -9,7 +9,7 @@
 #include "server/manager/audit/audit_trail.h"
 #include "server/manager/certificates/credentials.h"
 #include "server/manager/cost/cost_answers.h"
-#include "server/manager/logs/log_keeper.h"
+#include "server/manager/logs/log_service.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/metrics/metric_answers.h"
 #include "server/manager/metrics/metrics.h"

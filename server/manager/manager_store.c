@@ -10,7 +10,7 @@
 #include "server/base/log.h"
 #include "server/manager/scrub.h"
 #include "server/manager/start_problem.h"
-#include "server/net/master.h"
+#include "server/net/directory_lock.h"
 #include "storage/files/directory.h"
 
 enum { REAP_INTERVAL_MS = 60000 };

@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/limits/rpc.h"
-#include "server/net/outflow.h"
+#include "server/net/output_queue.h"
 #include "server/net/tcp.h"
 
 /*

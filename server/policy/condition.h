@@ -5,7 +5,7 @@
 #pragma once
 
 #include "server/policy/operand.h"
-#include "server/policy/reading.h"
+#include "server/policy/policy_parser.h"
 
 struct condition;
 

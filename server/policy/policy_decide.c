@@ -10,7 +10,7 @@
 
 #include "proto/base/must.h"
 #include "proto/limits/access.h"
-#include "server/policy/policy_inner.h"
+#include "server/policy/policy_internal.h"
 
 enum { ACTION_CHARS = 256 };
 

@@ -9,8 +9,8 @@
 #include "proto/base/mem.h"
 #include "proto/limits/access.h"
 #include "server/policy/keys.h"
-#include "server/policy/policy_inner.h"
-#include "server/policy/reading.h"
+#include "server/policy/policy_internal.h"
+#include "server/policy/policy_parser.h"
 
 enum { ARENA_BLOCK = 2048 }; /* Most documents are short. */
 

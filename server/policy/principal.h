@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "server/policy/reading.h"
+#include "server/policy/policy_parser.h"
 
 struct principal;
 

@@ -16,7 +16,7 @@
 #include "server/base/descriptors.h"
 #include "server/base/log.h"
 #include "server/disk/encryption.h"
-#include "server/net/master.h"
+#include "server/net/directory_lock.h"
 #include "server/worker/check.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/public/public_settings.h"

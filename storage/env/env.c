@@ -8,7 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "storage/env/env_check.h"
+#include "storage/env/env_checksum.h"
 #include "storage/env/env_value.h"
 
 enum { FULL_BLOCKS = 64 };

@@ -7,8 +7,8 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "storage/env/env_birth.h"
-#include "storage/env/env_inner.h"
+#include "storage/env/env_create.h"
+#include "storage/env/env_internal.h"
 #include "storage/env/seal.h"
 
 enum {

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "proto/base/err.h"
-#include "storage/env/env_inner.h"
+#include "storage/env/env_internal.h"
 
 static const char name[] = "reserve";
 

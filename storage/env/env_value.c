@@ -7,8 +7,8 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "storage/env/env_check.h"
-#include "storage/env/memo.h"
+#include "storage/env/decrypt_cache.h"
+#include "storage/env/env_checksum.h"
 
 enum { KEY_MAX_BYTES = 511 }; /* LMDB's limit. */
 

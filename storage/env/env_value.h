@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "storage/env/env_inner.h"
+#include "storage/env/env_internal.h"
 #include "storage/env/seal.h"
 
 /* Longest value that may be stored unencrypted. */

@@ -13,7 +13,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "storage/env/memo.h"
+#include "storage/env/decrypt_cache.h"
 
 enum {
     RUN_BYTES = 12, /* The key number and the random bits. */

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "server/worker/impair/packets/lane.h"
-#include "tests/unit/two_spaces.h"
+#include "tests/unit/two_namespaces.h"
 
 #define NS_PER_S UINT64_C(1000000000)
 

@@ -27,7 +27,7 @@
 #include "server/worker/session/manager_link.h"
 #include "server/worker/session/report.h"
 #include "server/worker/session/session.h"
-#include "server/worker/session/task_ledger.h"
+#include "server/worker/session/task_table.h"
 #include "tests/bench/hollow_usage.h"
 
 enum {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/base/must.h"
-#include "server/worker/session/task_ledger.h"
+#include "server/worker/session/task_table.h"
 #include "server/worker/spec/spec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -13,7 +13,7 @@ LINES_MAX = 900
 SKIPPED = {"build", ".git", "__pycache__", ".pytest_cache"}
 # These move directories, logs and links, or files that are written piece by piece.
 RENAMES = (
-    "storage/files/", "storage/metrics/part.c", "server/cli/cmd_backup.c", "server/lab/hardware/verb_container.c",
+    "storage/files/", "storage/metrics/part.c", "server/cli/cmd_backup.c", "server/lab/hardware/cmd_container.c",
     "server/lab/token.c", "server/manager/backups/backup_directory.c", "server/setup/files.c",
     "server/worker/images/", "server/worker/logs/log_file.c", "server/worker/network/network_record.c",
     "server/worker/network/network_subnet.c", "server/worker/runtime/", "server/worker/supervisor/message_file.c", "tests/",
@@ -21,12 +21,12 @@ RENAMES = (
 # These run code of ours in the child.
 FORKS = (
     "server/cli/cmd_storage.c", "server/lab/relay/", "server/worker/images/image_unpack.c",
-    "server/worker/network/connect/connect_proxy.c", "server/worker/oci/pause_process.c", "server/worker/remote/beside.c",
+    "server/worker/network/connect/connect_proxy.c", "server/worker/oci/pause_process.c", "server/worker/remote/exec_process.c",
     "server/worker/supervisor/", "server/worker/users/task_users_check.c", "server/worker/volumes/file_systems.c", "tests/",
 )
 # These read other bases than ten, or have a syntax of their own.
 STRTOULS = (
-    "proto/", "server/api/", "server/policy/", "server/cli/answer.c", "server/cli/logs/stored_logs.c", "server/lab/faults/kinds/steal.c",
+    "proto/", "server/api/", "server/policy/", "server/cli/response_parser.c", "server/cli/logs/stored_logs.c", "server/lab/faults/kinds/steal.c",
     "server/manager/gateway/s3_body.c", "server/worker/balancer/", "server/worker/network/connect/",
     "server/worker/supervisor/stop_signal.c", "server/worker/volumes/file_system_settings.c", "tests/",
 )

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/command.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 /* Causes come before consequences: the first checker to object to a fact names the violation. */
 static const struct checker_type *const types[] = {

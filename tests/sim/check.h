@@ -65,9 +65,9 @@ void check_free(struct check *check);
 /* Pass a fact to the checkers. Borrows its strings. */
 void check_feed(struct check *check, const struct fact *fact);
 
-/* Which inspection (look.h) of a manager is worthwhile after its turn: CHECK_WORKERS when committed
- * entries may have changed reservations. Full inspections and hashes are also needed periodically
- * (about every ten seconds), and for each manager after the quiet phase. */
+/* Which inspection (inspection.h) of a manager is worthwhile after its turn: CHECK_WORKERS when
+ * committed entries may have changed reservations. Full inspections and hashes are also needed
+ * periodically (about every ten seconds), and for each manager after the quiet phase. */
 enum check_inspection {
     CHECK_NOTHING,
     CHECK_WORKERS,

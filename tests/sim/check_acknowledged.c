@@ -11,7 +11,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/history/linear.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 enum {
     SEARCH_FIRST = 64,

@@ -2,7 +2,7 @@
  * S2: every manager has the same entry at an index, and the same state after it. So an entry once
  * known to be committed is never replaced.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct value {
     uint32_t node; /* The first manager to report it; 0 if none has. */

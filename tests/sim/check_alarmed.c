@@ -6,7 +6,7 @@
  * A leader decides some time before its command is applied, so the state at apply time proves
  * nothing. But it must decide after the last change, or apply refuses the command.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 /* The values, 0 and 1, that a cause has had since its last effect. */
 struct cause {

@@ -3,7 +3,7 @@
  * the sum of its tasks. The two must agree, and all tables must be consistent.
  */
 #include "proto/state.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct sum {
     size_t inspection; /* The inspection in which the sums were computed. */

@@ -2,7 +2,7 @@
  * L8: in the quiet phase every message reaches a client. Clients then send nothing and delete what
  * they receive, so the queues become empty.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct consumed {
     struct checker checker;

@@ -2,7 +2,7 @@
  * L9: in the quiet phase the controllers do all work that is due. Everything emitted is published
  * and delivered, the alarm follows its metric, and schedules and policies keep acting.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 enum duty_kind {
     DUTY_PUBLISH,                      /* One for each source. */

@@ -2,7 +2,7 @@
  * S18: a topic's message stays until each subscription has accepted it. No later leader sends it
  * after its removal, and an undisturbed leader does not resend what a receiver has accepted.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 /* A topic's message, or an event for the API destination. */
 struct message {

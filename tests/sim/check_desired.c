@@ -6,7 +6,7 @@
  * even if it is stopped again at once: a plan is carried out only once.
  */
 #include "proto/state.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct service_state {
     uint64_t since_us; /* Since when it has not been as desired. */

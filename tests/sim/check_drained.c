@@ -2,7 +2,7 @@
  * S13: a task is told to stop only when load balancers have no requests in flight to it, unless its
  * worker was declared lost.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct drained {
     struct checker checker;

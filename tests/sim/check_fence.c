@@ -2,7 +2,7 @@
  * S8: a worker never obeys a term older than one it has obeyed, whatever happened to its agent in
  * between, nor a term that had no leader.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct fence {
     struct checker checker;

@@ -2,7 +2,7 @@
  * S7: indexes and versions only grow: a manager's committed and applied indexes, within a process
  * and across restarts, terms, task versions and order versions.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 /* A task's version and state, as last seen. */
 struct version {

@@ -10,7 +10,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/state.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct healthy {
     struct checker checker;

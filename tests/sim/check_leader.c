@@ -1,6 +1,6 @@
 /* L1: shortly after the last fault there is a ready leader, and there always is one from then
  * on. */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct leader {
     struct checker checker;

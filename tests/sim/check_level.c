@@ -2,7 +2,7 @@
  * L6: a voter eventually applies what the leader had applied, whatever it missed, from the log or a
  * snapshot.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct level {
     struct checker checker;

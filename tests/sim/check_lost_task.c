@@ -4,7 +4,7 @@
  * task that is RUNNING in the tables really runs, apart from a bounded detection delay.
  */
 #include "proto/state.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct accepted {
     uint64_t index;    /* Tables at this index or later must have the task. */

@@ -7,7 +7,7 @@
  * term. The majority depends on the configuration, which may be changing: one of the two newest
  * configurations of the reporting manager, or of a leader, must have such a majority.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct majority {
     struct checker checker;

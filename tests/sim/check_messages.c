@@ -5,7 +5,7 @@
  * Time is taken from the commands. It may go backwards with a new leader, so a period is certain
  * not to have ended only while no command has had a time at or after its end.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 enum { DEDUPLICATION_MS = 5 * 60 * 1000 };
 

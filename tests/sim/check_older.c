@@ -2,7 +2,7 @@
  * S11: no manager applies a command of a higher level than its program knows. The log has no such
  * command before the cluster has risen to that level, which happens only once.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 enum { LEVELS = 16 };
 

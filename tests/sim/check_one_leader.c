@@ -2,7 +2,7 @@
  * S2: a term has one leader. So a manager votes for one candidate per term and remembers it:
  * neither its term nor its vote goes back in any observed state of its disk.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct one_leader {
     struct checker checker;

@@ -1,5 +1,5 @@
 /* S4: a task runs on at most one worker, ever, and never twice at the same time. */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct one_place {
     struct checker checker;

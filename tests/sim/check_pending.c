@@ -7,7 +7,7 @@
  * ports, because CPU and memory do not determine whether they fit.
  */
 #include "proto/state.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct pending {
     struct checker checker;

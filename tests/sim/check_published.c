@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 /* What one source has emitted, oldest first. */
 struct emitted {

@@ -1,7 +1,7 @@
 /*
  * L7: the cluster rises to the level that all managers' programs know.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct raised {
     struct checker checker;

@@ -2,7 +2,7 @@
  * S16: a schedule or a scheduled action runs once for each scheduled time, and not before it. Of
  * several missed times only the last is run, and an undisturbed leader misses none.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct last_run {
     uint64_t at_ms;   /* The scheduled time; 0 if there was no run. */

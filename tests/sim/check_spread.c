@@ -17,7 +17,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/state.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 enum { ZONES_MAX = 16, ZONE_CHARS = 64 };
 

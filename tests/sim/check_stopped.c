@@ -5,7 +5,7 @@
  * A task that is STOPPED in the tables because its worker was declared lost may still be started
  * there by a response that was in flight. It must then disappear (L5).
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 /* A task, as last seen in the tables. */
 struct row {

@@ -2,7 +2,7 @@
  * S12: a task that writes to a volume starts only after all other writers of that volume on its
  * worker that were told to stop have ended.
  */
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 /* A task that was started. */
 struct writer {

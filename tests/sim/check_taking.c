@@ -3,7 +3,7 @@
  * command.
  */
 #include "proto/state.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 static void on_fact(struct checker *checker, const struct fact *fact)
 {

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct token {
     bool answered;

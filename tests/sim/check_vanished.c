@@ -3,7 +3,7 @@
  * desired to run. A deleted service also finishes draining.
  */
 #include "proto/state.pb-c.h"
-#include "tests/sim/check_inner.h"
+#include "tests/sim/check_internal.h"
 
 struct vanished {
     struct checker checker;

@@ -52,7 +52,7 @@ enum fact_kind {
     FACT_UNHEARD, /* From now on a fault keeps it and the workers from reaching each other. */
     FACT_HEARD,   /* That fault is over. */
 
-    /* An inspection of a manager's tables at one index; node is its number. See look.h. */
+    /* An inspection of a manager's tables at one index; node is its number. See inspection.h. */
     FACT_LOOK,    /* at: the facts up to FACT_LOOKED describe these tables. */
     FACT_STATE,   /* state: the hash of all tables. */
     FACT_DAMAGE,  /* note: the tables are inconsistent. */

@@ -5,7 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "server/base/log.h"
-#include "tests/sim/script_inner.h"
+#include "tests/sim/script_internal.h"
 
 enum {
     WITHIN_US = 30 * SIM_S, /* Timeout of `run until` without `within`. */

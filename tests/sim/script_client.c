@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "proto/base/must.h"
-#include "tests/sim/script_inner.h"
+#include "tests/sim/script_internal.h"
 
 enum { RESPONSE_TIMEOUT_US = 20 * SIM_S, COUNT_DEFAULT = 1 };
 

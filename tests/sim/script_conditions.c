@@ -6,7 +6,7 @@
 
 #include "proto/base/must.h"
 #include "server/api/state/tables.h"
-#include "tests/sim/script_inner.h"
+#include "tests/sim/script_internal.h"
 
 /* ---- a service */
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/faults.h"
-#include "tests/sim/script_inner.h"
+#include "tests/sim/script_internal.h"
 
 enum {
     DEAD_BY_NEXT_COMMIT_US = 1100 * SIM_MS,

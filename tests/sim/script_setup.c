@@ -1,7 +1,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "tests/sim/script_inner.h"
+#include "tests/sim/script_internal.h"
 
 /* ---- nodes */
 

@@ -10,7 +10,7 @@
 #include "server/manager/metrics/metric_reader.h"
 #include "server/manager/notifications/notifications.h"
 #include "server/manager/notifications/sender.h"
-#include "tests/sim/sim_manager_inner.h"
+#include "tests/sim/sim_manager_internal.h"
 
 enum {
     CONTROLLERS = 4,

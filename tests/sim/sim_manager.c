@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/api/state/tables.h"
-#include "tests/sim/sim_manager_inner.h"
+#include "tests/sim/sim_manager_internal.h"
 
 enum {
     IMMEDIATE_TURNS_MAX = 2000,    /* Limit on consecutive turns that are due immediately. */

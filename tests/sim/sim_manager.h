@@ -10,7 +10,7 @@
 
 #include "server/manager/core/core.h"
 #include "tests/sim/disk.h"
-#include "tests/sim/look.h"
+#include "tests/sim/inspection.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/sim_plan.h"
 
@@ -82,7 +82,7 @@ const char *sim_manager_name(const struct sim_manager *manager);
 size_t sim_manager_host(const struct sim_manager *manager);
 uint64_t sim_manager_turns(const struct sim_manager *manager);
 
-/* Inspect its tables as they are on disk (look.h). */
+/* Inspect its tables as they are on disk (inspection.h). */
 int sim_manager_inspect(struct sim_manager *manager, enum inspect_depth depth);
 
 /* Report only the hash of its tables (FACT_STATE), which is cheaper than an inspection. */

@@ -13,7 +13,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/command_text.h"
 #include "tests/sim/queue_facts.h"
-#include "tests/sim/sim_manager_inner.h"
+#include "tests/sim/sim_manager_internal.h"
 
 void manager_report_fact(struct sim_manager *manager, struct fact fact)
 {

@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/operator.pb-c.h"
-#include "tests/sim/sim_manager_inner.h"
+#include "tests/sim/sim_manager_internal.h"
 
 static const char cluster_name[] = "sim";
 

@@ -11,7 +11,7 @@
 #include "proto/codec/problem.h"
 #include "server/api/operator/cost/api.h"
 #include "server/manager/cost/cost_answers.h"
-#include "server/manager/cost/ledger.h"
+#include "server/manager/cost/usage_store.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/scratch.h"
 

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "server/api/fis/tables.h"
-#include "server/manager/experiments/experiments_look.h"
+#include "server/manager/experiments/experiments_scan.h"
 #include "tests/unit/events_world.h"
 
 #define UNGUARDED  "'stopConditions':[{'source':'none'}]"

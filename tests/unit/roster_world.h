@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
-#include "server/lab/faults/roster.h"
+#include "server/lab/faults/lab_inventory.h"
 #include "server/worker/runtime/task_dir.h"
 #include "tests/unit/scratch.h"
 

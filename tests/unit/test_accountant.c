@@ -1,8 +1,8 @@
 /* Tests cost accounting from task records and worker reports through to GetCost, across leader
  * changes. */
-#include "server/manager/cost/accountant.h"
+#include "server/manager/cost/cost_collector.h"
 #include "tests/unit/cost_world.h"
-#include "tests/unit/usages_told.h"
+#include "tests/unit/fake_usage.h"
 
 #define BY_ALL "{'groupBy':['cluster','service','launchType','spot','zone']}"
 

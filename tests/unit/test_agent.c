@@ -1,7 +1,7 @@
 #include <stdlib.h>
 
 #include "server/worker/session/report.h"
-#include "server/worker/session/task_ledger.h"
+#include "server/worker/session/task_table.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/worker_bench.h"
 

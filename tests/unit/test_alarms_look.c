@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "server/api/cloudwatch/alarms/tables.h"
-#include "server/manager/controllers/alarms_look.h"
+#include "server/manager/controllers/alarms_scan.h"
 #include "server/manager/metrics/metrics.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/target_world.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/cli/answer.h"
+#include "server/cli/response_parser.h"
 #include "tests/unit/cases.h"
 
 static const struct {

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "server/cli/arguments.h"
-#include "server/cli/verb.h"
+#include "server/cli/cli_command.h"
 #include "tests/unit/cases.h"
 
 enum { MAX_VALUES = 2, MAX_POSITIONALS = 3, OUTPUT_BYTES = 4096 };

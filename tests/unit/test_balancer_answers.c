@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "server/worker/balancer/haproxy/master_answers.h"
+#include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/health/probe_text.h"
 #include "tests/unit/cases.h"
 

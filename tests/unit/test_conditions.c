@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/rehearsal/scenario.h"
-#include "server/lab/relay/port_book.h"
+#include "server/lab/relay/port_table.h"
 #include "server/lab/traffic/traffic.h"
 #include "tests/unit/cases.h"
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "proto/base/bytes.h"
-#include "server/worker/remote/exec_main.h"
+#include "server/worker/remote/enter_main.h"
 #include "server/worker/remote/terminal.h"
 #include "server/worker/runtime/task_dir.h"
 #include "tests/unit/cases.h"

@@ -15,7 +15,7 @@
 #include "proto/base/mem.h"
 #include "server/api/state/verify.h"
 #include "storage/env/env.h"
-#include "storage/env/env_check.h"
+#include "storage/env/env_checksum.h"
 #include "storage/verify_records.h"
 #include "tests/unit/cases.h"
 

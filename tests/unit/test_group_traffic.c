@@ -4,7 +4,7 @@
 #include "server/manager/balancing/group_metrics.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
-#include "tests/unit/traffic_told.h"
+#include "tests/unit/fake_traffic.h"
 
 enum { GROUP = 7, SPAN_MS = 3000 };
 

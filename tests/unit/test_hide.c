@@ -8,8 +8,8 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/ecs.pb-c.h"
-#include "server/api/hide.h"
 #include "server/api/operation.h"
+#include "server/api/redact.h"
 #include "tests/unit/cases.h"
 
 enum { MAX_DEPTH = 12 };

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/lab/home.h"
+#include "server/lab/lab_dir.h"
 #include "tests/unit/cases.h"
 
 static char root[32];

@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/lab/home.h"
-#include "server/lab/verbs.h"
+#include "server/lab/lab_commands.h"
+#include "server/lab/lab_dir.h"
 #include "tests/unit/cases.h"
 
 enum { ARGS_MAX = 8 };

@@ -3,7 +3,7 @@
 #include "tests/unit/core_workers.h"
 
 #include "tests/sim/check.h"
-#include "tests/sim/look.h"
+#include "tests/sim/inspection.h"
 #include "tests/unit/cases.h"
 
 static struct check *check;

@@ -5,7 +5,7 @@
 #include <math.h>
 
 #include "tests/unit/cases.h"
-#include "tests/unit/traffic_told.h"
+#include "tests/unit/fake_traffic.h"
 
 static void set_up(void)
 {

@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "storage/env/memo.h"
+#include "storage/env/decrypt_cache.h"
 #include "storage/env/seal.h"
 #include "tests/unit/cases.h"
 

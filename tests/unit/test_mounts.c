@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "server/worker/volumes/mounts.h"
-#include "server/worker/volumes/volume_places.h"
+#include "server/worker/volumes/volume_locations.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 #include "tests/unit/worker_bench.h"

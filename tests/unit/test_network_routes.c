@@ -2,8 +2,8 @@
  * Tests the route reconciler on an isolated host at 192.0.2.1, with made-up maps. Its neighbour
  * 192.0.2.2 is a namespace that also has the address 10.64.4.2.
  */
-#include "server/worker/network/routes/agreement.h"
 #include "server/worker/network/routes/routes.h"
+#include "server/worker/network/routes/subnet_agreement.h"
 #include "storage/files/file.h"
 #include "tests/unit/net_world.h"
 #include "tests/unit/peer_world.h"

@@ -4,7 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/task/task_network.h"
 #include "server/worker/network/routes/overlay.h"
-#include "server/worker/network/routes/ways.h"
+#include "server/worker/network/routes/route_plan.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/peer_world.h"
 

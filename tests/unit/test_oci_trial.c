@@ -1,4 +1,4 @@
-#include "server/worker/oci/oci_trial.h"
+#include "server/worker/oci/oci_probe.h"
 
 #include <check.h>
 #include <dirent.h>
@@ -12,7 +12,7 @@
 
 #include "proto/base/mem.h"
 #include "server/worker/oci/oci.h"
-#include "server/worker/oci/trial_program.h"
+#include "server/worker/oci/probe_program.h"
 #include "server/worker/runtime/tree.h"
 #include "tests/unit/as_cais.h"
 #include "tests/unit/cases.h"

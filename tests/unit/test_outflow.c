@@ -1,5 +1,5 @@
 /* Tests queued and sent bytes without TLS; test_tls.c and test_stream.c cover TLS. */
-#include "server/net/outflow.h"
+#include "server/net/output_queue.h"
 
 #include <string.h>
 

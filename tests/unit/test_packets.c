@@ -14,7 +14,7 @@
 
 #include "server/worker/impair/packets/lane.h"
 #include "tests/unit/cases.h"
-#include "tests/unit/two_spaces.h"
+#include "tests/unit/two_namespaces.h"
 
 enum { DELAY_US = 30000 };
 

@@ -5,9 +5,9 @@
 #include "server/api/state/tables_write.h"
 #include "server/manager/controllers/scaler_evaluate.h"
 #include "tests/unit/cases.h"
+#include "tests/unit/fake_traffic.h"
+#include "tests/unit/fake_usage.h"
 #include "tests/unit/target_world.h"
-#include "tests/unit/traffic_told.h"
-#include "tests/unit/usages_told.h"
 
 static const struct track_rules rules = {
     .out_after_ms = 2000, .in_after_ms = 5000, .warm_up_ms = 40000};

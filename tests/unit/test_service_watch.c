@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "server/lab/rehearsal/http_check.h"
 #include "server/lab/rehearsal/service.h"
 #include "server/lab/rehearsal/service_watch.h"
-#include "server/lab/rehearsal/survey.h"
 #include "tests/unit/cases.h"
 
 enum { POLLS_MAX = 16, POLL_MS = 1000 };

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "server/worker/session/report.h"
-#include "server/worker/volumes/succession.h"
+#include "server/worker/volumes/sequencer.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/worker_bench.h"
 

@@ -3,7 +3,7 @@
 
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
-#include "server/cli/version/survey.h"
+#include "server/cli/version/version_report.h"
 #include "tests/unit/cases.h"
 
 static const char *const ascending[] = {"0.1.0",

@@ -1,7 +1,7 @@
 /* Test how usage reports from workers are ranked. */
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
-#include "tests/unit/usages_told.h"
+#include "tests/unit/fake_usage.h"
 
 static void set_up(void)
 {

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/cli/verb.h"
+#include "server/cli/cli_command.h"
 #include "tests/unit/cases.h"
 
 /* The arguments that the commands below last received, in this test's process. */

@@ -3,10 +3,10 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
-#include "server/api/autoscaling/followed_group.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables_write.h"
 #include "server/api/autoscaling/targets.h"
+#include "server/api/autoscaling/tracked_group.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/write.h"
 

@@ -25,7 +25,7 @@ int task_targets_update(struct apply *a, const struct task_pair *pair, State__Ta
 /* Start draining a task that was asked to stop. Set the state DEACTIVATING and drain_until_ms in
  * `after`, unless there is nothing to drain. *out_notify is true if the worker must be notified: of
  * the stop, or of the drain because other tasks may have to wait for this one
- * (worker/volumes/succession.h). */
+ * (worker/volumes/sequencer.h). */
 int task_targets_drain(struct apply *a, const struct task_pair *pair, State__TaskStatus *after,
                        bool *out_notify);
 

@@ -15,10 +15,10 @@
 #include "server/base/clock.h"
 #include "server/base/duration.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/contact/contact.h"
 #include "server/cli/reply.h"
-#include "server/cli/verb.h"
 
 #define TARGET "CloudTrail_20131101.LookupEvents"
 

@@ -2,11 +2,11 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
-#include "server/cli/verb.h"
 
 static void print_backups(const json_t *backups)
 {

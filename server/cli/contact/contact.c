@@ -8,7 +8,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
-#include "server/cli/verb.h"
+#include "server/cli/cli_command.h"
 #include "server/net/local.h"
 
 #define DEFAULT_ENDPOINT "http://127.0.0.1:4510"

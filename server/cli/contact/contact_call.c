@@ -10,9 +10,9 @@
 #include "proto/level/level.h"
 #include "server/api/operation.h"
 #include "server/base/disk_secret.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/contact/signing.h"
 #include "server/cli/reply.h"
-#include "server/cli/verb.h"
 #include "server/net/local.h"
 
 enum {

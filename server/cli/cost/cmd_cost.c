@@ -9,11 +9,11 @@
 #include "proto/base/timestamp.h"
 #include "server/base/duration.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/cost/cost_print.h"
 #include "server/cli/operate.h"
 #include "server/cli/reply.h"
-#include "server/cli/verb.h"
 
 #define SEPARATORS ", "
 

@@ -5,12 +5,12 @@
 
 #include "proto/base/mem.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/cost/cost_print.h"
 #include "server/cli/operate.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
-#include "server/cli/verb.h"
 
 enum { RATES = 3, CONDITIONS = 3 };
 

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 
 #include "server/cli/arguments.h"
-#include "server/cli/ask.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/logs/log_watch.h"
-#include "server/cli/verb.h"
+#include "server/cli/query_client.h"
 
 struct options {
     const char *task;

@@ -7,10 +7,10 @@
 
 #include "proto/base/mem.h"
 #include "server/base/clock.h"
-#include "server/cli/ask.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/logs/log_lines.h"
 #include "server/cli/logs/stored_logs.h"
-#include "server/cli/verb.h"
+#include "server/cli/query_client.h"
 
 enum {
     FEEDS_MAX = 24,       /* Workers queried at a time. Managers limit concurrent requests. */

@@ -5,12 +5,12 @@
 #include <stdio.h>
 
 #include "proto/level/level.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/contact/contact.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
-#include "server/cli/verb.h"
-#include "server/cli/version/survey.h"
+#include "server/cli/version/version_report.h"
 
 enum { TIMEOUT_MS = 10000, EXIT_DIFFERS = 3 };
 

@@ -6,9 +6,9 @@
 
 #include "proto/base/mem.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/reply.h"
-#include "server/cli/verb.h"
 #include "server/cli/web/serve.h"
 #include "server/net/local.h"
 

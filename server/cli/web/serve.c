@@ -14,9 +14,9 @@
 #include "proto/base/text.h"
 #include "proto/base/utf8.h"
 #include "proto/task/task_network.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
-#include "server/cli/verb.h"
 #include "server/cli/web/admission.h"
 
 #define EC2 "AmazonEC2."

@@ -14,7 +14,7 @@
 #include "server/cli/logs/task_files.h"
 #include "server/lab/machine.h"
 #include "server/worker/network/filter/filter.h"
-#include "server/worker/network/filter/filter_folder.h"
+#include "server/worker/network/filter/filter_files.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/runtime/cgroup.h"

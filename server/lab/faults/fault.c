@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/lab/faults/kinds/kinds.h"
-#include "server/lab/filters/sites.h"
+#include "server/lab/filters/filter_namespaces.h"
 
 enum { FOR_MAX_MS = 24 * 60 * 60 * 1000, PERIOD_MIN_MS = 200 };
 

@@ -17,7 +17,7 @@
 #include <stddef.h>
 
 #include "proto/base/rng.h"
-#include "server/lab/faults/roster.h"
+#include "server/lab/faults/lab_inventory.h"
 #include "server/lab/faults/tokenizer.h"
 
 enum { TARGET_PLACE_SIZE = 64, TARGET_ID_SIZE = 33 };

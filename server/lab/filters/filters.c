@@ -6,7 +6,7 @@
 #include "proto/base/must.h"
 #include "server/base/log.h"
 #include "server/lab/daemon.h"
-#include "server/lab/filters/sites.h"
+#include "server/lab/filters/filter_namespaces.h"
 #include "server/lab/traffic/traffic.h"
 
 enum { AWAIT_MS = 10, LINGER_MS = 500 };

@@ -13,7 +13,7 @@
  */
 #pragma once
 
-#include "server/lab/filters/whereabouts.h"
+#include "server/lab/filters/task_location.h"
 
 /* All the inputs from which rules are computed. */
 struct scene {

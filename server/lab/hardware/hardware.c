@@ -8,9 +8,9 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/lab/daemon.h"
+#include "server/lab/hardware/defect_files.h"
 #include "server/lab/hardware/file_limits.h"
 #include "server/lab/hardware/reach.h"
-#include "server/lab/hardware/sheets.h"
 
 enum {
     TICK_MS = 100,

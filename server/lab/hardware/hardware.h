@@ -13,7 +13,7 @@
 
 #include "proto/base/list.h"
 #include "server/lab/faults/fault.h"
-#include "server/lab/hardware/census.h"
+#include "server/lab/hardware/coverage.h"
 
 struct hardware;
 

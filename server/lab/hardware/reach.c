@@ -7,7 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "server/base/procfs.h"
-#include "server/lab/hardware/sheet.h"
+#include "server/lab/hardware/defect_table.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 

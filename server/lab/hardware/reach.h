@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "server/lab/faults/roster.h"
+#include "server/lab/faults/lab_inventory.h"
 
 /* Call each(context, pid) for the task's processes, excluding Cais's own. */
 void reach_each_program(const struct lab_task *task, void (*each)(void *context, pid_t pid),

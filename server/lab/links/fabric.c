@@ -16,8 +16,8 @@
 #include "proto/base/must.h"
 #include "proto/base/rng.h"
 #include "server/base/log.h"
-#include "server/base/punctual.h"
-#include "server/lab/links/gate.h"
+#include "server/base/low_latency.h"
+#include "server/lab/links/acceptor.h"
 #include "server/lab/links/loop_thread.h"
 #include "server/lab/links/relay.h"
 

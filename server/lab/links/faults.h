@@ -13,7 +13,7 @@
 
 #include "proto/base/scope.h"
 #include "server/lab/layout.h"
-#include "server/lab/traffic/line.h"
+#include "server/lab/traffic/impairment.h"
 
 struct faults;
 

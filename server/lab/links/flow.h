@@ -13,7 +13,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/list.h"
-#include "server/lab/traffic/line.h"
+#include "server/lab/traffic/impairment.h"
 
 struct rng;
 

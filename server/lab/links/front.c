@@ -14,7 +14,7 @@
 #include "proto/base/must.h"
 #include "proto/limits/consensus.h"
 #include "server/base/log.h"
-#include "server/lab/links/gate.h"
+#include "server/lab/links/acceptor.h"
 #include "server/lab/links/relay.h"
 
 enum {

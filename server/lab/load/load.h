@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "server/lab/load/tally.h"
+#include "server/lab/load/load_stats.h"
 
 enum {
     LOAD_RATE_MAX = 5000,

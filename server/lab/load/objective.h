@@ -11,7 +11,7 @@
 #include <stdbool.h>
 
 #include "proto/base/bytes.h"
-#include "server/lab/load/tally.h"
+#include "server/lab/load/load_stats.h"
 
 enum { OBJECTIVE_WHOLE = 1000 * 1000 }; /* Shares are in millionths. */
 

@@ -16,8 +16,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/number.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/client.h"
-#include "server/cli/verb.h"
 #include "server/lab/load/discovery.h"
 
 enum {

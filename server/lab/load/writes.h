@@ -4,7 +4,7 @@
 #pragma once
 
 #include "proto/base/bytes.h"
-#include "server/lab/load/tally.h"
+#include "server/lab/load/load_stats.h"
 
 struct writes_check {
     size_t acknowledged;

@@ -8,7 +8,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
-#include "server/cli/verb.h"
+#include "server/cli/cli_command.h"
 #include "server/lab/rehearsal/definition.h"
 #include "storage/files/file.h"
 

@@ -2,8 +2,8 @@
 
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
+#include "server/lab/rehearsal/http_check.h"
 #include "server/lab/rehearsal/service.h"
-#include "server/lab/rehearsal/survey.h"
 #include "server/lab/rehearsal/timeline.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/lab/load/tally.h"
+#include "server/lab/load/load_stats.h"
 #include "server/lab/rehearsal/scenario.h"
 
 enum timeline_mark {

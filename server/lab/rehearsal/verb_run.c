@@ -15,10 +15,11 @@
 #include "proto/base/number.h"
 #include "proto/level/version.h"
 #include "server/cli/arguments.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
-#include "server/cli/verb.h"
-#include "server/lab/home.h"
-#include "server/lab/links/gate.h"
+#include "server/lab/lab_commands.h"
+#include "server/lab/lab_dir.h"
+#include "server/lab/links/acceptor.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/playlist.h"
 #include "server/lab/rehearsal/rehearse.h"
@@ -27,7 +28,6 @@
 #include "server/lab/report/outputs.h"
 #include "server/lab/report/report.h"
 #include "server/lab/report/result.h"
-#include "server/lab/verbs.h"
 
 enum { PORT_STEP = 10, PORTS = 100 };
 

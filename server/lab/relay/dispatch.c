@@ -15,7 +15,7 @@
 #include "proto/task/task_network.h"
 #include "server/base/log.h"
 #include "server/lab/relay/callers.h"
-#include "server/lab/relay/port_book.h"
+#include "server/lab/relay/port_table.h"
 #include "server/lab/relay/sockets.h"
 #include "server/lab/relay/tap.h"
 #include "server/lab/traffic/traffic.h"

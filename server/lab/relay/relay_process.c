@@ -12,7 +12,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "server/base/punctual.h"
+#include "server/base/low_latency.h"
 #include "server/lab/relay/dispatch.h"
 #include "server/lab/relay/tap.h"
 #include "storage/files/file.h"

@@ -5,7 +5,7 @@
  * may access a task. It adopts the lab's orphans to stay their ancestor. If the daemon is killed,
  * the relay heals all links and runs until the last orphan has exited. If the relay is killed, the
  * daemon takes the lab down. It is terminated with the lab's other processes
- * (server/lab/down/hunt.h).
+ * (server/lab/down/force_kill.h).
  */
 #pragma once
 

@@ -21,8 +21,8 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/number.h"
-#include "server/cli/verb.h"
-#include "server/lab/verbs.h"
+#include "server/cli/cli_command.h"
+#include "server/lab/lab_commands.h"
 #include "storage/files/file.h"
 
 #if defined(__x86_64__)

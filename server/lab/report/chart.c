@@ -2,7 +2,7 @@
 
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
-#include "server/lab/load/tally.h"
+#include "server/lab/load/load_stats.h"
 #include "server/lab/report/markup.h"
 #include "server/lab/report/report.h"
 

@@ -6,7 +6,7 @@
 #include "proto/base/text.h"
 #include "proto/base/timestamp.h"
 #include "server/cli/reply.h"
-#include "server/lab/load/tally.h"
+#include "server/lab/load/load_stats.h"
 #include "server/lab/report/report.h"
 
 /* A value counts as changed if it differs by this factor, and also by the absolute amount below. */

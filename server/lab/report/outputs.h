@@ -3,7 +3,7 @@
  *
  * The files are opened before anything starts, so that a wrong path does not waste a run. They are
  * written in place, because CI systems provide files and devices that must not be replaced.
- * Functions that return an exit status (server/cli/verb.h) print their own errors.
+ * Functions that return an exit status (server/cli/cli_command.h) print their own errors.
  */
 #pragma once
 

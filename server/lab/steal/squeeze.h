@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "server/lab/faults/roster.h"
+#include "server/lab/faults/lab_inventory.h"
 
 struct squeeze;
 

@@ -10,8 +10,8 @@
 #include <stddef.h>
 
 #include "server/lab/faults/target.h"
+#include "server/lab/traffic/impairment.h"
 #include "server/lab/traffic/latencies.h"
-#include "server/lab/traffic/line.h"
 
 enum traffic_peer_kind {
     TRAFFIC_PEER_OUTSIDE,  /* Anything that is not one of the other kinds. */

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "server/manager/audit/audit_trail.h"
-#include "server/manager/members/question.h"
+#include "server/manager/members/peer_query.h"
 
 /* The context is the audit trail; if it is NULL, returns -ENOENT. */
 peer_query_handler audit_lookup;

@@ -9,9 +9,9 @@
 #include "proto/codec/message.h"
 #include "server/api/cloudtrail/lookup.h"
 #include "server/api/cloudtrail/resource_type.h"
-#include "server/api/hide.h"
 #include "server/api/iam/names.h"
 #include "server/api/operation.h"
+#include "server/api/redact.h"
 #include "server/base/random_bytes.h"
 
 enum { TEXT_MAX = 1000 }; /* Maximum length of client-supplied strings and error messages. */

@@ -3,7 +3,7 @@
  * the policy statements that allowed it are added as they become known, and the record is printed
  * at the end.
  *
- * Secrets are never included (server/api/hide.h). Cais's additions to CloudTrail's members are in
+ * Secrets are never included (server/api/redact.h). Cais's additions to CloudTrail's members are in
  * additionalEventData: the manager, the task and the statements.
  */
 #pragma once

@@ -8,7 +8,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/ecs/deployment/alarms.h"
 #include "server/base/log.h"
-#include "server/manager/controllers/alarms_look.h"
+#include "server/manager/controllers/alarms_scan.h"
 #include "server/manager/core/visibility.h"
 
 enum {

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "scheduler/view/textmap.h"
-#include "server/manager/cost/ledger.h"
+#include "server/manager/cost/usage_store.h"
 
 /* All zeroes is an empty adviser. */
 struct adviser {

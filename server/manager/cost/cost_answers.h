@@ -1,10 +1,10 @@
 /*
  * Answers GetCost from this manager's own usage store and prices, as its part of a query to all
- * managers, and stores the usage that the leader broadcasts (members/question.h).
+ * managers, and stores the usage that the leader broadcasts (members/peer_query.h).
  */
 #pragma once
 
-#include "server/manager/members/question.h"
+#include "server/manager/members/peer_query.h"
 #include "server/manager/metrics/metrics.h"
 
 struct cost_context {

@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 
 #include "server/manager/core/core.h"
-#include "server/manager/impair/curtain.h"
-#include "server/manager/logs/log_keeper.h"
+#include "server/manager/impair/pause_gate.h"
+#include "server/manager/logs/log_service.h"
 #include "server/manager/remote/remote.h"
 #include "server/manager/remote/task_api.h"
 #include "server/net/tls/tls.h"

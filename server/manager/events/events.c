@@ -8,7 +8,7 @@
 #include "server/api/operation.h"
 #include "server/base/log.h"
 #include "server/manager/core/visibility.h"
-#include "server/manager/events/courier.h"
+#include "server/manager/events/job_runner.h"
 #include "server/manager/events/router.h"
 #include "server/manager/events/timers.h"
 #include "server/manager/prometheus/exposition.h"

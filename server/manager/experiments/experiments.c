@@ -6,7 +6,7 @@
 #include "server/base/log.h"
 #include "server/manager/core/core.h"
 #include "server/manager/core/visibility.h"
-#include "server/manager/experiments/experiments_look.h"
+#include "server/manager/experiments/experiments_scan.h"
 
 enum {
     BUSY_MS = 100,  /* Interval between runs while an experiment is active. */

@@ -32,8 +32,8 @@
 #include "server/manager/gateway/image_registry.h"
 #include "server/manager/gateway/registry_request.h"
 #include "server/manager/guard.h"
+#include "server/manager/http/audit_calls.h"
 #include "server/manager/http/authorize.h"
-#include "server/manager/http/recorded.h"
 
 enum { REDIRECTS_MAX = 4, HEADERS_MAX = 40, TEXT_CHARS = 700 };
 

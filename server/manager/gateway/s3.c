@@ -21,9 +21,9 @@
 #include "server/manager/gateway/s3_body.h"
 #include "server/manager/gateway/s3_store.h"
 #include "server/manager/guard.h"
+#include "server/manager/http/audit_calls.h"
 #include "server/manager/http/authorize.h"
 #include "server/manager/http/protocol.h"
-#include "server/manager/http/recorded.h"
 
 enum { HEADERS_MAX = 64, MD5_BYTES = 16 };
 

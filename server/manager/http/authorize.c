@@ -9,8 +9,8 @@
 #include "server/manager/audit/audit_record.h"
 #include "server/manager/core/visibility.h"
 #include "server/manager/guard.h"
+#include "server/manager/http/audit_calls.h"
 #include "server/manager/http/principals.h"
-#include "server/manager/http/recorded.h"
 #include "server/manager/http/request_keys.h"
 #include "server/policy/managed.h"
 

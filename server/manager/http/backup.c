@@ -10,7 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/base/log.h"
-#include "server/manager/http/recorded.h"
+#include "server/manager/http/audit_calls.h"
 #include "storage/backup.h"
 #include "storage/key.h"
 

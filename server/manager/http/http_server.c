@@ -35,13 +35,13 @@
 #include "server/manager/backups/backups.h"
 #include "server/manager/console/console.h"
 #include "server/manager/core_loop.h"
-#include "server/manager/http/asked.h"
+#include "server/manager/http/audit_calls.h"
+#include "server/manager/http/fanout.h"
 #include "server/manager/http/principals.h"
 #include "server/manager/http/protocol.h"
-#include "server/manager/http/recorded.h"
-#include "server/manager/http/sessions/carriers.h"
-#include "server/manager/impair/curtain.h"
-#include "server/manager/prometheus/census.h"
+#include "server/manager/http/sessions/session_proxy.h"
+#include "server/manager/impair/pause_gate.h"
+#include "server/manager/prometheus/workload_counts.h"
 #include "server/net/local.h"
 
 enum {

@@ -6,8 +6,8 @@
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/errors.h"
 #include "server/manager/gateway/gateway.h"
+#include "server/manager/http/audit_calls.h"
 #include "server/manager/http/protocol.h"
-#include "server/manager/http/recorded.h"
 
 #define JSON_1_0 "application/x-amz-json-1.0"
 

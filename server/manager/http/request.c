@@ -23,9 +23,9 @@
 #include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/guard.h"
-#include "server/manager/http/asked.h"
 #include "server/manager/http/authorize.h"
 #include "server/manager/http/composed.h"
+#include "server/manager/http/fanout.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/http/unzip.h"
 

@@ -14,10 +14,10 @@
 #include "server/manager/http/http_internal.h"
 #include "server/manager/metrics/metrics.h"
 #include "server/manager/notifications/notifications.h"
-#include "server/manager/prometheus/census.h"
 #include "server/manager/prometheus/exposition.h"
 #include "server/manager/prometheus/manager_health.h"
 #include "server/manager/prometheus/remote_write.h"
+#include "server/manager/prometheus/workload_counts.h"
 #include "server/manager/queues/queue_metrics.h"
 #include "server/manager/remote/usage.h"
 

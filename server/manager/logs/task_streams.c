@@ -11,7 +11,7 @@
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
 #include "server/manager/core/visibility.h"
-#include "server/manager/logs/log_keeper_internal.h"
+#include "server/manager/logs/log_service_internal.h"
 
 /* More than one task has containers, so reaching this means that several tasks match. */
 enum { FOUND_MAX = 200 };

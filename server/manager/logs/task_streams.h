@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "server/manager/members/question.h"
+#include "server/manager/members/peer_query.h"
 
 /* The context is the log service; if it is NULL, the result is -ENOENT. */
 peer_query_handler task_streams_answer;

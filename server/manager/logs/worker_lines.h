@@ -12,7 +12,7 @@
 #include <uv.h>
 
 #include "server/manager/core/core.h"
-#include "server/manager/logs/log_keeper.h"
+#include "server/manager/logs/log_service.h"
 #include "server/net/grpc/grpc_server.h"
 
 struct worker_lines;

@@ -23,7 +23,7 @@
 #include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
 #include "server/manager/members/member.h"
-#include "server/manager/members/question.h"
+#include "server/manager/members/peer_query.h"
 
 struct inquiries;
 

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "server/base/log.h"
 #include "server/manager/core_loop.h"
-#include "server/manager/cost/accountant.h"
+#include "server/manager/cost/cost_collector.h"
 #include "server/manager/metrics/enhanced.h"
 #include "server/manager/queues/measure_queues.h"
 #include "server/manager/queues/polls.h"

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "server/manager/members/question.h"
+#include "server/manager/members/peer_query.h"
 #include "server/manager/metrics/metrics.h"
 
 /* The leader's measurements: a PutMetricDataRequest, which may use AWS's namespaces. */

@@ -18,7 +18,7 @@
 #include "server/base/clock.h"
 #include "server/base/log.h"
 #include "server/manager/core_loop.h"
-#include "server/manager/cost/ledger.h"
+#include "server/manager/cost/usage_store.h"
 #include "server/manager/prometheus/exposition.h"
 
 enum { MAINTENANCE_MS = 1000, TASK_SERIES_MAX = 400000, MINUTE_S = 60, DAY_S = 24 * 60 * 60 };

@@ -50,7 +50,7 @@ void metrics_find(struct metrics *metrics, const Cloudwatch__Metric *metric, con
 
 struct metric_store *metrics_store(struct metrics *metrics);
 /* Return the second store, in DIR/cost, which holds what tasks have reserved and used
- * (cost/ledger.h). */
+ * (cost/usage_store.h). */
 struct metric_store *metrics_usage_store(struct metrics *metrics);
 
 /* Return whether this manager has fetched the samples that it missed while offline, as far as

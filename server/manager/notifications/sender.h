@@ -4,7 +4,7 @@
 #pragma once
 
 #include "server/manager/notifications/allowed.h"
-#include "server/manager/notifications/letter.h"
+#include "server/manager/notifications/notification_format.h"
 #include "server/manager/notifications/outbox.h"
 
 enum {

@@ -6,7 +6,7 @@
 #include <uv.h>
 
 #include "proto/balancer.pb-c.h"
-#include "server/worker/balancer/haproxy/look.h"
+#include "server/worker/balancer/haproxy/proxy_poll.h"
 #include "server/worker/balancer/slots.h"
 #include "server/worker/balancer/traffic.h"
 

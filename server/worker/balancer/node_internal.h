@@ -10,9 +10,9 @@
 
 #include "proto/base/bytes.h"
 #include "server/base/log.h"
-#include "server/worker/balancer/haproxy/look.h"
-#include "server/worker/balancer/haproxy/master_ask.h"
+#include "server/worker/balancer/haproxy/master_request.h"
 #include "server/worker/balancer/haproxy/proxy.h"
+#include "server/worker/balancer/haproxy/proxy_poll.h"
 #include "server/worker/balancer/node.h"
 #include "server/worker/balancer/node_group.h"
 #include "server/worker/balancer/requests.h"

@@ -8,7 +8,7 @@
 #include <uv.h>
 
 #include "proto/balancer.pb-c.h"
-#include "server/worker/balancer/haproxy/look.h"
+#include "server/worker/balancer/haproxy/proxy_poll.h"
 
 struct requests;
 

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "proto/balancer.pb-c.h"
-#include "server/worker/balancer/haproxy/look.h"
+#include "server/worker/balancer/haproxy/proxy_poll.h"
 
 struct traffic_process {
     pid_t pid;

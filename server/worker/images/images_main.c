@@ -17,7 +17,7 @@
 #include "server/base/clock.h"
 #include "server/base/output.h"
 #include "server/base/settings.h"
-#include "server/net/master.h"
+#include "server/net/directory_lock.h"
 #include "server/worker/images/image_internal.h"
 #include "server/worker/runtime/names.h"
 #include "server/worker/supervisor/message_file.h"

@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "server/base/log.h"
-#include "server/worker/impair/saboteur.h"
+#include "server/worker/impair/fault_process.h"
 #include "server/worker/runtime/task_dir.h"
 #include "storage/files/file.h"
 

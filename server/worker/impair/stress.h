@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "server/worker/impair/saboteur.h"
+#include "server/worker/impair/fault_process.h"
 
 /* The process renames itself to this, with the pid of the container that its usage is charged
  * to. */

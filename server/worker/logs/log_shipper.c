@@ -9,7 +9,7 @@
 #include "proto/codec/unpacking.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
-#include "server/worker/logs/keepers.h"
+#include "server/worker/logs/log_destinations.h"
 #include "server/worker/logs/log_gather.h"
 
 enum {

@@ -13,11 +13,11 @@
 #include "proto/base/text.h"
 #include "proto/task/provider.h"
 #include "server/worker/metadata/api_proxy.h"
-#include "server/worker/metadata/metadata_answer.h"
 #include "server/worker/metadata/metadata_credentials.h"
 #include "server/worker/metadata/metadata_listeners.h"
 #include "server/worker/metadata/metadata_port.h"
 #include "server/worker/metadata/metadata_protection.h"
+#include "server/worker/metadata/metadata_response.h"
 
 #define CREDENTIALS_PATH "/v2/credentials/"
 

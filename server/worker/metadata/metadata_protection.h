@@ -7,7 +7,7 @@
 #include <stdbool.h>
 
 #include "proto/worker.pb-c.h"
-#include "server/worker/metadata/metadata_answer.h"
+#include "server/worker/metadata/metadata_response.h"
 #include "server/worker/session/manager_link.h"
 
 /* A request to the leader. Zeroed if there is none. */

@@ -7,7 +7,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "server/worker/metadata/metadata_answer.h"
+#include "server/worker/metadata/metadata_response.h"
 
 /* Return the statistics of `container` or, if that is NULL, of all the task's containers by id.
  * Omits what Cais does not measure. The caller frees the result. */

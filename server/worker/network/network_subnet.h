@@ -6,7 +6,7 @@
  *     cais7-203/              zone 7, worker 203: bridge cais7-203, subnet 10.95.44.0/22
  *       worker                  symbolic link to the directory of the worker that owns it
  *       running                 locked by the worker's agent (network_range.h)
- *       NAME                    marks, such as "awaited" (routes/agreement.h)
+ *       NAME                    marks, such as "awaited" (routes/subnet_agreement.h)
  *       peers.nft               what the rules need to know of other machines (network_record.h)
  *       listeners               where its load balancers listen (network_listeners.h)
  *       leases/                 state of the CNI plugin host-local
@@ -21,7 +21,7 @@
  * worker's own address so that workers on other machines usually get different ones. A subnet that
  * another local worker has, or that is already routed, is skipped. If a zone's addresses are
  * exhausted, the worker gets some from another zone. A worker whose subnet turns out to belong to
- * another moves (routes/agreement.h).
+ * another moves (routes/subnet_agreement.h).
  */
 #pragma once
 

@@ -8,7 +8,7 @@
 #include "proto/base/must.h"
 #include "server/base/log.h"
 #include "server/worker/oci/oci.h"
-#include "server/worker/oci/oci_trial.h"
+#include "server/worker/oci/oci_probe.h"
 #include "storage/files/file.h"
 
 enum { RETRY_MS = 30000 };

@@ -11,7 +11,7 @@
 #include "proto/codec/unpacking.h"
 #include "server/net/grpc/frame.h"
 #include "server/net/local.h"
-#include "server/worker/remote/beside.h"
+#include "server/worker/remote/exec_process.h"
 #include "server/worker/remote/remote.h"
 #include "server/worker/runtime/task_dir.h"
 

@@ -16,7 +16,7 @@
 #include "proto/base/rng.h"
 #include "proto/worker.pb-c.h"
 #include "server/worker/spec/secrets.h"
-#include "server/worker/volumes/places.h"
+#include "server/worker/volumes/locations.h"
 
 struct runtime;
 

@@ -20,14 +20,14 @@
 #include "server/worker/runtime/cleanup.h"
 #include "server/worker/runtime/held_starts.h"
 #include "server/worker/runtime/private_files.h"
-#include "server/worker/runtime/pulling.h"
+#include "server/worker/runtime/pull_status.h"
 #include "server/worker/runtime/runtime_process.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/session/report.h"
 #include "server/worker/supervisor/fork_server.h"
 #include "server/worker/users/id_range.h"
-#include "server/worker/volumes/volume_places.h"
+#include "server/worker/volumes/volume_locations.h"
 #include "storage/files/file.h"
 
 enum {

@@ -16,7 +16,7 @@
 #include "server/worker/runtime/held_starts.h"
 #include "server/worker/runtime/plain_task.h"
 #include "server/worker/runtime/private_files.h"
-#include "server/worker/runtime/pulling.h"
+#include "server/worker/runtime/pull_status.h"
 #include "server/worker/runtime/runtime_process.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/session/report.h"

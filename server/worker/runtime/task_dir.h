@@ -3,7 +3,7 @@
  *
  *   DIR/db/               the agent's database (worker_store.h)
  *   DIR/agent.sock        datagrams from the supervisors: the id of a task that changed
- *   DIR/names.sock        socket of the containers' DNS server (name_line.h), which reads
+ *   DIR/names.sock        socket of the containers' DNS server (name_control.h), which reads
  *                         DIR/domains
  *   DIR/tasks/ID/         a task that this worker knows
  *     lock                  held by its supervisor for as long as it lives

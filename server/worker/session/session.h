@@ -25,7 +25,7 @@
 #include "proto/worker.pb-c.h"
 #include "server/worker/session/manager_link.h"
 #include "server/worker/session/manager_list.h"
-#include "server/worker/session/task_ledger.h"
+#include "server/worker/session/task_table.h"
 
 enum session_time {
     CONNECT_TIMEOUT_MS = 500,

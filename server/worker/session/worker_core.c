@@ -15,8 +15,8 @@
 #include "server/base/log.h"
 #include "server/worker/session/report.h"
 #include "server/worker/session/session.h"
-#include "server/worker/session/task_ledger.h"
-#include "server/worker/volumes/succession.h"
+#include "server/worker/session/task_table.h"
+#include "server/worker/volumes/sequencer.h"
 
 enum { STORE_RETRY_MS = 1000 }; /* Delay after a failed commit. */
 

@@ -7,7 +7,7 @@
 #include "server/worker/firelens/forwarder.h"
 #include "server/worker/firelens/router.h"
 #include "server/worker/logs/log_journal.h"
-#include "server/worker/metadata/metadata_answer.h"
+#include "server/worker/metadata/metadata_response.h"
 
 enum {
     QUEUE_BYTES = 32 << 20, /* The supervisor's memory does not count towards the task's. */

@@ -19,7 +19,7 @@
 #include "server/worker/oci/oci.h"
 #include "server/worker/runtime/cgroup.h"
 #include "server/worker/spec/spec_ulimits.h"
-#include "server/worker/supervisor/checks/check_keeper.h"
+#include "server/worker/supervisor/checks/check_subreaper.h"
 
 enum {
     EXIT_NOT_STARTED = 127,

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "proto/base/scope.h"
-#include "server/worker/volumes/places.h"
+#include "server/worker/volumes/locations.h"
 
 struct mounts;
 

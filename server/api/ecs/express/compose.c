@@ -10,7 +10,7 @@
 #include "server/api/autoscaling/names.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/address.h"
-#include "server/api/ecs/express/wanted.h"
+#include "server/api/ecs/express/desired.h"
 #include "server/api/elbv2/words.h"
 
 #define DEFAULT_CLUSTER "default"

@@ -5,7 +5,7 @@
 #include "proto/codec/message.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/address.h"
-#include "server/api/ecs/express/wanted.h"
+#include "server/api/ecs/express/desired.h"
 
 /* ---- a revision */
 

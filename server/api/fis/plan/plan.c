@@ -8,7 +8,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/fis/names.h"
 #include "server/api/fis/plan/candidates.h"
-#include "server/api/fis/plan/sight.h"
+#include "server/api/fis/plan/visibility.h"
 #include "server/api/render.h"
 #include "server/api/state/zones.h"
 

@@ -6,7 +6,7 @@
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/events/targets/rights.h"
-#include "server/api/fis/plan/sight.h"
+#include "server/api/fis/plan/visibility.h"
 #include "server/api/fis/run/experiment_log.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/logs/tables.h"

@@ -7,7 +7,7 @@
 #include "proto/base/number.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
-#include "server/lab/hardware/sheets.h"
+#include "server/lab/hardware/defect_files.h"
 
 enum {
     SYNC_MS = 100,

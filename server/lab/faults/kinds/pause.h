@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "server/lab/faults/ledger.h"
+#include "server/lab/faults/active_faults.h"
 
 /* Return an active fault that has stopped this node's process, or NULL. */
 const struct fault *pause_of_node(const struct active *active, size_t node);

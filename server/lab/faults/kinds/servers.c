@@ -8,7 +8,7 @@
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
 #include "server/lab/filters/filters.h"
-#include "server/lab/filters/whereabouts.h"
+#include "server/lab/filters/task_location.h"
 #include "server/worker/impair/offline.h"
 
 #define HINT "containers need root or deploy/rootless, and a new lab without --runtime process"

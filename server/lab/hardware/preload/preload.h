@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "server/lab/hardware/sheet.h"
+#include "server/lab/hardware/defect_table.h"
 
 #define EXPORTED __attribute__((visibility("default")))
 

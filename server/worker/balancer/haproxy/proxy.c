@@ -14,7 +14,7 @@
 #include "proto/base/must.h"
 #include "server/base/program_path.h"
 #include "server/worker/balancer/haproxy/log_pipe.h"
-#include "server/worker/balancer/haproxy/master_ask.h"
+#include "server/worker/balancer/haproxy/master_request.h"
 #include "storage/files/file.h"
 
 enum { LOG_MODE = 0640 };

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "server/worker/balancer/haproxy/proxy_words.h"
+#include "server/worker/balancer/haproxy/proxy_escape.h"
 
 #define GROUP_COOKIE "AWSALBTG"
 #define OWN          ".own" /* Key suffix for a group's own (not cumulative) weight. */

@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "server/worker/balancer/haproxy/proxy_actions.h"
+#include "server/worker/balancer/haproxy/proxy_escape.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_log.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"
-#include "server/worker/balancer/haproxy/proxy_words.h"
 #include "server/worker/balancer/source.h"
 
 #define OWN_COOKIE "AWSALB"

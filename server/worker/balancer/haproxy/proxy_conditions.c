@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "server/worker/balancer/haproxy/proxy_words.h"
+#include "server/worker/balancer/haproxy/proxy_escape.h"
 
 /* The values of one condition, any of which may match. */
 struct values {

@@ -8,9 +8,9 @@
 
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
-#include "server/worker/balancer/haproxy/master_answers.h"
-#include "server/worker/balancer/haproxy/master_ask.h"
-#include "server/worker/balancer/haproxy/proxy_words.h"
+#include "server/worker/balancer/haproxy/master_request.h"
+#include "server/worker/balancer/haproxy/master_responses.h"
+#include "server/worker/balancer/haproxy/proxy_escape.h"
 
 enum {
     DESCRIPTORS = 1 << 18,  /* HAProxy allocates memory for as many descriptors as it may open. */

@@ -6,10 +6,10 @@
 #include "proto/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
 #include "server/worker/balancer/haproxy/proxy_conditions.h"
+#include "server/worker/balancer/haproxy/proxy_escape.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_log.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"
-#include "server/worker/balancer/haproxy/proxy_words.h"
 
 enum { IDLE_S = 60, TCP_IDLE_S = 350, CLIENT_S = 3600 };
 

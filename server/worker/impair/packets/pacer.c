@@ -12,7 +12,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "server/base/punctual.h"
+#include "server/base/low_latency.h"
 #include "storage/files/file.h"
 
 #define NS_PER_S UINT64_C(1000000000)

@@ -11,7 +11,7 @@
 #include "proto/network/map_merge.h"
 #include "proto/task/task_network.h"
 #include "server/base/clock.h"
-#include "server/worker/network/filter/filter_folder.h"
+#include "server/worker/network/filter/filter_files.h"
 #include "server/worker/network/filter/filter_kernel.h"
 #include "server/worker/network/filter/filter_rules.h"
 #include "server/worker/network/map/map_watch.h"

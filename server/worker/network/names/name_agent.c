@@ -11,7 +11,7 @@
 #include "server/base/log.h"
 #include "server/net/local.h"
 #include "server/worker/network/names/manager_queries.h"
-#include "server/worker/network/names/name_line.h"
+#include "server/worker/network/names/name_control.h"
 #include "server/worker/network/names/name_server.h"
 #include "server/worker/network/names/name_sources.h"
 #include "storage/files/file.h"

@@ -15,7 +15,7 @@
 #include "server/net/local.h"
 #include "server/worker/network/names/cluster_names.h"
 #include "server/worker/network/names/forwarding.h"
-#include "server/worker/network/names/name_line.h"
+#include "server/worker/network/names/name_control.h"
 #include "server/worker/network/names/served_tasks.h"
 #include "server/worker/runtime/task_dir.h"
 

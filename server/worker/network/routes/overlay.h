@@ -12,7 +12,7 @@
 
 #include "proto/base/bytes.h"
 #include "server/worker/network/network_subnet.h"
-#include "server/worker/network/routes/ways.h"
+#include "server/worker/network/routes/route_plan.h"
 
 enum {
     OVERLAY_PORT = 4514,

@@ -5,7 +5,7 @@
 
 #include "proto/base/bytes.h"
 #include "server/worker/network/network_subnet.h"
-#include "server/worker/network/routes/ways.h"
+#include "server/worker/network/routes/route_plan.h"
 
 /* Append commands that fill the sets peer_subnets and peer_addresses in the worker's own table
  * (network_rules.h): the destinations that its tasks reach without masquerading. */

@@ -14,10 +14,10 @@
 #include "server/worker/network/loopback.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_range.h"
-#include "server/worker/network/routes/agreement.h"
 #include "server/worker/network/routes/overlay.h"
-#include "server/worker/network/routes/paving.h"
+#include "server/worker/network/routes/route_apply.h"
 #include "server/worker/network/routes/route_rules.h"
+#include "server/worker/network/routes/subnet_agreement.h"
 
 struct routes {
     char *dir, *zone, *address;

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "server/worker/network/routes/ways.h"
+#include "server/worker/network/routes/route_plan.h"
 
 enum {
     ROUTING_MARK = 0x10000000, /* Packet mark bit that selects the machine table. */

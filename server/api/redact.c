@@ -1,0 +1,262 @@
+#include "server/api/redact.h"
+
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "proto/codec/message.h"
+#include "proto/codec/type_cache.h"
+
+/* Fields that hold names, kinds and the like, in any message. Must be sorted. */
+static const char *const shown[] = {
+    "action",
+    "actions",
+    "alarm_actions",
+    "alarm_rule",
+    "arn",
+    "assume_role_policy_document",
+    "availability_zone",
+    "capacity_provider",
+    "capacity_providers",
+    "cidr_block",
+    "cidr_ip",
+    "cidr_ipv4",
+    "cidr_ipv6",
+    "cluster",
+    "comparison_operator",
+    "compute_platform",
+    "container",
+    "container_instance",
+    "container_instances",
+    "cpu",
+    "created_by",
+    "currency",
+    "deleted_parameters",
+    "deployment_option",
+    "description",
+    "desired_status",
+    "destination_cidr_block",
+    "destination_ipv6_cidr_block",
+    "expression",
+    "family",
+    "field",
+    "group",
+    "group_description",
+    "id",
+    "image",
+    "image_tag",
+    "image_tag_mutability",
+    "insufficient_data_actions",
+    "invalid_parameters",
+    "ip_protocol",
+    "ipv6_cidr_block",
+    "key",
+    "label",
+    "last_status",
+    "leader",
+    "links",
+    "memory",
+    "name",
+    "names",
+    "namespace",
+    "ok_actions",
+    "path",
+    "platform_version",
+    "policy",
+    "policy_document",
+    "primary_task_set",
+    "protocol",
+    "public_ip",
+    "queue_url",
+    "reason",
+    "region",
+    "repository_uri",
+    "role",
+    "rule_action",
+    "scalable_dimension",
+    "scheme",
+    "security_groups",
+    "service",
+    "service_namespace",
+    "started_by",
+    "statistic",
+    "status",
+    "subnets",
+    "tag_keys",
+    "task",
+    "task_definition",
+    "task_definitions",
+    "task_set",
+    "tasks",
+    "tier",
+    "type",
+    "unit",
+    "user",
+    "value_from",
+    "version_stage",
+    "version_stages",
+    "zone",
+};
+
+/* Fields with generic names, which are shown only in these messages. */
+static const struct {
+    const char *message, *field;
+} shown_here[] = {
+    {"ec2.Tag", "value"},
+    {"ecs.Attribute", "value"},
+    {"ecs.ClusterSetting", "value"},
+    {"ecs.PutAccountSettingDefaultRequest", "value"},
+    {"ecs.PutAccountSettingRequest", "value"},
+    {"ecs.Setting", "value"},
+    {"ecs.Tag", "value"},
+    {"events.PutRuleRequest", "event_pattern"},
+    {"events.PutRuleRequest", "schedule_expression"},
+    {"events.PutRuleRequest", "state"},
+    {"events.PutTargetsRequest", "rule"},
+    {"events.RemoveTargetsRequest", "ids"},
+    {"events.RemoveTargetsRequest", "rule"},
+    {"fis.ExperimentAction", "start_after"},
+    {"fis.ExperimentOptions", "actions_mode"},
+    {"fis.StartOptions", "actions_mode"},
+    {"fis.StopCondition", "source"},
+    {"fis.Target", "selection_mode"},
+    {"fis.TemplateAction", "start_after"},
+    {"scheduler.CreateScheduleRequest", "schedule_expression"},
+    {"scheduler.CreateScheduleRequest", "state"},
+    {"scheduler.UpdateScheduleRequest", "schedule_expression"},
+    {"scheduler.UpdateScheduleRequest", "state"},
+    {"secrets.Tag", "value"},
+};
+
+static int compare(const void *name, const void *row)
+{
+    return strcmp(name, *(const char *const *)row);
+}
+
+/* Return whether the field's suffix marks it as an identifier or a list of them. */
+static bool has_identifier_suffix(const char *field)
+{
+    static const char *const ends[] = {"_arn",  "_arns",  "_id",   "_ids",
+                                       "_name", "_names", "_type", "_status"};
+    size_t len = strlen(field);
+
+    for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
+        if (len > strlen(ends[i]) && strcmp(field + len - strlen(ends[i]), ends[i]) == 0)
+            return true;
+    return false;
+}
+
+bool is_shown(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *field)
+{
+    if (field->type != PROTOBUF_C_TYPE_STRING && field->type != PROTOBUF_C_TYPE_BYTES)
+        return true;
+    for (size_t i = 0; i < sizeof shown_here / sizeof *shown_here; i++)
+        if (strcmp(shown_here[i].field, field->name) == 0 &&
+            strcmp(shown_here[i].message, type->name) == 0)
+            return true;
+    return field->type == PROTOBUF_C_TYPE_STRING &&
+           (has_identifier_suffix(field->name) ||
+            bsearch(field->name, shown, sizeof shown / sizeof *shown, sizeof *shown, compare));
+}
+
+/* Compute which fields of a type are redacted. */
+static void *redacted_fields_new(const ProtobufCMessageDescriptor *type)
+{
+    bool *redacted = mem_new_array(bool, type->n_fields + 1);
+
+    for (unsigned i = 0; i < type->n_fields; i++)
+        redacted[i] = !is_shown(type, &type->fields[i]);
+    return redacted;
+}
+
+static struct type_cache redacted_fields_cache;
+
+/* ---- a message's values */
+
+static bool may_hold_text(const ProtobufCFieldDescriptor *field)
+{
+    return field->type == PROTOBUF_C_TYPE_STRING || field->type == PROTOBUF_C_TYPE_BYTES ||
+           field->type == PROTOBUF_C_TYPE_MESSAGE;
+}
+
+/* Call each() for every string, bytes and message value in a message, including list elements. */
+static bool walk(ProtobufCMessage *message, void *context,
+                 bool (*each)(void *context, void *value, const ProtobufCFieldDescriptor *field,
+                              bool is_redacted))
+{
+    const ProtobufCMessageDescriptor *type = message->descriptor;
+    const bool *redacted = type_cache_get(&redacted_fields_cache, type, redacted_fields_new);
+
+    for (unsigned i = 0; i < type->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &type->fields[i];
+        bool is_list = field->label == PROTOBUF_C_LABEL_REPEATED;
+        size_t count;
+        char *values;
+
+        if (!may_hold_text(field))
+            continue;
+        count = is_list ? message_member(message, size_t, field->quantifier_offset)
+                        : message_has(message, field);
+        values = is_list ? message_member(message, char *, field->offset)
+                         : &message_member(message, char, field->offset);
+        for (size_t n = 0; n < count; n++)
+            if (each(context, values + n * message_value_size(field->type), field, redacted[i]))
+                return true;
+    }
+    return false;
+}
+
+/* ---- redacting */
+
+static void redact_text(char **text, bool is_redacted)
+{
+    if (*text && is_redacted)
+        message_set_text(text, mem_string(REDACTED_TEXT));
+    else if (*text && strlen(*text) > SHOWN_TEXT_MAX)
+        message_set_text(text, mem_format("%.*s...", SHOWN_TEXT_MAX, *text));
+}
+
+static bool redact_value(void *context, void *value, const ProtobufCFieldDescriptor *field,
+                         bool is_redacted)
+{
+    (void)context;
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE)
+        redact_secrets(*(ProtobufCMessage **)value);
+    else if (field->type == PROTOBUF_C_TYPE_STRING)
+        redact_text(value, is_redacted);
+    else if (field->type == PROTOBUF_C_TYPE_BYTES && is_redacted)
+        ((ProtobufCBinaryData *)value)->len = 0; /* Its memory is freed with the message. */
+    return false;
+}
+
+void redact_secrets(ProtobufCMessage *message)
+{
+    walk(message, NULL, redact_value);
+}
+
+/* ---- finding quoted secrets */
+
+/* Messages quote at most QUOTED_MAX characters of a value. Values shorter than QUOTED_MIN would
+ * match by accident. */
+enum { QUOTED_MAX = 32, QUOTED_MIN = 4 };
+
+static bool is_quoted(void *text, void *value, const ProtobufCFieldDescriptor *field,
+                      bool is_redacted)
+{
+    const char *secret;
+    size_t len;
+
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE)
+        return quotes_secret(*(ProtobufCMessage **)value, text);
+    if (field->type != PROTOBUF_C_TYPE_STRING || !is_redacted)
+        return false;
+    secret = *(char **)value;
+    len = secret ? strnlen(secret, QUOTED_MAX) : 0;
+    return len >= QUOTED_MIN && memmem(text, strlen(text), secret, len);
+}
+
+bool quotes_secret(const ProtobufCMessage *message, const char *text)
+{
+    return walk((ProtobufCMessage *)(uintptr_t)message, (void *)(uintptr_t)text, is_quoted);
+}

@@ -1,0 +1,673 @@
+/*
+ * `cais lab up`: checks everything that could fail before it creates anything, and undoes
+ * everything if the start fails anyway.
+ */
+#include <argp.h>
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/base/must.h"
+#include "proto/base/number.h"
+#include "server/base/clock.h"
+#include "server/cli/cli_command.h"
+#include "server/cli/logs/task_files.h"
+#include "server/cli/reply.h"
+#include "server/lab/containers.h"
+#include "server/lab/daemon.h"
+#include "server/lab/faults/leftovers.h"
+#include "server/lab/lab_commands.h"
+#include "server/lab/lab_dir.h"
+#include "server/lab/links/acceptor.h"
+#include "server/lab/ready.h"
+#include "server/lab/relay/tap.h"
+#include "server/lab/traffic/latencies.h"
+
+enum {
+    OPT_MANAGERS = 256,
+    OPT_ZONES,
+    OPT_WORKERS,
+    OPT_SPARES,
+    OPT_RUNTIME,
+    OPT_PROVIDERS,
+    OPT_PRELOAD,
+    OPT_RELAY,
+    OPT_NO_RELAY,
+    OPT_LATENCIES,
+    OPT_API,
+    OPT_REGION,
+    OPT_ACCOUNT,
+    SOCKET_PATH_MAX = 92, /* DIR/control.sock must fit into a socket address. */
+};
+
+enum given {
+    GIVEN_MANAGERS = 1,
+    GIVEN_ZONES = 2,
+    GIVEN_WORKERS = 4,
+    GIVEN_RUNTIME = 8,
+    GIVEN_API = 16,
+    GIVEN_REGION = 32,
+    GIVEN_ACCOUNT = 64,
+    GIVEN_PROVIDERS = 128,
+    GIVEN_SPARES = 256,
+    GIVEN_RELAY = 512,
+    GIVEN_LATENCIES = 1024,
+};
+
+struct up {
+    const char *program;
+    const char *requested_dir;
+    unsigned given; /* The options that were given. */
+    struct layout_options options;
+    char *dir;
+    /* Why tasks cannot be containers, if the runtime was chosen automatically; or NULL. */
+    char *missing;
+    /* Why container traffic is not filtered, or NULL if no such problem was reported. */
+    char *unfiltered;
+    struct layout *layout;
+    bool resumes;
+    size_t created; /* Number of directories created. */
+    int lock;
+    bool is_quiet;
+    bool json;
+    bool holds_lock; /* This process or its daemon holds the lock, so undo() may remove the
+                        contents. */
+};
+
+static const struct argp_option flags[] = {
+    {"dir", 'd', "DIR", 0,
+     "Where the lab keeps its files (default $CAIS_LAB_DIR, or $XDG_STATE_HOME/cais/lab, or "
+     "~/.local/state/cais/lab)",
+     0},
+    {"managers", OPT_MANAGERS, "N", 0, "Number of managers: 1 to 7, of which 3 vote (default 3)",
+     0},
+    {"zones", OPT_ZONES, "N", 0, "Number of availability zones (default 3)", 0},
+    {"workers", OPT_WORKERS, "N", 0,
+     "Number of workers; 0 runs only the control plane (default 6, plus one FARGATE and one "
+     "FARGATE_SPOT worker per zone)",
+     0},
+    {"spare-workers", OPT_SPARES, "N", 0,
+     "How many more workers the managed scaling of capacity providers may start; with 0 it starts "
+     "and stops none (default 4 per zone)",
+     0},
+    {"runtime", OPT_RUNTIME, "NAME", 0,
+     "How workers run tasks: process; runc (containers, as root); mixed (containers, except for "
+     "tasks that name no image); hollow (runs nothing); or auto (mixed if this machine supports "
+     "it, otherwise process) (default auto)",
+     0},
+    {"capacity-providers", OPT_PROVIDERS, "NAME,NAME,...", 0,
+     "Pools to assign the workers of each zone to, round-robin, such as FARGATE,FARGATE_SPOT; an "
+     "empty name means no pool (default: see --workers)",
+     0},
+    {"preload-tasks", OPT_PRELOAD, NULL, 0,
+     "Let disk and clock faults affect tasks too, by loading a library into them with LD_PRELOAD",
+     0},
+    {"relay", OPT_RELAY, NULL, 0,
+     "Let traffic faults affect tasks that are plain processes, by relaying their connections "
+     "through the lab",
+     0},
+    {"no-relay", OPT_NO_RELAY, NULL, 0, "Turn the relay off again when restarting a lab", 0},
+    {"latencies", OPT_LATENCIES, "PRESET|PAIRS", 0,
+     "Round-trip times between zones: same-city, us-east, eu-us, none, or pairs such as "
+     "a-b=1ms,a-c=40ms. Implies --relay",
+     0},
+    {"api", OPT_API, "HOST:PORT", 0,
+     "The API endpoint; the lab also uses the three ports above it (default 127.0.0.1:4510)", 0},
+    {"region", OPT_REGION, "NAME", 0, "Region for zone names and ARNs (default us-east-1)", 0},
+    {"account", OPT_ACCOUNT, "DIGITS", 0, "Account ID for ARNs (default 000000000000)", 0},
+    {"json", 'j', NULL, 0, "Print JSON", 0},
+    {0},
+};
+
+/* ---- arguments */
+
+static unsigned read_count(const char *text, const char *flag, struct argp_state *state)
+{
+    unsigned value = 0;
+
+    if (!number_parse_u32(text, 0, UINT_MAX, &value))
+        argp_error(state, "%s %s: expected a number", flag, text);
+    return value;
+}
+
+static void read_text(const char *text, const char *flag, char *out, size_t size,
+                      struct argp_state *state)
+{
+    if (strlen(text) >= size)
+        argp_error(state, "%s %s: too long", flag, text);
+    snprintf(out, size, "%s", text);
+}
+
+static error_t parse(int key, char *text, struct argp_state *state)
+{
+    struct up *up = state->input;
+    struct layout_options *options = &up->options;
+
+    switch (key) {
+    case 'j':
+        up->json = true;
+        return 0;
+    case 'd':
+        up->requested_dir = text;
+        return 0;
+    case OPT_MANAGERS:
+        up->given |= GIVEN_MANAGERS;
+        options->managers = read_count(text, "--managers", state);
+        return 0;
+    case OPT_ZONES:
+        up->given |= GIVEN_ZONES;
+        options->zones = read_count(text, "--zones", state);
+        return 0;
+    case OPT_WORKERS:
+        up->given |= GIVEN_WORKERS;
+        options->workers = read_count(text, "--workers", state);
+        return 0;
+    case OPT_SPARES:
+        up->given |= GIVEN_SPARES;
+        options->spare_workers = read_count(text, "--spare-workers", state);
+        return 0;
+    case OPT_RUNTIME:
+        up->given |= GIVEN_RUNTIME;
+        read_text(text, "--runtime", options->runtime, sizeof options->runtime, state);
+        return 0;
+    case OPT_PROVIDERS:
+        up->given |= GIVEN_PROVIDERS;
+        read_text(text, "--capacity-providers", options->capacity_providers,
+                  sizeof options->capacity_providers, state);
+        return 0;
+    case OPT_PRELOAD:
+        options->preload_tasks = true;
+        return 0;
+    case OPT_RELAY:
+    case OPT_NO_RELAY:
+        up->given |= GIVEN_RELAY;
+        options->relay = key == OPT_RELAY;
+        return 0;
+    case OPT_LATENCIES:
+        up->given |= GIVEN_LATENCIES;
+        read_text(text, "--latencies", options->latencies, sizeof options->latencies, state);
+        return 0;
+    case OPT_API:
+        up->given |= GIVEN_API;
+        if (layout_parse_api(text, options) < 0)
+            argp_error(state, "--api %s: expected an IPv4 address and a port", text);
+        return 0;
+    case OPT_REGION:
+        up->given |= GIVEN_REGION;
+        read_text(text, "--region", options->region, sizeof options->region, state);
+        return 0;
+    case OPT_ACCOUNT:
+        up->given |= GIVEN_ACCOUNT;
+        read_text(text, "--account", options->account, sizeof options->account, state);
+        return 0;
+    case ARGP_KEY_ARG:
+        argp_error(state, "unexpected argument: %s", text);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+/* A worker setting that the lab keeps until it is given again. "" removes it. */
+static void read_registry_setting(struct layout_options *options)
+{
+    const char *given = getenv("CAIS_INSECURE_REGISTRY");
+
+    if (given)
+        snprintf(options->insecure_registry, sizeof options->insecure_registry, "%s", given);
+}
+
+/* ---- checks */
+
+static bool chooses_runtime(const struct layout_options *options)
+{
+    return strcmp(options->runtime, "auto") == 0;
+}
+
+/* Return the name of an option that differs from the existing lab's, or NULL. */
+static const char *differing(unsigned given, const struct layout_options *requested,
+                             const struct layout_options *existing)
+{
+    if ((given & GIVEN_MANAGERS) && requested->managers != existing->managers)
+        return "--managers";
+    if ((given & GIVEN_ZONES) && requested->zones != existing->zones)
+        return "--zones";
+    if ((given & GIVEN_WORKERS) && requested->workers != existing->workers)
+        return "--workers";
+    if ((given & GIVEN_SPARES) && requested->spare_workers != existing->spare_workers)
+        return "--spare-workers";
+    if ((given & GIVEN_RUNTIME) && !chooses_runtime(requested) &&
+        strcmp(requested->runtime, existing->runtime) != 0)
+        return "--runtime";
+    if ((given & GIVEN_PROVIDERS) &&
+        strcmp(requested->capacity_providers, existing->capacity_providers) != 0)
+        return "--capacity-providers";
+    if ((given & GIVEN_API) && (requested->api_port != existing->api_port ||
+                                strcmp(requested->api_host, existing->api_host) != 0))
+        return "--api";
+    if ((given & GIVEN_REGION) && strcmp(requested->region, existing->region) != 0)
+        return "--region";
+    if ((given & GIVEN_ACCOUNT) && strcmp(requested->account, existing->account) != 0)
+        return "--account";
+    return NULL;
+}
+
+/* The lab keeps its relay and latency options until they are given again. */
+static void update_traffic_options(struct up *up, const struct layout_options *requested)
+{
+    if (up->given & GIVEN_RELAY)
+        up->options.relay = requested->relay;
+    if (up->given & GIVEN_LATENCIES)
+        memcpy(up->options.latencies, requested->latencies, sizeof requested->latencies);
+}
+
+/* An existing lab is restarted with its previous options. */
+static int check_resumed(struct up *up, const struct record *record)
+{
+    const char *flag = differing(up->given, &up->options, &record->options);
+    struct layout_options requested = up->options;
+    bool preloads = up->options.preload_tasks || record->options.preload_tasks;
+    int lock = -1;
+
+    if (lab_dir_lock(up->dir, &lock) == LAB_DIR_HELD)
+        return cli_failed(up->program, "a lab is already running in %s", up->dir);
+    if (lock >= 0)
+        close(lock);
+    if (flag)
+        return cli_failed(up->program,
+                          "%s differs from the existing lab in %s; omit it, or remove that lab "
+                          "with `cais lab down --purge`",
+                          flag, up->dir);
+    if (lab_dir_has_leftovers(up->dir, record))
+        return cli_failed(up->program,
+                          "processes of a lab whose daemon was killed are still running in %s; "
+                          "stop them with `cais lab down`",
+                          up->dir);
+    up->options = record->options;
+    up->options.preload_tasks = preloads;
+    update_traffic_options(up, &requested);
+    read_registry_setting(&up->options);
+    up->resumes = true;
+    return EXIT_DONE;
+}
+
+static int check_dir(struct up *up)
+{
+    scope(record_free) struct record *record = NULL;
+    int r = lab_dir_check(up->dir);
+
+    if (r == LAB_DIR_FOREIGN)
+        return cli_failed(up->program, "%s is not empty, and holds no lab", up->dir);
+    if (r < 0)
+        return cli_failed(up->program, "%s: %s", up->dir, strerror(-r));
+    if (strlen(up->dir) > SOCKET_PATH_MAX)
+        return cli_failed(up->program, "%s: the path is too long; it must have at most %d bytes",
+                          up->dir, SOCKET_PATH_MAX);
+    r = record_load(up->dir, &record);
+    return r == 0 ? check_resumed(up, record) : EXIT_DONE;
+}
+
+static int check_user(const struct up *up)
+{
+    const struct layout_options *options = &up->options;
+
+    if (geteuid() == 0 || options->workers == 0 || !layout_has_containers(options))
+        return EXIT_DONE;
+    return cli_failed(up->program,
+                      "the workers of this lab run containers (--runtime %s): start it as root, or "
+                      "within deploy/rootless (docs/reference/containers.md)",
+                      options->runtime);
+}
+
+static int check_traffic(struct up *up)
+{
+    struct layout_options *options = &up->options;
+    struct latencies latencies;
+    scope(text_free) char *problem =
+        latencies_parse(options->latencies, options->zones, &latencies);
+
+    if (problem)
+        return cli_failed(up->program, "--latencies %s", problem);
+    if (!latencies_are_none(&latencies)) {
+        if ((up->given & GIVEN_RELAY) && !options->relay)
+            return cli_failed(up->program, "--no-relay: latencies need the relay; add "
+                                           "--latencies none");
+        options->relay = true;
+    }
+    problem = layout_has_relay(options) ? tap_check_support() : NULL;
+    if (problem)
+        return cli_failed(up->program, "cannot relay the traffic of processes: %s", problem);
+    return EXIT_DONE;
+}
+
+static int check_address(const struct up *up, struct sockaddr_in at, const char *label)
+{
+    char text[INET_ADDRSTRLEN];
+    int r = acceptor_probe(&at);
+
+    if (r == 0)
+        return EXIT_DONE;
+    inet_ntop(AF_INET, &at.sin_addr, text, sizeof text);
+    return cli_failed(up->program, "%s:%u (%s): %s", text, ntohs(at.sin_port), label, strerror(-r));
+}
+
+static int check_manager(const struct up *up, size_t node)
+{
+    static const char *const ports[] = {"API", "worker RPC", "peers"};
+
+    for (unsigned port = 0; port < LAYOUT_PORTS; port++) {
+        char *label = mem_format("%s, %s", up->layout->nodes[node].name, ports[port]);
+        int code = check_address(up, layout_real(up->layout, node, port), label);
+
+        if (code == EXIT_DONE)
+            code = check_address(up, layout_proxy(up->layout, node, port), label);
+        free(label);
+        if (code != EXIT_DONE)
+            return code;
+    }
+    return EXIT_DONE;
+}
+
+static int check_addresses(const struct up *up)
+{
+    struct sockaddr_in front = {.sin_family = AF_INET,
+                                .sin_port = htons((uint16_t)up->options.api_port)};
+    int code;
+
+    must_do(inet_pton(AF_INET, up->options.api_host, &front.sin_addr) == 1);
+    code = check_address(up, front, "the endpoint");
+    for (size_t i = 0; i < up->layout->node_count && code == EXIT_DONE; i++) {
+        struct sockaddr_in worker = {.sin_family = AF_INET, .sin_addr = up->layout->nodes[i].real};
+
+        code = up->layout->nodes[i].manager ? check_manager(up, i)
+                                            : check_address(up, worker, up->layout->nodes[i].name);
+    }
+    return code;
+}
+
+/* ---- starting */
+
+/* Choose the runtime of a new lab. It never changes, because only the runtime that started a task
+ * can clean up after it. */
+static void choose_runtime(struct up *up)
+{
+    struct layout_options *options = &up->options;
+
+    if (!chooses_runtime(options))
+        return;
+    if (options->workers + options->spare_workers > 0)
+        up->missing = containers_missing(up->dir, &up->unfiltered);
+    snprintf(options->runtime, sizeof options->runtime, "%s", up->missing ? "process" : "mixed");
+    up->layout->options = *options;
+}
+
+/* Pools keep the spare workers that they had when the lab was taken down. */
+static struct record *first_record(const struct up *up)
+{
+    scope(record_free) struct record *old = NULL;
+    struct record *record = record_new(&up->options);
+
+    if (up->resumes && record_load(up->dir, &old) == 0 &&
+        old->options.spare_workers == up->options.spare_workers)
+        memcpy(record->spares, old->spares, up->options.spare_workers * sizeof *old->spares);
+    return record;
+}
+
+static int prepare(struct up *up)
+{
+    scope(record_free) struct record *record = first_record(up);
+    int r = lab_dir_create(up->dir, &up->created);
+
+    if (r < 0)
+        return cli_failed(up->program, "%s: %s", up->dir, strerror(-r));
+    r = lab_dir_lock(up->dir, &up->lock);
+    if (r == LAB_DIR_HELD)
+        return cli_failed(up->program, "a lab is already running in %s", up->dir);
+    up->holds_lock = r == 0;
+    if (up->holds_lock && up->resumes)
+        leftovers_clear(up->dir);
+    if (r == 0)
+        r = record_save(up->dir, record);
+    return r < 0 ? cli_failed(up->program, "%s: %s", up->dir, strerror(-r)) : EXIT_DONE;
+}
+
+static int start_daemon(struct up *up)
+{
+    char *problem = NULL;
+    int r = ready_start_daemon(up->dir, up->lock, &problem);
+
+    close(up->lock); /* The daemon has inherited it. */
+    if (r < 0)
+        return cli_failed(up->program, "the lab's daemon: %s", strerror(-r));
+    if (problem)
+        r = cli_failed(up->program, "%s", problem);
+    free(problem);
+    return r;
+}
+
+static int wait_ready(struct up *up)
+{
+    char *problem = ready_wait(up->dir, up->layout);
+
+    if (!problem)
+        return EXIT_DONE;
+    cli_failed(up->program, "%s", problem);
+    free(problem);
+    return EXIT_FAILED;
+}
+
+/* Undo the start. An existing lab keeps its files. */
+static void undo(struct up *up)
+{
+    if (up->holds_lock) {
+        ready_stop_daemon(up->dir);
+        if (!up->resumes)
+            lab_dir_clear(up->dir);
+    }
+    lab_dir_undo_create(up->dir, up->created);
+}
+
+static void print_tasks(const struct up *up)
+{
+    const char *runtime = up->options.runtime;
+
+    if (up->options.workers == 0)
+        return;
+    printf("  tasks     %s%s%s\n",
+           strcmp(runtime, "mixed") == 0    ? "containers; tasks that name no image are processes"
+           : strcmp(runtime, "runc") == 0   ? "containers"
+           : strcmp(runtime, "hollow") == 0 ? "simulated; nothing really runs"
+                                            : "processes on this machine",
+           up->missing ? ", not containers: " : "", up->missing ? up->missing : "");
+}
+
+static void print_network(const struct up *up)
+{
+    const char *runtime = up->options.runtime;
+
+    if (up->options.workers == 0 || strcmp(runtime, "hollow") == 0)
+        return;
+    if (strcmp(runtime, "process") == 0)
+        printf("  network   subnets choose zones, but security groups, ACLs and routes filter "
+               "nothing: that needs containers\n");
+    else if (up->unfiltered)
+        printf("  network   %s\n", up->unfiltered);
+    else if (strcmp(runtime, "mixed") == 0)
+        printf("  network   security groups, ACLs and routes filter containers, but not "
+               "processes\n");
+}
+
+static void print_traffic(const struct layout_options *options)
+{
+    struct latencies latencies;
+    scope(text_free) char *trips = NULL;
+
+    free(latencies_parse(options->latencies, options->zones, &latencies)); /* Already validated. */
+    trips = latencies_text(&latencies);
+    if (!latencies_are_none(&latencies))
+        printf("  zones     round trips: %s\n", trips);
+    if (layout_has_relay(options))
+        printf("  traffic   the TCP connections of processes go through the lab's relay\n");
+}
+
+static void print_result(const struct up *up, double seconds)
+{
+    const struct layout_options *o = &up->options;
+    unsigned plain = o->workers - o->fargate_workers;
+    char fargate[48] = "";
+
+    if (o->fargate_workers > 0)
+        snprintf(fargate, sizeof fargate, " and %u for Fargate", o->fargate_workers);
+    printf("The lab is up: %u manager%s, %u zone%s, %u worker%s%s, in %.1f s%s.\n\n"
+           "  endpoint  http://%s:%u\n"
+           "  console   http://%s:%u/console\n"
+           "  files     %s\n",
+           o->managers, o->managers == 1 ? "" : "s", o->zones, o->zones == 1 ? "" : "s", plain,
+           plain == 1 ? "" : "s", fargate, seconds, up->resumes ? ", with its previous state" : "",
+           o->api_host, o->api_port, o->api_host, o->api_port, up->dir);
+    print_tasks(up);
+    print_network(up);
+    print_traffic(o);
+    printf("\n"
+           "Any key works, because the lab does not check signatures:\n\n"
+           "  export AWS_ACCESS_KEY_ID=cais AWS_SECRET_ACCESS_KEY=cais\n"
+           "  export AWS_DEFAULT_REGION=%s\n"
+           "  aws --endpoint-url http://%s:%u ecs list-clusters\n",
+           o->region, o->api_host, o->api_port);
+}
+
+static void print_json(const struct up *up, double seconds)
+{
+    const struct layout_options *o = &up->options;
+    scope(text_free) char *endpoint = mem_format("http://%s:%u", o->api_host, o->api_port);
+
+    reply_print_and_free(
+        json_pack("{s:s, s:o, s:s, s:i, s:i, s:i, s:s, s:o, s:o, s:b, s:f}", "endpoint", endpoint,
+                  "dir", reply_string(up->dir), "region", o->region, "managers", (int)o->managers,
+                  "zones", (int)o->zones, "workers", (int)o->workers, "runtime", o->runtime,
+                  "noContainers", reply_string(up->missing), "unfiltered",
+                  reply_string(up->unfiltered), "resumed", up->resumes, "seconds", seconds));
+}
+
+/* Print how other commands can find this lab, if it is not in the default directory. */
+static void print_dir_hint(const struct up *up)
+{
+    char *known = task_files_lab_dir();
+
+    if (!known || strcmp(known, up->dir) != 0)
+        printf("\nOther commands find this lab by its directory:\n\n  export CAIS_LAB_DIR=%s\n",
+               up->dir);
+    free(known);
+}
+
+static double now_s(void)
+{
+    return (double)clock_read_ns(CLOCK_MONOTONIC) / 1e9;
+}
+
+static int bring_up(struct up *up)
+{
+    double began = now_s();
+    int code;
+
+    ready_block_signals();
+    code = prepare(up);
+    if (code == EXIT_DONE)
+        code = start_daemon(up);
+    if (code == EXIT_DONE)
+        code = wait_ready(up);
+    if (code != EXIT_DONE)
+        undo(up);
+    else if (up->json)
+        print_json(up, now_s() - began);
+    else if (!up->is_quiet) {
+        print_result(up, now_s() - began);
+        print_dir_hint(up);
+    }
+    return code;
+}
+
+static int check_and_bring_up(struct up *up)
+{
+    char *problem = layout_problem(&up->options);
+    int code;
+
+    if (problem) {
+        cli_failed(up->program, "%s", problem);
+        free(problem);
+        return EXIT_USAGE;
+    }
+    code = check_dir(up);
+    if (code == EXIT_DONE)
+        code = check_user(up);
+    if (code == EXIT_DONE)
+        code = check_traffic(up);
+    if (code != EXIT_DONE)
+        return code;
+    up->layout = layout_new(&up->options);
+    code = check_addresses(up);
+    if (code == EXIT_DONE) {
+        choose_runtime(up);
+        code = bring_up(up);
+    }
+    free(up->missing);
+    free(up->unfiltered);
+    layout_free(up->layout);
+    return code;
+}
+
+int up_main(int argc, char **argv)
+{
+    static const struct argp argp = {
+        flags,
+        parse,
+        NULL,
+        "Start a lab: real managers and workers on loopback addresses in separate zones, with "
+        "every link between them routed through a fabric that can inject faults. Returns when a "
+        "leader is elected, all managers have joined and all workers are connected. A lab that was "
+        "taken down restarts with its previous state.",
+        NULL,
+        NULL,
+        NULL};
+    struct up up = {.program = argv[0], .lock = -1};
+    int code;
+
+    layout_options_default(&up.options);
+    snprintf(up.options.runtime, sizeof up.options.runtime, "auto");
+    argp_parse(&argp, argc, argv, 0, NULL, &up);
+    read_registry_setting(&up.options);
+    if (!(up.given & (GIVEN_WORKERS | GIVEN_PROVIDERS)))
+        layout_add_fargate(&up.options);
+    if (!(up.given & GIVEN_SPARES))
+        layout_add_spares(&up.options);
+    up.dir = lab_dir_path(argv[0], up.requested_dir);
+    if (!up.dir)
+        return EXIT_FAILED;
+    code = check_and_bring_up(&up);
+    free(up.dir);
+    return code;
+}
+
+int up_quietly(const char *program, const char *dir, const struct layout_options *options)
+{
+    struct up up = {.program = program,
+                    .options = *options,
+                    .dir = mem_string(dir),
+                    .lock = -1,
+                    .is_quiet = true};
+    int code = check_and_bring_up(&up);
+
+    free(up.dir);
+    return code;
+}

@@ -1,0 +1,264 @@
+#include "server/worker/balancer/haproxy/master_responses.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { MAX_FIELD_BYTES = 128 };
+
+/* ---- show proc */
+
+static const char *next_line(const char *at)
+{
+    at = strchr(at, '\n');
+    return at ? at + 1 : NULL;
+}
+
+static void read_process(const char *line, bool is_old, struct processes *out)
+{
+    int pid;
+    char type[16];
+
+    if (sscanf(line, "%d %15s", &pid, type) != 2)
+        return;
+    if (strcmp(type, "master") == 0) {
+        out->master = pid;
+        sscanf(line, "%*d master %" SCNu32 " [failed: %" SCNu32 "]", &out->reloads, &out->failures);
+    } else if (strcmp(type, "worker") == 0 && !is_old) {
+        out->worker = pid;
+    } else if (strcmp(type, "worker") == 0 && out->old_count < MAX_OLD_WORKERS) {
+        out->old[out->old_count++] = pid;
+    }
+}
+
+bool processes_read(const char *text, struct processes *out)
+{
+    bool is_old = false;
+
+    *out = (struct processes){0};
+    if (strncmp(text, "#<PID>", strlen("#<PID>")) != 0)
+        return false;
+    for (const char *line = text; line && *line; line = next_line(line)) {
+        if (*line == '#')
+            is_old = strncmp(line, "# old", strlen("# old")) == 0;
+        else
+            read_process(line, is_old, out);
+    }
+    return out->master > 0;
+}
+
+/* ---- show stat */
+
+enum column {
+    PROXY,
+    SERVER,
+    SESSIONS,
+    STATUS,
+    ADDRESS,
+    REQUESTS,
+    CONNECTION_ERRORS,
+    ACCEPTED,
+    CONNECTED,
+    USED_CONNECTIONS,
+    IDLE_CONNECTIONS,
+    BYTES_IN,
+    BYTES_OUT,
+    RESPONSES, /* Followed by the columns of the other status classes. */
+    COLUMNS = RESPONSES + STATUS_CLASSES,
+};
+
+static const char *const names[COLUMNS] = {
+    "pxname", "svname",   "scur",     "status",        "addr",     "req_tot",
+    "econ",   "conn_tot", "connect",  "used_conn_cur", "srv_icur", "bin",
+    "bout",   "hrsp_2xx", "hrsp_3xx", "hrsp_4xx",      "hrsp_5xx"};
+
+enum { MAX_FIELDS = 256 };
+
+/* Maps each CSV field to its column, or to COLUMNS if it is not needed. */
+struct header {
+    enum column column[MAX_FIELDS];
+};
+
+struct line {
+    char fields[COLUMNS][MAX_FIELD_BYTES];
+};
+
+/* Fields with commas are quoted. None of the needed fields has any, but descriptions before them
+ * may. */
+static void read_line(const char *line, const struct header *header, struct line *out)
+{
+    size_t lens[COLUMNS + 1] = {0};
+    bool is_quoted = false;
+
+    for (size_t at = 0; *line && *line != '\n' && at < MAX_FIELDS; line++) {
+        enum column column = header->column[at];
+
+        if (*line == '"')
+            is_quoted = !is_quoted;
+        else if (*line == ',' && !is_quoted)
+            at++;
+        else if (column != COLUMNS && lens[column] < MAX_FIELD_BYTES - 1)
+            out->fields[column][lens[column]++] = *line;
+    }
+    for (size_t i = 0; i < COLUMNS; i++)
+        out->fields[i][lens[i]] = '\0';
+}
+
+static enum column column_of(const char *name, size_t len)
+{
+    for (size_t i = 0; i < COLUMNS; i++)
+        if (strlen(names[i]) == len && memcmp(names[i], name, len) == 0)
+            return (enum column)i;
+    return COLUMNS;
+}
+
+/* Return false if a column is missing. */
+static bool read_header(const char *text, struct header *out)
+{
+    size_t found = 0;
+
+    for (size_t at = 0; at < MAX_FIELDS; at++) {
+        size_t len = strcspn(text, ",\n");
+
+        out->column[at] = column_of(text, len);
+        found += out->column[at] != COLUMNS;
+        text += len + (text[len] == ',');
+    }
+    return found == COLUMNS;
+}
+
+static bool read_address(const char *text, struct server_row *out)
+{
+    const char *colon = strrchr(text, ':');
+    size_t len = colon ? (size_t)(colon - text) : 0;
+
+    if (len == 0 || len >= sizeof out->address)
+        return false;
+    memcpy(out->address, text, len);
+    out->address[len] = '\0';
+    out->port = (uint32_t)strtoul(colon + 1, NULL, 10);
+    return true;
+}
+
+static bool read_server(const struct line *line, struct server_row *out)
+{
+    *out = (struct server_row){0};
+    if (sscanf(line->fields[PROXY], "g%" SCNu64, &out->group) != 1 ||
+        sscanf(line->fields[SERVER], "s%zu", &out->slot) != 1)
+        return false;
+    out->sessions = (uint32_t)strtoul(line->fields[SESSIONS], NULL, 10);
+    out->is_open = strncmp(line->fields[STATUS], "MAINT", strlen("MAINT")) != 0;
+    return read_address(line->fields[ADDRESS], out);
+}
+
+static uint64_t number_in(const struct line *line, size_t column)
+{
+    return strtoull(line->fields[column], NULL, 10);
+}
+
+/* A backend's row follows its servers' rows and completes the sum. */
+static void add_traffic(const struct line *line, const struct stat_reader *reader,
+                        struct traffic_row *sum)
+{
+    uint64_t group;
+
+    if (sscanf(line->fields[PROXY], "g%" SCNu64, &group) != 1)
+        return;
+    if (group != sum->seq)
+        *sum = (struct traffic_row){.of = TRAFFIC_OF_GROUP, .seq = group};
+    if (strcmp(line->fields[SERVER], "BACKEND") != 0) {
+        for (size_t i = 0; i < STATUS_CLASSES; i++)
+            sum->responses[i] += number_in(line, RESPONSES + i);
+        sum->open_connections +=
+            number_in(line, USED_CONNECTIONS) + number_in(line, IDLE_CONNECTIONS);
+        return;
+    }
+    sum->requests = number_in(line, REQUESTS);
+    sum->connection_errors = number_in(line, CONNECTION_ERRORS);
+    sum->connections = number_in(line, CONNECTED);
+    reader->traffic(reader->context, sum);
+}
+
+static void read_listener(const struct line *line, const struct stat_reader *reader)
+{
+    struct traffic_row row = {.of = TRAFFIC_OF_LISTENER};
+
+    if (sscanf(line->fields[PROXY], "l%" SCNu64, &row.seq) != 1)
+        return;
+    row.connections = number_in(line, ACCEPTED);
+    row.open_connections = number_in(line, SESSIONS);
+    row.bytes = number_in(line, BYTES_IN) + number_in(line, BYTES_OUT);
+    reader->traffic(reader->context, &row);
+}
+
+static void read_info(const char *text, const struct stat_reader *reader)
+{
+    static const char name[] = "\nDroppedLogs: ";
+    const char *at = strstr(text, name);
+    struct traffic_row row = {.of = TRAFFIC_OF_PROCESS};
+
+    if (!at)
+        return;
+    row.dropped_lines = strtoull(at + strlen(name), NULL, 10);
+    reader->traffic(reader->context, &row);
+}
+
+bool shape_read(const char *text, char out[SHAPE_CHARS + 1])
+{
+    static const char before[] = "\nshape,";
+    const char *at = strstr(text, before);
+
+    if (!at || strcspn(at + strlen(before), ",\n") != SHAPE_CHARS)
+        return false;
+    memcpy(out, at + strlen(before), SHAPE_CHARS);
+    out[SHAPE_CHARS] = '\0';
+    return true;
+}
+
+bool stat_read(const char *text, const struct stat_reader *reader)
+{
+    struct header header;
+    struct line fields;
+    struct server_row row;
+    struct traffic_row sum = {0};
+    const char *line;
+
+    if (strncmp(text, "# ", 2) != 0 || !read_header(text + 2, &header))
+        return false;
+    for (line = next_line(text); line && *line && *line != '\n'; line = next_line(line)) {
+        read_line(line, &header, &fields);
+        if (read_server(&fields, &row))
+            reader->server(reader->context, &row);
+        add_traffic(&fields, reader, &sum);
+        read_listener(&fields, reader);
+    }
+    if (line)
+        read_info(line, reader);
+    return true;
+}
+
+/* ---- show sess */
+
+bool session_read(const char **text, struct session_row *out)
+{
+    while (*text && **text) {
+        /* Copy the line, or sscanf() would call strlen() on the whole response each time. */
+        char line[MAX_FIELD_BYTES * 2];
+        struct session_row row = {0};
+        int count;
+
+        snprintf(line, sizeof line, "%.*s", (int)strcspn(*text, "\n"), *text);
+        *text = next_line(*text);
+        count =
+            sscanf(line, "%" SCNx64 ": proto=%*s src=%*s fe=l%" SCNu64 " be=g%" SCNu64 " srv=s%zu",
+                   &row.id, &row.listener, &row.group, &row.slot);
+        if (count < 2)
+            continue;
+        if (count < 4)
+            row.group = 0;
+        *out = row;
+        return true;
+    }
+    return false;
+}

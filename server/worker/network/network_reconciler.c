@@ -1,0 +1,97 @@
+#include "server/worker/network/network_reconciler.h"
+
+#include <errno.h>
+#include <linux/netfilter.h>
+#include <net/if.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "server/worker/network/network_listeners.h"
+#include "server/worker/network/network_record.h"
+#include "server/worker/network/nft.h"
+
+struct reconciler {
+    char *dir;
+    char bridge[IF_NAMESIZE]; /* As of the last round. Empty if the worker has no network. */
+    bool knows_listeners;
+    /* The listeners that the table has, or will have when it is created. */
+    struct buffer listeners;
+};
+
+/* Without a bridge there is no table, and the next task creates it correctly. */
+static bool is_outdated(const struct reconciler *reconciler, const struct buffer *listeners)
+{
+    return *reconciler->bridge && if_nametoindex(reconciler->bridge) != 0 &&
+           (!reconciler->knows_listeners || !buffer_equals(listeners, &reconciler->listeners) ||
+            !nft_has_table(NFPROTO_IPV4, reconciler->bridge));
+}
+
+/* The last task removes the bridge under the lock, and no table may be created after that. */
+static int apply(struct worker_net *net, char **out_problem)
+{
+    int r = worker_net_lock(net);
+
+    if (r < 0)
+        return r == -ENOENT ? 0 : err_new(r);
+    r = if_nametoindex(net->name) != 0 ? records_apply(net, out_problem) : 0;
+    return r < 0 ? err_up(r) : r;
+}
+
+static int check(struct reconciler *reconciler, struct worker_net *net, char **out_problem)
+{
+    scope(buffer_fini) struct buffer listeners = {0};
+    int r = 0;
+
+    network_listeners_read(&listeners);
+    if (is_outdated(reconciler, &listeners))
+        r = apply(net, out_problem);
+    reconciler->knows_listeners = r == 0;
+    buffer_clear(&reconciler->listeners);
+    buffer_append(&reconciler->listeners, listeners.base, listeners.len);
+    return r < 0 ? err_up(r) : r;
+}
+
+static char *reconcile(void *context, const struct map_round *round)
+{
+    struct reconciler *reconciler = context;
+    scope(worker_net_free) struct worker_net *net = NULL;
+    bool has_net = worker_net_find(reconciler->dir, &net) == 0;
+    char *problem = NULL;
+    int r = 0;
+
+    snprintf(reconciler->bridge, sizeof reconciler->bridge, "%s", has_net ? net->name : "");
+    if (has_net && (round->is_check || !reconciler->knows_listeners))
+        r = check(reconciler, net, &problem);
+    return r < 0 ? mem_format("%s (%s)", strerror(-r), err_trace()) : problem;
+}
+
+static bool has_drifted(void *context)
+{
+    const struct reconciler *reconciler = context;
+    scope(buffer_fini) struct buffer listeners = {0};
+
+    if (!*reconciler->bridge)
+        return false;
+    network_listeners_read(&listeners);
+    return !buffer_equals(&listeners, &reconciler->listeners) ||
+           is_outdated(reconciler, &listeners);
+}
+
+static void close_reconciler(void *context)
+{
+    struct reconciler *reconciler = context;
+
+    buffer_fini(&reconciler->listeners);
+    free(reconciler->dir);
+    free(reconciler);
+}
+
+struct map_reconciler network_reconciler(const char *dir)
+{
+    struct reconciler *reconciler = mem_new(struct reconciler);
+
+    reconciler->dir = mem_string(dir);
+    return (struct map_reconciler){"rules", reconcile, close_reconciler, reconciler, has_drifted};
+}

@@ -1,0 +1,252 @@
+#include "server/worker/network/routes/route_plan.h"
+
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/endian.h"
+#include "proto/base/mem.h"
+#include "proto/codec/message.h"
+#include "proto/network/map_merge.h"
+#include "server/worker/network/filter/filter_rules.h"
+
+enum {
+    VPC_PREFIX_BITS = 10,
+};
+
+/* ---- choosing the kind of route */
+
+static bool is_on_segment(const Network__Host *host, uint32_t own, uint32_t other)
+{
+    uint32_t prefix = host->segment_prefix;
+
+    return prefix > 0 && prefix < 32 && (own ^ other) >> (32 - prefix) == 0;
+}
+
+static bool share_segment(const Network__Peer *a, const Network__Peer *b)
+{
+    uint32_t one, other;
+
+    return ipv4_parse(a->address, &one) && ipv4_parse(b->address, &other) &&
+           is_on_segment(a->host, one, other) && is_on_segment(b->host, other, one);
+}
+
+static bool has_overlay(const Network__Host *host)
+{
+    return host->overlay_key.len == OVERLAY_KEY_BYTES && host->overlay_port > 0 &&
+           host->overlay_port <= UINT16_MAX;
+}
+
+static bool requires_overlay(const Network__Peer *peer)
+{
+    return peer->host->overlay == NETWORK__OVERLAY__OVERLAY_ALWAYS;
+}
+
+enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__Peer *b)
+{
+    bool both_have_overlay = has_overlay(a->host) && has_overlay(b->host);
+
+    if (requires_overlay(a) || requires_overlay(b))
+        return both_have_overlay ? PEER_ROUTE_OVERLAY : PEER_ROUTE_BLOCKED;
+    if (share_segment(a, b))
+        return PEER_ROUTE_DIRECT;
+    return both_have_overlay ? PEER_ROUTE_OVERLAY : PEER_ROUTE_EXTERNAL;
+}
+
+bool peer_route_keeps_sources(const struct peer_route *peer_route)
+{
+    return peer_route->kind == PEER_ROUTE_DIRECT || peer_route->kind == PEER_ROUTE_OVERLAY ||
+           peer_route->machine.is_guarded;
+}
+
+/* ---- machines */
+
+/* A segment as wide as 10.64.0.0/10 would leave no free subnet, so then only the address counts. */
+static void add_segment(const Network__Peer *peer, struct subnet_set *out)
+{
+    uint32_t prefix = peer->host->segment_prefix, address, size = WORKER_SUBNET_ADDRESSES;
+
+    if (!ipv4_parse(peer->address, &address) || !vpc_has_address(address))
+        return;
+    if (prefix > VPC_PREFIX_BITS && prefix < WORKER_SUBNET_PREFIX)
+        size = 1U << (32 - prefix);
+    for (uint32_t at = 0; at < size; at += WORKER_SUBNET_ADDRESSES)
+        subnet_set_add(out, address / size * size + at);
+}
+
+void subnets_of_machines(const Network__Map *map, struct subnet_set *out)
+{
+    *out = (struct subnet_set){0};
+    for (size_t i = 0; i < map->n_peers; i++)
+        add_segment(map->peers[i], out);
+}
+
+static bool is_loopback(const struct cidr *address)
+{
+    return address->is_ipv6 ? !memcmp(address->bytes, &in6addr_loopback, sizeof in6addr_loopback)
+                            : address->bytes[0] == IN_LOOPBACKNET;
+}
+
+static bool machine_has(const struct machine_addresses *machine, uint32_t address)
+{
+    for (size_t i = 0; i < machine->count; i++)
+        if (machine->list[i] == address)
+            return true;
+    return false;
+}
+
+static void machine_add(struct machine_addresses *machine, uint32_t address)
+{
+    machine->list = message_array_grow(machine->list, machine->count, sizeof address);
+    machine->list[machine->count++] = address;
+}
+
+static void add_address(struct machine_addresses *machine, const char *text)
+{
+    uint32_t address;
+
+    if (ipv4_parse(text, &address) && address != INADDR_ANY && address >> 24 != IN_LOOPBACKNET &&
+        !machine_has(machine, address))
+        machine_add(machine, address);
+}
+
+static void add_worker(struct machine_addresses *machine, const Network__Peer *peer)
+{
+    add_address(machine, peer->address);
+    machine->is_guarded = peer->n_group_ids > 0;
+}
+
+static void add_node(struct machine_addresses *machine, const Network__Node *node)
+{
+    for (size_t i = 0; i < node->n_listeners; i++) {
+        if (!listener_is_guarded(node->listeners[i]))
+            continue;
+        add_address(machine, node->listeners[i]->address);
+        machine->is_guarded = true;
+    }
+}
+
+/* ---- building the plan */
+
+static int compare_seq(const void *key, const void *item)
+{
+    uint64_t seq = *(const uint64_t *)key, other = ((const struct peer_route *)item)->peer->seq;
+
+    return (seq > other) - (seq < other);
+}
+
+static void add_nodes(const Network__Layout *layout, const Network__Peer *own,
+                      struct route_plan *route_plan)
+{
+    for (size_t i = 0; i < layout->n_nodes; i++) {
+        const Network__Node *node = layout->nodes[i];
+        struct peer_route *peer_route = bsearch(&node->worker_seq, route_plan->list,
+                                                route_plan->count, sizeof *peer_route, compare_seq);
+
+        if (peer_route)
+            add_node(&peer_route->machine, node);
+        else if (node->worker_seq == own->seq)
+            add_node(&route_plan->machine, node);
+    }
+}
+
+/* In 0.1.0, tasks reached other hosts from their own host's address, which also works where the
+ * overlay's port is closed or the segment drops foreign addresses. An upgrade keeps this until
+ * users opt in to more. */
+static void omit_machine_addresses(const Network__Peer *own, struct route_plan *route_plan)
+{
+    for (size_t i = 0; i < route_plan->count; i++)
+        if (!requires_overlay(own) && !requires_overlay(route_plan->list[i].peer))
+            route_plan->list[i].machine.count = 0;
+}
+
+static bool is_shared(const struct route_plan *route_plan, const struct peer_route *peer_route,
+                      uint32_t address)
+{
+    for (const struct peer_route *other = route_plan->list;
+         other < route_plan->list + route_plan->count; other++)
+        if (other != peer_route && machine_has(&other->machine, address))
+            return true;
+    return machine_has(&route_plan->machine, address);
+}
+
+/* It is unknown which of several nodes holds an address that they share, and the overlay would
+ * always pick the same one. So such an address is reached outside the overlay, like any external
+ * address. */
+static void omit_shared_addresses(struct route_plan *route_plan)
+{
+    struct machine_addresses *kept = mem_new_array(struct machine_addresses, route_plan->count);
+
+    for (size_t i = 0; i < route_plan->count; i++) {
+        const struct peer_route *peer_route = &route_plan->list[i];
+
+        kept[i].is_guarded = peer_route->machine.is_guarded;
+        for (size_t j = 0; j < peer_route->machine.count; j++) {
+            uint32_t address = peer_route->machine.list[j];
+            bool is_worker_address =
+                !peer_route->address.is_ipv6 && address == be32_get(peer_route->address.bytes);
+
+            if (peer_route->kind != PEER_ROUTE_OVERLAY || is_worker_address ||
+                !is_shared(route_plan, peer_route, address))
+                machine_add(&kept[i], address);
+        }
+    }
+    for (size_t i = 0; i < route_plan->count; i++) {
+        free(route_plan->list[i].machine.list);
+        route_plan->list[i].machine = kept[i];
+    }
+    free(kept);
+}
+
+void route_plan_build(const Network__Map *map, const Network__Peer *own,
+                      const struct interface_addresses *local_addresses, struct route_plan *out)
+{
+    struct subnet_set machine_subnets;
+
+    subnets_of_machines(map, &machine_subnets);
+    *out = (struct route_plan){.subnet = own->host->subnet,
+                               .list = mem_new_array(struct peer_route, map->n_peers)};
+    add_worker(&out->machine, own);
+    for (size_t i = 0; i < map->n_peers; i++) {
+        struct peer_route peer_route = {.peer = map->peers[i]};
+        uint32_t subnet = peer_route.peer->host->subnet;
+
+        if (peer_route.peer == own || !worker_subnet_is_valid(subnet) ||
+            subnet_set_has(&machine_subnets, subnet) ||
+            !cidr_of_address(peer_route.peer->address, &peer_route.address) ||
+            is_loopback(&peer_route.address) ||
+            interface_address_find(local_addresses, &peer_route.address))
+            continue;
+        peer_route.kind = peer_route_between(own, peer_route.peer);
+        add_worker(&peer_route.machine, peer_route.peer);
+        out->list[out->count++] = peer_route;
+    }
+    add_nodes(map->layout, own, out);
+    omit_shared_addresses(out);
+    if (layout_is_open(map->layout))
+        omit_machine_addresses(own, out);
+}
+
+void route_plan_free(struct route_plan route_plan)
+{
+    for (size_t i = 0; i < route_plan.count; i++)
+        free(route_plan.list[i].machine.list);
+    free(route_plan.list);
+    free(route_plan.machine.list);
+}
+
+void route_plan_mark_manual(struct route_plan *route_plan, const struct subnet_set *manual)
+{
+    for (size_t i = 0; i < route_plan->count; i++)
+        route_plan->list[i].is_manual =
+            subnet_set_has(manual, route_plan->list[i].peer->host->subnet);
+}
+
+size_t route_plan_count(const struct route_plan *route_plan, enum peer_route_kind kind)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < route_plan->count; i++)
+        count += route_plan->list[i].kind == kind;
+    return count;
+}
