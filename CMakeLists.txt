@@ -15,8 +15,8 @@ pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.75)
-pkg_check_modules(CURL REQUIRED libcurl>=7.85) # Its headers: server/manager/gateway/curl_library.h loads it.
-find_path(SNAPPY_HEADERS snappy-c.h REQUIRED) # Likewise: server/manager/prometheus/receiver.c. Of libsnappy-dev.
+pkg_check_modules(CURL REQUIRED libcurl>=7.85) # Its headers: server/manager/services/gateway/curl_library.h loads it.
+find_path(SNAPPY_HEADERS snappy-c.h REQUIRED) # Likewise: server/manager/services/prometheus/receiver.c. Of libsnappy-dev.
 pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
@@ -109,7 +109,7 @@ foreach(layer api manager worker lab setup)
 endforeach()
 
 # Only these files get the version, so that a new one does not recompile the others.
-set_source_files_properties(proto/level/version.c server/manager/prometheus/receiver.c server/net/grpc/grpc_client.c
+set_source_files_properties(proto/level/version.c server/manager/services/prometheus/receiver.c server/net/grpc/grpc_client.c
     PROPERTIES COMPILE_DEFINITIONS CAIS_VERSION="${PROJECT_VERSION}")
 
 if(EXISTS ${PROJECT_SOURCE_DIR}/server/main.c)

@@ -16,7 +16,7 @@
 #include "proto/base/must.h"
 #include "proto/base/text.h"
 #include "server/base/log.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/crash_handler.h"
 #include "storage/files/file.h"
 

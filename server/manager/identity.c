@@ -8,7 +8,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "storage/log.h"
 
 enum {

@@ -4,8 +4,8 @@
  */
 #pragma once
 
+#include "server/manager/consensus/members/member.h"
 #include "server/manager/manager_options.h"
-#include "server/manager/members/member.h"
 #include "storage/env/env.h"
 
 enum { MANAGER_CLUSTER_CHARS = 65 }; /* Size of a cluster name, including the NUL. */

@@ -8,7 +8,7 @@
 #include "proto/level/level.h"
 #include "proto/limits/consensus.h"
 #include "server/base/settings.h"
-#include "server/manager/core/core.h"
+#include "server/manager/consensus/core/core.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
 

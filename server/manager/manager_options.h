@@ -9,7 +9,7 @@
 
 #include "server/base/flags.h"
 #include "server/disk/disk_options.h"
-#include "server/manager/backups/backup_options.h"
+#include "server/manager/services/backups/backup_options.h"
 
 struct manager_options {
     char **arguments; /* Storage that the strings point into. */

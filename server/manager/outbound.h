@@ -4,12 +4,12 @@
  */
 #pragma once
 
-#include "server/manager/controllers/runner.h"
-#include "server/manager/events/events.h"
+#include "server/manager/consensus/members/member.h"
 #include "server/manager/manager_options.h"
-#include "server/manager/members/member.h"
-#include "server/manager/notifications/notifications.h"
-#include "server/manager/prometheus/remote_write.h"
+#include "server/manager/services/events/events.h"
+#include "server/manager/services/notifications/notifications.h"
+#include "server/manager/services/prometheus/remote_write.h"
+#include "server/manager/services/runner.h"
 
 /* Initialize to all zeroes. The counts may be read before opening and after closing. */
 struct outbound {

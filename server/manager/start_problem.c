@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/level/level.h"
 #include "server/api/state/tables.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "storage/log.h"
 
 static int find_damage(struct env *env, uint64_t *out_index)

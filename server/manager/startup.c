@@ -14,9 +14,9 @@
 #include "proto/level/level.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
-#include "server/manager/core/visibility.h"
-#include "server/manager/members/join.h"
-#include "server/manager/raft/raft_node.h"
+#include "server/manager/consensus/core/visibility.h"
+#include "server/manager/consensus/members/join.h"
+#include "server/manager/consensus/raft/raft_node.h"
 #include "server/manager/start_problem.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
@@ -80,7 +80,7 @@ static int recover(const struct manager_options *options, struct env *env,
              self->member.name, index);
     printf("The manager %s is now the only member of its cluster, with all its data up to index "
            "%" PRIu64 ".\nStart it without --recover. The lost managers must not be started again: "
-                      "give them empty directories\nand let them join.\n",
+           "give them empty directories\nand let them join.\n",
            self->member.name, index);
     return STARTUP_DONE;
 }

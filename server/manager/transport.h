@@ -5,11 +5,11 @@
  */
 #pragma once
 
+#include "server/manager/consensus/members/inquiries.h"
+#include "server/manager/consensus/members/peers.h"
 #include "server/manager/core_loop.h"
-#include "server/manager/impair/blackout.h"
-#include "server/manager/members/inquiries.h"
-#include "server/manager/members/peers.h"
 #include "server/manager/remote/remote.h"
+#include "server/manager/services/experiments/blackout.h"
 
 struct transport {
     struct core_loop *core_loop; /* The core's loop. Once it has ended, frames are dropped. */

@@ -16,7 +16,7 @@
 #include "proto/codec/message.h"
 #include "server/api/operator/cost/range.h"
 #include "server/api/render.h"
-#include "server/manager/cost/cost_report.h"
+#include "server/manager/services/cost/cost_report.h"
 
 enum { ZONES = 3, BEGIN_S = 1700006400 };
 

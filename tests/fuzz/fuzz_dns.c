@@ -6,7 +6,7 @@
 #include "proto/base/must.h"
 #include "server/api/cloudmap/tables_write.h"
 #include "server/api/state/tables_write.h"
-#include "server/manager/controllers/dns_answer.h"
+#include "server/manager/services/dns/dns_answer.h"
 
 static struct dns_answerer *oracle;
 

@@ -6,7 +6,7 @@
 
 #include "proto/base/must.h"
 #include "server/api/state/tables.h"
-#include "server/manager/raft/raft_internal.h"
+#include "server/manager/consensus/raft/raft_internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

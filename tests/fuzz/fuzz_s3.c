@@ -5,7 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/api/s3/api.h"
-#include "server/manager/gateway/s3_body.h"
+#include "server/manager/services/gateway/s3_body.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -74,7 +74,7 @@ LAYERS = (
     ("storage/env/a.c", '#include "proto/limits.h"\n#include <lmdb.h>\n', None),
     ("scheduler/a.c", '#include "storage/env/env.h"\n', "scheduler may not use storage"),
     ("proto/base/a.c", '#include "proto/limits.h"\n', "proto/base may not use proto"),
-    ("server/worker/a.c", '#include "server/manager/core/call.h"\n', "server/worker may not use server/manager"),
+    ("server/worker/a.c", '#include "server/manager/consensus/core/call.h"\n', "server/worker may not use server/manager"),
     ("server/worker/a.c", '#include "storage/env/env.h"\n', None),
     ("server/net/a.c", '#include "storage/files/file.h"\n', None),
     ("server/api/a.c", '#include "storage/files/file.h"\n', "server/api may not use storage/files"),
@@ -85,7 +85,7 @@ LAYERS = (
     ("server/api/ecs/task/read.c", "#include <time.h>\n", "is pure"),
     ("server/net/a.c", "#include <ldns/ldns.h>\n", "may not include <ldns/ldns.h>"),
     ("server/manager/a.c", "#include <raft.h>\n", "libraft's types stay"),
-    ("server/manager/raft/raft_node.c", "#include <raft.h>\n", None),
+    ("server/manager/consensus/raft/raft_node.c", "#include <raft.h>\n", None),
     ("proto/a.c", "#include <pcre2.h>\n", "which bounds the steps"),
     ("proto/codec/pattern.c", "#include <pcre2.h>\n", None),
     ("scheduler/a.c", "#include <time.h>\n", "is pure"),
@@ -96,7 +96,7 @@ LAYERS = (
     ("server/lab/a.c", '#include "tests/unit/help.h"\n', "nothing includes tests"),
     ("tests/unit/test_a.c", '#include "server/api/state/tables_write.h"\n', None),
 )
-THERE = ("proto/limits.h", "storage/files/file.h", "storage/env/env.h", "server/api/state/apply.h", "server/api/state/tables_write.h", "server/manager/core/call.h",
+THERE = ("proto/limits.h", "storage/files/file.h", "storage/env/env.h", "server/api/state/apply.h", "server/api/state/tables_write.h", "server/manager/consensus/core/call.h",
          "tests/unit/help.h")
 
 

@@ -13,21 +13,21 @@ LINES_MAX = 900
 SKIPPED = {"build", ".git", "__pycache__", ".pytest_cache"}
 # These move directories, logs and links, or files that are written piece by piece.
 RENAMES = (
-    "storage/files/", "storage/metrics/part.c", "server/cli/cmd_backup.c", "server/lab/hardware/cmd_container.c",
-    "server/lab/token.c", "server/manager/backups/backup_directory.c", "server/setup/files.c",
+    "storage/files/", "storage/metrics/part.c", "server/cli/commands/cmd_backup.c", "server/lab/hardware/cmd_container.c",
+    "server/lab/token.c", "server/manager/services/backups/backup_directory.c", "server/setup/files.c",
     "server/worker/images/", "server/worker/logs/log_file.c", "server/worker/network/network_record.c",
     "server/worker/network/network_subnet.c", "server/worker/runtime/", "server/worker/supervisor/message_file.c", "tests/",
 )
 # These run code of ours in the child.
 FORKS = (
-    "server/cli/cmd_storage.c", "server/lab/relay/", "server/worker/images/image_unpack.c",
+    "server/cli/commands/cmd_storage.c", "server/lab/relay/", "server/worker/images/image_unpack.c",
     "server/worker/network/connect/connect_proxy.c", "server/worker/oci/pause_process.c", "server/worker/remote/exec_process.c",
     "server/worker/supervisor/", "server/worker/users/task_users_check.c", "server/worker/volumes/file_systems.c", "tests/",
 )
 # These read other bases than ten, or have a syntax of their own.
 STRTOULS = (
     "proto/", "server/api/", "server/policy/", "server/cli/response_parser.c", "server/cli/logs/stored_logs.c", "server/lab/faults/kinds/steal.c",
-    "server/manager/gateway/s3_body.c", "server/worker/balancer/", "server/worker/network/connect/",
+    "server/manager/services/gateway/s3_body.c", "server/worker/balancer/", "server/worker/network/connect/",
     "server/worker/supervisor/stop_signal.c", "server/worker/volumes/file_system_settings.c", "tests/",
 )
 # call -> what to use; the second element names the folders and files where it is right.
@@ -96,7 +96,7 @@ def bare_reads(path, text):
         return
     code = without_comments(text)
     for found in re.finditer(r"\benv_read\s*\(", code):
-        yield line_of(code, found.start()), "use read_stale() or read_latest() of server/manager/core/visibility.h"
+        yield line_of(code, found.start()), "use read_stale() or read_latest() of server/manager/consensus/core/visibility.h"
 
 
 def header_shape(path, text):

@@ -8,7 +8,7 @@
 #include "proto/codec/json.h"
 #include "server/api/elbv2/targets.h"
 #include "server/api/operation.h"
-#include "server/manager/balancing/verdicts.h"
+#include "server/manager/services/balancing/verdicts.h"
 #include "tests/sim/idmap.h"
 #include "tests/sim/serve.h"
 #include "tests/sim/world.h"

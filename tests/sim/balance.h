@@ -1,7 +1,7 @@
 /*
  * Load balancers of a simulated cluster: two nodes that are always up, and the part of the leader
- * that requests verdicts (server/manager/balancing/node_calls.c). The verdict code and the tables
- * are the real ones.
+ * that requests verdicts (server/manager/services/balancing/node_calls.c). The verdict code and the
+ * tables are the real ones.
  *
  * They create their own target group, `web`, through the API. A healthy target always has requests
  * in flight; the last one ends a few seconds after the target starts draining.

@@ -7,7 +7,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/operator/tokens.h"
-#include "server/manager/members/peers.h"
+#include "server/manager/consensus/members/peers.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
 #include "tests/sim/sim_manager.h"

@@ -1,6 +1,6 @@
 /*
- * The join request of a new simulated manager. Like server/manager/members/join.h, it follows
- * redirects to the leader and retries until it is admitted or permanently refused.
+ * The join request of a new simulated manager. Like server/manager/consensus/members/join.h, it
+ * follows redirects to the leader and retries until it is admitted or permanently refused.
  */
 #pragma once
 

@@ -4,12 +4,12 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "server/manager/controllers/alarms.h"
-#include "server/manager/controllers/scaler.h"
-#include "server/manager/events/events.h"
-#include "server/manager/metrics/metric_reader.h"
-#include "server/manager/notifications/notifications.h"
-#include "server/manager/notifications/sender.h"
+#include "server/manager/services/alarms/alarms.h"
+#include "server/manager/services/events/events.h"
+#include "server/manager/services/metrics/metric_reader.h"
+#include "server/manager/services/notifications/notifications.h"
+#include "server/manager/services/notifications/sender.h"
+#include "server/manager/services/scaling/scaler.h"
 #include "tests/sim/sim_manager_internal.h"
 
 enum {

@@ -1,5 +1,5 @@
 /*
- * Hosts the controllers of a simulated manager (server/manager/controllers/controller.h): alarms,
+ * Hosts the controllers of a simulated manager (server/manager/services/controller.h): alarms,
  * scaler, events and notifications. The real runner has a thread for each; this has an event.
  *
  * The linker replaces the controllers' external dependencies (tests/CMakeLists.txt):

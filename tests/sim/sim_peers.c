@@ -7,7 +7,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/consensus.h"
-#include "server/manager/members/peers.h"
+#include "server/manager/consensus/members/peers.h"
 
 enum {
     DIAL_TIMEOUT_US = 1000 * SIM_MS,

@@ -1,6 +1,6 @@
 /*
- * The links between simulated managers, modelled on server/manager/members/peers.h. Each manager
- * dials every other, sends on the connections that it dialled and receives on those that it
+ * The links between simulated managers, modelled on server/manager/consensus/members/peers.h. Each
+ * manager dials every other, sends on the connections that it dialled and receives on those that it
  * accepted.
  *
  * This replaces peers.c, whose libuv and TLS are not simulated, and must behave the same way: the
@@ -11,7 +11,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/peer.pb-c.h"
-#include "server/manager/members/member.h"
+#include "server/manager/consensus/members/member.h"
 #include "tests/sim/net.h"
 
 struct sim_peers;

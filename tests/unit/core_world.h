@@ -17,7 +17,7 @@
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"
-#include "server/manager/core/core.h"
+#include "server/manager/consensus/core/core.h"
 
 #ifndef WORLD_CORES /* 1 to 3. */
 #define WORLD_CORES 3

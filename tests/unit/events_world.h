@@ -1,6 +1,7 @@
 /*
- * Rules and schedules behind the API. A fake leader does the work of server/manager/events/events.c
- * synchronously, in the test's thread and on the world's clock.
+ * Rules and schedules behind the API. A fake leader does the work of
+ * server/manager/services/events/events.c synchronously, in the test's thread and on the world's
+ * clock.
  */
 #pragma once
 
@@ -8,9 +9,9 @@
 #include "proto/codec/message.h"
 #include "server/api/events/content/document.h"
 #include "server/api/state/tables_check.h"
-#include "server/manager/events/invoker.h"
-#include "server/manager/events/router.h"
-#include "server/manager/events/timers.h"
+#include "server/manager/services/events/invoker.h"
+#include "server/manager/services/events/router.h"
+#include "server/manager/services/events/timers.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 

@@ -15,7 +15,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "server/api/state/tables.h"
-#include "server/manager/raft/raft_node.h"
+#include "server/manager/consensus/raft/raft_node.h"
 #include "tests/unit/cases.h"
 
 enum { SERVERS_MAX = 7, DELAY_MS = 1 };

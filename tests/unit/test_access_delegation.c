@@ -3,7 +3,7 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/unsupported.h"
-#include "server/manager/logs/destination.h"
+#include "server/manager/services/logs/destination.h"
 #include "tests/unit/access_world.h"
 
 static void refused_as(const struct login *login, const char *name, const char *request,

@@ -3,8 +3,8 @@
 #include <time.h>
 
 #include "server/api/cloudwatch/alarms/tables.h"
-#include "server/manager/controllers/alarms_scan.h"
-#include "server/manager/metrics/metrics.h"
+#include "server/manager/services/alarms/alarms_scan.h"
+#include "server/manager/services/metrics/metrics.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/target_world.h"
 

@@ -9,7 +9,7 @@
 
 #include "proto/base/mem.h"
 #include "server/api/cloudtrail/lookup.h"
-#include "server/manager/audit/audit_trail.h"
+#include "server/manager/services/audit/audit_trail.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 

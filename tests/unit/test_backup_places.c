@@ -11,8 +11,8 @@
 
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
-#include "server/manager/backups/backup_directory.h"
-#include "server/manager/backups/backup_target.h"
+#include "server/manager/services/backups/backup_directory.h"
+#include "server/manager/services/backups/backup_target.h"
 #include "storage/backup.h"
 #include "storage/databases.h"
 #include "tests/unit/cases.h"

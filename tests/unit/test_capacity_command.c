@@ -8,7 +8,7 @@
 
 #include "proto/base/mem.h"
 #include "server/base/log.h"
-#include "server/manager/controllers/capacity_command.h"
+#include "server/manager/services/capacity/capacity_command.h"
 #include "tests/unit/cases.h"
 
 static char logged[2048];

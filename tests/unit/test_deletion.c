@@ -6,7 +6,7 @@
 #include <regex.h>
 
 #include "proto/level/level.h"
-#include "server/manager/notifications/outbox.h"
+#include "server/manager/services/notifications/outbox.h"
 #include "storage/record.h"
 #include "tests/unit/access_world.h"
 #include "tests/unit/events_world.h"

@@ -3,7 +3,7 @@
  * the remaining work. */
 #include "server/api/ecr/tables_write.h"
 #include "server/api/events/tables_write.h"
-#include "server/manager/events/timers.h"
+#include "server/manager/services/events/timers.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/queue_world.h"
 

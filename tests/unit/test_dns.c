@@ -4,8 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "server/manager/controllers/dns_answer.h"
-#include "server/manager/controllers/dns_server.h"
+#include "server/manager/services/dns/dns_answer.h"
+#include "server/manager/services/dns/dns_server.h"
 #include "server/net/address.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"

@@ -9,7 +9,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "server/manager/core/fatal_note.h"
+#include "server/manager/consensus/core/fatal_note.h"
 #include "server/manager/crash_handler.h"
 #include "tests/unit/cases.h"
 

@@ -7,7 +7,7 @@
 #include "proto/task/task_network.h"
 #include "proto/vpc.pb-c.h"
 #include "server/api/cloudwatch/metric_list.h"
-#include "server/manager/metrics/metric_answers.h"
+#include "server/manager/services/metrics/metric_answers.h"
 #include "storage/record.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"

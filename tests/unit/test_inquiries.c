@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "server/manager/members/inquiries.h"
+#include "server/manager/consensus/members/inquiries.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/loop.h"
 

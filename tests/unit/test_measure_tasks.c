@@ -3,8 +3,8 @@
 
 #include "proto/base/hex.h"
 #include "proto/worker.pb-c.h"
-#include "server/manager/metrics/enhanced.h"
-#include "server/manager/metrics/metric_answers.h"
+#include "server/manager/services/metrics/enhanced.h"
+#include "server/manager/services/metrics/metric_answers.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/scratch.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/rng.h"
-#include "server/manager/members/member.h"
+#include "server/manager/consensus/members/member.h"
 #include "tests/unit/cases.h"
 
 #define KEY "0123456789abcdef0123456789abcdef"

@@ -6,8 +6,8 @@
 #include "proto/codec/message.h"
 #include "proto/metrics.pb-c.h"
 #include "server/api/render.h"
-#include "server/manager/metrics/metrics.h"
-#include "server/manager/metrics/missed.h"
+#include "server/manager/services/metrics/metrics.h"
+#include "server/manager/services/metrics/missed.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 

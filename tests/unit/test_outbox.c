@@ -3,7 +3,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits/sns.h"
 #include "server/api/sns/tables.h"
-#include "server/manager/notifications/outbox.h"
+#include "server/manager/services/notifications/outbox.h"
 #include "tests/unit/apply_world.h"
 
 #define TOPIC "arn:aws:sns:us-east-1:000000000000:web"

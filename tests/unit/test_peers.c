@@ -6,7 +6,7 @@
 
 #include "proto/base/endian.h"
 #include "proto/limits/consensus.h"
-#include "server/manager/members/peers.h"
+#include "server/manager/consensus/members/peers.h"
 #include "server/net/address.h"
 #include "server/net/grpc/frame.h"
 #include "server/net/stream.h"

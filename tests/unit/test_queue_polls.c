@@ -2,7 +2,7 @@
 #include "proto/limits/api.h"
 #include "proto/sqs.pb-c.h"
 #include "server/api/sqs/errors.h"
-#include "server/manager/queues/polls.h"
+#include "server/manager/services/queues/polls.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
-#include "server/manager/prometheus/receiver.h"
+#include "server/manager/services/prometheus/receiver.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 

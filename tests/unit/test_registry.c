@@ -6,7 +6,7 @@
 #include "proto/limits/api.h"
 #include "server/api/sts/session.h"
 #include "server/base/random_bytes.h"
-#include "server/manager/gateway/image_registry.h"
+#include "server/manager/services/gateway/image_registry.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 

@@ -3,8 +3,8 @@
 #include <time.h>
 
 #include "proto/base/mem.h"
-#include "proto/schedule/schedule.h"
-#include "proto/schedule/time_zone_file.h"
+#include "proto/cron/schedule.h"
+#include "proto/cron/time_zone_file.h"
 #include "tests/unit/cases.h"
 
 static int64_t instant(const char *text)

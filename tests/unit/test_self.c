@@ -7,8 +7,8 @@
 
 #include "proto/base/mem.h"
 #include "server/api/state/tables.h"
+#include "server/manager/consensus/members/join.h"
 #include "server/manager/identity.h"
-#include "server/manager/members/join.h"
 #include "tests/unit/cases.h"
 
 static const struct manager_options GOOD = {

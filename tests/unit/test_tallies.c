@@ -10,9 +10,9 @@
 #include "proto/metrics.pb-c.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/manager/core_loop.h"
-#include "server/manager/logs/counted.h"
-#include "server/manager/logs/tallies.h"
-#include "server/manager/metrics/missed.h"
+#include "server/manager/services/logs/counted.h"
+#include "server/manager/services/logs/tallies.h"
+#include "server/manager/services/metrics/missed.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 

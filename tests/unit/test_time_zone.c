@@ -4,7 +4,7 @@
 #include <time.h>
 
 #include "proto/base/rng.h"
-#include "proto/schedule/time_zone_file.h"
+#include "proto/cron/time_zone_file.h"
 #include "tests/unit/cases.h"
 
 enum { INSTANTS = 2000, YEAR_S = 365 * 86400, HOUR_S = 3600 };

@@ -4,7 +4,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/prometheus.pb-c.h"
-#include "server/manager/prometheus/write_request.h"
+#include "server/manager/services/prometheus/write_request.h"
 #include "tests/unit/cases.h"
 
 enum { AT_S = 1700000040 };

@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "proto/cron/schedule.h"
+#include "proto/cron/time_zone_file.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/limits/scaling.h"
 #include "proto/scaling.pb-c.h"
-#include "proto/schedule/schedule.h"
-#include "proto/schedule/time_zone_file.h"
 #include "server/api/autoscaling/api.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/steps.h"

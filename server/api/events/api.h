@@ -2,7 +2,7 @@
  * The operations and commands of EventBridge. operations.c has a row for each.
  *
  * content/ has the event format and pattern matching, targets/ invokes each kind of target, and
- * flow/ is how apply moves events from the bus to targets. Schedules (server/api/scheduler) share
+ * flow/ is how apply moves events from the bus to targets. Schedules (server/api/eventbridge_scheduler) share
  * the tables, targets/ and flow/. The leader's part is in server/manager/events.
  */
 #pragma once

@@ -3,8 +3,8 @@
 
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "proto/cron/schedule.h"
 #include "proto/limits/ecs.h"
-#include "proto/schedule/schedule.h"
 #include "server/api/events/api.h"
 #include "server/api/events/content/pattern.h"
 #include "server/api/events/names.h"

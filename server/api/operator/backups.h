@@ -1,10 +1,10 @@
 /*
  * The cluster's record of its scheduled backups, and when the next is due. Managers create backups
- * (server/manager/backups) and report them in a command, which accepts one per due time.
+ * (server/manager/services/backups) and report them in a command, which accepts one per due time.
  */
 #pragma once
 
-#include "proto/schedule/schedule.h"
+#include "proto/cron/schedule.h"
 #include "server/api/operation.h"
 
 enum {

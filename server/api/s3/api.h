@@ -6,7 +6,7 @@
  * store gets exactly the request that was authorized. Anything unknown is refused by name. So are
  * names that could cause path traversal in a file-based store, such as "a/../b".
  *
- * S3 has no protobuf messages and is not in `apis`: server/manager/gateway serves it.
+ * S3 has no protobuf messages and is not in `apis`: server/manager/services/gateway serves it.
  */
 #pragma once
 

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "server/api/eventbridge_scheduler/api.h"
 #include "server/api/events/tables.h"
-#include "server/api/scheduler/api.h"
 #include "server/api/sqs/tables_write.h"
 #include "server/api/state/apply_internal.h"
 

@@ -14,7 +14,7 @@
 #include "proto/base/must.h"
 #include "server/api/state/tables.h"
 #include "server/manager/certificates/sign.h"
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 
 /* Repeated because frames can be lost and a new leader starts without this data. */
 enum { REPORT_INTERVAL_MS = 2000 };

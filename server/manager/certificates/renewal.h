@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 #include "server/manager/certificates/credentials.h"
-#include "server/manager/core/core.h"
+#include "server/manager/consensus/core/core.h"
 
 struct renewal;
 

@@ -13,7 +13,7 @@
 #include "proto/base/mem.h"
 #include "server/api/operator/tokens.h"
 #include "server/api/state/tables.h"
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/net/tls/join_token.h"
 

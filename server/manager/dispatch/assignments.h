@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/dispatch/pending_orders.h"
 
 /* Create responses with an outcome, the leader and the term, but no orders. The caller frees the

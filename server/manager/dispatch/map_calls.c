@@ -17,7 +17,7 @@
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_pace.h"
 #include "server/net/tls/identity.h"

@@ -11,7 +11,7 @@
 #include <uv.h>
 
 #include "proto/base/bytes.h"
-#include "server/manager/core/core.h"
+#include "server/manager/consensus/core/core.h"
 #include "server/net/grpc/grpc_server.h"
 
 struct map_calls;

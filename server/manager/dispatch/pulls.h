@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 
 /* Park this worker's Pull until there are orders, or answer it if it has missed some. Takes
  * ownership of `rpc`. */

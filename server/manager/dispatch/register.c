@@ -9,7 +9,7 @@
 #include "proto/limits/rpc.h"
 #include "proto/task/quantity.h"
 #include "server/api/state/tables.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/dispatch/assignments.h"
 
 static char *instance_arn(struct txn *txn, uint64_t worker_seq)

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 
 /* Answer this Register, immediately or once its command is applied. Call within a turn. Takes
  * ownership of `rpc`. */

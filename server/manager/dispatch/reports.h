@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 
 /* Add a Report to this turn's list, or answer it immediately if it has nothing new or is too large.
  * Takes ownership of `rpc`. */

@@ -10,11 +10,11 @@
 
 #include <sys/socket.h>
 
-#include "server/manager/core/core.h"
-#include "server/manager/impair/pause_gate.h"
-#include "server/manager/logs/log_service.h"
+#include "server/manager/consensus/core/core.h"
 #include "server/manager/remote/remote.h"
 #include "server/manager/remote/task_api.h"
+#include "server/manager/services/experiments/pause_gate.h"
+#include "server/manager/services/logs/log_service.h"
 #include "server/net/tls/tls.h"
 
 struct rpc_server;

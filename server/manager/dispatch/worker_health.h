@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 
 /* Record what prevents this worker from starting tasks, or "" if nothing does. Proposed at most
  * once every few seconds per worker. */

@@ -11,7 +11,7 @@
  */
 #pragma once
 
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 
 /* On opening, read from disk whether workers have that long grace period to reconnect. */
 int worker_timeouts_load(struct core *core, struct txn *txn);

@@ -1,6 +1,6 @@
 /*
  * Internals shared by the HTTP server's files: `struct http_exchange` (one HTTP request and its
- * response), and the stages it goes through. Only server/manager/http and server/manager/gateway
+ * response), and the stages it goes through. Only server/manager/http and server/manager/services/gateway
  * include this.
  *
  * An exchange belongs to its connection's thread. It submits a `struct pending_call` to the core.
@@ -24,10 +24,10 @@
 #include "server/api/operation.h"
 #include "server/api/render.h"
 #include "server/api/sts/session.h"
+#include "server/manager/consensus/members/inquiries.h"
 #include "server/manager/http/connections.h"
 #include "server/manager/http/http_server.h"
-#include "server/manager/members/inquiries.h"
-#include "server/manager/prometheus/histogram.h"
+#include "server/manager/services/prometheus/histogram.h"
 
 enum { OPERATIONS_MAX = 640 };
 

@@ -21,9 +21,9 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-#include "server/manager/core/call.h"
-#include "server/manager/gateway/gateway.h"
+#include "server/manager/consensus/core/call.h"
 #include "server/manager/http/https.h"
+#include "server/manager/services/gateway/gateway.h"
 #include "storage/env/env.h"
 
 struct api;

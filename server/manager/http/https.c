@@ -11,7 +11,7 @@
 #include "proto/base/mem.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
 #include "storage/files/file.h"

@@ -5,7 +5,7 @@
 #include "proto/base/text.h"
 #include "proto/sigv4/sigv4.h"
 #include "server/base/log.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/http_internal.h"
 

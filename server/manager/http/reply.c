@@ -5,9 +5,9 @@
 #include "proto/base/mem.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/errors.h"
-#include "server/manager/gateway/gateway.h"
 #include "server/manager/http/audit_calls.h"
 #include "server/manager/http/protocol.h"
+#include "server/manager/services/gateway/gateway.h"
 
 #define JSON_1_0 "application/x-amz-json-1.0"
 

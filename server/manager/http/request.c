@@ -19,8 +19,7 @@
 #include "server/api/sqs/api.h"
 #include "server/base/log.h"
 #include "server/base/random_bytes.h"
-#include "server/manager/console/console.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/authorize.h"
@@ -28,6 +27,7 @@
 #include "server/manager/http/fanout.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/http/unzip.h"
+#include "server/manager/services/console/console.h"
 
 #define JSON_TYPE     "application/x-amz-json-1.1"
 #define JSON_1_0_TYPE "application/x-amz-json-1.0"

@@ -6,7 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/schedule.h"
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/dispatch/worker_timeouts.h"
 
 enum {

@@ -8,7 +8,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "server/api/state/tables.h"
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 
 enum { EVERY_MS = 15 * 1000 };
 

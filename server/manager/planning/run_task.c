@@ -14,7 +14,7 @@
 #include "scheduler/placement/place.h"
 #include "server/api/command_build.h"
 #include "server/api/state/tables.h"
-#include "server/manager/core/core_internal.h"
+#include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
 

@@ -6,7 +6,7 @@
 
 #include "proto/ask.pb-c.h"
 #include "proto/state.pb-c.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 
 enum ask_find_outcome {
     ASK_FIND_REFUSED = 1,

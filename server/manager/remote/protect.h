@@ -6,7 +6,7 @@
 
 #include <uv.h>
 
-#include "server/manager/core/core.h"
+#include "server/manager/consensus/core/core.h"
 #include "server/net/grpc/grpc_server.h"
 
 struct protect_server;

@@ -10,7 +10,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/remote/protect.h"
 #include "server/manager/remote/relay.h"
 #include "server/manager/remote/remote_sessions.h"

@@ -6,7 +6,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/api/render.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 
 struct search {
     State__Service *service;

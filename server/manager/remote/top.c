@@ -7,7 +7,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "server/api/render.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/remote/service_tasks.h"
 #include "server/net/grpc/frame.h"
 

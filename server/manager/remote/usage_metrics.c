@@ -4,8 +4,8 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/view/textmap.h"
-#include "server/manager/prometheus/exposition.h"
 #include "server/manager/remote/usage_internal.h"
+#include "server/manager/services/prometheus/exposition.h"
 
 enum { NAME_BYTES = 600 };
 

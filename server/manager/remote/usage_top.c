@@ -6,7 +6,7 @@
 #include "proto/base/hex.h"
 #include "proto/limits/names.h"
 #include "server/api/render.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/remote/usage_internal.h"
 
 struct line {

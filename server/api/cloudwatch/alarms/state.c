@@ -67,7 +67,7 @@ static int publish(struct apply *a, const struct notification *notification, con
 }
 
 /* Publish to the alarm's topics. Scaling policies poll the alarm's state themselves
- * (server/manager/controllers). */
+ * (server/manager/services). */
 static int run_actions(struct apply *a, const struct alarm_change *change)
 {
     const State__Alarm *alarm = change->alarm;

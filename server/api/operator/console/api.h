@@ -3,7 +3,7 @@
  * response what would otherwise take many calls.
  *
  * CheckAccess and GetTaskOutput have no renderer, because the API front end handles them
- * (server/manager/console/console.h).
+ * (server/manager/services/console/console.h).
  */
 #pragma once
 

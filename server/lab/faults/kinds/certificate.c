@@ -11,7 +11,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "server/cli/authority/stored_authority.h"
+#include "server/cli/contact/stored_authority.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
 #include "server/net/tls/pem.h"

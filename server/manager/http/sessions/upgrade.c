@@ -10,7 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/codec/message.h"
 #include "server/api/operator/sessions.h"
-#include "server/manager/core/visibility.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/http/audit_calls.h"
 #include "server/manager/http/authorize.h"
 #include "server/manager/http/request_keys.h"

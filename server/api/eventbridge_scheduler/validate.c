@@ -1,0 +1,190 @@
+/* Validates requests about schedules and their groups. */
+#include <string.h>
+
+#include "proto/codec/message.h"
+#include "proto/cron/schedule.h"
+#include "proto/cron/time_zone_file.h"
+#include "proto/limits/ecs.h"
+#include "server/api/eventbridge_scheduler/api.h"
+#include "server/api/events/api.h"
+#include "server/api/events/content/document.h"
+#include "server/api/events/names.h"
+#include "server/api/events/targets/target.h"
+
+enum { WINDOW_MAX_MINUTES = 1440, SOURCE_CHARS = 256, DETAIL_TYPE_CHARS = 128 };
+
+#define LAST_DATE_MS                                                                               \
+    INT64_C(7258118399000) /* The end of the year 2199, as in cron expressions.                    \
+                            */
+
+void validate_schedule_names(struct check *check, const void *message)
+{
+    const ProtobufCMessage *request = message;
+    const char *group = access_text_in(request, "group_name");
+    char name[EVENTS_NAME_CHARS + 1];
+
+    if (protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "name"))
+        check_events_name(check, "Name", access_text_in(request, "name"));
+    else if (!events_arn_name(access_text_in(request, "resource_arn"), "scheduler",
+                              "schedule-group", name))
+        check_parameter(
+            check,
+            "ResourceArn is not a schedule group's ARN. Only schedule groups can have tags.");
+    if (group)
+        check_events_name(check, "GroupName", group);
+    check_length(check, "ClientToken", access_text_in(request, "client_token"),
+                 LIMIT_CLIENT_TOKEN_CHARS);
+}
+
+/* ---- schedules */
+
+static void check_times(struct check *check, const Scheduler__CreateScheduleRequest *request)
+{
+    scope(time_zone_free) struct time_zone *zone =
+        time_zone_open(request->schedule_expression_timezone);
+    const char *expression = text_or(request->schedule_expression, ""), *error;
+    struct schedule schedule;
+
+    check_length(check, "ScheduleExpression", expression, EVENTS_EXPRESSION_CHARS);
+    if (!schedule_parse(expression, &schedule, &error))
+        check_parameter(check, "Invalid Schedule Expression " QUOTED ": %s.", expression, error);
+    if (!zone)
+        check_parameter(check,
+                        "Invalid timezone " QUOTED ": it must be a name such as Europe/Lisbon.",
+                        request->schedule_expression_timezone);
+    if (request->start_date < 0 || request->start_date > LAST_DATE_MS || request->end_date < 0 ||
+        request->end_date > LAST_DATE_MS)
+        check_parameter(check, "StartDate and EndDate must be between the years 1970 and 2199.");
+    if (request->has_start_date && request->has_end_date && request->end_date < request->start_date)
+        check_parameter(check, "The StartDate you specify must come before the EndDate.");
+}
+
+static void check_window(struct check *check, const Scheduler__FlexibleTimeWindow *window)
+{
+    bool is_flexible = window && text_same(window->mode, "FLEXIBLE");
+
+    if (!is_flexible && !(window && text_same(window->mode, "OFF")))
+        check_parameter(check, "FlexibleTimeWindow needs a Mode: OFF or FLEXIBLE.");
+    else if (is_flexible != !!window->has_maximum_window_in_minutes)
+        check_parameter(
+            check,
+            "MaximumWindowInMinutes is required with the Mode FLEXIBLE, and not allowed with OFF.");
+    else
+        check_range(check, "MaximumWindowInMinutes", is_flexible, window->maximum_window_in_minutes,
+                    1, WINDOW_MAX_MINUTES);
+}
+
+static void check_bus_target(struct check *check, const Scheduler__Target *target)
+{
+    const Scheduler__EventBridgeParameters *event = target->event_bridge_parameters;
+    scope(document_free) json_t *detail = document_parse(text_or(target->input, "{}"));
+
+    if (!event || !text_or(event->source, NULL) || !text_or(event->detail_type, NULL)) {
+        check_parameter(
+            check,
+            "An event bus target must have EventBridgeParameters with Source and DetailType.");
+        return;
+    }
+    check_length(check, "Source", event->source, SOURCE_CHARS);
+    check_length(check, "DetailType", event->detail_type, DETAIL_TYPE_CHARS);
+    if (strncmp(event->source, "aws.", strlen("aws.")) == 0)
+        check_parameter(check, "Source cannot begin with aws.");
+    if (!document_is_detail(detail))
+        check_parameter(check, "The Input of an event bus target must be a JSON object nested "
+                               "fewer than 2,048 levels deep.");
+}
+
+static void check_schedule_target(struct check *check, const Scheduler__Target *target)
+{
+    scope(event_target_free) Events__Target *common = target_of_schedule(target);
+    enum target_kind kind = target_kind_of(common->arn);
+
+    if (!target || kind == TARGET_UNKNOWN || kind == TARGET_LOG_GROUP ||
+        kind == TARGET_DESTINATION) {
+        check_parameter(check,
+                        "Cais does not support the target \"%.128s\". A schedule's target must be "
+                        "an ECS cluster, SQS queue, SNS topic or the default event bus.",
+                        text_or(common->arn, ""));
+        return;
+    }
+    if (!text_or(target->role_arn, NULL))
+        check_parameter(check, "Target.RoleArn is required.");
+    check_event_target(check, common);
+    if (kind == TARGET_BUS)
+        check_bus_target(check, target);
+    else if (target->event_bridge_parameters)
+        check_parameter(check,
+                        "EventBridgeParameters are only valid if the target is the event bus.");
+}
+
+void validate_create_schedule(struct check *check, const void *message)
+{
+    const Scheduler__CreateScheduleRequest *request = message;
+    const char *action = text_or(request->action_after_completion, "NONE");
+
+    validate_schedule_names(check, request);
+    check_times(check, request);
+    check_window(check, request->flexible_time_window);
+    check_enabled_state(check, request->state);
+    if (!text_same(action, "NONE") && !text_same(action, "DELETE"))
+        check_parameter(check, "ActionAfterCompletion must be NONE or DELETE.");
+    check_length(check, "Description", request->description, EVENTS_DESCRIPTION_CHARS);
+    check_schedule_target(check, request->target);
+}
+
+void validate_update_schedule(struct check *check, const void *message)
+{
+    scope(message_free) ProtobufCMessage *request =
+        message_copy_as(&scheduler__create_schedule_request__descriptor, message);
+
+    validate_create_schedule(check, request);
+}
+
+void validate_list_schedules(struct check *check, const void *message)
+{
+    const Scheduler__ListSchedulesRequest *request = message;
+
+    if (text_or(request->group_name, NULL))
+        check_events_name(check, "GroupName", request->group_name);
+    check_length(check, "NamePrefix", request->name_prefix, EVENTS_NAME_CHARS);
+    check_enabled_state(check, request->state);
+    check_range(check, "MaxResults", request->has_max_results, request->max_results, 1,
+                EVENTS_LIST_PAGE);
+}
+
+/* ---- groups */
+
+void validate_create_schedule_group(struct check *check, const void *message)
+{
+    const Scheduler__CreateScheduleGroupRequest *request = message;
+
+    validate_schedule_names(check, request);
+    check_plain_tags(check, request->n_tags, request->tags);
+}
+
+void validate_list_schedule_groups(struct check *check, const void *message)
+{
+    const Scheduler__ListScheduleGroupsRequest *request = message;
+
+    check_length(check, "NamePrefix", request->name_prefix, EVENTS_NAME_CHARS);
+    check_range(check, "MaxResults", request->has_max_results, request->max_results, 1,
+                EVENTS_LIST_PAGE);
+}
+
+void validate_tag_schedule_group(struct check *check, const void *message)
+{
+    const Scheduler__TagResourceRequest *request = message;
+
+    validate_schedule_names(check, request);
+    check_plain_tags(check, request->n_tags, request->tags);
+}
+
+void validate_untag_schedule_group(struct check *check, const void *message)
+{
+    const Scheduler__UntagResourceRequest *request = message;
+
+    validate_schedule_names(check, request);
+    check_count(check, "TagKeys", request->n_tag_keys, LIMIT_TAGS);
+    for (size_t i = 0; i < request->n_tag_keys && !check->problem; i++)
+        check_tag_key(check, request->tag_keys[i]);
+}

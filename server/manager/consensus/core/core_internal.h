@@ -1,0 +1,243 @@
+/*
+ * struct core, and the functions shared by the files that run within its turn: those in this
+ * directory, and much of dispatch, members, planning and raft. All other code uses core.h.
+ */
+#pragma once
+
+#include <pthread.h>
+
+#include "proto/base/list.h"
+#include "proto/base/rng.h"
+#include "proto/limits/consensus.h"
+#include "proto/limits/names.h"
+#include "scheduler/view/view.h"
+#include "server/api/state/apply.h"
+#include "server/manager/certificates/manager_certificates.h"
+#include "server/manager/consensus/core/calls.h"
+#include "server/manager/consensus/core/core.h"
+#include "server/manager/consensus/core/core_fatal.h"
+#include "server/manager/consensus/core/core_level.h"
+#include "server/manager/consensus/core/core_space.h"
+#include "server/manager/consensus/core/forward.h"
+#include "server/manager/consensus/core/inbox.h"
+#include "server/manager/consensus/core/outbox.h"
+#include "server/manager/consensus/core/proposals.h"
+#include "server/manager/consensus/raft/raft_node.h"
+#include "server/manager/consensus/raft/snapshot_serve.h"
+#include "server/manager/dispatch/sessions.h"
+#include "server/manager/planning/view_feed.h"
+#include "server/manager/services/queues/polls.h"
+#include "server/manager/services/queues/queue_clock.h"
+
+struct snapshot_fetch;
+
+struct core {
+    struct core_config config;
+    struct snapshot_fetch *snapshot_fetch; /* State for fetching a snapshot from another manager. */
+    struct snapshot_serve serving;         /* State for serving snapshots to other managers. */
+    struct raft_node *raft;
+    struct view *view;
+    struct rng rng;
+    bool stopped;
+
+    struct inbox inbox;   /* Calls from other threads. */
+    struct outbox outbox; /* Frames to send after the commit. */
+
+    /* Input from other managers (core_frames.c). */
+    struct list frames;                  /* Received frames, in order. */
+    uint64_t lost_peers[LIMIT_MANAGERS]; /* Peers whose connection broke, without duplicates. */
+    size_t lost_count;
+    /* Sender and term of the last frame that was logged as refused. */
+    uint64_t refused_from, refused_term;
+
+    /* The turn. */
+    struct txn *txn; /* Between turns: the applied but uncommitted changes, or NULL. */
+    /* Last index that is applied and committed, and so visible to read transactions. */
+    uint64_t visible_index;
+    uint64_t uncommitted_since_ms; /* Since when `txn` has had uncommitted changes. */
+    size_t uncommitted_changes;    /* Number of records changed in `txn`. */
+    uint64_t map_check_at_ms;      /* When to next check how full the map is. */
+    bool commit_wanted; /* What was applied must be durable before anything more is applied. */
+    bool reader_waits;  /* Other threads must see the contents of `txn` when this turn responds. */
+    uint64_t now_ms;
+    uint64_t wall_ms;
+    struct list answered; /* Calls to complete after the commit. */
+    struct list answered_rpcs;
+    struct changes changes;
+    /* When to retry loading, while a full disk keeps `raft` and `view` NULL. */
+    uint64_t reload_at_ms;
+    unsigned reload_ms; /* The delay before that retry; 0 once a commit has succeeded. */
+    /* Calls are being finished because the disk is full, and their responses must say so. */
+    bool shutting;
+    char full_name[LIMIT_NAME_CHARS + 1]; /* This manager's name, for those responses. */
+    bool behind; /* There may be more to apply, so the next turn is due immediately. */
+
+    struct core_level level;
+    struct core_space space;
+    struct core_fatal fatal;
+    struct core_quarantine quarantine;
+    struct proposals proposals;
+    struct calls calls;
+    struct forwarding forwarding;
+    struct polls polls;
+    struct queue_clock queue_clock;
+    struct list joining;  /* Managers that have requested to join. */
+    struct list admitted; /* Joining managers to respond to after the commit. */
+
+    struct certify certify;
+
+    /* Leadership as of the last turn, to detect changes. */
+    uint64_t term;
+    bool leads;
+    bool ready;
+
+    /* Leader state. */
+    bool settings_proposed;
+    uint64_t schedule_at_ms; /* Wall time at which to run the scheduler even if nothing changed. */
+    bool view_changed;
+    uint64_t expire_at_ms;
+    /* The last worker that Expire scanned; 0 to start with the first. */
+    uint64_t expired_worker_seq;
+    uint64_t members_at_ms;      /* When to next check the members. */
+    uint64_t reservations_at_ms; /* When to next count each pool's reservations. */
+
+    /* Workers (dispatch.c). */
+    struct sessions sessions;
+    size_t connected; /* Number of connected workers, as last counted. */
+    size_t awaited;   /* How many of those have not reconnected to this leader yet. */
+    struct {
+        uint64_t started_ms, checked_ms;
+        /* When a worker last reconnected late during a mass reconnect; 0 if none has. */
+        uint64_t straggled_ms;
+        bool more;         /* More workers are silent than could be marked lost at once. */
+        uint64_t since_ms; /* When `more` became true. */
+        /* Until this time, workers that have not reconnected to this leader are not lost; 0 if
+         * there is no grace period. */
+        uint64_t return_until_ms;
+        bool is_stored; /* The disk records that the grace period is active. */
+    } worker_timeouts;
+    struct {
+        struct list queue; /* Sessions whose Pull is waiting for a response. */
+        uint64_t budget;   /* How many may be answered now. */
+        uint64_t since_ms; /* When `budget` was last updated. */
+    } informing;
+
+    /* For core_status(), guarded by `status_lock`. */
+    pthread_mutex_t status_lock;
+    struct core_status status;
+    struct member
+        published_members[LIMIT_MANAGERS];    /* The members last passed to members_changed(). */
+    bool published_reachable[LIMIT_MANAGERS]; /* Whether each of them has responded recently. */
+    size_t published_count;
+    /* Also guarded by `status_lock` (planning/reservations.h). */
+    struct managed_pool *managed_pools;
+    size_t managed_pool_count;
+};
+
+/* ---- core_send.c: output that is held until the commit */
+/* Hold a frame until the turn's commit. Copies `frame`. */
+void core_hold(struct core *core, uint64_t to, const Peer__PeerFrame *frame);
+/* core_hold() for the Raft node (raft_node_config.send). Adds the core's own fields to Appends and
+ * their results. */
+void core_hold_for_raft(void *context, uint64_t to, const Peer__PeerFrame *frame);
+/* Send the AppendEntries that may leave before the local sync (Raft 10.2.1). */
+void core_send_appends(struct core *core);
+void core_send_held(struct core *core);
+/* Respond to a worker's call after the commit. Takes ownership of `response`. */
+void core_answer_rpc(struct core *core, struct rpc *rpc, ProtobufCMessage *response);
+/* After the commit, call `done` for each answered worker call. */
+void core_complete_rpcs(struct core *core);
+
+/* ---- core_frames.c: input from other managers */
+/* Handle the received frames in order, or drop them. */
+int core_handle_frames(struct core *core);
+void core_drop_frames(struct core *core);
+/* Call after core_handle_frames(), because the frames arrived first. */
+void core_handle_lost_peers(struct core *core);
+
+/* ---- core_status.c: status published after the commit */
+/* Call config.members_changed if the members have changed. */
+void core_publish_members(struct core *core);
+void core_publish_status(struct core *core);
+
+/* ---- core_commit.c: the transaction and its commit */
+/* Begin the turn's transaction, or continue the one that is still open. */
+int core_begin(struct core *core);
+/* Return whether this turn's writes must be made durable before anything is sent, or visible to a
+ * reader. */
+bool core_must_flush(const struct core *core);
+int core_flush(struct core *core); /* Flush them, through the journal or a commit. */
+int core_commit(struct core *core);
+/* If no flush is needed: leave the transaction open if it has changes. */
+void core_keep_open(struct core *core);
+/* Return when the open transaction must be committed. */
+uint64_t core_commit_deadline(const struct core *core);
+/* Between turns, grow the map before it is full. Commits the open transaction to do so. */
+int core_grow_map(struct core *core);
+void core_final_commit(struct core *core); /* On a clean shutdown, commit what was applied. */
+
+/* ---- core_reload.c: a full disk */
+/* Open `raft` and `view` from the durable state. If the disk is still full, returns 0 and leaves
+ * them NULL. */
+int core_try_load(struct core *core);
+int core_reopen(struct core *core); /* Roll back the turn, then call core_try_load(). */
+/* Handle the turn's result `r`. -ENOSPC shuts the core down temporarily, and 0 is returned. */
+int core_handle_result(struct core *core, int r);
+/* Run a turn of a shut core, reopening it when that is due. */
+int core_shut_turn(struct core *core);
+
+/* ---- member_changes.c: operator calls about managers; manage_begin() needs a ready leader */
+int manage_begin(struct core *core, struct call *call);
+/* Return whether this manager, as leader, has recently received anything from the member. */
+bool manage_is_reachable(const struct core *core, const struct member *member);
+void manage_turn(struct core *core);
+
+/* ---- dispatch.c: workers */
+int dispatch_accept(struct core *core, struct list *arrived);
+int dispatch_turn(struct core *core);
+void dispatch_changed(struct core *core, uint64_t index, const struct change *change);
+int dispatch_lead(struct core *core);  /* Called when this manager has become a ready leader. */
+void dispatch_lose(struct core *core); /* Called when this manager has lost leadership. */
+void dispatch_stop(struct core *core);
+uint64_t dispatch_deadline(const struct core *core);
+
+/* ---- worker_certificates.c: worker certificates; needs a ready leader */
+int enrol_handle(struct core *core, struct rpc *rpc);
+
+/* ---- lead.c: work that only a ready leader does */
+int lead_turn(struct core *core);
+void lead_lose(struct core *core);
+uint64_t lead_deadline(const struct core *core);
+
+/* ---- lead_bootstrap.c: a new cluster's first commands */
+int lead_bootstrap(struct core *core);
+
+/* ---- lead_plan.c: the scheduler's plans */
+bool lead_may_plan(const struct core *core);
+void lead_plan(struct core *core);
+/* Create placements for new tasks, one for each listed worker. The caller frees the result. */
+Command__Placement **lead_placements(struct core *core, const uint64_t *worker_seqs, size_t count);
+
+/* ---- run_task.c: fill in a RunTask command, placing its tasks by the current view. *out_token
+ * holds their reservations; *out_problem is set if it is refused. */
+int lead_run_task(struct core *core, const Ecs__RunTaskRequest *request, Command__Command *command,
+                  uint64_t *out_token, Command__Problem **out_problem);
+
+/* ---- reservations.c: each pool's reservations; needs a ready leader */
+int reservations_turn(struct core *core);
+void reservations_forget(struct core *core);
+
+/* ---- lead_members.c: choosing the voters */
+int lead_members_turn(struct core *core);
+
+/* ---- admission.c: joining managers */
+int admission_turn(struct core *core);
+void admission_finish(struct core *core);
+void admission_stop(struct core *core);
+
+/* ---- view_feed.h: tables -> view */
+
+static inline struct feed_time core_feed_time(const struct core *core)
+{
+    return (struct feed_time){core->wall_ms, core->config.healthy_after_ms};
+}

@@ -1,0 +1,110 @@
+/*
+ * What the core publishes to other threads: the members and its status.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "server/manager/consensus/core/core_internal.h"
+
+/* Call with the status lock held. */
+static void update_reachable(struct core *core)
+{
+    for (size_t i = 0; i < core->published_count; i++)
+        core->published_reachable[i] =
+            core->raft && manage_is_reachable(core, &core->published_members[i]);
+}
+
+void core_publish_members(struct core *core)
+{
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+
+    if (count == core->published_count &&
+        memcmp(members, core->published_members, count * sizeof *members) == 0)
+        return;
+    pthread_mutex_lock(&core->status_lock);
+    memcpy(core->published_members, members, count * sizeof *members);
+    core->published_count = count;
+    update_reachable(core);
+    pthread_mutex_unlock(&core->status_lock);
+    if (core->config.members_changed)
+        core->config.members_changed(core->config.context, members, count);
+}
+
+bool core_has_removed(const struct core *core, uint64_t id)
+{
+    const struct member *members;
+    uint64_t index;
+    size_t count;
+
+    if (!core->raft)
+        return false;
+    members = raft_node_members(core->raft, &count, &index);
+    return raft_node_ready(core->raft) && index <= raft_node_commit_index(core->raft) &&
+           !member_find(members, count, id);
+}
+
+void core_each_member(struct core *core,
+                      void (*each)(void *context, const struct member *member, bool answers),
+                      void *context)
+{
+    pthread_mutex_lock(&core->status_lock);
+    for (size_t i = 0; i < core->published_count; i++)
+        each(context, &core->published_members[i], core->published_reachable[i]);
+    pthread_mutex_unlock(&core->status_lock);
+}
+
+static void count_member(const struct core *core, const struct member *member,
+                         struct core_status *status)
+{
+    struct manager_count *count =
+        member->role == MEMBER_VOTER ? &status->voters : &status->standbys;
+
+    count->members++;
+    if (status->leader == status->id && manage_is_reachable(core, member))
+        count->reachable++;
+}
+
+static void add_members(const struct core *core, struct core_status *status)
+{
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *self = member_find(members, count, status->id);
+    const struct member *leader = member_find(members, count, status->leader);
+
+    status->role = self ? self->role : MEMBER_SPARE;
+    for (size_t i = 0; i < count; i++)
+        count_member(core, &members[i], status);
+    if (leader)
+        snprintf(status->leader_name, sizeof status->leader_name, "%s", leader->name);
+}
+
+void core_publish_status(struct core *core)
+{
+    struct core_status status = {.id = core->config.id,
+                                 .level = core->level.now,
+                                 .disk_full = core->space.is_short,
+                                 .applied_index = core->visible_index,
+                                 .certificate_ends_s = core->certify.ends_s};
+
+    if (core->raft) {
+        status.leader = raft_node_leader(core->raft);
+        status.term = raft_node_term(core->raft);
+        status.last_index = raft_node_last_index(core->raft);
+        status.commit_index = raft_node_commit_index(core->raft);
+        status.ready = raft_node_ready(core->raft);
+        status.workers_awaited = status.ready ? core->awaited : 0;
+        add_members(core, &status);
+    }
+    pthread_mutex_lock(&core->status_lock);
+    core->status = status;
+    update_reachable(core);
+    pthread_mutex_unlock(&core->status_lock);
+}
+
+void core_status(struct core *core, struct core_status *out)
+{
+    pthread_mutex_lock(&core->status_lock);
+    *out = core->status;
+    pthread_mutex_unlock(&core->status_lock);
+}

@@ -1,0 +1,46 @@
+/*
+ * Calls between managers. A follower forwards its calls to the leader, which handles each like its
+ * own and returns the result and its index. The follower responds once it has applied that index.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/list.h"
+#include "proto/peer.pb-c.h"
+#include "server/manager/consensus/core/call.h"
+
+struct core;
+
+/* Calls forwarded to the leader. */
+struct forwarding {
+    struct list calls;
+    /* Number of the last call. Starts at a random value, because responses meant for an earlier
+     * process may arrive. */
+    uint64_t number;
+    /* Forward nothing before this time, because the known leader replied that it does not lead. */
+    uint64_t after_ms;
+};
+
+/* Follower only: forward this call to the leader. */
+void forward_call(struct core *core, struct call *call, uint64_t leader);
+
+/* Handle a forwarded call, or the response to one of ours. Other frames are ignored. */
+void forward_receive(struct core *core, const Peer__PeerFrame *frame);
+
+/* Handle manager `to` losing leadership. Reads forwarded to it are retried. It still responds to
+ * writes, even after transferring leadership, so those wait briefly and then finish as
+ * CALL_UNKNOWN. */
+void forward_leader_changed(struct core *core, uint64_t to);
+
+/* Handle a broken connection to `to`. Reads forwarded to it are retried, and writes finish as
+ * CALL_UNKNOWN. */
+void forward_peer_lost(struct core *core, uint64_t to);
+
+/* Return whether another manager forwarded this call. */
+bool forward_is_remote(const struct call *call);
+
+/* If another manager forwarded this call, notify it immediately that `index`, which the response
+ * depends on, is committed. */
+void forward_notify_commit(struct core *core, const struct call *call, uint64_t index);

@@ -1,0 +1,103 @@
+/*
+ * The ready leader's own work in each turn: the initial settings, members, plans and the removal of
+ * old records. Time, random numbers and ids are put into commands here, before they are proposed.
+ */
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/limits/ecs.h"
+#include "scheduler/schedule.h"
+#include "server/manager/consensus/core/core_internal.h"
+
+enum {
+    EXPIRE_INTERVAL_MS = 60000,
+    /* The interval while more is due: 5,000 tasks/s, an eighth of the core's time. */
+    EXPIRE_AGAIN_MS = 50,
+    EXPIRE_TASKS = 250,
+};
+
+/* Return the time `ms` ago, or 0, because a clock that was never set is near 0. */
+static uint64_t ago(const struct core *core, uint64_t ms)
+{
+    return core->wall_ms > ms ? core->wall_ms - ms : 0;
+}
+
+/* The next Expire continues where this one ended. */
+static void expire_applied(struct core *core, struct proposal *proposal,
+                           const Command__CommandResult *result)
+{
+    (void)proposal;
+    core->expired_worker_seq = result && !result->problem ? result->seq : 0;
+    if (result && result->goes_on)
+        core->expire_at_ms = core->now_ms + EXPIRE_AGAIN_MS;
+}
+
+static void expire(struct core *core)
+{
+    Command__Command *command;
+    Command__Expire *body;
+
+    if (core->now_ms < core->expire_at_ms)
+        return;
+    core->expire_at_ms = core->now_ms + EXPIRE_INTERVAL_MS;
+    command = command_new(core);
+    body = mem_new(Command__Expire);
+    command__expire__init(body);
+    body->stopped_before_ms = ago(core, LIMIT_TASK_KEPT_MS);
+    body->tokens_before_ms = ago(core, LIMIT_TOKEN_KEPT_MS);
+    body->limit = EXPIRE_TASKS;
+    body->after_worker_seq = core->expired_worker_seq;
+    command->body_case = COMMAND__COMMAND__BODY_EXPIRE;
+    command->expire = body;
+    propose(core, command, expire_applied);
+}
+
+int lead_turn(struct core *core)
+{
+    int r;
+
+    if (!core->ready)
+        return 0;
+    r = lead_bootstrap(core);
+    if (r < 0)
+        return err_up(r);
+    r = lead_members_turn(core);
+    if (r < 0)
+        return err_up(r);
+    r = reservations_turn(core);
+    if (r < 0)
+        return err_up(r);
+    lead_level_turn(core);
+    expire(core);
+    if (lead_may_plan(core) && (core->view_changed || core->wall_ms >= core->schedule_at_ms))
+        lead_plan(core);
+    return 0;
+}
+
+void lead_lose(struct core *core)
+{
+    view_release_all(core->view);
+    reservations_forget(core);
+    core->view_changed = true;
+    core->settings_proposed = false;
+}
+
+uint64_t lead_deadline(const struct core *core)
+{
+    uint64_t at;
+
+    if (!core->ready)
+        return UINT64_MAX;
+    at = core->expire_at_ms;
+    if (!lead_may_plan(core))
+        return at; /* The next applied entry triggers a turn. */
+    if (core->view_changed)
+        return core->now_ms;
+    if (core->schedule_at_ms != PLAN_NEVER) {
+        uint64_t in_ms =
+            core->schedule_at_ms > core->wall_ms ? core->schedule_at_ms - core->wall_ms : 0;
+
+        if (core->now_ms + in_ms < at)
+            at = core->now_ms + in_ms;
+    }
+    return at;
+}

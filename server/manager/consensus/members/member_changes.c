@@ -1,0 +1,434 @@
+#include "server/manager/consensus/members/member_changes.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/codec/problem.h"
+#include "server/base/log.h"
+#include "server/manager/consensus/core/core_internal.h"
+
+enum {
+    REACHABLE_WITHIN_MS = 2000, /* A member heard from within this time is reachable. */
+    PROMOTE_LAG_ENTRIES = 1000, /* A new voter that is further behind would delay every commit. */
+};
+
+#define REFUSED COMMAND__ERROR_CODE__ERROR_CLIENT
+
+/* ---- safety checks */
+
+char *manage_names(const struct member *members, size_t count)
+{
+    struct buffer out = {0};
+
+    for (size_t i = 0; i < count; i++)
+        buffer_append_format(&out, "%s%s",
+                             i == 0           ? ""
+                             : i + 1 == count ? " and "
+                                              : ", ",
+                             members[i].name);
+    buffer_append(&out, "", 1);
+    return (char *)out.base;
+}
+
+char *manage_check_majority(const struct manage_view *view, size_t target,
+                            enum manage_change change)
+{
+    static const char *const verbs[] = {"removing", "promoting", "demoting"};
+    size_t voters = 0, reachable = 0;
+
+    for (size_t i = 0; i < view->count; i++) {
+        bool votes = i == target ? change == MANAGE_PROMOTE : view->members[i].role == MEMBER_VOTER;
+
+        voters += votes;
+        reachable += votes && view->reachable[i];
+    }
+    if (view->members[target].role != MEMBER_VOTER && change != MANAGE_PROMOTE)
+        return NULL;
+    if (change == MANAGE_PROMOTE && view->members[target].role != MEMBER_VOTER &&
+        !view->reachable[target])
+        return mem_format("%s does not answer: it can be promoted when it does",
+                          view->members[target].name);
+    if (voters == 0)
+        return mem_format("%s %s would leave no voters", verbs[change], view->members[target].name);
+    if (reachable > voters / 2)
+        return NULL;
+    return mem_format("%s %s would leave %zu of %zu voters reachable, fewer than a majority: bring "
+                      "another back%s",
+                      verbs[change], view->members[target].name, reachable, voters,
+                      change == MANAGE_PROMOTE ? "" : ", or use --force");
+}
+
+char *manage_check_leader_change(const struct manage_view *view, size_t target,
+                                 enum manage_change change)
+{
+    static const char *const verbs[] = {"leave", "vote", "stop voting"};
+    size_t voters = 0;
+
+    for (size_t i = 0; i < view->count; i++)
+        voters += view->members[i].role == MEMBER_VOTER;
+    if (change == MANAGE_PROMOTE || voters != 2 || view->members[target].role != MEMBER_VOTER)
+        return NULL;
+    return mem_format("%s is the leader, and there is only one other voter: it may %s once that "
+                      "one leads; transfer leadership first",
+                      view->members[target].name, verbs[change]);
+}
+
+/* ---- the leader's part */
+
+/* A voter that is missing the state, or much of the log, would count toward commits that it cannot
+ * acknowledge. */
+static bool has_caught_up(const struct core *core, uint64_t id)
+{
+    uint64_t match = raft_node_match(core->raft, id);
+
+    return match > 0 && match + PROMOTE_LAG_ENTRIES >= raft_node_last_index(core->raft);
+}
+
+static void finish(struct core *core, struct call *call, const ProtobufCMessage *response)
+{
+    call->result = mem_new(Command__CommandResult);
+    command__command_result__init(call->result);
+    if (response) {
+        call->result->answer.len = protobuf_c_message_get_packed_size(response);
+        call->result->answer.data = mem_zeroed(1, call->result->answer.len + 1);
+        protobuf_c_message_pack(response, call->result->answer.data);
+    }
+    call_collect(core, call, call->result);
+    call_finish(core, call, CALL_DONE);
+}
+
+static uint64_t silent_ms(const struct core *core, const struct member *member)
+{
+    uint64_t heard_ms = raft_node_heard_ms(core->raft, member->id);
+
+    if (member->id == raft_node_id(core->raft))
+        return 0;
+    return core->now_ms > heard_ms ? core->now_ms - heard_ms : 0;
+}
+
+bool manage_is_reachable(const struct core *core, const struct member *member)
+{
+    return silent_ms(core, member) < REACHABLE_WITHIN_MS;
+}
+
+static size_t find(const struct member *members, size_t count, const char *name)
+{
+    size_t i = 0;
+
+    while (i < count && strcmp(members[i].name, name) != 0)
+        i++;
+    return i;
+}
+
+static void refuse_unknown(struct core *core, struct call *call, const char *name)
+{
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    char *names = manage_names(members, count);
+
+    call_refuse(core, call,
+                problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+                            "there is no manager \"%s\": there %s %s", name,
+                            count == 1 ? "is" : "are", names));
+    free(names);
+}
+
+/* ---- ListManagers */
+
+static Operator__Manager *describe(const struct core *core, const struct member *member)
+{
+    Operator__Manager *out = mem_new(Operator__Manager);
+    uint64_t last = raft_node_last_index(core->raft);
+    uint64_t match = raft_node_match(core->raft, member->id);
+    const struct manager_level level = core_level_of(core, member->id);
+    char address[MEMBER_ADDRESS];
+
+    operator__manager__init(out);
+    out->leader = member->id == raft_node_id(core->raft);
+    if (out->leader)
+        match = last;
+    out->name = mem_string(member->name);
+    out->id = mem_format("%016llx", (unsigned long long)member->id);
+    out->zone = mem_string(member->zone);
+    out->address = mem_string(member_address(member, member->peer_port, address));
+    out->role = mem_string(member->role == MEMBER_VOTER ? "voter" : "standby");
+    out->has_held = true;
+    out->held = member->held;
+    out->has_leader = out->has_silent_ms = out->has_match_index = out->has_lag = true;
+    out->silent_ms = (int64_t)silent_ms(core, member);
+    out->match_index = (int64_t)match;
+    out->lag = last > match ? (int64_t)(last - match) : 0;
+    out->has_disk_full = true;
+    out->disk_full = core_is_short_of_space(core, member->id);
+    out->release = level.id ? mem_string(level.release) : NULL;
+    out->has_highest_level = level.id != 0;
+    out->highest_level = (int32_t)level.highest;
+    out->has_certificate_ends_at = certify_ends_s(core, member->id) != 0;
+    out->certificate_ends_at = certify_ends_s(core, member->id) * 1000;
+    return out;
+}
+
+static void list_managers(struct core *core, struct call *call)
+{
+    Operator__ListManagersResponse response = OPERATOR__LIST_MANAGERS_RESPONSE__INIT;
+    Operator__Manager *managers[LIMIT_MANAGERS];
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+
+    response.has_term = response.has_last_index = response.has_applied_index = true;
+    response.term = (int64_t)core->term;
+    response.has_level = true;
+    response.level = (int32_t)core->level.now;
+    response.last_index = (int64_t)raft_node_last_index(core->raft);
+    response.applied_index = (int64_t)raft_node_applied_index(core->raft);
+    for (size_t i = 0; i < count && i < LIMIT_MANAGERS; i++) {
+        managers[i] = describe(core, &members[i]);
+        if (managers[i]->leader)
+            response.leader = managers[i]->name;
+        response.n_managers++;
+    }
+    response.managers = managers;
+    finish(core, call, &response.base);
+    for (size_t i = 0; i < response.n_managers; i++)
+        operator__manager__free_unpacked(managers[i], NULL);
+}
+
+/* ---- membership changes */
+
+/* Handle the result of starting a membership change. On success the call waits for the commit. */
+static int handle_start_result(struct core *core, struct call *call, int r)
+{
+    switch (r) {
+    case 0:
+        call->term = core->term;
+        list_append(&core->calls.managing, &call->link);
+        return 0;
+    case RAFT_NODE_EXISTS:
+        finish(core, call, NULL);
+        return 0;
+    case RAFT_NODE_BUSY:
+        call_refuse(core, call,
+                    problem_new(COMMAND__ERROR_CODE__ERROR_CONFLICT,
+                                "another membership change is in progress: try again"));
+        return 0;
+    case RAFT_NODE_LAST_VOTER:
+        call_refuse(core, call, problem_new(REFUSED, "it is the last voter"));
+        return 0;
+    case RAFT_NODE_NOT_LEADER:
+        call_finish(core, call, CALL_NO_LEADER);
+        return 0;
+    default:
+        if (r > 0)
+            call_refuse(core, call, problem_new(REFUSED, "the members have changed: try again"));
+        return r < 0 ? err_up(r) : 0;
+    }
+}
+
+static void log_change(const struct member *member, enum manage_change change)
+{
+    unsigned long long id = member->id;
+    const char *reason = "requested by the operator";
+
+    if (change == MANAGE_REMOVE)
+        log_info("member.removed id=%llu name=%s zone=%s reason=\"%s\"", id, member->name,
+                 member->zone, reason);
+    else if (change == MANAGE_PROMOTE)
+        log_info("member.promoted id=%llu name=%s zone=%s reason=\"%s\"", id, member->name,
+                 member->zone, reason);
+    else
+        log_info("member.demoted id=%llu name=%s zone=%s reason=\"%s\"", id, member->name,
+                 member->zone, reason);
+}
+
+static int execute(struct core *core, struct call *call, struct member member,
+                   enum manage_change change)
+{
+    int r;
+
+    if (change == MANAGE_REMOVE)
+        r = raft_node_remove(core->raft, member.id, &call->index);
+    else if (change == MANAGE_PROMOTE)
+        r = raft_node_assign(core->raft, member.id, MEMBER_VOTER, &call->index);
+    else
+        r = raft_node_hold_as_standby(core->raft, member.id, &call->index);
+    if (r == 0)
+        log_change(&member, change);
+    return err_up(handle_start_result(core, call, r));
+}
+
+static int change_members(struct core *core, struct call *call, const char *name, bool force,
+                          enum manage_change change)
+{
+    bool reachable[LIMIT_MANAGERS] = {0};
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    struct manage_view view = {members, reachable, count};
+    size_t target = find(members, count, name);
+    uint64_t id;
+    char *error;
+
+    if (target == count) {
+        refuse_unknown(core, call, name);
+        return 0;
+    }
+    for (size_t i = 0; i < count && i < LIMIT_MANAGERS; i++)
+        reachable[i] = manage_is_reachable(core, &members[i]);
+    id = members[target].id;
+    error = force ? NULL : manage_check_majority(&view, target, change);
+    if (!error && id == raft_node_id(core->raft))
+        error = manage_check_leader_change(&view, target, change);
+    if (!error && change == MANAGE_PROMOTE && members[target].role != MEMBER_VOTER &&
+        !has_caught_up(core, id))
+        error = mem_format("%s has not caught up yet: try again", name);
+    if (error) {
+        call_refuse(core, call, problem_new(REFUSED, "%s", error));
+        free(error);
+        return 0;
+    }
+    return err_up(execute(core, call, members[target], change));
+}
+
+/* ---- TransferLeadership */
+
+static char *check_can_lead(const struct core *core, const struct member *member)
+{
+    uint64_t silent = silent_ms(core, member);
+
+    if (member->role != MEMBER_VOTER)
+        return mem_format("%s is a standby: it must be promoted before it can lead", member->name);
+    if (silent >= REACHABLE_WITHIN_MS)
+        return mem_format("%s has been silent for %llu s, so it cannot take over", member->name,
+                          (unsigned long long)silent / 1000);
+    return NULL;
+}
+
+static void answer_leader(struct core *core, struct call *call, const char *name)
+{
+    Operator__TransferLeadershipResponse response = OPERATOR__TRANSFER_LEADERSHIP_RESPONSE__INIT;
+
+    response.leader = (char *)name;
+    finish(core, call, &response.base);
+}
+
+static int begin_transfer(struct core *core, struct call *call, uint64_t to)
+{
+    /* Submit waiting commands first: Raft accepts none during a transfer. */
+    int r = proposals_submit(core);
+
+    if (r == 0)
+        r = raft_node_transfer(core->raft, to);
+    if (r == RAFT_NODE_ABSENT) {
+        call_refuse(core, call, problem_new(REFUSED, "there is no other voter that could lead"));
+        return 0;
+    }
+    call->transfers = r == 0;
+    return err_up(handle_start_result(core, call, r));
+}
+
+static int transfer(struct core *core, struct call *call,
+                    const Operator__TransferLeadershipRequest *request)
+{
+    size_t count, target;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    char *error;
+
+    if (!request->name)
+        return err_up(begin_transfer(core, call, 0));
+    target = find(members, count, request->name);
+    if (target == count) {
+        refuse_unknown(core, call, request->name);
+        return 0;
+    }
+    if (members[target].id == raft_node_id(core->raft)) {
+        answer_leader(core, call, request->name); /* It is already the leader. */
+        return 0;
+    }
+    error = check_can_lead(core, &members[target]);
+    if (!error)
+        return err_up(begin_transfer(core, call, members[target].id));
+    call_refuse(core, call, problem_new(REFUSED, "%s", error));
+    free(error);
+    return 0;
+}
+
+/* The transfer counts as done once any other manager leads, even if it is not the one that was
+ * named. */
+static void check_transfer(struct core *core, struct call *call)
+{
+    uint64_t leader = raft_node_leader(core->raft);
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *member = member_find(members, count, leader);
+
+    if (member && leader != raft_node_id(core->raft)) {
+        list_remove(&call->link);
+        answer_leader(core, call, member->name);
+    } else if (core->ready && !raft_node_transferring(core->raft)) {
+        list_remove(&call->link);
+        call_refuse(
+            core, call,
+            problem_new(REFUSED, "no manager took over in time: this manager remains the leader"));
+    }
+}
+
+/* ---- the actions */
+
+int manage_begin(struct core *core, struct call *call)
+{
+    const ProtobufCMessageDescriptor *type = call->request->descriptor;
+
+    call->index = 0; /* The answer need not wait until an entry is applied here. */
+    if (type == &operator__remove_manager_request__descriptor) {
+        const Operator__RemoveManagerRequest *request =
+            (const Operator__RemoveManagerRequest *)call->request;
+
+        return err_up(change_members(core, call, request->name, request->force, MANAGE_REMOVE));
+    }
+    if (type == &operator__promote_manager_request__descriptor) {
+        const Operator__PromoteManagerRequest *request =
+            (const Operator__PromoteManagerRequest *)call->request;
+
+        return err_up(change_members(core, call, request->name, false, MANAGE_PROMOTE));
+    }
+    if (type == &operator__demote_manager_request__descriptor) {
+        const Operator__DemoteManagerRequest *request =
+            (const Operator__DemoteManagerRequest *)call->request;
+
+        return err_up(change_members(core, call, request->name, request->force, MANAGE_DEMOTE));
+    }
+    if (type == &operator__transfer_leadership_request__descriptor)
+        return err_up(
+            transfer(core, call, (const Operator__TransferLeadershipRequest *)call->request));
+    list_managers(core, call);
+    return 0;
+}
+
+/* A leader that removes itself steps down when the change is committed, possibly a turn before it
+ * is applied. So only a new term makes the outcome unknown. */
+static void check_change(struct core *core, struct call *call)
+{
+    if (raft_node_applied_index(core->raft) >= call->index && core->term == call->term) {
+        list_remove(&call->link);
+        call->index = 0;
+        finish(core, call, NULL);
+    } else if (core->term != call->term) {
+        list_remove(&call->link);
+        call_finish(core, call, CALL_UNKNOWN);
+    }
+}
+
+void manage_turn(struct core *core)
+{
+    list_each (link, &core->calls.managing) {
+        struct call *call = list_entry(link, struct call, link);
+
+        if (call->transfers)
+            check_transfer(core, call);
+        else
+            check_change(core, call);
+    }
+}

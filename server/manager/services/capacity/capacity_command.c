@@ -1,0 +1,71 @@
+#include "server/manager/services/capacity/capacity_command.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "server/base/log.h"
+#include "server/base/program.h"
+#include "server/manager/core_loop.h"
+
+/* Return NULL, or an error message that the caller frees. */
+static char *run(const struct capacity_command *command, const struct capacity_order *order)
+{
+    scope(text_free) char *script = mem_format("%s \"$@\"", command->line);
+    const char *const argv[] = {"/bin/sh",      "-c",        script,          "sh", order->action,
+                                order->cluster, order->pool, order->argument, NULL};
+    const struct program program = {.argv = argv,
+                                    .timeout_ms = command->timeout_ms,
+                                    .is_foreign = true,
+                                    .should_continue = command->should_continue,
+                                    .context = command->context};
+    char *problem = NULL;
+    int r = program_run(&program, NULL, &problem);
+
+    if (problem && command->should_continue && !command->should_continue(command->context, 0)) {
+        free(problem);
+        return mem_string("it was terminated because this manager no longer leads");
+    }
+    return r < 0 ? mem_string(strerror(-r)) : problem;
+}
+
+/* Make the text safe as one value in a log line. */
+static void sanitize(char *text)
+{
+    for (; *text; text++)
+        if ((unsigned char)*text < ' ' || *text == '"')
+            *text = *text == '"' ? '\'' : ' ';
+}
+
+static void back_off(struct capacity_backoff *backoff)
+{
+    backoff->pause_ms = backoff->pause_ms ? 2 * backoff->pause_ms : CAPACITY_PAUSE_MIN_MS;
+    if (backoff->pause_ms > CAPACITY_PAUSE_MAX_MS)
+        backoff->pause_ms = CAPACITY_PAUSE_MAX_MS;
+    backoff->until_ms = core_loop_now_ms() + backoff->pause_ms;
+}
+
+bool capacity_command_run(struct capacity_command *command, const struct capacity_order *order,
+                          struct capacity_backoff *backoff)
+{
+    scope(text_free) char *problem = NULL, *arguments = NULL;
+
+    if (core_loop_now_ms() < backoff->until_ms)
+        return false;
+    arguments =
+        mem_format("%s %s %s %s", order->action, order->cluster, order->pool, order->argument);
+    sanitize(arguments);
+    problem = run(command, order);
+    if (!problem) {
+        command->done_count++;
+        *backoff = (struct capacity_backoff){0};
+        log_info("capacity.done order=\"%s\"", arguments);
+        return true;
+    }
+    command->failed_count++;
+    back_off(backoff);
+    sanitize(problem);
+    log_error("capacity.failed order=\"%s\" error=\"%s\" again_in_ms=%u", arguments, problem,
+              backoff->pause_ms);
+    return false;
+}

@@ -1,0 +1,633 @@
+#include "server/manager/services/dns/dns_answer.h"
+
+#include <arpa/inet.h>
+#include <ldns/ldns.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/base/must.h"
+#include "proto/codec/message.h"
+#include "proto/task/service_connect.h"
+#include "server/api/cloudmap/endpoints.h"
+#include "server/api/cloudmap/names.h"
+#include "server/api/cloudmap/tables.h"
+#include "server/api/render.h"
+#include "server/manager/guard.h"
+#include "server/manager/services/dns/dns_balancer.h"
+
+enum {
+    HEADER_BYTES = 12,
+    INSTANCE_TTL_S = 60, /* An instance's address does not change. */
+    SRV_NUMBERS = 3,     /* Priority, weight, port. */
+    CACHE_SIZE = 32,     /* Number of services whose endpoints are cached. */
+    CACHE_MS = 100,      /* Lifetime of a cache entry. */
+    ADDRESS_BYTES = 16,  /* Minimum size of an address record. */
+    SRV_BYTES = 64,      /* Typical size of an SRV record. */
+};
+
+static inline void pkt_free(ldns_pkt *pkt)
+{
+    ldns_pkt_free(pkt);
+}
+SCOPED(ldns_pkt *, pkt_free);
+
+/* Cached endpoints of a service's tasks. */
+struct cache_entry {
+    uint64_t registry_seq; /* 0 if the entry is free. */
+    uint64_t read_ms;
+    struct endpoints endpoints;
+};
+
+struct dns_answerer {
+    struct env *env;
+    struct dns_nodes *nodes;
+    struct cache_entry cache[CACHE_SIZE];
+};
+
+struct dns_answerer *dns_answerer_new(struct env *env)
+{
+    struct dns_answerer *answerer = mem_new(struct dns_answerer);
+
+    answerer->env = env;
+    answerer->nodes = dns_nodes_new();
+    return answerer;
+}
+
+void dns_answerer_free(struct dns_answerer *answerer)
+{
+    for (size_t i = 0; i < CACHE_SIZE; i++)
+        endpoints_fini(&answerer->cache[i].endpoints);
+    dns_nodes_free(answerer->nodes);
+    free(answerer);
+}
+
+/* The state of one query while it is being answered. */
+struct resolution {
+    struct dns_answerer *answerer;
+    uint64_t now_ms;
+    struct txn *txn;
+    const ldns_pkt *query;
+    const ldns_rr *question_rr;
+    const char *name; /* Without the trailing dot. */
+    size_t max_bytes; /* Maximum size of the answer. */
+
+    State__Namespace *zone_record;
+    State__Registry *registry;
+    char *instance_id; /* The requested instance; NULL for all instances of the service. */
+    const Discovery__Instance **found;
+    size_t count;
+    size_t answer_count; /* How many of them are in the answer. */
+};
+
+static void resolution_fini(struct resolution *resolution)
+{
+    state__namespace__free_unpacked(resolution->zone_record, NULL);
+    state__registry__free_unpacked(resolution->registry, NULL);
+    free(resolution->instance_id);
+    free(resolution->found);
+}
+
+/* ---- resolving the name */
+
+/* Find the longest namespace that contains the name. *out_rest is set to the part of the name
+ * before it, or "". */
+static int find_namespace(struct resolution *resolution, char **out_rest)
+{
+    const char *at = resolution->name;
+    int r;
+
+    while ((r = table_namespace_by_name(resolution->txn, at, &resolution->zone_record)) >= 0) {
+        if (r == 0 && resolution->zone_record->dns)
+            break;
+        state__namespace__free_unpacked(steal(resolution->zone_record), NULL);
+        at = strchr(at, '.');
+        if (!at)
+            return TABLE_ABSENT;
+        at++;
+    }
+    if (r == 0)
+        *out_rest = mem_format("%.*s", at > resolution->name ? (int)(at - resolution->name - 1) : 0,
+                               resolution->name);
+    return err_up(r);
+}
+
+/* Find the service that `rest` names, as SERVICE or INSTANCE.SERVICE. Ids may contain dots too. */
+static int find_registry(struct resolution *resolution, const char *rest)
+{
+    const char *at = rest;
+    int r;
+
+    while ((r = table_registry_by_name(resolution->txn, resolution->zone_record->seq, at,
+                                       &resolution->registry)) > 0) {
+        at = strchr(at, '.');
+        if (!at)
+            return TABLE_ABSENT;
+        at++;
+    }
+    if (r == 0 && at > rest)
+        resolution->instance_id = mem_format("%.*s", (int)(at - rest - 1), rest);
+    return err_up(r);
+}
+
+/* Return this service's cache entry, or else the oldest entry for reuse. */
+static struct cache_entry *cache_entry_of(struct dns_answerer *answerer, uint64_t registry_seq)
+{
+    struct cache_entry *oldest = &answerer->cache[0];
+
+    for (size_t i = 0; i < CACHE_SIZE; i++) {
+        if (answerer->cache[i].registry_seq == registry_seq)
+            return &answerer->cache[i];
+        if (answerer->cache[i].read_ms < oldest->read_ms)
+            oldest = &answerer->cache[i];
+    }
+    return oldest;
+}
+
+static int read_endpoints(struct resolution *resolution, const struct endpoints **out)
+{
+    struct cache_entry *entry = cache_entry_of(resolution->answerer, resolution->registry->seq);
+    scope(settings_record_free) State__Settings *settings = NULL;
+    int r;
+
+    *out = &entry->endpoints;
+    if (entry->registry_seq == resolution->registry->seq &&
+        resolution->now_ms < entry->read_ms + CACHE_MS)
+        return 0;
+    endpoints_fini(&entry->endpoints);
+    entry->registry_seq = 0;
+    r = table_settings(resolution->txn, &settings);
+    if (r == 0)
+        r = endpoints_read(resolution->txn, settings, resolution->registry, &entry->endpoints);
+    if (r != 0)
+        return render_up(r);
+    entry->registry_seq = resolution->registry->seq;
+    entry->read_ms = resolution->now_ms;
+    return 0;
+}
+
+/* Clients use the first instance, so vary the order between answers. */
+static void shuffle(const Discovery__Instance **found, size_t count)
+{
+    for (size_t left = count; left > 1; left--) {
+        const Discovery__Instance *last = found[left - 1];
+        size_t at = (size_t)ldns_get_random() % left;
+
+        found[left - 1] = found[at];
+        found[at] = last;
+    }
+}
+
+static int find_instances(struct resolution *resolution)
+{
+    const struct endpoints *endpoints;
+    bool any_healthy = false;
+    int r = read_endpoints(resolution, &endpoints);
+
+    if (r != 0)
+        return render_up(r);
+    for (size_t i = 0; i < endpoints->count; i++)
+        any_healthy |= endpoints->items[i].is_healthy;
+    resolution->found = mem_new_array(const Discovery__Instance *, endpoints->count + 1);
+    for (size_t i = 0; i < endpoints->count; i++) {
+        const struct endpoint *endpoint = &endpoints->items[i];
+
+        if (resolution->instance_id
+                ? strcasecmp(endpoint->instance->id, resolution->instance_id) == 0
+                : endpoint->is_healthy || !any_healthy)
+            resolution->found[resolution->count++] = endpoint->instance;
+    }
+    if (resolution->instance_id && resolution->count == 0)
+        return TABLE_ABSENT;
+    return 0;
+}
+
+/* ---- records */
+
+/* Takes ownership of `value`. */
+static ldns_rr *record_new(ldns_rr_type type, const char *owner, uint32_t ttl_s, ldns_rdf *value)
+{
+    ldns_rr *record = ldns_rr_new();
+
+    must(record && value);
+    ldns_rr_set_owner(record, ldns_dname_new_frm_str(owner));
+    ldns_rr_set_type(record, type);
+    ldns_rr_set_ttl(record, ttl_s);
+    must_do(ldns_rr_push_rdf(record, value));
+    return record;
+}
+
+/* Returns NULL if the instance has no address of this family. */
+static ldns_rr *address_record(const Discovery__Instance *instance, ldns_rr_type type,
+                               const char *owner, uint32_t ttl_s)
+{
+    bool is_ipv4 = type == LDNS_RR_TYPE_A;
+    const char *text = discovery_attribute(instance, is_ipv4 ? DISCOVERY_IPV4 : DISCOVERY_IPV6);
+    uint8_t address[16];
+
+    if (!text || inet_pton(is_ipv4 ? AF_INET : AF_INET6, text, address) != 1)
+        return NULL;
+    return record_new(type, owner, ttl_s,
+                      ldns_rdf_new_frm_data(is_ipv4 ? LDNS_RDF_TYPE_A : LDNS_RDF_TYPE_AAAA,
+                                            is_ipv4 ? 4 : 16, address));
+}
+
+/* Returns NULL if the instance has no known port, or its id is not valid in a DNS name. */
+static ldns_rr *srv_record(const Discovery__Instance *instance, const char *owner,
+                           const char *target, uint32_t ttl_s)
+{
+    uint16_t numbers[SRV_NUMBERS] = {1, 1, discovery_port(instance)};
+    ldns_rdf *name =
+        numbers[2] != 0 && discovery_name_is_valid(target) ? ldns_dname_new_frm_str(target) : NULL;
+    ldns_rr *record;
+
+    if (!name)
+        return NULL;
+    record = record_new(LDNS_RR_TYPE_SRV, owner, ttl_s,
+                        ldns_native2rdf_int16(LDNS_RDF_TYPE_INT16, numbers[0]));
+    for (size_t i = 1; i < SRV_NUMBERS; i++)
+        must_do(ldns_rr_push_rdf(record, ldns_native2rdf_int16(LDNS_RDF_TYPE_INT16, numbers[i])));
+    must_do(ldns_rr_push_rdf(record, name));
+    return record;
+}
+
+/* Takes ownership of `record`, which may be NULL. */
+static bool push(ldns_pkt *answer, ldns_pkt_section section, ldns_rr *record)
+{
+    return record && ldns_pkt_push_rr(answer, section, record);
+}
+
+static ldns_rr *soa_record(const State__Namespace *zone_record)
+{
+    scope(text_free) char *text =
+        mem_format("%s. %u IN SOA ns.%s. hostmaster.%s. 1 7200 900 1209600 %u", zone_record->name,
+                   zone_record->ttl_s, zone_record->name, zone_record->name, zone_record->ttl_s);
+    ldns_rr *record = NULL;
+
+    return ldns_rr_new_frm_str(&record, text, 0, NULL, NULL) == LDNS_STATUS_OK ? record : NULL;
+}
+
+/* ---- the answer */
+
+/* Return the service's settings (with the TTL) for this record type, or NULL if it has no such
+ * records. */
+static const Discovery__DnsRecord *rule_of(const State__Registry *registry, const char *type)
+{
+    for (size_t i = 0; registry->dns && i < registry->dns->n_dns_records; i++)
+        if (registry->dns->dns_records[i]->type &&
+            strcmp(registry->dns->dns_records[i]->type, type) == 0)
+            return registry->dns->dns_records[i];
+    return NULL;
+}
+
+/* A Service Connect proxy gets only one address per target, because HAProxy uses the first one that
+ * it reads and its task may have no IPv6. */
+static bool push_srv(const struct resolution *resolution, ldns_pkt *answer,
+                     const Discovery__Instance *instance, uint32_t ttl_s)
+{
+    scope(text_free) char *target = mem_format("%s.%s", instance->id, resolution->name);
+    bool has_ipv4;
+
+    if (!push(answer, LDNS_SECTION_ANSWER, srv_record(instance, resolution->name, target, ttl_s)))
+        return false;
+    has_ipv4 = push(answer, LDNS_SECTION_ADDITIONAL,
+                    address_record(instance, LDNS_RR_TYPE_A, target, ttl_s));
+    if (!has_ipv4 || !resolution->registry->endpoint)
+        push(answer, LDNS_SECTION_ADDITIONAL,
+             address_record(instance, LDNS_RR_TYPE_AAAA, target, ttl_s));
+    return true;
+}
+
+/* With the routing policy WEIGHTED an answer has one instance. */
+static bool wants_one_instance(const struct resolution *resolution)
+{
+    const Discovery__DnsConfig *dns = resolution->registry ? resolution->registry->dns : NULL;
+
+    return dns && dns->routing_policy && strcmp(dns->routing_policy, "WEIGHTED") == 0;
+}
+
+static void push_instances(const struct resolution *resolution, ldns_pkt *answer)
+{
+    static const struct {
+        ldns_rr_type type;
+        const char *name;
+    } types[] = {{LDNS_RR_TYPE_A, DISCOVERY_A},
+                 {LDNS_RR_TYPE_AAAA, DISCOVERY_AAAA},
+                 {LDNS_RR_TYPE_SRV, DISCOVERY_SRV}};
+    ldns_rr_type requested = ldns_rr_get_type(resolution->question_rr);
+
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        const Discovery__DnsRecord *rule = rule_of(resolution->registry, types[i].name);
+        bool is_address = types[i].type != LDNS_RR_TYPE_SRV;
+        uint32_t ttl_s = rule && rule->ttl >= 0 ? (uint32_t)rule->ttl : INSTANCE_TTL_S;
+        bool is_enough = false;
+
+        if (requested != types[i].type || (!rule && !(resolution->instance_id && is_address)))
+            continue;
+        for (size_t at = 0; at < resolution->answer_count && !is_enough; at++) {
+            const Discovery__Instance *instance = resolution->found[at];
+
+            if (is_address)
+                is_enough = push(answer, LDNS_SECTION_ANSWER,
+                                 address_record(instance, types[i].type, resolution->name, ttl_s));
+            else if (!resolution->instance_id)
+                is_enough = push_srv(resolution, answer, instance, ttl_s);
+            is_enough &= wants_one_instance(resolution);
+        }
+    }
+}
+
+static ldns_pkt *answer_new(const struct resolution *resolution, ldns_pkt_rcode rcode)
+{
+    ldns_pkt *answer = ldns_pkt_new();
+
+    must(answer);
+    ldns_pkt_set_id(answer, ldns_pkt_id(resolution->query));
+    ldns_pkt_set_qr(answer, true);
+    ldns_pkt_set_rd(answer, ldns_pkt_rd(resolution->query));
+    ldns_pkt_set_opcode(answer, ldns_pkt_get_opcode(resolution->query));
+    ldns_pkt_set_rcode(answer, (uint8_t)rcode);
+    if (resolution->question_rr)
+        must_do(ldns_pkt_push_rr(answer, LDNS_SECTION_QUESTION,
+                                 ldns_rr_clone(resolution->question_rr)));
+    if (ldns_pkt_edns(resolution->query))
+        ldns_pkt_set_edns_udp_size(answer, DNS_UDP_MAX);
+    return answer;
+}
+
+/* Append the answer if it has at most `max_bytes`. Returns its size. */
+static size_t write_out(const ldns_pkt *answer, size_t max_bytes, struct buffer *out)
+{
+    uint8_t *wire = NULL;
+    size_t len = 0;
+
+    if (ldns_pkt2wire(&wire, answer, &len) == LDNS_STATUS_OK && len <= max_bytes)
+        buffer_append(out, wire, len);
+    free(wire);
+    return len;
+}
+
+static ldns_pkt *answer_with(const struct resolution *resolution, size_t all)
+{
+    ldns_pkt *answer = answer_new(resolution, LDNS_RCODE_NOERROR);
+
+    ldns_pkt_set_aa(answer, true);
+    ldns_pkt_set_tc(answer, resolution->answer_count < all);
+    if (resolution->registry)
+        push_instances(resolution, answer);
+    else if (ldns_rr_get_type(resolution->question_rr) == LDNS_RR_TYPE_SOA)
+        push(answer, LDNS_SECTION_ANSWER, soa_record(resolution->zone_record));
+    if (ldns_pkt_ancount(answer) == 0)
+        push(answer, LDNS_SECTION_AUTHORITY, soa_record(resolution->zone_record));
+    return answer;
+}
+
+/* Answer with everything that was found, or as much as fits. */
+static void answer_found(struct resolution *resolution, struct buffer *out)
+{
+    bool is_srv = ldns_rr_get_type(resolution->question_rr) == LDNS_RR_TYPE_SRV;
+    size_t capacity = resolution->max_bytes / (is_srv ? SRV_BYTES : ADDRESS_BYTES);
+    size_t all = resolution->count, len;
+
+    resolution->answer_count = all < capacity || wants_one_instance(resolution) ? all : capacity;
+    for (;;) {
+        scope(pkt_free) ldns_pkt *answer = answer_with(resolution, all);
+
+        len = write_out(answer, resolution->max_bytes, out);
+        if (len <= resolution->max_bytes || resolution->answer_count == 0)
+            return;
+        resolution->answer_count = (resolution->answer_count - 1) * resolution->max_bytes / len;
+    }
+}
+
+static void answer_with_rcode(const struct resolution *resolution, ldns_pkt_rcode rcode,
+                              struct buffer *out)
+{
+    scope(pkt_free) ldns_pkt *answer = answer_new(resolution, rcode);
+
+    if (resolution->zone_record) {
+        ldns_pkt_set_aa(answer, true);
+        push(answer, LDNS_SECTION_AUTHORITY, soa_record(resolution->zone_record));
+    }
+    write_out(answer, resolution->max_bytes, out);
+}
+
+/* Answer BADVERS, whose upper bits are in the EDNS record (RFC 6891). */
+static void answer_version(const struct resolution *resolution, struct buffer *out)
+{
+    scope(pkt_free) ldns_pkt *answer = answer_new(resolution, LDNS_RCODE_NOERROR);
+
+    ldns_pkt_set_edns_extended_rcode(answer, 1);
+    write_out(answer, resolution->max_bytes, out);
+}
+
+/* RFC 8020: a name without records exists if names below it do; otherwise it is NXDOMAIN. */
+static int answer_absent(struct resolution *resolution, const char *rest, struct buffer *out)
+{
+    bool has_others;
+    int r =
+        table_name_has_subdomains(resolution->txn, resolution->zone_record->seq, rest, &has_others);
+
+    if (r == 0 && !has_others)
+        r = table_name_has_subdomains(resolution->txn, 0, resolution->name, &has_others);
+    if (r == 0)
+        answer_with_rcode(resolution, has_others ? LDNS_RCODE_NOERROR : LDNS_RCODE_NXDOMAIN, out);
+    return err_up(r);
+}
+
+/* Resolve a load balancer's name; its nodes are the instances. */
+static int find_balancer(struct resolution *resolution)
+{
+    int r = dns_balancer_find(resolution->answerer->nodes, resolution->txn, resolution->now_ms,
+                              resolution->name, &resolution->registry);
+
+    if (r != 0)
+        return render_up(r);
+    resolution->zone_record = dns_balancer_zone();
+    resolution->found =
+        mem_new_array(const Discovery__Instance *, resolution->registry->n_instances + 1);
+    for (size_t i = 0; i < resolution->registry->n_instances; i++)
+        resolution->found[resolution->count++] = resolution->registry->instances[i];
+    shuffle(resolution->found, resolution->count);
+    return 0;
+}
+
+/* Keep only the instances that the proxies of this share call. The set is stable while no instance
+ * is added or removed. */
+static void keep_share(struct resolution *resolution, uint8_t share)
+{
+    const Discovery__Instance **all = resolution->found;
+    size_t first = share * resolution->count / CONNECT_SHARES;
+    size_t count =
+        resolution->count < CONNECT_TARGETS_MAX ? resolution->count : CONNECT_TARGETS_MAX;
+
+    resolution->found = mem_new_array(const Discovery__Instance *, count + 1);
+    for (size_t i = 0; i < count; i++)
+        resolution->found[i] = all[(first + i) % resolution->count];
+    resolution->count = count;
+    free(all);
+}
+
+/* Configure an endpoint's registry for SRV records with a TTL of 0. */
+static void offer_targets(State__Registry *registry)
+{
+    Discovery__DnsRecord rule = DISCOVERY__DNS_RECORD__INIT, *rules = &rule;
+    Discovery__DnsConfig dns = DISCOVERY__DNS_CONFIG__INIT;
+
+    rule.type = (char *)DISCOVERY_SRV;
+    rule.has_ttl = true;
+    dns.dns_records = &rules;
+    dns.n_dns_records = 1;
+    discovery__dns_config__free_unpacked(registry->dns, NULL);
+    registry->dns = (Discovery__DnsConfig *)message_copy(&dns.base);
+}
+
+/* The caller frees the result. */
+static State__Namespace *connect_zone(void)
+{
+    State__Namespace *zone = mem_new(State__Namespace);
+
+    state__namespace__init(zone);
+    zone->name = mem_string(CONNECT_DOMAIN);
+    return zone;
+}
+
+/* Resolve the targets of a Service Connect endpoint, or one of them as ID.NAME. Without targets the
+ * name does not exist, because HAProxy treats an empty answer as an error and keeps its old
+ * targets. */
+static int find_targets(struct resolution *resolution)
+{
+    const char *dot = strchr(resolution->name, '.');
+    uint64_t seq;
+    uint8_t share;
+    int r;
+
+    if (!connect_targets_parse(resolution->name, &seq, &share)) {
+        if (!dot || !connect_targets_parse(dot + 1, &seq, &share))
+            return TABLE_ABSENT;
+        resolution->instance_id =
+            mem_format("%.*s", (int)(dot - resolution->name), resolution->name);
+    }
+    resolution->zone_record = connect_zone();
+    r = table_registry(resolution->txn, seq, &resolution->registry);
+    if (r == 0)
+        r = resolution->registry->owner_seq ? find_instances(resolution) : TABLE_ABSENT;
+    if (r != 0 || resolution->count == 0)
+        return r < 0 ? err_up(r) : TABLE_ABSENT;
+    offer_targets(resolution->registry);
+    keep_share(resolution, share);
+    return 0;
+}
+
+/* Answer for a name that is in no namespace. */
+static void answer_foreign(struct resolution *resolution, struct buffer *out)
+{
+    if (dns_balancer_owns(resolution->name))
+        resolution->zone_record = dns_balancer_zone();
+    else if (discovery_name_is_in(resolution->name, CONNECT_DOMAIN))
+        resolution->zone_record = connect_zone();
+    answer_with_rcode(resolution,
+                      resolution->zone_record ? LDNS_RCODE_NXDOMAIN : LDNS_RCODE_REFUSED, out);
+}
+
+static int look_up(struct resolution *resolution, struct buffer *out)
+{
+    scope(text_free) char *rest = NULL;
+    int r = find_balancer(resolution);
+
+    if (r > 0)
+        r = find_targets(resolution);
+    if (r == 0)
+        answer_found(resolution, out);
+    if (r > 0 && resolution->zone_record)
+        answer_with_rcode(resolution, LDNS_RCODE_NXDOMAIN, out);
+    if (r <= 0 || resolution->zone_record)
+        return r < 0 ? err_up(r) : 0;
+    r = find_namespace(resolution, &rest);
+    if (r > 0)
+        answer_foreign(resolution, out);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    if (*rest != '\0') {
+        r = find_registry(resolution, rest);
+        if (r == 0)
+            r = find_instances(resolution);
+        shuffle(resolution->found, resolution->count);
+    }
+    if (r == 0)
+        answer_found(resolution, out);
+    return r > 0 ? err_up(answer_absent(resolution, rest, out)) : err_up(r);
+}
+
+/* Return the queried name without the trailing dot. The caller frees the result. */
+static char *name_of(const ldns_rr *question_rr)
+{
+    char *name = ldns_rdf2str(ldns_rr_owner(question_rr));
+    size_t len = name ? strlen(name) : 0;
+
+    if (len > 0 && name[len - 1] == '.')
+        name[len - 1] = '\0';
+    return name;
+}
+
+static size_t size_allowed(const ldns_pkt *query, size_t max_bytes)
+{
+    size_t requested = ldns_pkt_edns(query) ? ldns_pkt_edns_udp_size(query) : 0;
+
+    if (max_bytes != DNS_UDP_BYTES || requested < DNS_UDP_BYTES)
+        return max_bytes;
+    return requested < DNS_UDP_MAX ? requested : DNS_UDP_MAX;
+}
+
+void dns_answer_header(struct bytes query, int code, struct buffer *out)
+{
+    uint8_t header[HEADER_BYTES] = {0};
+
+    if (query.len < HEADER_BYTES || ((const uint8_t *)query.base)[2] & 0x80)
+        return;
+    memcpy(header, query.base, 2);
+    header[2] = (uint8_t)(0x80 | (((const uint8_t *)query.base)[2] & 0x79));
+    header[3] = (uint8_t)code;
+    buffer_append(out, header, sizeof header);
+}
+
+int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes query, size_t max_bytes,
+               struct buffer *out)
+{
+    scope(guard_read_end) struct txn *txn = NULL;
+    scope(pkt_free) ldns_pkt *pkt = NULL;
+    scope(text_free) char *name = NULL;
+    struct resolution resolution = {.answerer = answerer, .now_ms = now_ms};
+    int r;
+
+    if (ldns_wire2pkt(&pkt, query.base, query.len) != LDNS_STATUS_OK) {
+        dns_answer_header(query, LDNS_RCODE_FORMERR, out);
+        return 0;
+    }
+    if (ldns_pkt_qr(pkt))
+        return 0;
+    resolution.query = pkt;
+    resolution.max_bytes = size_allowed(pkt, max_bytes);
+    if (ldns_pkt_get_opcode(pkt) != LDNS_PACKET_QUERY || ldns_pkt_qdcount(pkt) != 1) {
+        answer_with_rcode(&resolution,
+                          ldns_pkt_get_opcode(pkt) != LDNS_PACKET_QUERY ? LDNS_RCODE_NOTIMPL
+                                                                        : LDNS_RCODE_FORMERR,
+                          out);
+        return 0;
+    }
+    resolution.question_rr = ldns_rr_list_rr(ldns_pkt_question(pkt), 0);
+    if (ldns_pkt_edns(pkt) && ldns_pkt_edns_version(pkt) > 0) {
+        answer_version(&resolution, out);
+        return 0;
+    }
+    resolution.name = name = name_of(resolution.question_rr);
+    r = name ? guard_read(answerer->env, &txn) : -ENOMEM;
+    resolution.txn = txn;
+    if (r == 0)
+        r = look_up(&resolution, out);
+    if (r < 0)
+        answer_with_rcode(&resolution, LDNS_RCODE_SERVFAIL, out);
+    resolution_fini(&resolution);
+    return err_up(r);
+}

@@ -1,0 +1,15 @@
+/*
+ * Wraps dns_answer() for servers: a crash fails only one answer (guard.h), and repeated failures
+ * are logged once. Not thread-safe.
+ */
+#pragma once
+
+#include "server/manager/services/dns/dns_answer.h"
+
+struct dns_responder;
+
+struct dns_responder *dns_responder_new(struct env *env); /* Borrows `env`. */
+void dns_responder_free(struct dns_responder *responder);
+
+void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes query,
+                 size_t max_bytes, struct buffer *out);

@@ -1,0 +1,38 @@
+/*
+ * The operator's object store (an S3-compatible server such as SeaweedFS, Garage, MinIO or Ceph),
+ * and the access key that Cais uses for it.
+ */
+#pragma once
+
+#include "server/manager/services/gateway/upstream.h"
+
+struct s3_store;
+
+struct s3_store_config {
+    const char *url; /* "http://10.0.0.7:8333", without a path. */
+    /* A file in the format of ~/.aws/credentials with aws_access_key_id, aws_secret_access_key and,
+     * unless it is us-east-1, region. */
+    const char *keys;
+    const char *authority; /* See upstream_config.authority. */
+};
+
+/* Return NULL and set *out, or return a configuration error message. The caller frees either. */
+char *s3_store_open(const struct s3_store_config *config, struct s3_store **out);
+/* See upstream_stop() and upstream_free(). */
+void s3_store_stop(struct s3_store *store);
+void s3_store_free(struct s3_store *store);
+
+struct s3_store_request {
+    const char *method;
+    const char *uri; /* Path and query, encoded. */
+    /* Additional headers as "name: value" strings, with unique lowercase names. Those that start
+     * with x-amz- are signed. */
+    const struct bytes *headers;
+    size_t header_count;
+    const char *payload; /* The body's SHA-256 in hex, or UNSIGNED-PAYLOAD. */
+    int64_t length;      /* Body length. */
+};
+
+/* Sign a request and start forwarding it. See relay_begin(). */
+struct relay *s3_store_forward(struct s3_store *store, struct MHD_Connection *connection,
+                               const struct s3_store_request *request);

@@ -1,0 +1,32 @@
+/*
+ * Runs a manager's controllers (controller.h), each on its own thread, so that one that waits for a
+ * disk, a program or another server does not delay the others. A thread sleeps until its controller
+ * is due, a submission has completed, or leadership has changed.
+ *
+ * Call all functions on the core's thread.
+ */
+#pragma once
+
+#include "server/manager/services/controller.h"
+
+struct runner;
+
+/* Borrows its arguments until runner_free(). The caller frees the result. */
+struct runner *runner_new(struct core_handle handle, struct env *env, struct inquiries *inquiries);
+
+/* Call before runner_start(). Takes ownership of `controller`, which may be NULL. */
+void runner_add(struct runner *runner, struct controller *controller);
+
+/* Start the threads. The caller must stop and free the runner even on failure. */
+int runner_start(struct runner *runner);
+
+/* Call after each turn of the core. */
+void runner_notify(struct runner *runner, const struct core_status *status);
+
+/* Interrupt and stop the controllers, and join their threads. Call after core_stop(), which
+ * completes the calls that controllers wait for. Accepts NULL. */
+void runner_stop(struct runner *runner);
+
+/* Free the runner and its controllers. Call after inquiries_close() and once the loop has ended,
+ * because broadcasts may complete until then. Accepts NULL. */
+void runner_free(struct runner *runner);
