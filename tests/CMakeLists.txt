@@ -164,7 +164,7 @@ if(NOT CAIS_FUZZ)
     list(FILTER sim_sources EXCLUDE REGEX "sim/(run|check.*|fact.*|idmap|picture|look)\\.c$")
     add_library(sim STATIC ${sim_sources})
     target_link_libraries(sim PUBLIC checkers look manager worker PRIVATE house schema_precompiled)
-    target_link_options(sim INTERFACE -Wl,--wrap=txn_commit,--wrap=txn_secure,--wrap=env_adopt,--wrap=apply
+    target_link_options(sim INTERFACE -Wl,--wrap=txn_commit,--wrap=txn_sync_journal,--wrap=env_swap,--wrap=apply
                         -Wl,--wrap=env_space,--wrap=env_reserve,--wrap=env_release_reserve
                         -Wl,--wrap=sender_open,--wrap=sender_free,--wrap=sender_count,--wrap=sender_send
                         -Wl,--wrap=sender_request,--wrap=sender_ended,--wrap=metrics_read,--wrap=metrics_are_caught_up)

@@ -53,19 +53,19 @@ static int after_change(unsigned share)
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names. */
 int __real_txn_commit(struct txn *txn);
 int __wrap_txn_commit(struct txn *txn);
-int __real_env_adopt(struct env *env, struct env *next);
-int __wrap_env_adopt(struct env *env, struct env *next);
+int __real_env_swap(struct env *env, struct env *next);
+int __wrap_env_swap(struct env *env, struct env *next);
 
-int __real_txn_secure(struct txn *txn);
-int __wrap_txn_secure(struct txn *txn);
+int __real_txn_sync_journal(struct txn *txn);
+int __wrap_txn_sync_journal(struct txn *txn);
 
-int __wrap_txn_secure(struct txn *txn)
+int __wrap_txn_sync_journal(struct txn *txn)
 {
     int r = before_change();
 
     if (r < 0)
         return err_new(r);
-    r = __real_txn_secure(txn);
+    r = __real_txn_sync_journal(txn);
     return r != 0 ? r : err_new(after_change(SECURE_SHARE));
 }
 
@@ -84,13 +84,13 @@ int __wrap_txn_commit(struct txn *txn)
     return r < 0 ? r : err_new(after_change(1));
 }
 
-int __wrap_env_adopt(struct env *env, struct env *next)
+int __wrap_env_swap(struct env *env, struct env *next)
 {
     int r = before_change();
 
     if (r < 0)
         return err_new(r);
-    r = __real_env_adopt(env, next);
+    r = __real_env_swap(env, next);
     return r < 0 ? r : err_new(after_change(1));
 }
 

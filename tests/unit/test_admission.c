@@ -223,7 +223,7 @@ TEST(whatever_else_is_sent_is_refused_for_good_and_with_a_reason)
         {"m2 z 10.0.0.2 3 2 1 -", PEERS_VERSION, false, false, false, "cannot be read"},
         {"m2 z 10.0.0.2 0 2 1 ", PEERS_VERSION, false, false, false, "cannot be read"},
         {"m1 z 10.0.0.2 3 2 1 ", PEERS_VERSION, false, false, false, "called m1 already"},
-        {"m2 z 10.0.0.1 3 2 1 ", PEERS_VERSION, false, false, false, "at 10.0.0.1:3"},
+        {"m2 z 10.0.0.1 3 2 1 ", PEERS_VERSION, false, false, false, "has the address 10.0.0.1:3"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

@@ -179,7 +179,7 @@ static const struct {
     {"PutMetricAlarm", "{" METRIC TERMS "}", "ValidationError", "AlarmName"},
     {"PutMetricAlarm", "{\"AlarmName\":\"a\"," TERMS "}", "ValidationError", "MetricName"},
     {"PutMetricAlarm", "{\"AlarmName\":\"a\",\"ExtendedStatistic\":\"p99\"," METRIC TERMS "}",
-     "ValidationError", "either"},
+     "ValidationError", "exactly one of Statistic and ExtendedStatistic"},
     {"PutMetricAlarm",
      "{\"AlarmName\":\"a\",\"Namespace\":\"A\",\"MetricName\":\"m\",\"ExtendedStatistic\":"
      "\"tm90\"," TERMS "}",

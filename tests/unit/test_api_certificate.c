@@ -158,8 +158,8 @@ static const struct {
      NULL},
     {{.key = "secp384r1"}, "The key type and size cannot be changed"},
     {{.usages = "keyAgreement", .extended_usages = "serverAuth"},
-     "keyUsage lacks DIGITAL_SIGNATURE"},
-    {{.usages = "digitalSignature"}, "extendedKeyUsage lacks 1.3.6.1.5.5.7.3.1"},
+     "keyUsage is missing DIGITAL_SIGNATURE"},
+    {{.usages = "digitalSignature"}, "extendedKeyUsage is missing 1.3.6.1.5.5.7.3.1"},
 };
 
 TEST(a_successor_takes_the_place_of_one_that_it_can_stand_for, .rows = ROWS(successors))

@@ -466,7 +466,7 @@ TEST(a_registry_that_is_not_there_is_refused)
                              "us-east-1:000000000000:service/srv-0000000000000001\"}]}");
 
     ck_assert_int_eq(reply.status, 400);
-    ck_assert_ptr_nonnull(strstr(reply.body, "serviceRegistries: there is no arn:"));
+    ck_assert_ptr_nonnull(strstr(reply.body, "srv-0000000000000001 does not exist"));
     free(reply.body);
 }
 

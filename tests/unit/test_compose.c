@@ -319,7 +319,7 @@ static const struct {
      "no dynamic host port is free"},
     {"what takes a container",
      "{'family':'x','containerDefinitions':[{'name':'a','image':'i','hostname':'h'}]}",
-     "needs one with cais.runtime=runc"},
+     "needs a worker with cais.runtime=runc"},
 };
 
 TEST(what_cannot_be_done_is_refused_in_words, .rows = ROWS(refusals))

@@ -18,7 +18,7 @@ static atomic_size_t rules_unpacked, metrics_seen;
 
 __typeof__(protobuf_c_message_unpack) __wrap_protobuf_c_message_unpack,
     __real_protobuf_c_message_unpack;
-__typeof__(metric_list_add) __wrap_metric_list_take, __real_metric_list_take;
+__typeof__(metric_list_add) __wrap_metric_list_add, __real_metric_list_add;
 
 ProtobufCMessage *__wrap_protobuf_c_message_unpack(const ProtobufCMessageDescriptor *type,
                                                    ProtobufCAllocator *memory, size_t len,
@@ -30,11 +30,11 @@ ProtobufCMessage *__wrap_protobuf_c_message_unpack(const ProtobufCMessageDescrip
     return message;
 }
 
-void __wrap_metric_list_take(struct metric_list *list, const Cloudwatch__Metric *metric,
-                             uint64_t newest_ms)
+void __wrap_metric_list_add(struct metric_list *list, const Cloudwatch__Metric *metric,
+                            uint64_t newest_ms)
 {
     metrics_seen++;
-    __real_metric_list_take(list, metric, newest_ms);
+    __real_metric_list_add(list, metric, newest_ms);
 }
 
 /* ---- rules of security groups */

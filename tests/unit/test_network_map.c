@@ -274,7 +274,7 @@ TEST(a_map_that_does_not_fit_the_other_tables_is_found)
     } rows[] = {
         {TABLE_NETWORK_MEMBER, "it is not in the network map", "no such task"},
         {TABLE_NETWORK_PEER, NULL, "no worker matches it"},
-        {TABLE_NETWORK_CHANGE, "found 2, expected 1", "2 is where 1 should be"},
+        {TABLE_NETWORK_CHANGE, "found 2, expected 1", "found 2, expected 1"},
     };
     struct key first, wrong;
 

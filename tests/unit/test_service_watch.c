@@ -48,14 +48,14 @@ static int64_t now_ms;
 static unsigned balancer_requests;
 static bool is_replaced;
 
-int64_t __wrap_account_now_ms(void);
+int64_t __wrap_timeline_now_ms(void);
 json_t *__wrap_service_describe(const struct service_api *api, const char *name);
-bool __wrap_service_tasks_look(const struct service_api *api, const char *name,
+bool __wrap_service_tasks_list(const struct service_api *api, const char *name,
                                struct service_tasks *out);
 char *__wrap_service_address(const struct service_api *api, const char *name);
-void __wrap_survey(struct http_check_target *questions, size_t count, unsigned timeout_ms);
+void __wrap_http_check(struct http_check_target *questions, size_t count, unsigned timeout_ms);
 
-int64_t __wrap_account_now_ms(void)
+int64_t __wrap_timeline_now_ms(void)
 {
     return now_ms;
 }
@@ -67,7 +67,7 @@ json_t *__wrap_service_describe(const struct service_api *api, const char *name)
                      strchr("tr", state) ? json_array() : json_pack("[{}]"));
 }
 
-bool __wrap_service_tasks_look(const struct service_api *api, const char *name,
+bool __wrap_service_tasks_list(const struct service_api *api, const char *name,
                                struct service_tasks *out)
 {
     (void)name;
@@ -86,7 +86,7 @@ char *__wrap_service_address(const struct service_api *api, const char *name)
     return strchr("tu", state) ? NULL : mem_string("balancer");
 }
 
-void __wrap_survey(struct http_check_target *questions, size_t count, unsigned timeout_ms)
+void __wrap_http_check(struct http_check_target *questions, size_t count, unsigned timeout_ms)
 {
     (void)timeout_ms;
     is_replaced |= state == 'r';
