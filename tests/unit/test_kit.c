@@ -61,6 +61,10 @@ TEST(keys_have_the_stored_format)
     assert_key(key_texts("ab", "c"), "ab\0c", 4);
     assert_key(table_key(&topic_message_table, &message), "\0\0\0\0\0\0\1\2", 8);
     assert_key(key_text_number("a", 3), "a\0\0\0\0\0\0\0\0\3", 10);
+    assert_key(key_numbers(1, 2), "\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\2", 16);
+    assert_key(key_with_text(key_byte('K'), "aB"), "KaB", 3);
+    assert_key(key_with_lowercase(key_byte('K'), "aB"), "Kab", 3);
+    assert_key(key_with_lowercase(key_byte('K'), ""), "", 0);
 }
 
 TEST(a_text_of_any_length_is_merely_absent)
@@ -92,6 +96,36 @@ TEST(a_scan_keeps_to_its_prefix)
     assert_scan(scan, "34");
     scan.key = key_texts("a", "1");
     assert_scan(scan, "234");
+}
+
+TEST(a_scan_runs_in_reverse_from_the_end_or_from_a_key)
+{
+    struct scan all = scan_all(w.txn, &subscription_table);
+    struct scan some = scan_prefix(w.txn, &subscription_table, key_under("ab"));
+
+    put_some();
+    all.reverse = some.reverse = true;
+    assert_scan(all, "54321");
+    assert_scan(some, "432");
+    some.key = key_texts("ab", "4");
+    assert_scan(some, "32");
+}
+
+TEST(a_key_that_equals_the_prefix_is_scanned_once)
+{
+    put_some();
+    assert_scan(scan_prefix(w.txn, &subscription_table, key_texts("ab", "3")), "3");
+}
+
+TEST(records_are_counted_by_prefix)
+{
+    size_t count;
+
+    put_some();
+    ck_assert_int_eq(table_count(w.txn, &subscription_table, key_under("ab"), &count), 0);
+    ck_assert_uint_eq(count, 3);
+    ck_assert_int_eq(table_count(w.txn, &subscription_table, key_under(NULL), &count), 0);
+    ck_assert_uint_eq(count, 0);
 }
 
 TEST(a_scan_survives_writes_to_its_table)

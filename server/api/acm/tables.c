@@ -2,8 +2,8 @@
 
 #include "server/api/acm/names.h"
 
-const struct record_table certificate_table = {
-    TABLE_CERTIFICATE, &state__certificate__descriptor, {"id"}};
+const struct record_table certificate_table = {TABLE_CERTIFICATE, &state__certificate__descriptor,
+                                               .key = {"id"}};
 
 const struct api_resource certificate_kind = {
     .table = &certificate_table,

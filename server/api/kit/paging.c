@@ -23,13 +23,19 @@ int page_refuse(struct render *render)
     return render_refuse(render, api->invalid, "%s", api->bad_token);
 }
 
-struct page page_begin(struct render *render, struct scan scan, const char *token, size_t size)
+struct page page_begin_named(struct render *render, const char *listing, struct scan scan,
+                             const char *token, size_t size)
 {
-    if (token && page_position(listing_of(render), token, scan.key.at, &scan.key.len) != 0) {
+    if (token && page_position(listing, token, scan.key.at, &scan.key.len) != 0) {
         page_refuse(render);
         scan.done = true;
     }
-    return (struct page){.render = render, .scan = scan, .remaining = size};
+    return (struct page){.render = render, .listing = listing, .scan = scan, .remaining = size};
+}
+
+struct page page_begin(struct render *render, struct scan scan, const char *token, size_t size)
+{
+    return page_begin_named(render, listing_of(render), scan, token, size);
 }
 
 bool page_next(struct page *page, void *out)
@@ -52,7 +58,7 @@ int page_end(struct page *page, char **out_token)
     if (page->render->problem)
         return RENDER_PROBLEM;
     if (page->more)
-        *out_token = page_token(listing_of(page->render), key_bytes(&page->last));
+        *out_token = page_token(page->listing, key_bytes(&page->last));
     return err_up(page->scan.error);
 }
 

@@ -19,6 +19,7 @@
 
 struct page {
     struct render *render;
+    const char *listing; /* The name that its tokens are valid for. */
     struct scan scan;
     /* Optional. Set it before the first page_next() to list only the records that it accepts. */
     bool (*filter)(const void *request, const void *record);
@@ -34,6 +35,10 @@ struct page {
 /* Start a page. A NULL token means the first page. A bad token gives an empty page, which
  * page_end() refuses. The table's keys must be at most PAGE_POSITION_MAX long. */
 struct page page_begin(struct render *render, struct scan scan, const char *token, size_t size);
+/* Like page_begin(), for tokens that are valid for a name other than the operation's. Borrows
+ * `listing` for the life of the page. */
+struct page page_begin_named(struct render *render, const char *listing, struct scan scan,
+                             const char *token, size_t size);
 /* Like scan_next(), until the page is full. */
 bool page_next(struct page *page, void *out);
 /* Set *out_token if there is another page. Return an enum render_outcome. */

@@ -1,5 +1,6 @@
 #include "server/api/kit/table.h"
 
+#include <ctype.h>
 #include <errno.h>
 
 #include "proto/base/err.h"
@@ -20,11 +21,35 @@ static bool add_text(struct key *key, const char *text)
     return true;
 }
 
+struct key key_with_text(struct key prefix, const char *text)
+{
+    return add_text(&prefix, text) ? prefix : (struct key){0};
+}
+
+struct key key_with_lowercase(struct key prefix, const char *text)
+{
+    struct key key = key_with_text(prefix, text);
+
+    for (size_t i = prefix.len; i < key.len; i++)
+        key.at[i] = (uint8_t)tolower(key.at[i]);
+    return key;
+}
+
 struct key key_text(const char *text)
+{
+    return key_with_text((struct key){0}, text);
+}
+
+struct key key_byte(uint8_t byte)
+{
+    return (struct key){1, {byte}};
+}
+
+struct key key_numbers(uint64_t first, uint64_t second)
 {
     struct key key = {0};
 
-    add_text(&key, text);
+    key_seqs(&key, first, second);
     return key;
 }
 
@@ -49,7 +74,7 @@ struct key key_texts(const char *first, const char *second)
 {
     struct key key = key_under(first);
 
-    return key.len > 0 && add_text(&key, second) ? key : (struct key){0};
+    return key.len > 0 ? key_with_text(key, second) : key;
 }
 
 struct key key_text_number(const char *first, uint64_t second)
@@ -66,6 +91,8 @@ struct key table_key(const struct record_table *table, const void *record)
 {
     struct key key = {0};
 
+    if (table->key_of)
+        return table->key_of(record);
     must(table->key[0]);
     for (size_t i = 0; i < 2 && table->key[i]; i++) {
         const ProtobufCFieldDescriptor *field =
@@ -102,12 +129,38 @@ int table_get_or_new(struct txn *txn, const struct record_table *table, struct k
     return r < 0 ? err_up(r) : 0;
 }
 
+int table_get_indexed(struct txn *txn, const struct record_table *table, enum table index,
+                      struct key key, void *out)
+{
+    uint64_t number;
+    int r = key.len > 0 ? record_get_seq(txn, index, &key, &number) : TABLE_ABSENT;
+
+    if (r == 0)
+        r = table_get(txn, table, key_number(number), out);
+    return r > 0 ? TABLE_ABSENT : err_up(r);
+}
+
 int table_has(struct txn *txn, const struct record_table *table, struct key key)
 {
     struct bytes value;
     int r = key.len > 0 ? txn_peek(txn, table->id, key_bytes(&key), &value) : ENV_ABSENT;
 
     return r > 0 ? TABLE_ABSENT : err_up(r);
+}
+
+static int count_record(void *count, struct txn *txn, struct bytes key, struct bytes value)
+{
+    (void)txn, (void)key, (void)value;
+    ++*(size_t *)count;
+    return 0;
+}
+
+int table_count(struct txn *txn, const struct record_table *table, struct key prefix, size_t *out)
+{
+    *out = 0;
+    return prefix.len > 0
+               ? err_up(record_walk(txn, table->id, &prefix, prefix.len, count_record, out))
+               : 0;
 }
 
 /* ---- scans */
@@ -122,13 +175,21 @@ struct scan scan_prefix(struct txn *txn, const struct record_table *table, struc
     return (struct scan){.txn = txn, .table = table, .prefix = prefix, .done = prefix.len == 0};
 }
 
+static bool has_prefix(struct bytes key, const struct key *prefix)
+{
+    return key.len >= prefix->len && memcmp(key.base, prefix->at, prefix->len) == 0;
+}
+
 static int read_first(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     struct scan *scan = context;
-    int r = key.len < KEY_BYTES_MAX ? record_unpack(value, scan->table->type, &scan->record)
-                                    : err_new(-EUCLEAN);
+    int r;
 
     (void)txn;
+    if (!has_prefix(key, &scan->prefix))
+        return 1;
+    r = key.len < KEY_BYTES_MAX ? record_unpack(value, scan->table->type, &scan->record)
+                                : err_new(-EUCLEAN);
     if (r < 0)
         return err_up(r);
     scan->key.len = 0;
@@ -136,20 +197,28 @@ static int read_first(void *context, struct txn *txn, struct bytes key, struct b
     return 1;
 }
 
+static int step(struct scan *scan)
+{
+    bool continues = scan->key.len > 0 && has_prefix(key_bytes(&scan->key), &scan->prefix);
+    struct key from = continues ? scan->key : scan->prefix;
+
+    if (!scan->reverse) {
+        if (continues)
+            key_add_byte(&from, 0); /* The smallest key that is greater. */
+        return err_up(record_walk(scan->txn, scan->table->id, &from, 0, read_first, scan));
+    }
+    while (!continues && from.len < KEY_BYTES_MAX)
+        key_add_byte(&from, 0xff); /* Greater than every key with the prefix. */
+    return err_up(record_walk_down(scan->txn, scan->table->id, &from, read_first, scan));
+}
+
 bool scan_next(struct scan *scan, void *out)
 {
-    struct key from = scan->prefix;
-
     message_free(steal(scan->record));
     *(ProtobufCMessage **)out = NULL;
     if (scan->done || scan->error < 0)
         return false;
-    if (scan->key.len > from.len && memcmp(scan->key.at, from.at, from.len) == 0) {
-        from = scan->key;
-        key_add_byte(&from, 0); /* The smallest key that is greater. */
-    }
-    scan->error =
-        record_walk(scan->txn, scan->table->id, &from, scan->prefix.len, read_first, scan);
+    scan->error = step(scan);
     scan->done = !scan->record;
     *(ProtobufCMessage **)out = scan->record;
     return !scan->done;
@@ -202,7 +271,7 @@ int table_del_prefix(struct txn *txn, const struct record_table *table, struct k
     must(prefix.len > 0);
     if (r == 0)
         r = cursor_seek(cursor, key_bytes(&prefix), &key, &value);
-    while (r == 0 && key.len >= prefix.len && memcmp(key.base, prefix.at, prefix.len) == 0) {
+    while (r == 0 && has_prefix(key, &prefix)) {
         r = cursor_del(cursor);
         if (r == 0)
             r = cursor_next(cursor, &key, &value);

@@ -1,7 +1,7 @@
 /*
  * Tables of records, declared as data. One row gives an API get, scan, put and delete:
  *
- *     const struct record_table topics = {TABLE_TOPIC, &state__topic__descriptor, {"name"}};
+ *     const struct record_table topics = {TABLE_TOPIC, &state__topic__descriptor, .key = {"name"}};
  *
  * A key is the concatenation of its parts: a number is 8 bytes, big-endian, and a string is its
  * bytes, followed by a NUL if another part comes after it. storage/format.md lists the keys of each
@@ -22,9 +22,10 @@
 struct record_table {
     enum table id;
     const ProtobufCMessageDescriptor *type;
-    /* The fields that form a record's key. If there are none, the key is not in the record and
-     * writers pass it. */
+    /* The fields that form a record's key, or a function for a key of another form. With neither,
+     * the key is not in the record and writers pass it. */
     const char *key[2];
+    struct key (*key_of)(const void *record);
 };
 
 /* ---- keys */
@@ -33,10 +34,15 @@ struct record_table {
  * record has. */
 struct key key_text(const char *text);
 struct key key_number(uint64_t number);
+struct key key_byte(uint8_t byte);
+struct key key_numbers(uint64_t first, uint64_t second);
 struct key key_texts(const char *first, const char *second);
 struct key key_text_number(const char *first, uint64_t second);
 /* Return the prefix of all keys whose first part is `first`. */
 struct key key_under(const char *first);
+/* Append a string to a prefix, which may be empty; as it is, or in lower case. */
+struct key key_with_text(struct key prefix, const char *text);
+struct key key_with_lowercase(struct key prefix, const char *text);
 
 /* Return the key of a record of this table. */
 struct key table_key(const struct record_table *table, const void *record);
@@ -47,8 +53,14 @@ struct key table_key(const struct record_table *table, const void *record);
 int table_get(struct txn *txn, const struct record_table *table, struct key key, void *out);
 /* Like table_get(), but return a new, empty record instead of TABLE_ABSENT. */
 int table_get_or_new(struct txn *txn, const struct record_table *table, struct key key, void *out);
+/* Like table_get(), for a key of `index`, whose values are the numbers that key `table`. */
+int table_get_indexed(struct txn *txn, const struct record_table *table, enum table index,
+                      struct key key, void *out);
 /* Returns 0 if the record exists, and TABLE_ABSENT if not. */
 int table_has(struct txn *txn, const struct record_table *table, struct key key);
+/* Count the records whose keys start with `prefix`, without unpacking them. The empty key selects
+ * none; txn_count() counts a whole table. */
+int table_count(struct txn *txn, const struct record_table *table, struct key prefix, size_t *out);
 
 /* ---- records in the order of their keys
  *
@@ -68,6 +80,7 @@ struct scan {
     /* The current record's key. Set it before the first step to start after that key. */
     struct key key;
     ProtobufCMessage *record;
+    bool reverse; /* Set it before the first step to scan from the highest key down. */
     bool done;
     int error; /* -errno if the scan ended early. The loop may set it, which ends the scan. */
 };

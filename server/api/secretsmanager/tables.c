@@ -2,9 +2,10 @@
 
 #include "proto/task/secret.h"
 
-const struct record_table secret_table = {TABLE_SECRET, &state__secret__descriptor, {"name"}};
-const struct record_table secret_value_table = {
-    TABLE_SECRET_VALUE, &state__secret_value__descriptor, {0}};
+const struct record_table secret_table = {TABLE_SECRET, &state__secret__descriptor,
+                                          .key = {"name"}};
+const struct record_table secret_value_table = {TABLE_SECRET_VALUE,
+                                                &state__secret_value__descriptor, .key = {0}};
 
 /* Find a secret by NAME-SUFFIX, if `name` has that form. */
 static int by_suffix(struct txn *txn, const char *name, State__Secret **out)

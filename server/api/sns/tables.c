@@ -2,14 +2,14 @@
 
 #include "server/api/sns/names.h"
 
-const struct record_table topic_table = {TABLE_TOPIC, &state__topic__descriptor, {"name"}};
+const struct record_table topic_table = {TABLE_TOPIC, &state__topic__descriptor, .key = {"name"}};
 const struct record_table subscription_table = {
-    TABLE_SUBSCRIPTION, &state__subscription__descriptor, {"topic", "id"}};
-const struct record_table topic_message_table = {
-    TABLE_TOPIC_MESSAGE, &state__topic_message__descriptor, {"seq"}};
-const struct record_table cursor_table = {
-    TABLE_CURSOR, &state__cursor__descriptor, {"topic", "subscription"}};
-const struct record_table backlog_table = {TABLE_BACKLOG, &state__backlog__descriptor, {0}};
+    TABLE_SUBSCRIPTION, &state__subscription__descriptor, .key = {"topic", "id"}};
+const struct record_table topic_message_table = {TABLE_TOPIC_MESSAGE,
+                                                 &state__topic_message__descriptor, .key = {"seq"}};
+const struct record_table cursor_table = {TABLE_CURSOR, &state__cursor__descriptor,
+                                          .key = {"topic", "subscription"}};
+const struct record_table backlog_table = {TABLE_BACKLOG, &state__backlog__descriptor, .key = {0}};
 
 static int find_topic(struct txn *txn, const char *arn, void *out)
 {
