@@ -21,6 +21,8 @@ TIDY = (  # path, text, what is said of it; None: nothing.
     ("scheduler/a.c", "long f(void)\n{\n    return time(0);\n}\n", "a time that was handed in"),
     ("server/net/a.c", "long f(void)\n{\n    return time(0);\n}\n", None),
     ("server/manager/a.c", "int f(void)\n{\n    return env_read(0, 0);\n}\n", "use read_stale() or read_latest()"),
+    ("server/manager/a.c", "int f(void)\n{\n    return core->dispatch.connected;\n}\n", "use a function of dispatch.h"),
+    ("server/manager/dispatch/a.c", "int f(void)\n{\n    return core->dispatch.connected;\n}\n", None),
     ("server/worker/a.c", "int f(void)\n{\n    return env_read(0, 0);\n}\n", None),
     ("storage/a.c", "void f(int a)\n{\n    assert(a);\n}\n", "take must"),
     ("storage/a.c", "int f(char *a)\n{\n    return atoi(a);\n}\n", "take number_parse"),

@@ -99,6 +99,14 @@ def bare_reads(path, text):
         yield line_of(code, found.start()), "use read_stale() or read_latest() of server/manager/consensus/core/visibility.h"
 
 
+def foreign_state(path, text):
+    """The parts of the manager's core keep their state to themselves."""
+    code = without_comments(text) if path.startswith("server/manager/") else ""
+    for found in re.finditer(r"\bcore->(dispatch|planning|membership)\.", code):
+        if f"/{found.group(1).replace('membership', 'members')}/" not in path:
+            yield line_of(code, found.start()), f"use a function of {found.group(1)}.h: these fields are private"
+
+
 def header_shape(path, text):
     if not path.endswith(".h"):
         return
@@ -292,7 +300,7 @@ def too_long(path, text):
         yield count, f"{count} lines: two files, or more (limit {LINES_MAX})"
 
 
-C_RULES = (banned_calls, bare_reads, header_shape, c_tabs, is_built)
+C_RULES = (banned_calls, bare_reads, foreign_state, header_shape, c_tabs, is_built)
 RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose)
 
 

@@ -178,9 +178,9 @@ TEST(nobody_is_given_up_while_a_crowd_is_still_coming_back)
             run(1400);
     }
     run(200);
-    ck_assert_uint_eq(leader()->core->connected, MANY);
+    ck_assert_uint_eq(leader()->core->dispatch.connected, MANY);
     run(4000);
-    ck_assert_uint_eq(leader()->core->connected, 0);
+    ck_assert_uint_eq(leader()->core->dispatch.connected, 0);
     start(old);
 }
 
@@ -194,9 +194,9 @@ TEST(a_leader_that_was_asleep_still_waits_for_the_crowd)
     }
     run(2000);
     /* Pretend that the leader was suspended for these two seconds. */
-    leader()->core->worker_timeouts.checked_ms -= 2000;
+    leader()->core->dispatch.timeouts.checked_ms -= 2000;
     run(2000);
-    ck_assert_uint_ge(leader()->core->connected, MANY - 4);
+    ck_assert_uint_ge(leader()->core->dispatch.connected, MANY - 4);
     start(old);
 }
 
@@ -208,7 +208,7 @@ TEST(a_crowd_that_is_back_in_time_does_not_put_off_a_loss)
     for (size_t i = 1; i < MANY; i++)
         send_register(i);
     run(1900);
-    ck_assert_uint_eq(leader()->core->connected, MANY - 1);
+    ck_assert_uint_eq(leader()->core->dispatch.connected, MANY - 1);
     start(old);
 }
 

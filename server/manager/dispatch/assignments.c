@@ -72,7 +72,9 @@ uint64_t dispatch_managers_index(const struct core *core)
  * and a registration. It is short enough that none counts as lost while it waits. */
 static uint32_t spread_ms(const struct core *core)
 {
-    size_t ms = core->connected > SESSIONS_CROWD ? core->connected * RECONNECT_COST_US / 1000 : 0;
+    size_t ms = core->dispatch.connected > SESSIONS_CROWD
+                    ? core->dispatch.connected * RECONNECT_COST_US / 1000
+                    : 0;
 
     return (uint32_t)(ms < core->config.worker_lost_ms / 2 ? ms : core->config.worker_lost_ms / 2);
 }

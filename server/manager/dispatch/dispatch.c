@@ -3,6 +3,8 @@
  * (register.h, pulls.h, reports.h). Responses are built in assignments.h, and the leader's
  * per-worker state is in sessions.h.
  */
+#include "server/manager/dispatch/dispatch.h"
+
 #include "proto/base/err.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/manager/dispatch/pulls.h"
@@ -18,13 +20,23 @@ enum {
     APPLY_TIMEOUT_MS = 3000,
 };
 
+void dispatch_init(struct dispatch *dispatch)
+{
+    list_init(&dispatch->pulls.sessions);
+}
+
+size_t dispatch_awaited(const struct dispatch *dispatch)
+{
+    return dispatch->awaited;
+}
+
 /* ---- calls */
 
 /* Find the caller's session. If there is none, the worker is told to register and *out is NULL. */
 static int identify(struct core *core, struct rpc *rpc, const char *worker_id, uint64_t number,
                     struct session **out)
 {
-    int r = sessions_identify(&core->sessions, core->txn, worker_id, number, out);
+    int r = sessions_identify(&core->dispatch.sessions, core->txn, worker_id, number, out);
 
     if (r < 0)
         return err_up(r);
@@ -131,14 +143,14 @@ uint64_t dispatch_deadline(const struct core *core)
 {
     if (!core->ready)
         return UINT64_MAX;
-    return list_is_empty(&core->informing.queue) ? worker_timeouts_deadline(core)
-                                                 : core->now_ms + 1;
+    return list_is_empty(&core->dispatch.pulls.sessions) ? worker_timeouts_deadline(core)
+                                                         : core->now_ms + 1;
 }
 
 void dispatch_changed(struct core *core, uint64_t index, const struct change *change)
 {
     uint64_t seq = change->kind == CHANGE_TASK ? change->task.worker_seq : change->seq;
-    struct session *session = sessions_find(&core->sessions, seq);
+    struct session *session = sessions_find(&core->dispatch.sessions, seq);
 
     if (!session)
         return;
@@ -154,23 +166,19 @@ void dispatch_changed(struct core *core, uint64_t index, const struct change *ch
 
 int dispatch_lead(struct core *core)
 {
-    int r = sessions_begin(&core->sessions, core->txn, core->now_ms);
+    int r = sessions_begin(&core->dispatch.sessions, core->txn, core->now_ms);
 
-    core->awaited = core->connected = sessions_connected(&core->sessions);
+    core->dispatch.awaited = core->dispatch.connected =
+        sessions_connected(&core->dispatch.sessions);
     worker_timeouts_begin(core);
     return err_up(r);
 }
 
 void dispatch_lose(struct core *core)
 {
-    for (size_t i = 0; i < core->sessions.count; i++)
-        if (core->sessions.items[i])
-            pulls_end(core, core->sessions.items[i], WORKER__OUTCOME__NOT_LEADER);
-    list_init(&core->informing.queue);
-    sessions_clear(&core->sessions);
-}
-
-void dispatch_stop(struct core *core)
-{
-    dispatch_lose(core);
+    for (size_t i = 0; i < core->dispatch.sessions.count; i++)
+        if (core->dispatch.sessions.items[i])
+            pulls_end(core, core->dispatch.sessions.items[i], WORKER__OUTCOME__NOT_LEADER);
+    list_init(&core->dispatch.pulls.sessions);
+    sessions_clear(&core->dispatch.sessions);
 }

@@ -58,8 +58,8 @@ static int send_orders(struct core *core, struct session *session)
 
 static void enqueue(struct core *core, struct session *session)
 {
-    if (has_new_orders(session) && list_is_empty(&session->informing))
-        list_append(&core->informing.queue, &session->informing);
+    if (has_new_orders(session) && list_is_empty(&session->queued))
+        list_append(&core->dispatch.pulls.sessions, &session->queued);
 }
 
 void pulls_accept(struct core *core, struct session *session, struct rpc *rpc)
@@ -94,21 +94,21 @@ int pulls_heartbeat(struct core *core, struct session *session)
 
 int pulls_turn(struct core *core)
 {
-    uint64_t budget =
-        core->informing.budget + RESPONSES_PER_MS * (core->now_ms - core->informing.since_ms);
+    uint64_t budget = core->dispatch.pulls.budget +
+                      RESPONSES_PER_MS * (core->now_ms - core->dispatch.pulls.since_ms);
 
-    core->informing.budget = budget < RESPONSE_BURST ? budget : RESPONSE_BURST;
-    core->informing.since_ms = core->now_ms;
-    list_each (link, &core->informing.queue) {
-        struct session *session = list_entry(link, struct session, informing);
+    core->dispatch.pulls.budget = budget < RESPONSE_BURST ? budget : RESPONSE_BURST;
+    core->dispatch.pulls.since_ms = core->now_ms;
+    list_each (link, &core->dispatch.pulls.sessions) {
+        struct session *session = list_entry(link, struct session, queued);
         int r;
 
-        if (core->informing.budget == 0)
+        if (core->dispatch.pulls.budget == 0)
             return 0;
         list_remove(link);
         if (!has_new_orders(session))
             continue;
-        core->informing.budget--;
+        core->dispatch.pulls.budget--;
         r = send_orders(core, session);
         if (r < 0)
             return err_up(r);

@@ -52,8 +52,8 @@ static char *registered_arn(struct core *core, uint64_t worker_seq)
 static const struct session *find_neighbour(const struct core *core, const struct session *except,
                                             const char *address)
 {
-    for (size_t i = 0; i < core->sessions.count; i++) {
-        const struct session *other = core->sessions.items[i];
+    for (size_t i = 0; i < core->dispatch.sessions.count; i++) {
+        const struct session *other = core->dispatch.sessions.items[i];
 
         if (other && other != except && other->connected && other->address &&
             strcmp(other->address, address) == 0 &&
@@ -99,7 +99,7 @@ static void confirm_registration(struct core *core, struct rpc *rpc, uint64_t wo
 {
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
     Worker__RegisterResponse *response = dispatch_register_response(core, WORKER__OUTCOME__OK);
-    struct session *session = sessions_get(&core->sessions, worker_seq);
+    struct session *session = sessions_get(&core->dispatch.sessions, worker_seq);
 
     session->number = request->session;
     session->last_seen_ms = core->now_ms;
@@ -192,8 +192,8 @@ static int find_registered(struct core *core, const struct rpc *rpc, uint64_t *o
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
     State__Worker *worker = NULL;
     struct session *session;
-    int r = sessions_identify(&core->sessions, core->txn, request->worker_id, request->session,
-                              &session);
+    int r = sessions_identify(&core->dispatch.sessions, core->txn, request->worker_id,
+                              request->session, &session);
 
     *out_seq = 0;
     if (r < 0 || !session || session->losing)

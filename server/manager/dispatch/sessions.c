@@ -41,7 +41,7 @@ struct session *sessions_get(struct sessions *sessions, uint64_t worker_seq)
     if (!session) {
         session = sessions->items[worker_seq] = mem_new(struct session);
         session->worker_seq = worker_seq;
-        list_init(&session->informing);
+        list_init(&session->queued);
     }
     return session;
 }

@@ -31,7 +31,7 @@ struct session {
     struct rpc *pull; /* The waiting Pull, or NULL. */
     uint64_t version; /* Version of its orders (pending_orders.h). */
     struct pending_orders pending;
-    struct list informing; /* Link in the queue for responses (pulls.h), if it is queued. */
+    struct list queued; /* Link in the queue for responses (pulls.h), if it is queued. */
 };
 
 struct sessions {

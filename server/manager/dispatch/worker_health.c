@@ -18,7 +18,7 @@ static bool has_changed(const struct session *session, const char *impairment)
 static void applied(struct core *core, struct proposal *proposal,
                     const Command__CommandResult *result)
 {
-    struct session *session = sessions_find(&core->sessions, proposal->worker_seqs[0]);
+    struct session *session = sessions_find(&core->dispatch.sessions, proposal->worker_seqs[0]);
 
     if (!session || (result && !result->problem))
         return;

@@ -26,7 +26,7 @@ static void lose_applied(struct core *core, struct proposal *proposal,
 {
     (void)result;
     for (size_t i = 0; i < proposal->worker_count; i++) {
-        struct session *session = sessions_find(&core->sessions, proposal->worker_seqs[i]);
+        struct session *session = sessions_find(&core->dispatch.sessions, proposal->worker_seqs[i]);
 
         if (session)
             session->losing = false;
@@ -75,7 +75,7 @@ static int add_silent(struct core *core, struct session *session, struct silent 
     int r;
 
     if (propose_should_wait(core)) {
-        core->worker_timeouts.more = true;
+        core->dispatch.timeouts.more = true;
         return 0;
     }
     r = table_worker_usage(core->txn, session->worker_seq, &usage);
@@ -95,16 +95,16 @@ static int add_silent(struct core *core, struct session *session, struct silent 
  * later one shows that the mass reconnect is delayed, so silence means nothing yet. */
 static void note_stragglers(struct core *core, uint64_t late)
 {
-    uint64_t led_ms = core->now_ms - core->worker_timeouts.started_ms;
+    uint64_t led_ms = core->now_ms - core->dispatch.timeouts.started_ms;
     uint64_t interval_ms = core->config.worker_lost_ms;
-    bool is_overdue =
-        core->connected > SESSIONS_CROWD && 3 * led_ms > 2 * interval_ms && led_ms < STRAGGLE_MS;
-    uint64_t *straggled_ms = &core->worker_timeouts.straggled_ms;
+    bool is_overdue = core->dispatch.connected > SESSIONS_CROWD && 3 * led_ms > 2 * interval_ms &&
+                      led_ms < STRAGGLE_MS;
+    uint64_t *straggled_ms = &core->dispatch.timeouts.straggled_ms;
 
     if (late > STALLED_MS && *straggled_ms > 0)
         *straggled_ms = MIN(*straggled_ms + late, core->now_ms);
-    for (size_t seq = 0; seq < core->sessions.count; seq++) {
-        struct session *session = core->sessions.items[seq];
+    for (size_t seq = 0; seq < core->dispatch.sessions.count; seq++) {
+        struct session *session = core->dispatch.sessions.items[seq];
 
         if (!session || !session->is_inherited)
             continue;
@@ -116,11 +116,11 @@ static void note_stragglers(struct core *core, uint64_t late)
 
 static bool is_lost(const struct core *core, const struct session *session)
 {
-    uint64_t silent_since_ms = MAX(session->last_seen_ms, core->worker_timeouts.straggled_ms);
+    uint64_t silent_since_ms = MAX(session->last_seen_ms, core->dispatch.timeouts.straggled_ms);
 
     if (session->losing || core->now_ms < silent_since_ms + core->config.worker_lost_ms)
         return false;
-    return session->is_back || core->now_ms >= core->worker_timeouts.return_until_ms;
+    return session->is_back || core->now_ms >= core->dispatch.timeouts.return_until_ms;
 }
 
 /* `late` is the time since the last check of all sessions. */
@@ -145,25 +145,25 @@ static int set_grace_period(struct core *core, struct txn *txn, uint64_t until_m
 {
     bool is_active = until_ms != 0;
 
-    core->worker_timeouts.return_until_ms = until_ms;
-    if (is_active == core->worker_timeouts.is_stored)
+    core->dispatch.timeouts.return_until_ms = until_ms;
+    if (is_active == core->dispatch.timeouts.is_stored)
         return 0;
-    core->worker_timeouts.is_stored = is_active;
+    core->dispatch.timeouts.is_stored = is_active;
     return err_up(log_alone_put(txn, is_active));
 }
 
 int worker_timeouts_load(struct core *core, struct txn *txn)
 {
-    int r = log_alone_get(txn, &core->worker_timeouts.is_stored);
+    int r = log_alone_get(txn, &core->dispatch.timeouts.is_stored);
 
-    core->worker_timeouts.return_until_ms =
-        core->worker_timeouts.is_stored ? core->now_ms + RETURN_MS : 0;
+    core->dispatch.timeouts.return_until_ms =
+        core->dispatch.timeouts.is_stored ? core->now_ms + RETURN_MS : 0;
     return err_up(r);
 }
 
 uint32_t worker_timeouts_left_ms(const struct core *core)
 {
-    uint64_t until_ms = core->worker_timeouts.return_until_ms;
+    uint64_t until_ms = core->dispatch.timeouts.return_until_ms;
 
     return until_ms > core->now_ms ? (uint32_t)(until_ms - core->now_ms) : 0;
 }
@@ -177,17 +177,17 @@ int worker_timeouts_adopt(struct core *core, uint32_t left_ms)
 
 int worker_timeouts_check(struct core *core)
 {
-    uint64_t late = core->now_ms - core->worker_timeouts.checked_ms;
+    uint64_t late = core->now_ms - core->dispatch.timeouts.checked_ms;
     struct silent silent = {0};
     int r = worker_timeouts_left_ms(core) ? 0 : set_grace_period(core, core->txn, 0);
 
-    core->worker_timeouts.checked_ms = core->now_ms;
-    core->worker_timeouts.more = false;
-    core->connected = sessions_connected(&core->sessions);
-    core->awaited = sessions_awaited(&core->sessions);
+    core->dispatch.timeouts.checked_ms = core->now_ms;
+    core->dispatch.timeouts.more = false;
+    core->dispatch.connected = sessions_connected(&core->dispatch.sessions);
+    core->dispatch.awaited = sessions_awaited(&core->dispatch.sessions);
     note_stragglers(core, late);
-    for (size_t seq = 0; seq < core->sessions.count && r == 0; seq++) {
-        struct session *session = core->sessions.items[seq];
+    for (size_t seq = 0; seq < core->dispatch.sessions.count && r == 0; seq++) {
+        struct session *session = core->dispatch.sessions.items[seq];
 
         if (!session || !session->connected)
             continue;
@@ -195,31 +195,31 @@ int worker_timeouts_check(struct core *core)
     }
     if (silent.count > 0)
         lose(core, &silent);
-    if (!core->worker_timeouts.more)
-        core->worker_timeouts.since_ms = core->now_ms;
+    if (!core->dispatch.timeouts.more)
+        core->dispatch.timeouts.since_ms = core->now_ms;
     return err_up(r);
 }
 
 void worker_timeouts_begin(struct core *core)
 {
-    core->worker_timeouts.started_ms = core->worker_timeouts.checked_ms = core->now_ms;
-    core->worker_timeouts.straggled_ms = 0;
-    core->worker_timeouts.more = false;
+    core->dispatch.timeouts.started_ms = core->dispatch.timeouts.checked_ms = core->now_ms;
+    core->dispatch.timeouts.straggled_ms = 0;
+    core->dispatch.timeouts.more = false;
 }
 
 bool worker_timeouts_are_due(const struct core *core)
 {
     return core->now_ms >= worker_timeouts_deadline(core) ||
-           (core->worker_timeouts.more && !propose_should_wait(core));
+           (core->dispatch.timeouts.more && !propose_should_wait(core));
 }
 
 uint64_t worker_timeouts_deadline(const struct core *core)
 {
-    return core->worker_timeouts.checked_ms + CHECK_INTERVAL_MS;
+    return core->dispatch.timeouts.checked_ms + CHECK_INTERVAL_MS;
 }
 
 bool zone_loss_suspected(const struct core *core)
 {
-    return core->worker_timeouts.more &&
-           core->now_ms < core->worker_timeouts.since_ms + LOSE_FIRST_MS;
+    return core->dispatch.timeouts.more &&
+           core->now_ms < core->dispatch.timeouts.since_ms + LOSE_FIRST_MS;
 }

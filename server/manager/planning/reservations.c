@@ -101,11 +101,11 @@ static int each_cluster(void *context, const State__Cluster *cluster)
 /* Takes ownership of `pools`. */
 static void publish(struct core *core, struct managed_pool *pools, size_t count)
 {
-    struct managed_pool *old = core->managed_pools;
+    struct managed_pool *old = core->planning.pools;
 
     pthread_mutex_lock(&core->status_lock);
-    core->managed_pools = pools;
-    core->managed_pool_count = count;
+    core->planning.pools = pools;
+    core->planning.pool_count = count;
     pthread_mutex_unlock(&core->status_lock);
     free(old);
 }
@@ -116,9 +116,9 @@ int reservations_turn(struct core *core)
     unsigned every_ms = core->config.reservations_ms;
     int r;
 
-    if (core->now_ms < core->reservations_at_ms)
+    if (core->now_ms < core->planning.reservations_at_ms)
         return 0;
-    core->reservations_at_ms = core->now_ms + (every_ms ? every_ms : EVERY_MS);
+    core->planning.reservations_at_ms = core->now_ms + (every_ms ? every_ms : EVERY_MS);
     r = table_capacity_providers(core->txn, "", each_provider, &pool_list);
     if (r == 0 && pool_list.any)
         r = table_clusters(core->txn, 0, each_cluster, &pool_list);
@@ -128,7 +128,7 @@ int reservations_turn(struct core *core)
 
 void reservations_forget(struct core *core)
 {
-    core->reservations_at_ms = 0;
+    core->planning.reservations_at_ms = 0;
     publish(core, NULL, 0);
 }
 
@@ -137,9 +137,9 @@ bool core_managed_pool(struct core *core, size_t index, struct managed_pool *out
     bool exists;
 
     pthread_mutex_lock(&core->status_lock);
-    exists = index < core->managed_pool_count;
+    exists = index < core->planning.pool_count;
     if (exists)
-        *out = core->managed_pools[index];
+        *out = core->planning.pools[index];
     pthread_mutex_unlock(&core->status_lock);
     return exists;
 }
@@ -147,8 +147,8 @@ bool core_managed_pool(struct core *core, size_t index, struct managed_pool *out
 void core_reservations(struct core *core, struct buffer *out)
 {
     pthread_mutex_lock(&core->status_lock);
-    for (size_t i = 0; i < core->managed_pool_count; i++) {
-        const struct managed_pool *pool = &core->managed_pools[i];
+    for (size_t i = 0; i < core->planning.pool_count; i++) {
+        const struct managed_pool *pool = &core->planning.pools[i];
 
         buffer_append_format(
             out, "cais_capacity_provider_reservation{cluster=\"%s\",capacity_provider=\"%s\"} %g\n",

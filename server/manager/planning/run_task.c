@@ -159,12 +159,13 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
     body->family = mem_string(definition->family);
     body->revision = definition->revision;
     body->n_placements = placed.placed;
-    body->placements = lead_placements(core, placed.workers, placed.placed);
+    body->placements = planning_placements(core, placed.workers, placed.placed);
     return err_up(add_failures(core, cluster, &placed, body));
 }
 
-int lead_run_task(struct core *core, const Ecs__RunTaskRequest *request, Command__Command *command,
-                  uint64_t *out_token, Command__Problem **out_problem)
+int planning_run_task(struct core *core, const Ecs__RunTaskRequest *request,
+                      Command__Command *command, uint64_t *out_token,
+                      Command__Problem **out_problem)
 {
     Command__RunTask *body = mem_new(Command__RunTask);
     State__TaskDefinition *definition = NULL;

@@ -162,7 +162,7 @@ static void call_applied(struct core *core, struct proposal *proposal,
 
     (void)result;
     view_release(core->view, proposal->token, 0);
-    core->view_changed = true;
+    planning_view_changed(&core->planning);
     if (!call)
         return; /* The call timed out and was already answered. */
     if (!proposal->result && core->shutting) {
@@ -190,8 +190,8 @@ static int propose_run_task(struct core *core, struct call *call)
     Command__Problem *problem = NULL;
     struct proposal *proposal;
     uint64_t token = 0;
-    int r =
-        lead_run_task(core, (const Ecs__RunTaskRequest *)call->request, command, &token, &problem);
+    int r = planning_run_task(core, (const Ecs__RunTaskRequest *)call->request, command, &token,
+                              &problem);
 
     if (r < 0 || problem) {
         command__command__free_unpacked(command, NULL);

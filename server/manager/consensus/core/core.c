@@ -77,7 +77,7 @@ static int follow_changes(struct core *core, uint64_t index)
             r = queues_changed(core, index, &core->changes.items[i]);
     }
     if (core->changes.count > 0)
-        core->view_changed = true;
+        planning_view_changed(&core->planning);
     core->changes.count = 0;
     return err_up(r);
 }
@@ -330,8 +330,7 @@ static void init_lists(struct core *core)
         &core->frames,           &core->proposals.finished,  &core->answered,
         &core->answered_rpcs,    &core->proposals.proposing, &core->proposals.proposed,
         &core->calls.parked,     &core->calls.reading,       &core->calls.rounds,
-        &core->forwarding.calls, &core->calls.applying,      &core->joining,
-        &core->admitted,         &core->calls.managing,      &core->informing.queue,
+        &core->forwarding.calls, &core->calls.applying,      &core->calls.managing,
     };
 
     for (size_t i = 0; i < sizeof heads / sizeof *heads; i++)
@@ -355,6 +354,8 @@ int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_m
     init_lists(core);
     fair_queue_init(&core->calls.waiting);
     polls_init(&core->polls);
+    dispatch_init(&core->dispatch);
+    membership_init(&core->membership);
     core->snapshot_fetch = snapshot_fetch_new();
     core->fatal.entry = config->fatal;
     r = core_try_load(core);
@@ -386,7 +387,7 @@ void core_stop(struct core *core)
     proposals_finish(core);
     polls_stop(core);
     calls_stop(core);
-    dispatch_stop(core);
+    dispatch_lose(core);
     calls_complete(core);
     core_complete_rpcs(core);
     core_final_commit(core);
@@ -410,6 +411,6 @@ void core_free(struct core *core)
     changes_fini(&core->changes);
     inbox_fini(&core->inbox);
     pthread_mutex_destroy(&core->status_lock);
-    free(core->managed_pools);
+    planning_fini(&core->planning);
     free(core);
 }

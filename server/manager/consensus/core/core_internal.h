@@ -1,6 +1,7 @@
 /*
- * struct core, and the functions shared by the files that run within its turn: those in this
- * directory, and much of dispatch, members, planning and raft. All other code uses core.h.
+ * struct core, and the functions by which the files of this directory call each other. Dispatch,
+ * planning and members run within the turn too, and each keeps its state in a struct of its own.
+ * All other code uses core.h.
  */
 #pragma once
 
@@ -22,9 +23,11 @@
 #include "server/manager/consensus/core/inbox.h"
 #include "server/manager/consensus/core/outbox.h"
 #include "server/manager/consensus/core/proposals.h"
+#include "server/manager/consensus/members/membership.h"
 #include "server/manager/consensus/raft/raft_node.h"
 #include "server/manager/consensus/raft/snapshot_serve.h"
-#include "server/manager/dispatch/sessions.h"
+#include "server/manager/dispatch/dispatch.h"
+#include "server/manager/planning/planning.h"
 #include "server/manager/planning/view_feed.h"
 #include "server/manager/services/queues/polls.h"
 #include "server/manager/services/queues/queue_clock.h"
@@ -81,9 +84,9 @@ struct core {
     struct forwarding forwarding;
     struct polls polls;
     struct queue_clock queue_clock;
-    struct list joining;  /* Managers that have requested to join. */
-    struct list admitted; /* Joining managers to respond to after the commit. */
-
+    struct dispatch dispatch;
+    struct planning planning;
+    struct membership membership;
     struct certify certify;
 
     /* Leadership as of the last turn, to detect changes. */
@@ -93,45 +96,17 @@ struct core {
 
     /* Leader state. */
     bool settings_proposed;
-    uint64_t schedule_at_ms; /* Wall time at which to run the scheduler even if nothing changed. */
-    bool view_changed;
     uint64_t expire_at_ms;
     /* The last worker that Expire scanned; 0 to start with the first. */
     uint64_t expired_worker_seq;
-    uint64_t members_at_ms;      /* When to next check the members. */
-    uint64_t reservations_at_ms; /* When to next count each pool's reservations. */
-
-    /* Workers (dispatch.c). */
-    struct sessions sessions;
-    size_t connected; /* Number of connected workers, as last counted. */
-    size_t awaited;   /* How many of those have not reconnected to this leader yet. */
-    struct {
-        uint64_t started_ms, checked_ms;
-        /* When a worker last reconnected late during a mass reconnect; 0 if none has. */
-        uint64_t straggled_ms;
-        bool more;         /* More workers are silent than could be marked lost at once. */
-        uint64_t since_ms; /* When `more` became true. */
-        /* Until this time, workers that have not reconnected to this leader are not lost; 0 if
-         * there is no grace period. */
-        uint64_t return_until_ms;
-        bool is_stored; /* The disk records that the grace period is active. */
-    } worker_timeouts;
-    struct {
-        struct list queue; /* Sessions whose Pull is waiting for a response. */
-        uint64_t budget;   /* How many may be answered now. */
-        uint64_t since_ms; /* When `budget` was last updated. */
-    } informing;
 
     /* For core_status(), guarded by `status_lock`. */
     pthread_mutex_t status_lock;
     struct core_status status;
-    struct member
-        published_members[LIMIT_MANAGERS];    /* The members last passed to members_changed(). */
-    bool published_reachable[LIMIT_MANAGERS]; /* Whether each of them has responded recently. */
+    /* The members last passed to members_changed(), and whether each has responded recently. */
+    struct member published_members[LIMIT_MANAGERS];
+    bool published_reachable[LIMIT_MANAGERS];
     size_t published_count;
-    /* Also guarded by `status_lock` (planning/reservations.h). */
-    struct managed_pool *managed_pools;
-    size_t managed_pool_count;
 };
 
 /* ---- core_send.c: output that is held until the commit */
@@ -186,21 +161,6 @@ int core_handle_result(struct core *core, int r);
 /* Run a turn of a shut core, reopening it when that is due. */
 int core_shut_turn(struct core *core);
 
-/* ---- member_changes.c: operator calls about managers; manage_begin() needs a ready leader */
-int manage_begin(struct core *core, struct call *call);
-/* Return whether this manager, as leader, has recently received anything from the member. */
-bool manage_is_reachable(const struct core *core, const struct member *member);
-void manage_turn(struct core *core);
-
-/* ---- dispatch.c: workers */
-int dispatch_accept(struct core *core, struct list *arrived);
-int dispatch_turn(struct core *core);
-void dispatch_changed(struct core *core, uint64_t index, const struct change *change);
-int dispatch_lead(struct core *core);  /* Called when this manager has become a ready leader. */
-void dispatch_lose(struct core *core); /* Called when this manager has lost leadership. */
-void dispatch_stop(struct core *core);
-uint64_t dispatch_deadline(const struct core *core);
-
 /* ---- worker_certificates.c: worker certificates; needs a ready leader */
 int enrol_handle(struct core *core, struct rpc *rpc);
 
@@ -211,29 +171,6 @@ uint64_t lead_deadline(const struct core *core);
 
 /* ---- lead_bootstrap.c: a new cluster's first commands */
 int lead_bootstrap(struct core *core);
-
-/* ---- lead_plan.c: the scheduler's plans */
-bool lead_may_plan(const struct core *core);
-void lead_plan(struct core *core);
-/* Create placements for new tasks, one for each listed worker. The caller frees the result. */
-Command__Placement **lead_placements(struct core *core, const uint64_t *worker_seqs, size_t count);
-
-/* ---- run_task.c: fill in a RunTask command, placing its tasks by the current view. *out_token
- * holds their reservations; *out_problem is set if it is refused. */
-int lead_run_task(struct core *core, const Ecs__RunTaskRequest *request, Command__Command *command,
-                  uint64_t *out_token, Command__Problem **out_problem);
-
-/* ---- reservations.c: each pool's reservations; needs a ready leader */
-int reservations_turn(struct core *core);
-void reservations_forget(struct core *core);
-
-/* ---- lead_members.c: choosing the voters */
-int lead_members_turn(struct core *core);
-
-/* ---- admission.c: joining managers */
-int admission_turn(struct core *core);
-void admission_finish(struct core *core);
-void admission_stop(struct core *core);
 
 /* ---- view_feed.h: tables -> view */
 

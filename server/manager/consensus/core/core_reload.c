@@ -51,7 +51,7 @@ static int load(struct core *core)
     fed = core->view != NULL;
     if (!fed)
         core->view = view_new();
-    core->view_changed = true;
+    planning_view_changed(&core->planning);
     r = ensure_journal(core);
     if (r == 0)
         r = core_allocate_reserve(core);

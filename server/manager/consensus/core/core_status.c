@@ -93,7 +93,7 @@ void core_publish_status(struct core *core)
         status.last_index = raft_node_last_index(core->raft);
         status.commit_index = raft_node_commit_index(core->raft);
         status.ready = raft_node_ready(core->raft);
-        status.workers_awaited = status.ready ? core->awaited : 0;
+        status.workers_awaited = status.ready ? dispatch_awaited(&core->dispatch) : 0;
         add_members(core, &status);
     }
     pthread_mutex_lock(&core->status_lock);

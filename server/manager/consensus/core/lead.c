@@ -2,10 +2,11 @@
  * The ready leader's own work in each turn: the initial settings, members, plans and the removal of
  * old records. Time, random numbers and ids are put into commands here, before they are proposed.
  */
+#include <sys/param.h>
+
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/limits/ecs.h"
-#include "scheduler/schedule.h"
 #include "server/manager/consensus/core/core_internal.h"
 
 enum {
@@ -68,36 +69,17 @@ int lead_turn(struct core *core)
         return err_up(r);
     lead_level_turn(core);
     expire(core);
-    if (lead_may_plan(core) && (core->view_changed || core->wall_ms >= core->schedule_at_ms))
-        lead_plan(core);
+    planning_turn(core);
     return 0;
 }
 
 void lead_lose(struct core *core)
 {
-    view_release_all(core->view);
-    reservations_forget(core);
-    core->view_changed = true;
+    planning_lose(core);
     core->settings_proposed = false;
 }
 
 uint64_t lead_deadline(const struct core *core)
 {
-    uint64_t at;
-
-    if (!core->ready)
-        return UINT64_MAX;
-    at = core->expire_at_ms;
-    if (!lead_may_plan(core))
-        return at; /* The next applied entry triggers a turn. */
-    if (core->view_changed)
-        return core->now_ms;
-    if (core->schedule_at_ms != PLAN_NEVER) {
-        uint64_t in_ms =
-            core->schedule_at_ms > core->wall_ms ? core->schedule_at_ms - core->wall_ms : 0;
-
-        if (core->now_ms + in_ms < at)
-            at = core->now_ms + in_ms;
-    }
-    return at;
+    return core->ready ? MIN(core->expire_at_ms, planning_deadline(core)) : UINT64_MAX;
 }

@@ -21,11 +21,17 @@ enum { JOINERS_MAX = 16 };
 
 /* A joining manager that is waiting for its response. */
 struct joiner {
-    struct list link; /* In the core's list of joining managers, then in core.admitted. */
+    struct list link; /* In membership.joining, then in membership.admitted. */
     uint64_t guest;
     Peer__PeerFrame *request;
     Peer__PeerFrame *response; /* NULL until decided. */
 };
+
+void membership_init(struct membership *membership)
+{
+    list_init(&membership->joining);
+    list_init(&membership->admitted);
+}
 
 void core_join(struct core *core, uint64_t guest, Peer__PeerFrame *frame)
 {
@@ -33,7 +39,7 @@ void core_join(struct core *core, uint64_t guest, Peer__PeerFrame *frame)
 
     joiner->guest = guest;
     joiner->request = frame;
-    list_append(&core->joining, &joiner->link);
+    list_append(&core->membership.joining, &joiner->link);
 }
 
 /* ---- responses */
@@ -234,7 +240,7 @@ int admission_turn(struct core *core)
 {
     size_t waiting = 0;
 
-    list_each (link, &core->joining) {
+    list_each (link, &core->membership.joining) {
         struct joiner *joiner = list_entry(link, struct joiner, link);
         int r = 0;
 
@@ -251,7 +257,7 @@ int admission_turn(struct core *core)
         if (!joiner->response)
             continue;
         list_remove(link);
-        list_append(&core->admitted, link);
+        list_append(&core->membership.admitted, link);
     }
     return 0;
 }
@@ -278,7 +284,7 @@ static void send_response(struct core *core, const struct joiner *joiner)
 
 void admission_finish(struct core *core)
 {
-    list_each (link, &core->admitted) {
+    list_each (link, &core->membership.admitted) {
         struct joiner *joiner = list_entry(link, struct joiner, link);
 
         list_remove(link);
@@ -289,7 +295,7 @@ void admission_finish(struct core *core)
 
 void admission_stop(struct core *core)
 {
-    struct list *lists[] = {&core->joining, &core->admitted};
+    struct list *lists[] = {&core->membership.joining, &core->membership.admitted};
 
     for (size_t i = 0; i < 2; i++) {
         list_each (link, lists[i]) {

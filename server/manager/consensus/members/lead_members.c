@@ -87,9 +87,9 @@ int lead_members_turn(struct core *core)
     struct members_advice advice;
     size_t count;
 
-    if (core->config.voters == 0 || core->now_ms < core->members_at_ms)
+    if (core->config.voters == 0 || core->now_ms < core->membership.check_at_ms)
         return 0;
-    core->members_at_ms = core->now_ms + CHECK_EVERY_MS;
+    core->membership.check_at_ms = core->now_ms + CHECK_EVERY_MS;
     count = collect_states(core, states);
     advice = members_advise(states, count, &policy);
     return advice.change == MEMBERS_NOTHING ? 0 : err_up(execute(core, advice, states, count));

@@ -1,7 +1,7 @@
-/*
- * Turns the scheduler's plans into commands, gives them new ids, and proposes them.
- */
+#include "server/manager/planning/planning.h"
+
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -37,7 +37,8 @@ static char *new_uuid(struct core *core)
     return mem_string(uuid);
 }
 
-Command__Placement **lead_placements(struct core *core, const uint64_t *worker_seqs, size_t count)
+Command__Placement **planning_placements(struct core *core, const uint64_t *worker_seqs,
+                                         size_t count)
 {
     Command__Placement **placements = mem_new_array(Command__Placement *, count);
 
@@ -59,7 +60,7 @@ static Command__Command *start_command(struct core *core, const struct plan_item
     body->service_seq = item->service_seq;
     body->deployment_seq = item->deployment_seq;
     body->n_placements = item->count;
-    body->placements = lead_placements(core, item->seqs, item->count);
+    body->placements = planning_placements(core, item->seqs, item->count);
     body->event_id = new_uuid(core);
     command->body_case = COMMAND__COMMAND__BODY_PLACE_TASKS;
     command->place_tasks = body;
@@ -170,7 +171,7 @@ static void plan_applied(struct core *core, struct proposal *proposal,
     bool whole = result && !result->problem && result->n_task_ids >= proposal->task_count;
 
     view_release(core->view, proposal->token, whole ? 0 : core->wall_ms + RETRY_REFUSED_MS);
-    core->view_changed = true;
+    core->planning.view_changed = true;
 }
 
 static void propose_item(struct core *core, const struct plan_item *item)
@@ -201,18 +202,49 @@ static void propose_item(struct core *core, const struct plan_item *item)
     proposal->token = item->token;
 }
 
-bool lead_may_plan(const struct core *core)
+static bool may_plan(const struct core *core)
 {
     return !propose_should_wait(core) && !zone_loss_suspected(core);
 }
 
-void lead_plan(struct core *core)
+void planning_turn(struct core *core)
 {
     scope(plan_fini) struct plan plan = {0};
 
-    core->view_changed = false;
+    if (!may_plan(core) ||
+        (!core->planning.view_changed && core->wall_ms < core->planning.schedule_at_ms))
+        return;
+    core->planning.view_changed = false;
     schedule(core->view, core->wall_ms, SCHEDULE_BUDGET, &plan);
     for (size_t i = 0; i < plan.count; i++)
         propose_item(core, &plan.items[i]);
-    core->schedule_at_ms = plan.next_wakeup_ms;
+    core->planning.schedule_at_ms = plan.next_wakeup_ms;
+}
+
+uint64_t planning_deadline(const struct core *core)
+{
+    uint64_t at_ms = core->planning.schedule_at_ms;
+
+    if (!may_plan(core))
+        return UINT64_MAX; /* The next applied entry triggers a turn. */
+    if (core->planning.view_changed || at_ms <= core->wall_ms)
+        return core->now_ms;
+    return at_ms == PLAN_NEVER ? UINT64_MAX : core->now_ms + (at_ms - core->wall_ms);
+}
+
+void planning_view_changed(struct planning *planning)
+{
+    planning->view_changed = true;
+}
+
+void planning_lose(struct core *core)
+{
+    view_release_all(core->view);
+    reservations_forget(core);
+    core->planning.view_changed = true;
+}
+
+void planning_fini(struct planning *planning)
+{
+    free(planning->pools);
 }

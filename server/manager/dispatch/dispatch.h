@@ -1,0 +1,53 @@
+/*
+ * The leader's side of the workers' calls, as the core's turn sees it. Only the files in this
+ * directory use the fields of struct dispatch.
+ */
+#pragma once
+
+#include "server/manager/dispatch/sessions.h"
+
+struct change;
+struct core;
+
+struct worker_timeouts {
+    uint64_t started_ms, checked_ms;
+    /* When a worker last reconnected late during a mass reconnect; 0 if none has. */
+    uint64_t straggled_ms;
+    bool more;         /* More workers are silent than could be marked lost at once. */
+    uint64_t since_ms; /* When `more` became true. */
+    /* Until this time, workers that have not reconnected to this leader are not lost; 0 if there is
+     * no grace period. */
+    uint64_t return_until_ms;
+    bool is_stored; /* The disk records that the grace period is active. */
+};
+
+/* Sessions whose Pull is waiting for its turn to be answered (pulls.h). */
+struct pull_queue {
+    struct list sessions;
+    uint64_t budget;   /* How many may be answered now. */
+    uint64_t since_ms; /* When `budget` was last updated. */
+};
+
+struct dispatch {
+    struct sessions sessions;
+    size_t connected; /* Number of connected workers, as last counted. */
+    size_t awaited;   /* How many of those have not reconnected to this leader yet. */
+    struct worker_timeouts timeouts;
+    struct pull_queue pulls;
+};
+
+void dispatch_init(struct dispatch *dispatch);
+/* Return how many connected workers have not reconnected to this leader yet. */
+size_t dispatch_awaited(const struct dispatch *dispatch);
+
+/* Handle the calls in `arrived`, a list of struct rpc. Takes ownership of them. */
+int dispatch_accept(struct core *core, struct list *arrived);
+/* Notify the worker, if any, that is affected by a change of the command at `index`. */
+void dispatch_changed(struct core *core, uint64_t index, const struct change *change);
+int dispatch_turn(struct core *core);
+uint64_t dispatch_deadline(const struct core *core);
+
+/* Call when this manager has become a ready leader. */
+int dispatch_lead(struct core *core);
+/* Call when this manager has lost leadership, or stops. */
+void dispatch_lose(struct core *core);
