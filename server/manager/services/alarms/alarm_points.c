@@ -30,10 +30,11 @@ static int read_into(struct metrics *metrics, const Cloudwatch__PutMetricAlarmRe
         uint64_t period = points.items[i].at_ms < from_ms
                               ? plan->range
                               : (points.items[i].at_ms - from_ms) / plan->period_ms;
-        struct alarm_point *point = &out[plan->range - 1 - period];
+        struct alarm_point *point;
 
         if (period >= plan->range)
             continue;
+        point = &out[plan->range - 1 - period];
         if (statistic) {
             point->samples = points.items[i].value;
         } else {
