@@ -7,6 +7,7 @@
 
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "proto/events.pb-c.h"
 #include "proto/parameters.pb-c.h"
 #include "proto/state.pb-c.h"
 
@@ -141,18 +142,21 @@ static void dump_list(const ProtobufCMessage *message, const ProtobufCFieldDescr
     buffer_append_text(out, "]");
 }
 
-/* Return whether the field is a private key of the authority or a certificate, or the value of a
- * secret or parameter. */
+/* Return whether the field is a private key, a credential, or the value of a secret or parameter.
+ */
 static bool is_secret(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *field)
 {
-    static const char *const names[] = {"ca_key", "private_key", "secret", "secret_string",
-                                        "secret_binary"};
+    static const char *const names[] = {"api_key_value", "ca_key", "password",
+                                        "private_key",   "secret", "secret_binary",
+                                        "secret_string"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(field->name, names[i]) == 0)
             return true;
     return strcmp(field->name, "value") == 0 &&
            (type == &state__parameter__descriptor ||
+            type == &state__parameter_version__descriptor ||
+            type == &events__connection_parameter__descriptor ||
             type == &parameters__put_parameter_request__descriptor);
 }
 

@@ -113,6 +113,25 @@ TEST(a_dump_does_not_show_values)
     ck_assert_str_eq(buffer_text(&text), "{\"name\":\"url\",\"value\":\"(not shown)\"}");
 }
 
+TEST(a_dump_does_not_show_old_parameter_values_or_credentials_of_connections)
+{
+    scope(buffer_fini) struct buffer text = {0};
+    State__ParameterVersion version = STATE__PARAMETER_VERSION__INIT;
+    Events__BasicAuthParameters basic = EVENTS__BASIC_AUTH_PARAMETERS__INIT;
+    Events__ApiKeyAuthParameters key = EVENTS__API_KEY_AUTH_PARAMETERS__INIT;
+    Events__ConnectionParameter header = EVENTS__CONNECTION_PARAMETER__INIT;
+
+    version.value = basic.password = key.api_key_value = header.value = "hidden";
+    dump_message(&version.base, &text);
+    dump_message(&basic.base, &text);
+    dump_message(&key.base, &text);
+    dump_message(&header.base, &text);
+    ck_assert_str_eq(buffer_text(&text), "{\"value\":\"(not shown)\"}"
+                                         "{\"password\":\"(not shown)\"}"
+                                         "{\"api_key_value\":\"(not shown)\"}"
+                                         "{\"value\":\"(not shown)\"}");
+}
+
 TEST(a_dump_does_not_show_what_clients_sign_with)
 {
     scope(buffer_fini) struct buffer text = {0};
