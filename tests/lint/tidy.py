@@ -62,6 +62,19 @@ BUILT = re.compile(
     r"(proto|scheduler|storage|server/(base|disk|net|policy|api|manager|worker|lab|setup|cli))/(\w+/)*\w+\.c|server/main\.c"
     r"|tests/unit/(test_\w+|main|idle_clock)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|bench|bench/queue|filter|interop|crash|history|next)/\w+\.c"
 )
+# Retired word, as a regular expression -> what to write (docs/dev/style.md).
+RETIRED = {
+    "(?:en|de)cipher(?:s|ed|ing)?": "encrypt or decrypt", "mend(?:s|ed|ing)?": "fix", "verbs?": "command", "stor(?:y|ies)": "test or scenario",
+    "wish(?:es)?": "request or desired", "keepers?": "reconciler, or what it does", "ledgers?": "table or store",
+    "couriers?": "job runner", "errands?": "job", "curtains?": "gate", "saboteurs?": "fault process", "paving": "route",
+    "whereabouts": "location", "hunt": "kill", "doors?": "handle, server or entry point", "rosters?": "list or inventory",
+    "census": "counts", "newcomers?": "joining manager", "patience": "timeout", "anew": "again", "lately": "recently", "dear(?:er|est)?": "expensive",
+}
+RETIRED_WORD = re.compile(r"(?<![A-Za-z])(?:%s)(?![A-Za-z])" % "|".join(f"({word})" for word in RETIRED), re.I)
+# These are ordinary words in a sentence, but say nothing in the name of a function.
+VAGUE_FUNCTION = re.compile(r"^\w[\w *]*?\b((?:\w+_)?(?:look(?!_up)|looked|tell|told|say|said|hear|heard)(?:_\w+)?)\(", re.M)
+# Names that were released, and so stay: fields of the schema, and the names of two RPCs.
+RELEASED_NAME = re.compile(r"\w*__\w*|\b(?:enciphered|(?:n_)?ledger|patience_ms)\b|\w*_(?:hear|say)(?:_call|_done)?\b")
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 C_ASSERTION = re.compile(r"\b(ck_assert\w*|ck_abort\w*|must)\b")
 TEXT = {".c", ".h", ".py", ".md", ".proto", ".txt", ".cmake", ".json", ".yml", ".lab", ".sim", ".js", ".mjs", ".ts", ".css", ".html", ""}
@@ -169,7 +182,7 @@ def events_listed(texts):
     for path, text in texts.items():
         if not re.match(r"server/.*\.c", path):
             continue
-        for found in re.finditer(r"\blog_(?:debug|info|warning|error|event|ahead)\(\s*[^\";]*\"([^\"=]*)", text):
+        for found in re.finditer(r"\blog_(?:debug|info|warning|error|event|preformat)\(\s*[^\";]*\"([^\"=]*)", text):
             name = re.match(r"[a-z_]+\.[a-z_]+", found.group(1))
             if not name:
                 yield path, line_of(text, found.start()), "an event is named thing.what, then key=value"
@@ -288,6 +301,29 @@ def shell_truncates(path, text):
             yield number, "this empties the file that the output goes to: take >&2"
 
 
+def blank(pattern, text):
+    """The text with every match replaced by spaces, so that line numbers stay."""
+    return re.sub(pattern, lambda found: re.sub(r"[^\n]", " ", found.group()), text)
+
+
+def retired_words(path, text):
+    """Names, comments and pages use the word that an engineer would search for. Released syntax is quoted."""
+    if path.endswith(".md") and path != "docs/dev/style.md":
+        words = blank(r"(?ms)^```.*?^```$|^    [^\n]*|`[^`]*`|\]\([^)]*\)", text)
+    elif path.endswith((".c", ".h")) and not path.startswith("tests/"):
+        code = blank(RELEASED_NAME, without_comments(text))
+        for found in VAGUE_FUNCTION.finditer(code):
+            yield line_of(code, found.start()), f"{found.group(1)}(): name the action, such as poll, send, log or receive"
+        comments = re.sub(r'(?s)(/\*.*?\*/)|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|[^\n/"\']+',
+                          lambda found: blank(r'"[^"]*"|`[^`]*`', found.group(1) or ""), text)
+        words = "\n".join(map(" ".join, zip(code.split("\n"), comments.split("\n"))))
+    else:
+        return
+    for found in RETIRED_WORD.finditer(words):
+        instead = list(RETIRED.values())[(found.lastindex or 1) - 1]
+        yield line_of(words, found.start()), f'"{found.group()}" is retired: write {instead}'
+
+
 def unfinished(path, text):
     for number, line in enumerate(text.splitlines(), 1):
         if UNFINISHED.search(line):
@@ -301,7 +337,7 @@ def too_long(path, text):
 
 
 C_RULES = (banned_calls, bare_reads, foreign_state, header_shape, c_tabs, is_built)
-RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose)
+RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, retired_words)
 
 
 def texts_under(root):
