@@ -24,6 +24,7 @@ static uint64_t clock_ms;
 __typeof__(core_status) __wrap_core_status;
 __typeof__(core_loop_now_ms) __wrap_core_loop_now_ms;
 __typeof__(grpc_call_peer) __wrap_grpc_call_peer;
+__typeof__(grpc_call_is_gone) __wrap_grpc_call_is_gone;
 __typeof__(grpc_reply) __wrap_grpc_reply;
 __typeof__(grpc_fail) __wrap_grpc_fail;
 __typeof__(map_read) __wrap_map_read, __real_map_read;
@@ -44,6 +45,12 @@ const struct identity *__wrap_grpc_call_peer(const struct grpc_call *call)
 {
     (void)call;
     return NULL;
+}
+
+bool __wrap_grpc_call_is_gone(const struct grpc_call *call)
+{
+    (void)call;
+    return false;
 }
 
 void __wrap_grpc_reply(struct grpc_call *call, struct bytes message)

@@ -6,7 +6,6 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/rpc.h"
@@ -20,6 +19,7 @@
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_pace.h"
+#include "server/manager/dispatch/watch_server.h"
 #include "server/net/tls/identity.h"
 
 enum {
@@ -33,11 +33,9 @@ enum {
 };
 
 struct waiting {
-    struct list link;
-    struct grpc_call *call;
+    struct parked_call parked;
     Network__WatchRequest *request;
     uint64_t worker_seq;
-    uint64_t since_ms;
     bool is_due; /* As of the last scan. */
 };
 
@@ -45,39 +43,34 @@ struct map_calls {
     struct core *core;
     struct env *env;
     struct map_pace pace;
-    uv_timer_t timer;       /* Runs while calls are waiting, or during a pause. */
-    struct list waiting;    /* Oldest first. */
-    struct buffer response; /* The last response that was read. */
-    struct list ready;      /* The calls that have yet to receive it. */
-    size_t sent_bytes;      /* Bytes sent in this tick. */
-    size_t read_bytes;      /* Bytes read, minus TICK_READ_BYTES for each tick since. */
-    uint64_t scanned_index; /* Applied index at the last scan. */
-    bool has_new;           /* A call has arrived since the last scan, or was deferred. */
-    bool has_failed;        /* The last scan failed, and that was logged. */
-    bool is_too_large;      /* The last complete map was too large, and that was logged. */
+    struct watch_server *server; /* Polls while calls are parked, or during a pause. */
+    struct buffer response;      /* The last response that was read. */
+    struct list ready;           /* The calls that have yet to receive it. */
+    size_t sent_bytes;           /* Bytes sent in this tick. */
+    size_t read_bytes;           /* Bytes read, minus TICK_READ_BYTES for each tick since. */
+    uint64_t scanned_index;      /* Applied index at the last scan. */
+    bool has_new;                /* A call has arrived since the last scan, or was deferred. */
+    bool has_failed;             /* The last scan failed, and that was logged. */
+    bool is_too_large;           /* The last complete map was too large, and that was logged. */
 };
 
-static void waiting_free(struct waiting *waiting)
+static struct waiting *waiting_of(struct list *link)
 {
-    list_remove(&waiting->link);
+    return list_entry(link, struct waiting, parked.link);
+}
+
+static void waiting_free(struct parked_call *parked)
+{
+    struct waiting *waiting = waiting_of(&parked->link);
+
     message_free(&waiting->request->base);
     free(waiting);
 }
 
-static void fail_each(struct list *calls, enum grpc_status status, const char *text)
-{
-    list_each (link, calls) {
-        struct waiting *waiting = list_entry(link, struct waiting, link);
-
-        grpc_fail(waiting->call, status, text);
-        waiting_free(waiting);
-    }
-}
-
 static void fail_all(struct map_calls *calls, enum grpc_status status, const char *text)
 {
-    fail_each(&calls->ready, status, text);
-    fail_each(&calls->waiting, status, text);
+    parked_calls_fail(&calls->ready, status, text);
+    parked_calls_fail(&calls->server->parked, status, text);
 }
 
 /* ---- responses */
@@ -90,22 +83,20 @@ static bool versions_equal(const Network__Version *a, const Network__Version *b)
 static void send_ready(struct map_calls *calls)
 {
     list_each (link, &calls->ready) {
-        struct waiting *waiting = list_entry(link, struct waiting, link);
-
         if (calls->sent_bytes >= TICK_SEND_BYTES)
             return;
         calls->sent_bytes += calls->response.len;
         map_pace_count(&calls->pace);
-        grpc_reply(waiting->call, (struct bytes){calls->response.base, calls->response.len});
-        waiting_free(waiting);
+        parked_call_reply_packed(&waiting_of(link)->parked,
+                                 (struct bytes){calls->response.base, calls->response.len});
     }
 }
 
 /* Move the due calls that have this version, usually all of them, to the ready list. */
 static void gather_same_version(struct map_calls *calls, const Network__Version *since)
 {
-    list_each (link, &calls->waiting) {
-        const struct waiting *waiting = list_entry(link, struct waiting, link);
+    list_each (link, &calls->server->parked) {
+        const struct waiting *waiting = waiting_of(link);
 
         if (!waiting->is_due || !versions_equal(waiting->request->version, since))
             continue;
@@ -121,7 +112,7 @@ static void refuse_ready(struct map_calls *calls, size_t len)
         log_error("network.map_too_large bytes=%zu help=\"let fewer workers serve load balancers\"",
                   len);
     calls->is_too_large = true;
-    fail_each(&calls->ready, GRPC_RESOURCE_EXHAUSTED, "the network map is too large");
+    parked_calls_fail(&calls->ready, GRPC_RESOURCE_EXHAUSTED, "the network map is too large");
 }
 
 static int respond_same_version(struct map_calls *calls, struct txn *txn,
@@ -157,8 +148,8 @@ static int mark_due(struct map_calls *calls, struct txn *txn, const Network__Ver
 {
     int r = map_pace_update(&calls->pace, txn, current->number, core_loop_now_ms());
 
-    list_each (link, &calls->waiting) {
-        struct waiting *waiting = list_entry(link, struct waiting, link);
+    list_each (link, &calls->server->parked) {
+        struct waiting *waiting = waiting_of(link);
         const Network__Version *known = waiting->request->version;
 
         waiting->is_due =
@@ -170,12 +161,9 @@ static int mark_due(struct map_calls *calls, struct txn *txn, const Network__Ver
 
 static struct waiting *first_due(struct map_calls *calls)
 {
-    list_each (link, &calls->waiting) {
-        struct waiting *waiting = list_entry(link, struct waiting, link);
-
-        if (waiting->is_due)
-            return waiting;
-    }
+    list_each (link, &calls->server->parked)
+        if (waiting_of(link)->is_due)
+            return waiting_of(link);
     return NULL;
 }
 
@@ -199,18 +187,12 @@ static int scan_tables(struct map_calls *calls)
 /* Timed-out calls get an empty change, and their workers call again. */
 static void expire_calls(struct map_calls *calls, uint64_t now_ms)
 {
-    list_each (link, &calls->waiting) {
-        struct waiting *waiting = list_entry(link, struct waiting, link);
-        scope(buffer_fini) struct buffer packed = {0};
-        Network__Map nothing = NETWORK__MAP__INIT;
+    Network__Map nothing = NETWORK__MAP__INIT;
+    struct parked_call *parked;
 
-        if (now_ms < waiting->since_ms + WAIT_MS)
-            return;
-        nothing.version = waiting->request->version;
-        network__map__pack(&nothing,
-                           buffer_extend(&packed, network__map__get_packed_size(&nothing)));
-        grpc_reply(waiting->call, (struct bytes){packed.base, packed.len});
-        waiting_free(waiting);
+    while ((parked = watch_server_expired(calls->server, now_ms))) {
+        nothing.version = waiting_of(&parked->link)->request->version;
+        parked_call_reply(parked, &nothing.base);
     }
 }
 
@@ -229,9 +211,9 @@ static void scan_if_due(struct map_calls *calls, uint64_t applied_index)
         fail_all(calls, GRPC_INTERNAL, "the network map cannot be read");
 }
 
-static void tick(uv_timer_t *timer)
+static uint64_t tick(void *context)
 {
-    struct map_calls *calls = timer->data;
+    struct map_calls *calls = context;
     struct core_status status;
 
     core_status(calls->core, &status);
@@ -243,8 +225,7 @@ static void tick(uv_timer_t *timer)
     if (status.ready && may_read(calls))
         scan_if_due(calls, status.applied_index);
     expire_calls(calls, core_loop_now_ms());
-    if (list_is_empty(&calls->waiting) && may_read(calls))
-        uv_timer_stop(timer);
+    return calls->server->count == 0 && may_read(calls) ? WATCH_SLEEP : POLL_MS;
 }
 
 /* ---- workers' reports about themselves */
@@ -331,14 +312,10 @@ static void park_call(struct map_calls *calls, struct grpc_call *call,
 {
     struct waiting *waiting = mem_new(struct waiting);
 
-    waiting->call = call;
     waiting->request = request;
     waiting->worker_seq = worker_seq;
-    waiting->since_ms = core_loop_now_ms();
-    list_append(&calls->waiting, &waiting->link);
+    watch_server_park(calls->server, &waiting->parked, call, core_loop_now_ms() + WAIT_MS);
     calls->has_new = true;
-    if (!uv_is_active((uv_handle_t *)&calls->timer))
-        must_succeed(uv_timer_start(&calls->timer, tick, 0, POLL_MS));
 }
 
 bool map_calls_handle(struct map_calls *calls, struct grpc_call *call, const char *path,
@@ -371,27 +348,23 @@ bool map_calls_handle(struct map_calls *calls, struct grpc_call *call, const cha
 struct map_calls *map_calls_open(uv_loop_t *loop, struct core *core, struct env *env)
 {
     struct map_calls *calls = mem_new(struct map_calls);
+    const struct watch_server_config server = {
+        .poll = tick, .release = waiting_free, .context = calls};
 
     calls->core = core;
     calls->env = env;
-    list_init(&calls->waiting);
+    calls->server = watch_server_open(loop, &server);
     list_init(&calls->ready);
-    must_succeed(uv_timer_init(loop, &calls->timer));
-    calls->timer.data = calls;
     return calls;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    free(handle->data);
 }
 
 void map_calls_close(struct map_calls *calls)
 {
     if (!calls)
         return;
-    fail_all(calls, GRPC_UNAVAILABLE, "this manager is stopping");
+    list_splice(&calls->server->parked, &calls->ready);
+    watch_server_close(calls->server);
     buffer_fini(&calls->response);
     map_pace_fini(&calls->pace);
-    uv_close((uv_handle_t *)&calls->timer, on_closed);
+    free(calls);
 }

@@ -6,10 +6,10 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
-#include "proto/codec/unpacking.h"
 #include "proto/network/map_merge.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
+#include "server/worker/session/watch_client.h"
 #include "server/worker/supervisor/message_file.h"
 
 enum {
@@ -23,7 +23,8 @@ static const char file_name[] = "network-map";
 struct map_watch {
     struct map_watch_config config;
     char *dir, *worker_id;
-    uv_timer_t timer; /* Wakes the loop for the next turn. */
+    uv_loop_t *loop;
+    struct watch_client *client; /* NULL once closed. */
     uv_work_t work;
 
     /* While a round runs, these fields belong to its thread. */
@@ -35,21 +36,12 @@ struct map_watch {
     /* The group of this worker that was last logged as missing from the map. */
     char *missing_group;
 
-    Network__Map *response;  /* A response that has not been merged yet. */
-    uint64_t check_ms;       /* When the reconcilers run next, if nothing changes. */
-    uint64_t drift_check_ms; /* When they are next checked for drift. */
-    uint64_t call_ms;        /* When the leader may be called again. */
-    uint64_t retry_ms;       /* Backoff after the next failed call. */
-    struct watch_call *call; /* The call whose response counts; NULL if none is pending. */
-    unsigned call_count;     /* Includes the calls that `call` has replaced. */
-    bool was_unsupported;    /* According to the last response. */
-    bool is_registered, is_working;
-    bool is_closed, is_timer_open;
-};
-
-struct watch_call {
-    struct map_watch *watch;
-    Network__Host *host; /* What the call reported to the leader. */
+    Network__Map *response;   /* A response that has not been merged yet. */
+    uint64_t check_ms;        /* When the reconcilers run next, if nothing changes. */
+    uint64_t drift_check_ms;  /* When they are next checked for drift. */
+    Network__Host *sent_host; /* What the last call reported to the leader. */
+    bool was_unsupported;     /* According to the last response. */
+    bool is_working;
 };
 
 Network__Map *map_saved(const char *dir)
@@ -68,7 +60,7 @@ Network__Map *map_saved(const char *dir)
 
 static void free_if_done(struct map_watch *watch)
 {
-    if (!watch->is_closed || watch->is_timer_open || watch->call_count || watch->is_working)
+    if (watch->client || watch->is_working)
         return;
     for (size_t i = 0; i < MAP_RECONCILERS; i++)
         if (watch->config.reconcilers[i].close)
@@ -79,6 +71,7 @@ static void free_if_done(struct map_watch *watch)
     map_free(watch->map);
     map_free(watch->response);
     message_free(&watch->host->base);
+    message_free(&watch->sent_host->base);
     free(watch->worker_id);
     free(watch->dir);
     free(watch);
@@ -208,103 +201,62 @@ static void begin_round_if_due(struct map_watch *watch, uint64_t now_ms)
     if (!has_changed && !watch->is_check)
         return;
     watch->is_working = true;
-    must_succeed(uv_queue_work(watch->timer.loop, &watch->work, run_round, on_round_done));
+    must_succeed(uv_queue_work(watch->loop, &watch->work, run_round, on_round_done));
 }
 
 /* ---- calls */
 
-/* Back off, because the leader is changing or is too old to have a map. */
-static void back_off(struct map_watch *watch)
+static bool on_result(void *context, struct watch_result *result)
 {
-    watch->call_ms = clock_steady_ms() + watch->retry_ms;
-    watch->retry_ms = 2 * watch->retry_ms < MAX_RETRY_MS ? 2 * watch->retry_ms : MAX_RETRY_MS;
-}
+    struct map_watch *watch = context;
 
-static void handle_response(struct map_watch *watch, enum grpc_status status, struct bytes reply)
-{
-    scope(map_free) Network__Map *response =
-        status == GRPC_OK ? network__map__unpack(&unpacking, reply.len, reply.base) : NULL;
-
-    watch->call = NULL;
-    if (status == GRPC_OK || status == GRPC_UNIMPLEMENTED)
-        watch->was_unsupported = status == GRPC_UNIMPLEMENTED;
-    if (response && map_is_valid(response)) {
-        watch->response = steal(response);
-        watch->retry_ms = FIRST_RETRY_MS;
-    } else {
-        back_off(watch);
-    }
-}
-
-static void on_response(void *context, enum grpc_status status, const char *text,
-                        struct bytes reply)
-{
-    struct watch_call *call = context;
-    struct map_watch *watch = call->watch;
-
-    (void)text; /* The session reports failures. */
-    if (call == watch->call)
-        handle_response(watch, status, reply);
-    message_free(&call->host->base);
-    free(call);
-    watch->call_count--;
-    free_if_done(watch);
+    if (result->is_replaced)
+        return false;
+    if (result->status == GRPC_OK || result->status == GRPC_UNIMPLEMENTED)
+        watch->was_unsupported = result->status == GRPC_UNIMPLEMENTED;
+    if (!result->response || !map_is_valid((Network__Map *)result->response))
+        return false;
+    watch->response = (Network__Map *)steal(result->response);
+    return true;
 }
 
 static void begin_call(struct map_watch *watch)
 {
     Network__WatchRequest request = NETWORK__WATCH_REQUEST__INIT;
-    struct watch_call *call = mem_new(struct watch_call);
 
     request.worker_id = watch->worker_id;
     request.session = watch->config.identity->session;
     request.version = watch->map ? watch->map->version : NULL;
     request.host = watch->host;
-    call->watch = watch;
-    if (!manager_link_grpc_call(watch->config.link, "/worker.Dispatcher/Watch", &request.base,
-                                CALL_MS, on_response, call)) {
-        free(call);
-        back_off(watch);
-        return;
-    }
-    call->host = (Network__Host *)message_copy(&watch->host->base);
-    watch->call = call;
-    watch->call_count++;
+    watch_client_call(watch->client, &request.base, CALL_MS);
+    message_free(&watch->sent_host->base);
+    watch->sent_host = (Network__Host *)message_copy(&watch->host->base);
 }
 
 /* What reconcilers have found since the last call is reported without waiting for that call's
  * response. */
 static bool wants_call(const struct map_watch *watch)
 {
-    return watch->is_registered &&
-           (!watch->call || !message_equals(&watch->call->host->base, &watch->host->base));
-}
+    enum watch_state state = watch_client_state(watch->client);
 
-static void wake(uv_timer_t *timer)
-{
-    (void)timer; /* A turn follows. */
+    return state == WATCH_DUE ||
+           (state == WATCH_PENDING && !message_equals(&watch->sent_host->base, &watch->host->base));
 }
 
 void map_watch_turn(struct map_watch *watch, bool is_registered)
 {
     uint64_t now_ms = clock_steady_ms(), due_ms = watch->check_ms;
 
-    if (is_registered && !watch->is_registered) {
-        watch->retry_ms = FIRST_RETRY_MS;
-        watch->call_ms = now_ms;
-    }
-    watch->is_registered = is_registered;
+    watch_client_set_registered(watch->client, is_registered);
     if (!watch->is_working)
         begin_round_if_due(watch, now_ms);
     if (watch->is_working)
         return;
-    if (wants_call(watch) && now_ms >= watch->call_ms)
+    if (wants_call(watch))
         begin_call(watch);
     if (watch->drift_check_ms < due_ms)
         due_ms = watch->drift_check_ms;
-    if (wants_call(watch) && watch->call_ms < due_ms)
-        due_ms = watch->call_ms;
-    must_succeed(uv_timer_start(&watch->timer, wake, due_ms > now_ms ? due_ms - now_ms : 0, 0));
+    watch_client_wake(watch->client, due_ms > now_ms ? due_ms - now_ms : 0);
 }
 
 /* ---- lifecycle */
@@ -312,6 +264,13 @@ void map_watch_turn(struct map_watch *watch, bool is_registered)
 struct map_watch *map_watch_open(uv_loop_t *loop, const struct map_watch_config *config)
 {
     struct map_watch *watch = mem_new(struct map_watch);
+    const struct watch_client_config client = {.link = config->link,
+                                               .path = "/worker.Dispatcher/Watch",
+                                               .response = &network__map__descriptor,
+                                               .first_retry_ms = FIRST_RETRY_MS,
+                                               .max_retry_ms = MAX_RETRY_MS,
+                                               .on_result = on_result,
+                                               .context = watch};
 
     watch->config = *config;
     watch->dir = mem_string(config->dir);
@@ -320,25 +279,17 @@ struct map_watch *map_watch_open(uv_loop_t *loop, const struct map_watch_config 
     watch->config.has_readers |= watch->map != NULL;
     watch->is_saved = true;
     watch->host = (Network__Host *)message_new(&network__host__descriptor);
-    watch->retry_ms = FIRST_RETRY_MS;
-    must_succeed(uv_timer_init(loop, &watch->timer));
-    watch->timer.data = watch->work.data = watch;
-    watch->is_timer_open = true;
+    watch->sent_host = (Network__Host *)message_new(&network__host__descriptor);
+    watch->loop = loop;
+    watch->work.data = watch;
+    watch->client = watch_client_open(loop, &client);
     return watch;
-}
-
-static void on_timer_closed(uv_handle_t *handle)
-{
-    struct map_watch *watch = handle->data;
-
-    watch->is_timer_open = false;
-    free_if_done(watch);
 }
 
 void map_watch_close(struct map_watch *watch)
 {
     if (!watch)
         return;
-    watch->is_closed = true;
-    uv_close((uv_handle_t *)&watch->timer, on_timer_closed);
+    watch_client_close(steal(watch->client));
+    free_if_done(watch);
 }

@@ -70,7 +70,7 @@ struct map_watch *map_watch_open(uv_loop_t *loop, const struct map_watch_config 
 /* Call on each turn. */
 void map_watch_turn(struct map_watch *watch, bool is_registered);
 
-/* Close `watch`, which may be NULL. It is freed in a later iteration of the loop. */
+/* Close `watch`, which may be NULL. It is freed once no reconciler is running. */
 void map_watch_close(struct map_watch *watch);
 
 /* Return the last map that the worker in `dir` received, or NULL. The caller frees the result. */
