@@ -3,16 +3,15 @@
 #include <signal.h>
 #include <stdlib.h>
 
-#include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
-#include "proto/codec/unpacking.h"
 #include "proto/task/fault_injection.h"
 #include "server/base/clock.h"
 #include "server/base/procfs.h"
 #include "server/worker/impair/effects.h"
 #include "server/worker/impair/process_table.h"
 #include "server/worker/runtime/task_dir.h"
+#include "server/worker/session/watch_client.h"
 
 enum {
     POLL_MS = 50,
@@ -23,14 +22,10 @@ enum {
     POLLS_PER_SWEEP = 10,
 };
 
-#define PATH "/worker.Dispatcher/Impair"
-
 struct impairer {
     struct impairer_config config;
-    uv_timer_t timer;
-    struct effects *effects; /* NULL once closed. */
-    unsigned references;     /* Held by the timer, and by a call in progress. */
-    bool is_calling;
+    struct watch_client *watch;
+    struct effects *effects;
     bool is_registered;
     bool is_powered_off;
     struct grpc_client *client; /* The separate connection used while the power is off, or NULL. */
@@ -38,15 +33,8 @@ struct impairer {
     uint64_t index; /* `index` and `digest` are from the last response. */
     uint32_t digest;
     uint64_t last_response_ms;
-    uint64_t retry_ms;
     unsigned poll_count;
 };
-
-static void release(struct impairer *impairer)
-{
-    if (--impairer->references == 0)
-        free(impairer);
-}
 
 /* ---- power */
 
@@ -105,64 +93,44 @@ static void update_power(struct impairer *impairer)
 
 /* ---- calls */
 
-static void tick(uv_timer_t *timer);
-
-static void apply_response(struct impairer *impairer, const Impair__ImpairResponse *response)
+static bool on_result(void *context, struct watch_result *result)
 {
+    struct impairer *impairer = context;
+    const Impair__ImpairResponse *response = (const Impair__ImpairResponse *)result->response;
+
+    watch_client_wake(impairer->watch, 0);
+    if (!response) {
+        close_client(impairer);
+        return false;
+    }
     impairer->last_response_ms = clock_steady_ms();
     impairer->digest = response->digest;
     effects_apply_orders(impairer->effects, response->orders, response->n_orders,
                          impairer->last_response_ms);
     impairer->index = response->index;
-}
-
-static void on_response(void *context, enum grpc_status status, const char *text,
-                        struct bytes reply)
-{
-    struct impairer *impairer = context;
-    scope(message_free) ProtobufCMessage *response = NULL;
-
-    (void)text;
-    impairer->is_calling = false;
-    if (impairer->effects && status == GRPC_OK)
-        response = protobuf_c_message_unpack(&impair__impair_response__descriptor, &unpacking,
-                                             reply.len, reply.base);
-    if (response) {
-        apply_response(impairer, (const Impair__ImpairResponse *)response);
-    } else {
-        close_client(impairer);
-        impairer->retry_ms =
-            clock_steady_ms() + (status == GRPC_UNIMPLEMENTED ? UNIMPLEMENTED_RETRY_MS : RETRY_MS);
-    }
-    if (impairer->effects)
-        uv_timer_start(&impairer->timer, tick, 0, 0);
-    release(impairer);
+    return true;
 }
 
 /* Call a manager over a separate connection. A manager that simulates being dead still accepts
  * connections, so the first call on a new one must be answered at once. */
-static bool call_directly(struct impairer *impairer, Impair__ImpairRequest *request)
+static void call_directly(struct impairer *impairer, Impair__ImpairRequest *request)
 {
     const struct manager_list *managers = impairer->config.managers;
-    scope(buffer_fini) struct buffer packed = {0};
 
     request->is_urgent = !impairer->client;
     if (!impairer->client &&
         manager_link_grpc_open(impairer->config.link,
                                managers->entries[impairer->next_manager++ % managers->count].text,
                                NULL, NULL, &impairer->client) < 0)
-        return false;
-    impair__impair_request__pack(
-        request, buffer_extend(&packed, impair__impair_request__get_packed_size(request)));
-    grpc_client_call(impairer->client, PATH, (struct bytes){packed.base, packed.len},
-                     MARGIN_MS + (request->is_urgent ? 0 : IMPAIR_BUSY_WAIT_MS), on_response,
-                     impairer);
-    return true;
+        watch_client_pause(impairer->watch, RETRY_MS);
+    else
+        watch_client_call_on(impairer->watch, impairer->client, &request->base,
+                             MARGIN_MS + (request->is_urgent ? 0 : IMPAIR_BUSY_WAIT_MS));
 }
 
 /* Without running faults the index protects nothing, so 0 is sent: a restored cluster has a lower
  * index. */
-static void call_manager(struct impairer *impairer, uint64_t now_ms)
+static void call_manager(struct impairer *impairer)
 {
     scope(message_free) ProtobufCMessage *message =
         message_new(&impair__impair_request__descriptor);
@@ -175,44 +143,36 @@ static void call_manager(struct impairer *impairer, uint64_t now_ms)
     request->index = runs ? impairer->index : 0;
     request->digest = impairer->digest;
     effects_report(impairer->effects, request);
-    impairer->is_calling = impairer->is_powered_off
-                               ? call_directly(impairer, request)
-                               : manager_link_grpc_call(impairer->config.link, PATH, message,
-                                                        wait_ms + MARGIN_MS, on_response, impairer);
-    if (impairer->is_calling)
-        impairer->references++;
+    if (impairer->is_powered_off)
+        call_directly(impairer, request);
     else
-        impairer->retry_ms = now_ms + RETRY_MS;
-}
-
-static bool wants_call(const struct impairer *impairer)
-{
-    return !impairer->is_calling && (impairer->is_registered || impairer->is_powered_off);
+        watch_client_call(impairer->watch, message, wait_ms + MARGIN_MS);
 }
 
 /* The next call waits for faults that are starting, so that it can report their outcomes. */
-static void tick(uv_timer_t *timer)
+static void tick(void *context)
 {
-    struct impairer *impairer = timer->data;
+    struct impairer *impairer = context;
     uint64_t now_ms = clock_steady_ms();
 
     if (now_ms >= impairer->last_response_ms + IMPAIRER_LEASE_MS)
         effects_fail_all(impairer->effects, "its worker ended it because no manager responded");
     effects_poll(impairer->effects, now_ms);
     update_power(impairer);
-    if (wants_call(impairer) && now_ms >= impairer->retry_ms &&
+    /* During a power cut, the separate connection takes the place of the session. */
+    watch_client_set_registered(impairer->watch,
+                                impairer->is_registered || impairer->is_powered_off);
+    if (watch_client_state(impairer->watch) == WATCH_DUE &&
         !effects_are_starting(impairer->effects))
-        call_manager(impairer, now_ms);
+        call_manager(impairer);
     if (effects_are_running(impairer->effects))
-        uv_timer_start(timer, tick, POLL_MS, 0);
-    else if (wants_call(impairer))
-        uv_timer_start(timer, tick, impairer->retry_ms - now_ms, 0);
+        watch_client_wake(impairer->watch, POLL_MS);
 }
 
 void impairer_turn(struct impairer *impairer, bool is_registered)
 {
     if (is_registered && !impairer->is_registered)
-        uv_timer_start(&impairer->timer, tick, 0, 0);
+        watch_client_wake(impairer->watch, 0);
     impairer->is_registered = is_registered;
 }
 
@@ -221,25 +181,29 @@ void impairer_turn(struct impairer *impairer, bool is_registered)
 struct impairer *impairer_open(uv_loop_t *loop, const struct impairer_config *config)
 {
     struct impairer *impairer = mem_new(struct impairer);
+    const struct watch_client_config watch = {.link = config->link,
+                                              .path = "/worker.Dispatcher/Impair",
+                                              .response = &impair__impair_response__descriptor,
+                                              .first_retry_ms = RETRY_MS,
+                                              .max_retry_ms = RETRY_MS,
+                                              .unimplemented_retry_ms = UNIMPLEMENTED_RETRY_MS,
+                                              .resume = WATCH_KEEP_BACKOFF,
+                                              .on_result = on_result,
+                                              .on_wake = tick,
+                                              .context = impairer};
 
     impairer->config = *config;
     impairer->effects = effects_new(loop, config->dir);
-    impairer->references = 1;
-    uv_timer_init(loop, &impairer->timer);
-    impairer->timer.data = impairer;
+    impairer->watch = watch_client_open(loop, &watch);
     return impairer;
-}
-
-static void on_closed(uv_handle_t *timer)
-{
-    release(timer->data);
 }
 
 void impairer_close(struct impairer *impairer)
 {
     if (!impairer)
         return;
-    effects_free(steal(impairer->effects));
+    watch_client_close(impairer->watch);
+    effects_free(impairer->effects);
     close_client(impairer);
-    uv_close((uv_handle_t *)&impairer->timer, on_closed);
+    free(impairer);
 }

@@ -36,6 +36,5 @@ struct impairer *impairer_open(uv_loop_t *loop, const struct impairer_config *co
 /* Call on each turn. */
 void impairer_turn(struct impairer *impairer, bool is_registered);
 
-/* End all faults and close `impairer`, which may be NULL. It is freed in a later iteration of the
- * loop. */
+/* End all faults and close `impairer`, which may be NULL. */
 void impairer_close(struct impairer *impairer);

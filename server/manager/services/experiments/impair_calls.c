@@ -5,13 +5,13 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/task/fault_injection.h"
 #include "server/api/fis/machines/injections.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
+#include "server/manager/dispatch/watch_server.h"
 #include "server/manager/services/experiments/outcomes.h"
 #include "server/net/tls/identity.h"
 
@@ -22,18 +22,14 @@ enum {
 };
 
 struct waiting {
-    struct list link;
-    struct grpc_call *call;
+    struct parked_call parked;
     Impair__ImpairRequest *request;
-    uint64_t until_ms;
 };
 
 struct impair_calls {
     struct core *core;
     struct env *env;
-    uv_timer_t timer; /* Runs while calls are waiting. */
-    struct list waiting;
-    size_t waiting_count;
+    struct watch_server *server;
 
     /* A copy of the injections table as of this index. */
     uint64_t index;
@@ -134,10 +130,15 @@ static Impair__ImpairResponse *orders_of(const struct impair_calls *calls, const
     return response;
 }
 
-static void waiting_free(struct impair_calls *calls, struct waiting *waiting)
+static struct waiting *waiting_of(struct list *link)
 {
-    calls->waiting_count--;
-    list_remove(&waiting->link);
+    return list_entry(link, struct waiting, parked.link);
+}
+
+static void waiting_free(struct parked_call *parked)
+{
+    struct waiting *waiting = waiting_of(&parked->link);
+
     message_free(&waiting->request->base);
     free(waiting);
 }
@@ -145,54 +146,37 @@ static void waiting_free(struct impair_calls *calls, struct waiting *waiting)
 static void answer_if_due(struct impair_calls *calls, struct waiting *waiting, uint64_t now_ms)
 {
     Impair__ImpairResponse *response = orders_of(calls, waiting->request->worker_id);
-    scope(buffer_fini) struct buffer packed = {0};
 
-    if (response->digest != waiting->request->digest || now_ms >= waiting->until_ms) {
-        impair__impair_response__pack(
-            response, buffer_extend(&packed, impair__impair_response__get_packed_size(response)));
-        grpc_reply(waiting->call, (struct bytes){packed.base, packed.len});
-        waiting_free(calls, waiting);
-    }
+    if (response->digest != waiting->request->digest || now_ms >= waiting->parked.deadline_ms)
+        parked_call_reply(&waiting->parked, &response->base);
     message_free(&response->base);
 }
 
-static void fail_all(struct impair_calls *calls, const char *error)
-{
-    list_each (link, &calls->waiting) {
-        struct waiting *waiting = list_entry(link, struct waiting, link);
-
-        grpc_fail(waiting->call, GRPC_UNAVAILABLE, error);
-        waiting_free(calls, waiting);
-    }
-}
-
-/* Returns the same as refresh(). */
-static const char *check_waiting(struct impair_calls *calls, bool check_deadlines)
+/* Answer the calls whose orders have changed. Returns the same as refresh(). */
+static const char *check_waiting(struct impair_calls *calls)
 {
     uint64_t now_ms = core_loop_now_ms();
     bool differs;
     const char *error = refresh(calls, &differs);
 
     if (error)
-        fail_all(calls, error);
-    if (!differs && !check_deadlines)
-        return error;
-    list_each (link, &calls->waiting) {
-        struct waiting *waiting = list_entry(link, struct waiting, link);
-
-        if (differs || now_ms >= waiting->until_ms)
-            answer_if_due(calls, waiting, now_ms);
-    }
+        parked_calls_fail(&calls->server->parked, GRPC_UNAVAILABLE, error);
+    else if (differs)
+        list_each (link, &calls->server->parked)
+            answer_if_due(calls, waiting_of(link), now_ms);
     return error;
 }
 
-static void tick(uv_timer_t *timer)
+static uint64_t tick(void *context)
 {
-    struct impair_calls *calls = timer->data;
+    struct impair_calls *calls = context;
+    uint64_t now_ms = core_loop_now_ms();
+    struct parked_call *parked;
 
-    check_waiting(calls, true);
-    if (list_is_empty(&calls->waiting))
-        uv_timer_stop(timer);
+    check_waiting(calls);
+    while ((parked = watch_server_expired(calls->server, now_ms)))
+        answer_if_due(calls, waiting_of(&parked->link), now_ms);
+    return calls->server->count == 0 ? WATCH_SLEEP : POLL_MS;
 }
 
 /* ---- calls */
@@ -214,21 +198,17 @@ static void add_call(struct impair_calls *calls, struct grpc_call *call,
     struct waiting *waiting = mem_new(struct waiting);
     Impair__Report report = IMPAIR__REPORT__INIT;
     uint64_t now_ms = core_loop_now_ms();
+    uint64_t wait_ms = request->digest ? IMPAIR_BUSY_WAIT_MS : IMPAIR_WAIT_MS;
 
     report.worker_id = request->worker_id;
     report.outcomes = request->outcomes;
     report.n_outcomes = request->n_outcomes;
     if (has_new_outcomes(calls, &report))
         outcomes_submit(calls->core, &report);
-    waiting->call = call;
     waiting->request = request;
-    if (!request->is_urgent)
-        waiting->until_ms = now_ms + (request->digest ? IMPAIR_BUSY_WAIT_MS : IMPAIR_WAIT_MS);
-    list_append(&calls->waiting, &waiting->link);
-    calls->waiting_count++;
+    watch_server_park(calls->server, &waiting->parked, call,
+                      request->is_urgent ? now_ms : now_ms + wait_ms);
     answer_if_due(calls, waiting, now_ms);
-    if (!uv_is_active((uv_handle_t *)&calls->timer))
-        must_succeed(uv_timer_start(&calls->timer, tick, POLL_MS, POLL_MS));
 }
 
 bool impair_calls_handle(struct impair_calls *calls, struct grpc_call *call, const char *path,
@@ -249,9 +229,9 @@ bool impair_calls_handle(struct impair_calls *calls, struct grpc_call *call, con
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the request message is invalid");
     else if (peer && strcmp(peer->worker_id, request->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
-    else if (calls->waiting_count == WAITING_MAX)
+    else if (calls->server->count == WAITING_MAX)
         grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "too many calls are waiting");
-    else if ((error = check_waiting(calls, false)))
+    else if ((error = check_waiting(calls)))
         grpc_fail(call, GRPC_UNAVAILABLE, error);
     else if (calls->index < request->index)
         grpc_fail(call, GRPC_UNAVAILABLE, "this manager is behind");
@@ -265,26 +245,21 @@ bool impair_calls_handle(struct impair_calls *calls, struct grpc_call *call, con
 struct impair_calls *impair_calls_open(uv_loop_t *loop, struct core *core, struct env *env)
 {
     struct impair_calls *calls = mem_new(struct impair_calls);
+    const struct watch_server_config server = {
+        .first_poll_ms = POLL_MS, .poll = tick, .release = waiting_free, .context = calls};
 
     calls->core = core;
     calls->env = env;
-    list_init(&calls->waiting);
-    must_succeed(uv_timer_init(loop, &calls->timer));
-    calls->timer.data = calls;
+    calls->server = watch_server_open(loop, &server);
     return calls;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    free(handle->data);
 }
 
 void impair_calls_close(struct impair_calls *calls)
 {
     if (!calls)
         return;
-    fail_all(calls, "this manager is stopping");
+    watch_server_close(calls->server);
     truncate_injections(calls, 0);
     free(calls->injections);
-    uv_close((uv_handle_t *)&calls->timer, on_closed);
+    free(calls);
 }
