@@ -35,9 +35,9 @@ struct node {
     uint64_t worker_seq;
     uint64_t session;
     uint64_t applied_version; /* The configuration version that it has applied. */
-    /* It was sent a new configuration, which may have been lost, so its next call always triggers a
-     * scan. */
-    bool was_sent_config;
+    /* A scan found a new configuration for it. The response may have been lost, or no call was
+     * waiting, so its next call always triggers a scan. */
+    bool is_behind;
     uint64_t since_ms;
     struct grpc_call *call; /* The waiting call, or NULL. */
 };
@@ -85,8 +85,6 @@ static void respond(struct node *node, uint64_t version, Balancer__Configuration
 
     response.version = version;
     response.configuration = configuration;
-    if (configuration)
-        node->was_sent_config = true;
     len = protobuf_c_message_get_packed_size(&response.base);
     protobuf_c_message_pack(&response.base, buffer_extend(&packed, len));
     grpc_reply(steal(node->call), (struct bytes){packed.base, len});
@@ -122,6 +120,7 @@ static int serve(struct node_calls *calls, struct txn *txn, const State__Setting
         return err_up(r);
     version = version_of(configuration);
     verdicts_expect(calls->verdicts, node->worker_seq, version, core_loop_now_ms());
+    node->is_behind |= version != node->applied_version;
     if (node->call && version != node->applied_version)
         respond(node, version, configuration);
     balancer__configuration__free_unpacked(configuration, NULL);
@@ -343,8 +342,8 @@ static void handle_balance(struct node_calls *calls, struct grpc_call *call,
     if (node->call)
         grpc_fail(steal(node->call), GRPC_CANCELLED, "superseded by a newer call");
     log_problems(node, request);
-    calls->has_updates |= node->applied_version != request->version || node->was_sent_config;
-    node->was_sent_config = false;
+    calls->has_updates |= node->applied_version != request->version || node->is_behind;
+    node->is_behind = false;
     node->call = call;
     node->applied_version = request->version;
     node->since_ms = core_loop_now_ms();

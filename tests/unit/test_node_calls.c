@@ -1,0 +1,171 @@
+/* Tests Balance calls on a leader. The core, the configuration and the gRPC server are mocked. */
+#include "server/api/elbv2/configuration.h"
+#include "server/manager/core_loop.h"
+#include "server/manager/services/balancing/node_calls.h"
+#include "tests/unit/apply_world.h"
+#include "tests/unit/loop.h"
+
+struct node_call {
+    bool has_ended, got_configuration;
+    enum grpc_status status;
+    uint64_t version;
+};
+
+static struct node_calls *calls;
+static uint64_t clock_ms, applied_index;
+static unsigned polls;
+static bool has_group; /* The configuration has one. */
+
+/* ---- mocks */
+
+__typeof__(core_status) __wrap_core_status;
+__typeof__(core_loop_now_ms) __wrap_core_loop_now_ms;
+__typeof__(configuration_read) __wrap_configuration_read;
+__typeof__(grpc_call_peer) __wrap_grpc_call_peer;
+__typeof__(grpc_call_is_gone) __wrap_grpc_call_is_gone;
+__typeof__(grpc_reply) __wrap_grpc_reply;
+__typeof__(grpc_fail) __wrap_grpc_fail;
+
+void __wrap_core_status(struct core *core, struct core_status *out)
+{
+    (void)core;
+    polls++;
+    clock_ms += 10;
+    *out = (struct core_status){.ready = true, .applied_index = applied_index};
+}
+
+uint64_t __wrap_core_loop_now_ms(void)
+{
+    return clock_ms;
+}
+
+int __wrap_configuration_read(struct txn *txn, const State__Settings *settings,
+                              const State__Worker *worker, Balancer__Configuration **out)
+{
+    Balancer__Configuration configuration = BALANCER__CONFIGURATION__INIT;
+    Balancer__TargetGroup group = BALANCER__TARGET_GROUP__INIT, *groups = &group;
+
+    (void)txn, (void)settings, (void)worker;
+    configuration.groups = &groups;
+    configuration.n_groups = has_group;
+    *out = (Balancer__Configuration *)message_copy(&configuration.base);
+    return 0;
+}
+
+const struct identity *__wrap_grpc_call_peer(const struct grpc_call *call)
+{
+    (void)call;
+    return NULL;
+}
+
+bool __wrap_grpc_call_is_gone(const struct grpc_call *call)
+{
+    (void)call;
+    return false;
+}
+
+void __wrap_grpc_reply(struct grpc_call *call, struct bytes message)
+{
+    Balancer__BalanceResponse *response =
+        balancer__balance_response__unpack(NULL, message.len, message.base);
+
+    *(struct node_call *)call =
+        (struct node_call){.has_ended = true,
+                           .got_configuration = response->configuration != NULL,
+                           .version = response->version};
+    message_free(&response->base);
+}
+
+void __wrap_grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text)
+{
+    (void)text;
+    *(struct node_call *)call = (struct node_call){.has_ended = true, .status = status};
+}
+
+/* ---- the leader */
+
+static void set_up(void)
+{
+    State__Settings settings = STATE__SETTINGS__INIT;
+    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
+
+    world_open();
+    settings.region = "us-east-1";
+    settings.account = "000000000000";
+    settings.level = 2;
+    body.settings = &settings;
+    APPLY(BOOTSTRAP, bootstrap, &body);
+    create_cluster("default");
+    register_worker(1, "default", 1, 1, 1);
+    ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
+    loop_set_up();
+    calls = node_calls_open(&loop, &(struct node_calls_config){.env = w.env});
+    loop_until(polls > 0);
+}
+
+static void tear_down(void)
+{
+    node_calls_close(calls);
+    loop_tear_down();
+    world_close();
+}
+
+static void balance(struct node_call *sent, uint64_t version)
+{
+    Balancer__BalanceRequest request = BALANCER__BALANCE_REQUEST__INIT;
+    uint8_t packed[128];
+    size_t len;
+
+    *sent = (struct node_call){0};
+    request.worker_id = id_of(1);
+    request.session = 1;
+    request.version = version;
+    len = balancer__balance_request__pack(&request, packed);
+    ck_assert(node_calls_handle(calls, (struct grpc_call *)sent, "/worker.Dispatcher/Balance",
+                                (struct bytes){packed, len}));
+}
+
+/* Returns the version of the node, whose call has just timed out. */
+static uint64_t catch_up_and_time_out(void)
+{
+    struct node_call sent;
+    uint64_t version;
+
+    balance(&sent, 0);
+    loop_until(sent.has_ended);
+    ck_assert(sent.got_configuration);
+    version = sent.version;
+    balance(&sent, version);
+    loop_until(sent.has_ended);
+    ck_assert(!sent.got_configuration);
+    ck_assert_uint_eq(sent.version, version);
+    return version;
+}
+
+TEST(a_change_between_two_calls_reaches_the_second)
+{
+    uint64_t version = catch_up_and_time_out();
+    unsigned before = polls;
+    struct node_call sent;
+
+    has_group = true;
+    applied_index++;
+    loop_until(polls > before);
+    balance(&sent, version);
+    loop_until(sent.has_ended);
+    ck_assert(sent.got_configuration);
+}
+
+TEST(a_call_supersedes_the_last_one_and_ends_when_the_manager_stops)
+{
+    struct node_call first, second;
+
+    balance(&first, 0);
+    balance(&second, 0);
+    ck_assert_int_eq(first.status, GRPC_CANCELLED);
+    ck_assert(!second.has_ended);
+    node_calls_close(steal(calls));
+    ck_assert_int_eq(second.status, GRPC_UNAVAILABLE);
+}
+
+SUITE(.set_up = set_up, .tear_down = tear_down);
