@@ -7,8 +7,6 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/base/must.h"
-#include "proto/codec/unpacking.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
 #include "server/worker/balancer/haproxy/master_request.h"
@@ -18,6 +16,7 @@
 #include "server/worker/balancer/udp/relay_server.h"
 #include "server/worker/network/network_listeners.h"
 #include "server/worker/network/network_namespace.h"
+#include "server/worker/session/watch_client.h"
 
 enum {
     /* Time allowed to apply a new configuration before the leader is called again. */
@@ -31,82 +30,29 @@ enum {
 struct balancer {
     struct balancer_config config;
     struct node *node;
-    uv_timer_t timer;   /* Wakes the loop for the next turn. */
-    uint64_t called_ms; /* When the last call began. */
-    /* When the next call is due; UINT64_MAX while waiting for the last one to finish. */
-    uint64_t next_ms;
-    uint64_t retry_ms;          /* Backoff after the next failure. */
-    uint64_t number;            /* Sequence number of the last call. */
+    struct watch_client *client;
+    uint64_t called_ms;         /* When the last call began. */
     struct buffer last_request; /* The packed request of the last call. */
     char *dir;
     char *listeners; /* The listener list last saved for tasks; NULL if it still has to be saved. */
     bool has_changes;
-    bool is_registered;
-    bool is_closed, is_timer_open;
-    unsigned calls;
 };
-
-struct pending_call {
-    struct balancer *balancer;
-    uint64_t number;
-};
-
-static void free_if_done(struct balancer *balancer)
-{
-    if (!balancer->is_closed || balancer->is_timer_open || balancer->calls > 0)
-        return;
-    buffer_fini(&balancer->last_request);
-    free(balancer->listeners);
-    free(balancer->dir);
-    free(balancer);
-}
-
-/* ---- responses */
-
-/* A response to a call that was about to be replaced is just as valid. */
-static void handle_response(struct balancer *balancer, Balancer__BalanceResponse *response,
-                            bool is_last)
-{
-    balancer->retry_ms = FIRST_RETRY_MS;
-    if (is_last)
-        balancer->next_ms = clock_steady_ms() + (response->configuration ? APPLY_MS : 0);
-    if (response->configuration)
-        node_use(balancer->node, response->version, steal(response->configuration));
-}
-
-/* Back off, because the leader is changing or is too old to support load balancers. */
-static void back_off(struct balancer *balancer)
-{
-    balancer->next_ms = clock_steady_ms() + balancer->retry_ms;
-    balancer->retry_ms *= 2;
-    if (balancer->retry_ms > MAX_RETRY_MS)
-        balancer->retry_ms = MAX_RETRY_MS;
-}
-
-static void on_response(void *context, enum grpc_status status, const char *text,
-                        struct bytes reply)
-{
-    struct pending_call *pending_call = context;
-    struct balancer *balancer = pending_call->balancer;
-    bool is_last = pending_call->number == balancer->number && !balancer->is_closed;
-    Balancer__BalanceResponse *response =
-        !balancer->is_closed && status == GRPC_OK
-            ? balancer__balance_response__unpack(&unpacking, reply.len, reply.base)
-            : NULL;
-
-    (void)text; /* The session reports failures. */
-    free(pending_call);
-    balancer->calls--;
-    if (response)
-        handle_response(balancer, response, is_last);
-    else if (is_last)
-        back_off(balancer);
-    if (response)
-        balancer__balance_response__free_unpacked(response, NULL);
-    free_if_done(balancer);
-}
 
 /* ---- calls */
+
+/* A response to a call that has been replaced is just as valid. */
+static bool on_result(void *context, struct watch_result *result)
+{
+    struct balancer *balancer = context;
+    Balancer__BalanceResponse *response = (Balancer__BalanceResponse *)result->response;
+
+    if (response && response->configuration) {
+        if (!result->is_replaced)
+            watch_client_pause(balancer->client, APPLY_MS);
+        node_use(balancer->node, response->version, steal(response->configuration));
+    }
+    return response != NULL;
+}
 
 static void pack(const Balancer__BalanceRequest *request, struct buffer *out)
 {
@@ -120,28 +66,19 @@ static void call_leader(struct balancer *balancer, uint64_t now_ms)
 {
     Balancer__BalanceRequest *request = mem_new(Balancer__BalanceRequest);
     scope(buffer_fini) struct buffer packed = {0};
-    struct pending_call *pending_call;
 
     balancer__balance_request__init(request);
     request->worker_id = mem_string(balancer->config.identity->worker_id);
     request->session = balancer->config.identity->session;
     node_report(balancer->node, request);
     pack(request, &packed);
-    if (now_ms >= balancer->next_ms || packed.len != balancer->last_request.len ||
+    if (watch_client_state(balancer->client) == WATCH_DUE ||
+        packed.len != balancer->last_request.len ||
         memcmp(packed.base, balancer->last_request.base, packed.len) != 0) {
-        pending_call = mem_new(struct pending_call);
-        *pending_call = (struct pending_call){balancer, ++balancer->number};
-        balancer->calls++;
         balancer->called_ms = now_ms;
-        balancer->next_ms = UINT64_MAX;
         pack(request, &balancer->last_request);
         node_report_traffic(balancer->node, request); /* Traffic alone does not trigger a call. */
-        if (!manager_link_grpc_call(balancer->config.link, "/worker.Dispatcher/Balance",
-                                    &request->base, 0, on_response, pending_call)) {
-            free(pending_call);
-            balancer->calls--;
-            back_off(balancer);
-        }
+        watch_client_call(balancer->client, &request->base, 0);
     }
     balancer__balance_request__free_unpacked(request, NULL);
 }
@@ -158,32 +95,21 @@ static void save_listeners(struct balancer *balancer)
         balancer->listeners = mem_string(buffer_text(&list));
 }
 
-static void wake(uv_timer_t *timer)
-{
-    (void)timer; /* A turn follows. */
-}
-
 void balancer_turn(struct balancer *balancer, bool is_registered)
 {
-    uint64_t now_ms = clock_steady_ms(), due_ms;
+    uint64_t now_ms = clock_steady_ms(), report_ms = balancer->called_ms + MIN_CALL_INTERVAL_MS;
 
     if (balancer->has_changes || !balancer->listeners)
         save_listeners(balancer);
-    if (is_registered && !balancer->is_registered) {
-        balancer->retry_ms = FIRST_RETRY_MS;
-        balancer->next_ms = now_ms;
-    }
-    balancer->is_registered = is_registered;
+    watch_client_set_registered(balancer->client, is_registered);
     if (!is_registered)
         return;
-    due_ms = balancer->has_changes ? balancer->called_ms + MIN_CALL_INTERVAL_MS : balancer->next_ms;
-    if (now_ms >= due_ms) {
+    if (balancer->has_changes && now_ms < report_ms) {
+        watch_client_wake(balancer->client, report_ms - now_ms);
+    } else if (balancer->has_changes || watch_client_state(balancer->client) == WATCH_DUE) {
         balancer->has_changes = false;
         call_leader(balancer, now_ms);
-        due_ms = balancer->next_ms;
     }
-    if (due_ms != UINT64_MAX)
-        uv_timer_start(&balancer->timer, wake, due_ms > now_ms ? due_ms - now_ms : 0, 0);
 }
 
 /* ---- lifecycle */
@@ -213,6 +139,14 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
                                      .source = source_of(config),
                                      .changed = on_node_changed,
                                      .context = balancer};
+    const struct watch_client_config client = {.link = config->link,
+                                               .path = "/worker.Dispatcher/Balance",
+                                               .response = &balancer__balance_response__descriptor,
+                                               .first_retry_ms = FIRST_RETRY_MS,
+                                               .max_retry_ms = MAX_RETRY_MS,
+                                               .resume = WATCH_REPLACE_CALL,
+                                               .on_result = on_result,
+                                               .context = balancer};
     int r = node_open(loop, &node, &balancer->node);
 
     if (r < 0) {
@@ -221,29 +155,21 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
     }
     balancer->config = *config;
     balancer->dir = mem_string(config->dir);
-    balancer->retry_ms = FIRST_RETRY_MS;
-    must_succeed(uv_timer_init(loop, &balancer->timer));
-    balancer->timer.data = balancer;
-    balancer->is_timer_open = true;
+    balancer->client = watch_client_open(loop, &client);
     *out = balancer;
     return 0;
-}
-
-static void on_timer_closed(uv_handle_t *handle)
-{
-    struct balancer *balancer = handle->data;
-
-    balancer->is_timer_open = false;
-    free_if_done(balancer);
 }
 
 void balancer_close(struct balancer *balancer)
 {
     if (!balancer)
         return;
-    balancer->is_closed = true;
+    watch_client_close(balancer->client);
     node_close(balancer->node);
-    uv_close((uv_handle_t *)&balancer->timer, on_timer_closed);
+    buffer_fini(&balancer->last_request);
+    free(balancer->listeners);
+    free(balancer->dir);
+    free(balancer);
 }
 
 static void on_leave_processes(void *context, int r, const char *text)

@@ -28,8 +28,7 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
 /* Call on each turn. */
 void balancer_turn(struct balancer *balancer, bool is_registered);
 
-/* Close `balancer`, which may be NULL; HAProxy keeps running. It is freed in a later iteration of
- * the loop. */
+/* Close `balancer`, which may be NULL; HAProxy keeps running. */
 void balancer_close(struct balancer *balancer);
 
 /* Stop any HAProxy and UDP relay left running in `dir`, for a worker that is no longer a balancer

@@ -4,18 +4,18 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "proto/base/endian.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/operation.h"
+#include "server/base/clock.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
+#include "server/manager/dispatch/watch_server.h"
 #include "server/manager/services/balancing/group_traffic.h"
 #include "server/manager/services/balancing/verdicts.h"
 #include "server/net/tls/identity.h"
@@ -39,13 +39,12 @@ struct node {
      * waiting, so its next call always triggers a scan. */
     bool is_behind;
     uint64_t since_ms;
-    struct grpc_call *call; /* The waiting call, or NULL. */
+    struct parked_call parked;
 };
 
 struct node_calls {
     struct node_calls_config config;
-    uv_loop_t *loop;
-    uv_timer_t timer;
+    struct watch_server *server; /* Never sleeps, because verdicts are due without calls too. */
     struct list nodes;
     struct verdicts *verdicts; /* NULL if this manager is not the leader. */
     uint64_t scanned_index;    /* Applied index at the last scan. */
@@ -59,8 +58,8 @@ struct node_calls {
 
 static void node_free(struct node *node)
 {
-    if (node->call)
-        grpc_fail(node->call, GRPC_UNAVAILABLE, "this manager does not lead");
+    if (node->parked.call)
+        parked_call_fail(&node->parked, GRPC_UNAVAILABLE, "this manager does not lead");
     list_remove(&node->link);
     free(node->worker_id);
     free(node);
@@ -80,14 +79,10 @@ static void forget_all(struct node_calls *calls)
 static void respond(struct node *node, uint64_t version, Balancer__Configuration *configuration)
 {
     Balancer__BalanceResponse response = BALANCER__BALANCE_RESPONSE__INIT;
-    scope(buffer_fini) struct buffer packed = {0};
-    size_t len;
 
     response.version = version;
     response.configuration = configuration;
-    len = protobuf_c_message_get_packed_size(&response.base);
-    protobuf_c_message_pack(&response.base, buffer_extend(&packed, len));
-    grpc_reply(steal(node->call), (struct bytes){packed.base, len});
+    parked_call_reply(&node->parked, &response.base);
 }
 
 /* Never returns 0, which means that a node has no configuration. */
@@ -121,7 +116,7 @@ static int serve(struct node_calls *calls, struct txn *txn, const State__Setting
     version = version_of(configuration);
     verdicts_expect(calls->verdicts, node->worker_seq, version, core_loop_now_ms());
     node->is_behind |= version != node->applied_version;
-    if (node->call && version != node->applied_version)
+    if (node->parked.call && version != node->applied_version)
         respond(node, version, configuration);
     balancer__configuration__free_unpacked(configuration, NULL);
     return 0;
@@ -201,13 +196,18 @@ static int scan_tables(struct node_calls *calls)
 
 static void expire_calls(struct node_calls *calls, uint64_t now_ms)
 {
+    struct parked_call *parked;
+
     list_each (link, &calls->nodes) {
         struct node *node = list_entry(link, struct node, link);
 
-        if (node->call && now_ms >= node->since_ms + WAIT_MS)
-            respond(node, node->applied_version, NULL);
-        else if (!node->call && now_ms >= node->since_ms + NODE_SILENT_MS)
+        if (!node->parked.call && now_ms >= node->since_ms + NODE_SILENT_MS)
             node_free(node);
+    }
+    while ((parked = watch_server_expired(calls->server, now_ms))) {
+        struct node *node = list_entry(parked, struct node, parked);
+
+        respond(node, node->applied_version, NULL);
     }
 }
 
@@ -230,18 +230,10 @@ static bool is_due(const struct node_calls *calls, const struct core_status *sta
             calls->has_deadline);
 }
 
-/* Unlike elapsed time, this does not grow while other programs use the CPU. */
-static uint64_t thread_cpu_ns(void)
+/* A scan is measured in CPU time, which does not grow while other programs use the CPU. */
+static uint64_t tick(void *context)
 {
-    struct timespec used;
-
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
-}
-
-static void tick(uv_timer_t *timer)
-{
-    struct node_calls *calls = timer->data;
+    struct node_calls *calls = context;
     struct core_status status;
     uint64_t now_ms = core_loop_now_ms(), took_ns;
     int r;
@@ -257,15 +249,15 @@ static void tick(uv_timer_t *timer)
         if (is_due(calls, &status, now_ms)) {
             calls->scanned_index = status.applied_index;
             calls->has_updates = false;
-            took_ns = thread_cpu_ns();
+            took_ns = clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
             r = scan_tables(calls);
-            took_ns = thread_cpu_ns() - took_ns;
+            took_ns = clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - took_ns;
             calls->next_ms = now_ms + took_ns * SCAN_PAUSE_FACTOR / 1000000;
             if (r < 0)
                 log_error("balancing.failed error=\"%s\"", strerror(-r));
         }
     }
-    must_succeed(uv_timer_start(timer, tick, list_is_empty(&calls->nodes) ? IDLE_MS : POLL_MS, 0));
+    return list_is_empty(&calls->nodes) ? IDLE_MS : POLL_MS;
 }
 
 /* ---- calls */
@@ -339,14 +331,14 @@ static void handle_balance(struct node_calls *calls, struct grpc_call *call,
                                   : "this manager does not lead");
         return;
     }
-    if (node->call)
-        grpc_fail(steal(node->call), GRPC_CANCELLED, "superseded by a newer call");
+    if (node->parked.call)
+        parked_call_fail(&node->parked, GRPC_CANCELLED, "superseded by a newer call");
     log_problems(node, request);
     calls->has_updates |= node->applied_version != request->version || node->is_behind;
     node->is_behind = false;
-    node->call = call;
     node->applied_version = request->version;
     node->since_ms = core_loop_now_ms();
+    watch_server_park(calls->server, &node->parked, call, node->since_ms + WAIT_MS);
     if (calls->config.traffic)
         group_traffic_put(calls->config.traffic, request, node->since_ms);
     calls->has_updates |=
@@ -376,19 +368,14 @@ bool node_calls_handle(struct node_calls *calls, struct grpc_call *call, const c
 struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_config *config)
 {
     struct node_calls *calls = mem_new(struct node_calls);
+    const struct watch_server_config server = {
+        .first_poll_ms = POLL_MS, .poll = tick, .context = calls};
 
     calls->config = *config;
-    calls->loop = loop;
+    calls->server = watch_server_open(loop, &server);
     list_init(&calls->nodes);
-    must_succeed(uv_timer_init(loop, &calls->timer));
-    calls->timer.data = calls;
-    must_succeed(uv_timer_start(&calls->timer, tick, POLL_MS, 0));
+    watch_server_wake(calls->server);
     return calls;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    free(handle->data);
 }
 
 void node_calls_close(struct node_calls *calls)
@@ -396,5 +383,6 @@ void node_calls_close(struct node_calls *calls)
     if (!calls)
         return;
     forget_all(calls);
-    uv_close((uv_handle_t *)&calls->timer, on_closed);
+    watch_server_close(calls->server);
+    free(calls);
 }
