@@ -4,8 +4,8 @@
 
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
-#include "proto/codec/unpacking.h"
 #include "server/worker/oci/oci_choice.h"
+#include "server/worker/session/watch_client.h"
 
 enum {
     RETRY_FIRST_MS = 250, /* A new worker may not be in the leader's tables yet. */
@@ -21,19 +21,13 @@ struct answer {
 struct remote_listener {
     struct remote_listener_config config;
     uv_loop_t *loop;
-    uv_timer_t retry_timer;
-    bool is_registered;
-    bool is_listening;
-    bool is_closed;
-    bool is_handle_open;
-    uint64_t retry_ms; /* Delay before the next call. */
+    struct watch_client *client; /* NULL once closed. */
     struct list sessions;
 };
 
 static void free_if_idle(struct remote_listener *listener)
 {
-    if (listener->is_closed && !listener->is_handle_open && !listener->is_listening &&
-        list_is_empty(&listener->sessions))
+    if (!listener->client && list_is_empty(&listener->sessions))
         free(listener);
 }
 
@@ -92,66 +86,34 @@ static void answer(struct remote_listener *listener, const Worker__ListenRespons
 
 /* ---- listening */
 
-static void listen_now(struct remote_listener *listener);
-
-static void on_retry_timer(uv_timer_t *timer)
-{
-    listen_now(timer->data);
-}
-
-static void schedule_retry(struct remote_listener *listener)
-{
-    uv_timer_start(&listener->retry_timer, on_retry_timer, listener->retry_ms, 0);
-    listener->retry_ms *= 2;
-    if (listener->retry_ms > RETRY_MAX_MS)
-        listener->retry_ms = RETRY_MAX_MS;
-}
-
-static void on_listen_done(void *context, enum grpc_status status, const char *text,
-                           struct bytes reply)
+static void listen_if_due(void *context)
 {
     struct remote_listener *listener = context;
-    Worker__ListenResponse *response =
-        status == GRPC_OK ? worker__listen_response__unpack(&unpacking, reply.len, reply.base)
-                          : NULL;
-
-    (void)text; /* The worker's session reports failures, and old managers do not have this call. */
-    listener->is_listening = false;
-    if (response && response->question && !listener->is_closed) {
-        listener->retry_ms = RETRY_FIRST_MS;
-        listen_now(listener);
-        answer(listener, response);
-    } else if (!listener->is_closed) {
-        schedule_retry(listener);
-    }
-    if (response)
-        worker__listen_response__free_unpacked(response, NULL);
-    free_if_idle(listener);
-}
-
-static void listen_now(struct remote_listener *listener)
-{
     Worker__ListenRequest request = WORKER__LISTEN_REQUEST__INIT;
 
-    if (!listener->is_registered || listener->is_listening)
+    if (watch_client_state(listener->client) != WATCH_DUE)
         return;
     request.worker_id = listener->config.identity->worker_id;
     request.session = listener->config.identity->session;
-    listener->is_listening =
-        manager_link_grpc_call(listener->config.link, "/worker.Dispatcher/Listen", &request.base, 0,
-                               on_listen_done, listener);
+    watch_client_call(listener->client, &request.base, 0);
+}
+
+static bool on_result(void *context, struct watch_result *result)
+{
+    struct remote_listener *listener = context;
+    const Worker__ListenResponse *response = (const Worker__ListenResponse *)result->response;
+
+    if (!response || !response->question)
+        return false;
+    listen_if_due(listener);
+    answer(listener, response);
+    return true;
 }
 
 void remote_listener_turn(struct remote_listener *listener, bool is_registered)
 {
-    bool was_registered = listener->is_registered;
-
-    listener->is_registered = is_registered;
-    if (was_registered || !is_registered)
-        return;
-    listener->retry_ms = RETRY_FIRST_MS;
-    uv_timer_stop(&listener->retry_timer);
-    listen_now(listener);
+    watch_client_set_registered(listener->client, is_registered);
+    listen_if_due(listener);
 }
 
 /* ---- lifecycle */
@@ -160,31 +122,28 @@ struct remote_listener *remote_listener_new(uv_loop_t *loop,
                                             const struct remote_listener_config *config)
 {
     struct remote_listener *listener = mem_new(struct remote_listener);
+    const struct watch_client_config client = {.link = config->link,
+                                               .path = "/worker.Dispatcher/Listen",
+                                               .response = &worker__listen_response__descriptor,
+                                               .first_retry_ms = RETRY_FIRST_MS,
+                                               .max_retry_ms = RETRY_MAX_MS,
+                                               .on_result = on_result,
+                                               .on_wake = listen_if_due,
+                                               .context = listener};
 
     listener->config = *config;
     listener->loop = loop;
-    listener->retry_ms = RETRY_FIRST_MS;
+    listener->client = watch_client_open(loop, &client);
     list_init(&listener->sessions);
-    uv_timer_init(loop, &listener->retry_timer);
-    listener->retry_timer.data = listener;
-    listener->is_handle_open = true;
     return listener;
-}
-
-static void on_timer_closed(uv_handle_t *handle)
-{
-    struct remote_listener *listener = handle->data;
-
-    listener->is_handle_open = false;
-    free_if_idle(listener);
 }
 
 void remote_listener_close(struct remote_listener *listener)
 {
     if (!listener)
         return;
-    listener->is_closed = true;
     list_each (link, &listener->sessions)
         remote_session_abort(list_entry(link, struct answer, link)->remote);
-    uv_close((uv_handle_t *)&listener->retry_timer, on_timer_closed);
+    watch_client_close(steal(listener->client));
+    free_if_idle(listener);
 }

@@ -30,8 +30,8 @@ struct remote_listener *remote_listener_new(uv_loop_t *loop,
 /* Call each turn; starts listening once the worker is registered with a leader. */
 void remote_listener_turn(struct remote_listener *listener, bool is_registered);
 
-/* Close `listener`, which a later loop iteration frees. Breaks all sessions; operators may resume
- * them. Accepts NULL. */
+/* Close `listener`, which is freed after its last session. Breaks all sessions; operators may
+ * resume them. Accepts NULL. */
 void remote_listener_close(struct remote_listener *listener);
 
 /* ---- request handlers: each takes ownership of the session */
