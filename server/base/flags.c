@@ -1,9 +1,11 @@
 #include "server/base/flags.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 #include "server/base/settings.h"
 
 enum { FIRST_KEY = 256 }; /* argp treats lower keys as short options. */
@@ -47,12 +49,20 @@ static error_t set_field(const struct argp_state *state, const struct flag *flag
     case FLAG_TEXT:
         *(const char **)field = value;
         return 0;
+    case FLAG_CHARS:
+        if (strlen(value) > (size_t)flag->max)
+            argp_error(state, "--%s %s: too long", flag->name, value);
+        snprintf(field, (size_t)flag->max + 1, "%s", value);
+        return 0;
     case FLAG_BOOL:
         *(bool *)field = !flag->value || is_auto(state, flag->name, value);
         return 0;
     case FLAG_NUMBER:
-        *(unsigned *)field =
-            settings_number(state, flag->name, value, (unsigned)flag->min, (unsigned)flag->max);
+        if (flag->max > 0)
+            *(unsigned *)field =
+                settings_number(state, flag->name, value, (unsigned)flag->min, (unsigned)flag->max);
+        else if (!number_parse_u32(value, 0, UINT_MAX, field))
+            argp_error(state, "--%s %s: expected a number", flag->name, value);
         return 0;
     case FLAG_PORT:
         *(uint16_t *)field = (uint16_t)settings_number(state, flag->name, value, 1, UINT16_MAX);
@@ -66,17 +76,24 @@ static error_t set_field(const struct argp_state *state, const struct flag *flag
     return ARGP_ERR_UNKNOWN;
 }
 
+const struct flag *flags_find(const struct flag *flags, int key)
+{
+    for (const struct flag *flag = flags; flag->name; flag++)
+        if (key_of(flags, flag) == key)
+            return flag;
+    return NULL;
+}
+
 error_t flags_set(struct argp_state *state, const struct flag *flags, int key, const char *value)
 {
-    for (const struct flag *flag = flags; flag->name; flag++) {
-        if (key_of(flags, flag) != key)
-            continue;
-        if (!flag->set)
-            return set_field(state, flag, value);
-        flag->set(state, value);
-        return 0;
-    }
-    return ARGP_ERR_UNKNOWN;
+    const struct flag *flag = flags_find(flags, key);
+
+    if (!flag)
+        return ARGP_ERR_UNKNOWN;
+    if (!flag->set)
+        return set_field(state, flag, value);
+    flag->set(state, value);
+    return 0;
 }
 
 char **flags_parse(const struct flag *flags, struct argp argp, int argc, char **argv, void *options)

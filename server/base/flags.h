@@ -15,8 +15,9 @@
 
 enum flag_type {
     FLAG_TEXT = 1, /* const char *; borrowed from the arguments. */
+    FLAG_CHARS,    /* A char array; copied. */
     FLAG_BOOL,     /* A switch, or "auto" or "off" if the flag takes a value. */
-    FLAG_NUMBER,   /* unsigned. */
+    FLAG_NUMBER,   /* unsigned. Without bounds, the program checks the range. */
     FLAG_PORT,     /* uint16_t, at least 1. */
     FLAG_DURATION, /* int64_t, in seconds (duration.h). */
     FLAG_IGNORED,
@@ -28,7 +29,7 @@ struct flag {
     const char *help;
     enum flag_type type;
     size_t offset;
-    int64_t min, max; /* Bounds for FLAG_NUMBER and FLAG_DURATION. */
+    int64_t min, max; /* Bounds of a number, a duration, or the length of FLAG_CHARS. */
     /* Custom setter, used instead of `type` and `offset`. state->input is the options struct. */
     void (*set)(struct argp_state *state, const char *value);
     char letter; /* Short option, or 0. */
@@ -46,6 +47,11 @@ struct flag {
                      int64_t: FLAG_DURATION),                                                      \
     .offset = offsetof(options, member)
 
+/* The same for a char array, which _Generic cannot tell from a pointer. */
+#define FLAG_ARRAY(options, member)                                                                \
+    .type = FLAG_CHARS, .offset = offsetof(options, member),                                       \
+    .max = sizeof ((options *)NULL)->member - 1
+
 /* The row for --config, which settings_arguments() handles. */
 #define FLAG_CONFIG                                                                                \
     {"config", "FILE", "read settings from this file only", .type = FLAG_IGNORED}
@@ -54,8 +60,11 @@ struct flag {
 /* Convert the table to argp's format. The caller frees the array. */
 struct argp_option *flags_to_argp(const struct flag *flags);
 
-/* Handle a key from flags_to_argp() in an argp parser. An invalid value exits through
- * settings_error(). Return ARGP_ERR_UNKNOWN if no row handles the key. */
+/* Return the row of a key from flags_to_argp(), or NULL. */
+const struct flag *flags_find(const struct flag *flags, int key);
+
+/* Handle such a key in an argp parser, or return ARGP_ERR_UNKNOWN. An invalid value exits. Rows
+ * with bounds, ports and auto|off use settings_error(), and so need arguments from settings.h. */
 error_t flags_set(struct argp_state *state, const struct flag *flags, int key, const char *value);
 
 /* Parse settings and flags into `options`, using an argp that has no options of its own. On error,

@@ -6,7 +6,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -19,8 +18,8 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/base/number.h"
 #include "server/base/clock.h"
+#include "server/base/flags.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/logs/task_files.h"
 #include "server/cli/reply.h"
@@ -34,41 +33,12 @@
 #include "server/lab/relay/tap.h"
 #include "server/lab/traffic/latencies.h"
 
-enum {
-    OPT_MANAGERS = 256,
-    OPT_ZONES,
-    OPT_WORKERS,
-    OPT_SPARES,
-    OPT_RUNTIME,
-    OPT_PROVIDERS,
-    OPT_PRELOAD,
-    OPT_RELAY,
-    OPT_NO_RELAY,
-    OPT_LATENCIES,
-    OPT_API,
-    OPT_REGION,
-    OPT_ACCOUNT,
-    SOCKET_PATH_MAX = 92, /* DIR/control.sock must fit into a socket address. */
-};
-
-enum given {
-    GIVEN_MANAGERS = 1,
-    GIVEN_ZONES = 2,
-    GIVEN_WORKERS = 4,
-    GIVEN_RUNTIME = 8,
-    GIVEN_API = 16,
-    GIVEN_REGION = 32,
-    GIVEN_ACCOUNT = 64,
-    GIVEN_PROVIDERS = 128,
-    GIVEN_SPARES = 256,
-    GIVEN_RELAY = 512,
-    GIVEN_LATENCIES = 1024,
-};
+enum { SOCKET_PATH_MAX = 92 }; /* DIR/control.sock must fit into a socket address. */
 
 struct up {
     const char *program;
     const char *requested_dir;
-    unsigned given; /* The options that were given. */
+    unsigned given; /* Bit n is set if flags[n] was given. */
     struct layout_options options;
     char *dir;
     /* Why tasks cannot be containers, if the runtime was chosen automatically; or NULL. */
@@ -85,138 +55,93 @@ struct up {
                         contents. */
 };
 
-static const struct argp_option flags[] = {
-    {"dir", 'd', "DIR", 0,
+/* ---- arguments */
+
+static void set_api(struct argp_state *state, const char *value)
+{
+    struct up *up = state->input;
+
+    if (layout_parse_api(value, &up->options) < 0)
+        argp_error(state, "--api %s: expected an IPv4 address and a port", value);
+}
+
+static void clear_relay(struct argp_state *state, const char *value)
+{
+    struct up *up = state->input;
+
+    (void)value;
+    up->options.relay = false;
+}
+
+#define FIELD(member) FLAG_FIELD(struct up, member)
+#define ARRAY(member) FLAG_ARRAY(struct up, member)
+
+static const struct flag flags[] = {
+    {"dir", "DIR",
      "Where the lab keeps its files (default $CAIS_LAB_DIR, or $XDG_STATE_HOME/cais/lab, or "
      "~/.local/state/cais/lab)",
-     0},
-    {"managers", OPT_MANAGERS, "N", 0, "Number of managers: 1 to 7, of which 3 vote (default 3)",
-     0},
-    {"zones", OPT_ZONES, "N", 0, "Number of availability zones (default 3)", 0},
-    {"workers", OPT_WORKERS, "N", 0,
+     FIELD(requested_dir), .letter = 'd'},
+    {"managers", "N", "Number of managers: 1 to 7, of which 3 vote (default 3)",
+     FIELD(options.managers)},
+    {"zones", "N", "Number of availability zones (default 3)", FIELD(options.zones)},
+    {"workers", "N",
      "Number of workers; 0 runs only the control plane (default 6, plus one FARGATE and one "
      "FARGATE_SPOT worker per zone)",
-     0},
-    {"spare-workers", OPT_SPARES, "N", 0,
+     FIELD(options.workers)},
+    {"spare-workers", "N",
      "How many more workers the managed scaling of capacity providers may start; with 0 it starts "
      "and stops none (default 4 per zone)",
-     0},
-    {"runtime", OPT_RUNTIME, "NAME", 0,
+     FIELD(options.spare_workers)},
+    {"runtime", "NAME",
      "How workers run tasks: process; runc (containers, as root); mixed (containers, except for "
      "tasks that name no image); hollow (runs nothing); or auto (mixed if this machine supports "
      "it, otherwise process) (default auto)",
-     0},
-    {"capacity-providers", OPT_PROVIDERS, "NAME,NAME,...", 0,
+     ARRAY(options.runtime)},
+    {"capacity-providers", "NAME,NAME,...",
      "Pools to assign the workers of each zone to, round-robin, such as FARGATE,FARGATE_SPOT; an "
      "empty name means no pool (default: see --workers)",
-     0},
-    {"preload-tasks", OPT_PRELOAD, NULL, 0,
+     ARRAY(options.capacity_providers)},
+    {"preload-tasks", NULL,
      "Let disk and clock faults affect tasks too, by loading a library into them with LD_PRELOAD",
-     0},
-    {"relay", OPT_RELAY, NULL, 0,
+     FIELD(options.preload_tasks)},
+    {"relay", NULL,
      "Let traffic faults affect tasks that are plain processes, by relaying their connections "
      "through the lab",
-     0},
-    {"no-relay", OPT_NO_RELAY, NULL, 0, "Turn the relay off again when restarting a lab", 0},
-    {"latencies", OPT_LATENCIES, "PRESET|PAIRS", 0,
+     FIELD(options.relay)},
+    {"no-relay", NULL, "Turn the relay off again when restarting a lab", .set = clear_relay},
+    {"latencies", "PRESET|PAIRS",
      "Round-trip times between zones: same-city, us-east, eu-us, none, or pairs such as "
      "a-b=1ms,a-c=40ms. Implies --relay",
-     0},
-    {"api", OPT_API, "HOST:PORT", 0,
-     "The API endpoint; the lab also uses the three ports above it (default 127.0.0.1:4510)", 0},
-    {"region", OPT_REGION, "NAME", 0, "Region for zone names and ARNs (default us-east-1)", 0},
-    {"account", OPT_ACCOUNT, "DIGITS", 0, "Account ID for ARNs (default 000000000000)", 0},
-    {"json", 'j', NULL, 0, "Print JSON", 0},
+     ARRAY(options.latencies)},
+    {"api", "HOST:PORT",
+     "The API endpoint; the lab also uses the three ports above it (default 127.0.0.1:4510)",
+     .set = set_api},
+    {"region", "NAME", "Region for zone names and ARNs (default us-east-1)", ARRAY(options.region)},
+    {"account", "DIGITS", "Account ID for ARNs (default 000000000000)", ARRAY(options.account)},
+    {"json", NULL, "Print JSON", FIELD(json), .letter = 'j'},
     {0},
 };
 
-/* ---- arguments */
-
-static unsigned read_count(const char *text, const char *flag, struct argp_state *state)
-{
-    unsigned value = 0;
-
-    if (!number_parse_u32(text, 0, UINT_MAX, &value))
-        argp_error(state, "%s %s: expected a number", flag, text);
-    return value;
-}
-
-static void read_text(const char *text, const char *flag, char *out, size_t size,
-                      struct argp_state *state)
-{
-    if (strlen(text) >= size)
-        argp_error(state, "%s %s: too long", flag, text);
-    snprintf(out, size, "%s", text);
-}
-
 static error_t parse(int key, char *text, struct argp_state *state)
 {
+    const struct flag *flag = flags_find(flags, key);
     struct up *up = state->input;
-    struct layout_options *options = &up->options;
 
-    switch (key) {
-    case 'j':
-        up->json = true;
-        return 0;
-    case 'd':
-        up->requested_dir = text;
-        return 0;
-    case OPT_MANAGERS:
-        up->given |= GIVEN_MANAGERS;
-        options->managers = read_count(text, "--managers", state);
-        return 0;
-    case OPT_ZONES:
-        up->given |= GIVEN_ZONES;
-        options->zones = read_count(text, "--zones", state);
-        return 0;
-    case OPT_WORKERS:
-        up->given |= GIVEN_WORKERS;
-        options->workers = read_count(text, "--workers", state);
-        return 0;
-    case OPT_SPARES:
-        up->given |= GIVEN_SPARES;
-        options->spare_workers = read_count(text, "--spare-workers", state);
-        return 0;
-    case OPT_RUNTIME:
-        up->given |= GIVEN_RUNTIME;
-        read_text(text, "--runtime", options->runtime, sizeof options->runtime, state);
-        return 0;
-    case OPT_PROVIDERS:
-        up->given |= GIVEN_PROVIDERS;
-        read_text(text, "--capacity-providers", options->capacity_providers,
-                  sizeof options->capacity_providers, state);
-        return 0;
-    case OPT_PRELOAD:
-        options->preload_tasks = true;
-        return 0;
-    case OPT_RELAY:
-    case OPT_NO_RELAY:
-        up->given |= GIVEN_RELAY;
-        options->relay = key == OPT_RELAY;
-        return 0;
-    case OPT_LATENCIES:
-        up->given |= GIVEN_LATENCIES;
-        read_text(text, "--latencies", options->latencies, sizeof options->latencies, state);
-        return 0;
-    case OPT_API:
-        up->given |= GIVEN_API;
-        if (layout_parse_api(text, options) < 0)
-            argp_error(state, "--api %s: expected an IPv4 address and a port", text);
-        return 0;
-    case OPT_REGION:
-        up->given |= GIVEN_REGION;
-        read_text(text, "--region", options->region, sizeof options->region, state);
-        return 0;
-    case OPT_ACCOUNT:
-        up->given |= GIVEN_ACCOUNT;
-        read_text(text, "--account", options->account, sizeof options->account, state);
-        return 0;
-    case ARGP_KEY_ARG:
+    if (key == ARGP_KEY_ARG)
         argp_error(state, "unexpected argument: %s", text);
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    if (flag)
+        up->given |= 1U << (flag - flags);
+    return flags_set(state, flags, key, text);
+}
+
+static bool is_given(const struct up *up, const char *name)
+{
+    size_t i = 0;
+
+    while (flags[i].name && strcmp(flags[i].name, name) != 0)
+        i++;
+    must(flags[i].name);
+    return up->given & (1U << i);
 }
 
 /* A worker setting that the lab keeps until it is given again. "" removes it. */
@@ -235,47 +160,44 @@ static bool chooses_runtime(const struct layout_options *options)
     return strcmp(options->runtime, "auto") == 0;
 }
 
-/* Return the name of an option that differs from the existing lab's, or NULL. */
-static const char *differing(unsigned given, const struct layout_options *requested,
-                             const struct layout_options *existing)
+/* Return the name of a given flag that differs from the existing lab's option, or NULL. */
+static const char *differing(const struct up *up, const struct layout_options *existing)
 {
-    if ((given & GIVEN_MANAGERS) && requested->managers != existing->managers)
-        return "--managers";
-    if ((given & GIVEN_ZONES) && requested->zones != existing->zones)
-        return "--zones";
-    if ((given & GIVEN_WORKERS) && requested->workers != existing->workers)
-        return "--workers";
-    if ((given & GIVEN_SPARES) && requested->spare_workers != existing->spare_workers)
-        return "--spare-workers";
-    if ((given & GIVEN_RUNTIME) && !chooses_runtime(requested) &&
-        strcmp(requested->runtime, existing->runtime) != 0)
-        return "--runtime";
-    if ((given & GIVEN_PROVIDERS) &&
-        strcmp(requested->capacity_providers, existing->capacity_providers) != 0)
-        return "--capacity-providers";
-    if ((given & GIVEN_API) && (requested->api_port != existing->api_port ||
-                                strcmp(requested->api_host, existing->api_host) != 0))
-        return "--api";
-    if ((given & GIVEN_REGION) && strcmp(requested->region, existing->region) != 0)
-        return "--region";
-    if ((given & GIVEN_ACCOUNT) && strcmp(requested->account, existing->account) != 0)
-        return "--account";
+    const struct layout_options *a = &up->options, *b = existing;
+    const struct {
+        const char *name;
+        bool differs;
+    } fixed[] = {
+        {"managers", a->managers != b->managers},
+        {"zones", a->zones != b->zones},
+        {"workers", a->workers != b->workers},
+        {"spare-workers", a->spare_workers != b->spare_workers},
+        {"runtime", !chooses_runtime(a) && strcmp(a->runtime, b->runtime) != 0},
+        {"capacity-providers", strcmp(a->capacity_providers, b->capacity_providers) != 0},
+        {"api", a->api_port != b->api_port || strcmp(a->api_host, b->api_host) != 0},
+        {"region", strcmp(a->region, b->region) != 0},
+        {"account", strcmp(a->account, b->account) != 0},
+    };
+
+    for (size_t i = 0; i < sizeof fixed / sizeof *fixed; i++)
+        if (is_given(up, fixed[i].name) && fixed[i].differs)
+            return fixed[i].name;
     return NULL;
 }
 
 /* The lab keeps its relay and latency options until they are given again. */
 static void update_traffic_options(struct up *up, const struct layout_options *requested)
 {
-    if (up->given & GIVEN_RELAY)
+    if (is_given(up, "relay") || is_given(up, "no-relay"))
         up->options.relay = requested->relay;
-    if (up->given & GIVEN_LATENCIES)
+    if (is_given(up, "latencies"))
         memcpy(up->options.latencies, requested->latencies, sizeof requested->latencies);
 }
 
 /* An existing lab is restarted with its previous options. */
 static int check_resumed(struct up *up, const struct record *record)
 {
-    const char *flag = differing(up->given, &up->options, &record->options);
+    const char *flag = differing(up, &record->options);
     struct layout_options requested = up->options;
     bool preloads = up->options.preload_tasks || record->options.preload_tasks;
     int lock = -1;
@@ -286,7 +208,7 @@ static int check_resumed(struct up *up, const struct record *record)
         close(lock);
     if (flag)
         return cli_failed(up->program,
-                          "%s differs from the existing lab in %s; omit it, or remove that lab "
+                          "--%s differs from the existing lab in %s; omit it, or remove that lab "
                           "with `cais lab down --purge`",
                           flag, up->dir);
     if (lab_dir_has_leftovers(up->dir, record))
@@ -340,7 +262,7 @@ static int check_traffic(struct up *up)
     if (problem)
         return cli_failed(up->program, "--latencies %s", problem);
     if (!latencies_are_none(&latencies)) {
-        if ((up->given & GIVEN_RELAY) && !options->relay)
+        if (is_given(up, "no-relay") && !options->relay)
             return cli_failed(up->program, "--no-relay: latencies need the relay; add "
                                            "--latencies none");
         options->relay = true;
@@ -629,27 +551,28 @@ static int check_and_bring_up(struct up *up)
 
 int up_main(int argc, char **argv)
 {
-    static const struct argp argp = {
-        flags,
-        parse,
-        NULL,
-        "Start a lab: real managers and workers on loopback addresses in separate zones, with "
-        "every link between them routed through a fabric that can inject faults. Returns when a "
-        "leader is elected, all managers have joined and all workers are connected. A lab that was "
-        "taken down restarts with its previous state.",
-        NULL,
-        NULL,
-        NULL};
+    struct argp_option *options = flags_to_argp(flags);
+    const struct argp argp = {
+        .options = options,
+        .parser = parse,
+        .doc =
+            "Start a lab: real managers and workers on loopback addresses in separate zones, with "
+            "every link between them routed through a fabric that can inject faults. Returns when "
+            "a "
+            "leader is elected, all managers have joined and all workers are connected. A lab that "
+            "was "
+            "taken down restarts with its previous state."};
     struct up up = {.program = argv[0], .lock = -1};
     int code;
 
     layout_options_default(&up.options);
     snprintf(up.options.runtime, sizeof up.options.runtime, "auto");
     argp_parse(&argp, argc, argv, 0, NULL, &up);
+    free(options);
     read_registry_setting(&up.options);
-    if (!(up.given & (GIVEN_WORKERS | GIVEN_PROVIDERS)))
+    if (!is_given(&up, "workers") && !is_given(&up, "capacity-providers"))
         layout_add_fargate(&up.options);
-    if (!(up.given & GIVEN_SPARES))
+    if (!is_given(&up, "spare-workers"))
         layout_add_spares(&up.options);
     up.dir = lab_dir_path(argv[0], up.requested_dir);
     if (!up.dir)
