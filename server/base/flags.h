@@ -3,8 +3,6 @@
  * help and bounds, and the field of the options struct that it sets:
  *
  *     {"voters", "N", "managers that vote [3]", FLAG_FIELD(struct options, voters), 1, 7},
- *
- * A flag that can also be a setting must be listed in settings_known.c; a test checks this.
  */
 #pragma once
 
@@ -56,6 +54,12 @@ struct flag {
 #define FLAG_CONFIG                                                                                \
     {"config", "FILE", "read settings from this file only", .type = FLAG_IGNORED}
 /* clang-format on */
+
+/* Make a table's names known as settings, so that other commands accept them in the file and the
+ * environment that they share. The linker collects the tables for settings_known.c. */
+#define FLAGS_ARE_SETTINGS(table)                                                                  \
+    static const struct flag *const table##_entry __attribute__((used, section("settings"))) =     \
+        (table)
 
 /* Convert the table to argp's format. The caller frees the array. */
 struct argp_option *flags_to_argp(const struct flag *flags);

@@ -4,132 +4,27 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "server/base/flags.h"
 #include "server/base/settings.h"
 
-/* Settings of cais manager, cais worker and the operator commands. */
-static const char *const names[] = {
-    "access-point",
-    "account",
-    "address",
-    "advertise",
-    "allow-capabilities",
-    "allow-devices",
-    "allow-host-namespaces",
-    "allow-host-paths",
-    "any-key",
-    "api-certificate",
-    "api-key",
-    "api-names",
-    "api-port",
-    "attribute",
-    "audit-mb",
-    "authority",
-    "backup-copy",
-    "backup-copy-timeout",
-    "backup-dir",
-    "backup-keep",
-    "backup-key",
-    "backup-rclone-config",
-    "backup-schedule",
-    "balancer",
-    "balancer-ipv6",
-    "bind",
-    "bootstrap",
-    "capacity-command",
-    "capacity-in-after-ms",
-    "capacity-provider",
-    "capacity-timeout-ms",
-    "certificate-life",
-    "cgroup",
-    "check",
-    "cluster",
-    "config",
-    "cpu",
-    "decipher",
-    "dir",
-    "disk-key",
-    "disk-key-command",
-    "dns-port",
-    "election-timeout-ms",
-    "ended-logs",
-    "endpoint",
-    "environment-files",
-    "experiment-limit",
-    "fault-injection",
-    "file-system",
-    "healthy-after-ms",
-    "heartbeat-ms",
-    "https-only",
-    "image-free",
-    "image-keep",
-    "image-limit-gb",
-    "image-pull",
-    "image-pulls",
-    "insecure-registry",
-    "join",
-    "lab-file-systems",
-    "lab-panel",
-    "logs-mb",
-    "manager-lost-ms",
-    "managers",
-    "map-mb",
-    "max-level",
-    "memory",
-    "metrics-every-ms",
-    "metrics-mb",
-    "name",
-    "new-authority",
-    "notify",
-    "notify-url",
-    "oci-runtime",
-    "old-disk-key",
-    "overlay",
-    "overlay-port",
-    "peer-port",
-    "privileged",
-    "profile",
-    "prometheus",
-    "prometheus-authority",
-    "prometheus-job",
-    "prometheus-login",
-    "prometheus-token",
-    "public-addresses",
-    "recover",
-    "region",
-    "registry",
-    "registry-auth",
-    "registry-authority",
-    "registry-login",
-    "registry-name",
-    "resource",
-    "rpc-port",
-    "runtime",
-    "s3",
-    "s3-authority",
-    "s3-keys",
-    "scale-in-after-ms",
-    "scale-out-after-ms",
-    "secrets",
-    "security-groups",
-    "smtp",
-    "smtp-from",
-    "smtp-login",
-    "test-commit-delay-ms",
-    "token",
-    "token-file",
-    "user-namespaces",
-    "voters",
-    "worker-lost-ms",
-    "zone",
-    NULL,
+/* The other settings of the operator commands are also flags of the manager or the worker. */
+static const struct flag operator_flags[] = {
+    {.name = "authority"},
+    {.name = "endpoint"},
+    {.name = "profile"},
+    {0},
 };
+FLAGS_ARE_SETTINGS(operator_flags);
+
+/* The linker defines the bounds of the section that FLAGS_ARE_SETTINGS() fills. */
+extern const struct flag *const tables_begin[] __asm__("__start_settings");
+extern const struct flag *const tables_end[] __asm__("__stop_settings");
 
 /* Other CAIS_* variables, used by tasks, the lab and the project's tests. */
 static const char *const variables[] = {
     "CAIS_BROWSER_TOOLS",
     "CAIS_CLOCK_AHEAD_S",
     "CAIS_CONTAINER",
-    "CAIS_ENDPOINT",
     "CAIS_HISTORIES",
     "CAIS_INJECT",
     "CAIS_INJECT_ON",
@@ -164,7 +59,11 @@ static const char *const variables[] = {
 
 bool settings_is_known(const char *name)
 {
-    return text_in_list(name, names);
+    for (const struct flag *const *table = tables_begin; table < tables_end; table++)
+        for (const struct flag *flag = *table; flag->name; flag++)
+            if (strcmp(flag->name, name) == 0)
+                return true;
+    return false;
 }
 
 char *settings_variable(const char *name)
@@ -178,11 +77,12 @@ char *settings_variable(const char *name)
 
 bool settings_is_known_variable(const char *variable)
 {
-    for (size_t i = 0; names[i]; i++) {
-        scope(text_free) char *known = settings_variable(names[i]);
+    for (const struct flag *const *table = tables_begin; table < tables_end; table++)
+        for (const struct flag *flag = *table; flag->name; flag++) {
+            scope(text_free) char *known = settings_variable(flag->name);
 
-        if (strcmp(known, variable) == 0)
-            return true;
-    }
+            if (strcmp(known, variable) == 0)
+                return true;
+        }
     return text_in_list(variable, variables);
 }

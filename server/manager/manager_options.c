@@ -223,6 +223,7 @@ const struct flag manager_flags[] = {
      FIELD(certificate_life_s), AUTHORITY_LIFE_MIN_S, AUTHORITY_LIFE_MAX_S},
     {0},
 };
+FLAGS_ARE_SETTINGS(manager_flags);
 
 static bool is_account(const char *text)
 {

@@ -649,6 +649,7 @@ const struct flag worker_flags[] = {
     DISK_FLAGS(struct worker_options),
     {0},
 };
+FLAGS_ARE_SETTINGS(worker_flags);
 
 static int parse(int key, char *arg, struct argp_state *state)
 {

@@ -271,7 +271,7 @@ TEST(each_flag_is_a_setting_that_all_verbs_know, .rows = 2)
         if (strspn(line, " ") > 6 || !flag || sscanf(flag, " --%99[a-z0-9-]", name) != 1 ||
             strcmp(name, "help") == 0 || strcmp(name, "usage") == 0 || strcmp(name, "version") == 0)
             continue;
-        ck_assert_msg(settings_is_known(name), "%s: add it to server/base/settings_known.c", name);
+        ck_assert_msg(settings_is_known(name), "%s: its table needs FLAGS_ARE_SETTINGS()", name);
         count++;
     }
     fclose(to);
