@@ -9,8 +9,8 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
-#include "server/cli/response_parser.h"
 #include "server/net/local.h"
+#include "server/net/response_parser.h"
 
 #define HTTP  "http://"
 #define HTTPS "https://"
@@ -102,6 +102,16 @@ static int receive_response(struct channel *channel, int64_t deadline_ms,
     return err_up(r);
 }
 
+static int parse_json(struct bytes body, json_t **out)
+{
+    json_t *json = json_loadb(body.base, body.len, JSON_REJECT_DUPLICATES, NULL);
+
+    if (!json)
+        return err_new(-EPROTO);
+    *out = json;
+    return 0;
+}
+
 /* `first` is the part of the response that was already received. */
 static int receive_json(struct channel *channel, struct bytes first, int64_t deadline_ms,
                         struct client_response *out)
@@ -112,7 +122,7 @@ static int receive_json(struct channel *channel, struct bytes first, int64_t dea
     if (r == RESPONSE_PARTIAL)
         r = receive_response(channel, deadline_ms, &parser);
     if (r == 0)
-        r = response_parser_json(&parser, &out->body);
+        r = parse_json(response_parser_body(&parser), &out->body);
     out->status = parser.status;
     return err_up(r);
 }

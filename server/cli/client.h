@@ -9,8 +9,8 @@
 #include <stdbool.h>
 
 #include "proto/base/bytes.h"
-#include "server/cli/response_parser.h"
 #include "server/net/channel.h"
+#include "server/net/response_parser.h"
 
 struct client_response {
     int status;   /* HTTP status. */

@@ -26,7 +26,7 @@ FORKS = (
 )
 # These read other bases than ten, or have a syntax of their own.
 STRTOULS = (
-    "proto/", "server/api/", "server/policy/", "server/cli/response_parser.c", "server/cli/logs/stored_logs.c", "server/lab/faults/kinds/steal.c",
+    "proto/", "server/api/", "server/policy/", "server/net/response_parser.c", "server/cli/logs/stored_logs.c", "server/lab/faults/kinds/steal.c",
     "server/manager/services/gateway/s3_body.c", "server/worker/balancer/", "server/worker/network/connect/",
     "server/worker/supervisor/stop_signal.c", "server/worker/volumes/file_system_settings.c", "tests/",
 )

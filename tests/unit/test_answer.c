@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/cli/response_parser.h"
+#include "server/net/response_parser.h"
 #include "tests/unit/cases.h"
 
 static const struct {
@@ -87,18 +87,24 @@ TEST(chunks_are_joined_for_a_caller_who_takes_them, .rows = ROWS(chunked))
     }
 }
 
+static void assert_body_of(const struct response_parser *answer, const char *response)
+{
+    const char *expected = strstr(response, "\r\n\r\n") + 4;
+    struct bytes body = response_parser_body(answer);
+
+    ck_assert_uint_eq(body.len, strlen(expected));
+    ck_assert_mem_eq(body.base, expected, body.len);
+}
+
 TEST(it_does_not_matter_how_the_bytes_are_cut)
 {
     scope(response_parser_fini) struct response_parser answer = {0};
     const char *bytes = cases[0].bytes;
-    json_t *body;
 
     for (size_t i = 0; i < strlen(bytes); i++)
         ck_assert_int_eq(response_parser_feed(&answer, bytes + i, 1),
                          i + 1 < strlen(bytes) ? RESPONSE_PARTIAL : 0);
-    ck_assert_int_eq(response_parser_json(&answer, &body), 0);
-    ck_assert(json_is_object(body));
-    json_decref(body);
+    assert_body_of(&answer, bytes);
 }
 
 TEST(the_end_completes_what_has_no_length_only)
@@ -106,12 +112,10 @@ TEST(the_end_completes_what_has_no_length_only)
     scope(response_parser_fini) struct response_parser open = {0};
     scope(response_parser_fini) struct response_parser counted = {0};
     scope(response_parser_fini) struct response_parser nothing = {0};
-    json_t *body;
 
     response_parser_feed(&open, cases[6].bytes, strlen(cases[6].bytes));
     ck_assert_int_eq(response_parser_end(&open), 0);
-    ck_assert_int_eq(response_parser_json(&open, &body), 0);
-    json_decref(body);
+    assert_body_of(&open, cases[6].bytes);
     response_parser_feed(&counted, cases[4].bytes, strlen(cases[4].bytes));
     ck_assert_int_eq(response_parser_end(&counted), -EPROTO);
     ck_assert_int_eq(response_parser_end(&nothing), -EPROTO);

@@ -2,6 +2,7 @@
  * handled. */
 #include <netinet/in.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/net/stream.h"
 #include "server/worker/runtime/api_get.h"
@@ -30,18 +31,22 @@ static const struct {
     {"HTTP/1.1 500 Oh\r\nContent-Length: 2\r\n\r\nno", NULL,
      "the managers' API returned status 500", false, true},
     {"HTTP/1.1 501 No\r\n\r\n", NULL, "the managers' API returned status 501", true, false},
+    {"HTTP/1.1 200 OK\r\nContent-Length: 5000000000\r\n\r\n", NULL, "it is too large", false,
+     false},
     {"nonsense\r\n\r\n", NULL, "the managers' API returned status 0", true, false},
 };
 
 TEST(an_answer_is_complete_or_broken_off, .rows = ROWS(rows))
 {
-    struct buffer answer = {0};
+    scope(response_parser_fini) struct response_parser answer = {0};
     struct bytes body = {0};
     char *problem = NULL;
-    enum api_get_result verdict;
+    enum api_get_result verdict = API_GET_INCOMPLETE;
 
-    buffer_append_text(&answer, rows[_i].answer);
-    verdict = api_get_evaluate(&answer, rows[_i].is_over, &body, &problem);
+    if (*rows[_i].answer)
+        verdict = api_get_evaluate(&answer, text_bytes(rows[_i].answer), &body, &problem);
+    if (verdict == API_GET_INCOMPLETE && rows[_i].is_over)
+        verdict = api_get_evaluate(&answer, (struct bytes){0}, &body, &problem);
     ck_assert_int_eq(verdict == API_GET_INCOMPLETE, !rows[_i].body && !rows[_i].problem);
     ck_assert_int_eq(verdict == API_GET_RETRY, rows[_i].is_transient);
     ck_assert_pstr_eq(problem, rows[_i].problem);
@@ -50,7 +55,6 @@ TEST(an_answer_is_complete_or_broken_off, .rows = ROWS(rows))
         ck_assert_mem_eq(body.base, rows[_i].body, body.len);
     }
     free(problem);
-    buffer_fini(&answer);
 }
 
 /* ---- a fake API that sends `answer` on each connection, or nothing if it is NULL */

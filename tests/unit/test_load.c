@@ -12,9 +12,9 @@
 #include <uv.h>
 
 #include "proto/base/mem.h"
-#include "server/cli/response_parser.h"
 #include "server/lab/load/load.h"
 #include "server/lab/rehearsal/http_check.h"
+#include "server/net/response_parser.h"
 #include "tests/unit/cases.h"
 
 enum { REQUESTS = 6, SHORT_MS = 300, HELD_MS = 400 };

@@ -17,7 +17,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/base/clock.h"
-#include "server/cli/response_parser.h"
+#include "server/net/response_parser.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 
 enum {

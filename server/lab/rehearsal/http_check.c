@@ -18,7 +18,8 @@ enum {
     ROUND_MAX_MS = 50,
 };
 
-/* The start of a response. */
+/* The start of a response. response_parser.h is too strict for users' servers: here the status
+ * alone counts, whatever follows it, and lines may end in a bare "\n". */
 struct head {
     char bytes[sizeof "HTTP/1.1 200" - 1];
     size_t len;

@@ -7,7 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "server/cli/response_parser.h"
+#include "server/net/response_parser.h"
 
 enum { READ_BYTES = 4096 };
 

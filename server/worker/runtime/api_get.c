@@ -5,18 +5,18 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/base/text.h"
 #include "server/net/address.h"
 #include "server/net/stream.h"
 
 enum {
-    HEADER_MAX_BYTES = 16 << 10,
     CODE_MAX_CHARS = 60,
     MESSAGE_MAX_CHARS = 200,
     RETRY_FIRST_MS = 100, /* Delay between attempts; doubles each time. */
     RETRY_MAX_MS = 2000,
     PROPAGATION_MS = 1000, /* A new role or policy reaches all managers within this time. */
 };
+
+static const char too_large[] = "it is too large";
 
 struct api_get {
     struct api_get_config config; /* Its strings are set to NULL. */
@@ -27,7 +27,7 @@ struct api_get {
     uint64_t started_ms;         /* Start of the request, on the loop's clock. */
     uint64_t attempt_started_ms; /* Start of the last attempt, on the loop's clock. */
     uint64_t retry_ms;
-    struct buffer response;
+    struct response_parser response;
 };
 
 /* ---- the response */
@@ -44,53 +44,42 @@ static const char *find_element(const char *text, const char *name, int max_len,
     return at;
 }
 
-static char *describe(long status, const char *body)
+static char *describe(int status, const char *body)
 {
     int code_len, message_len;
     const char *code = find_element(body, "<Code>", CODE_MAX_CHARS, &code_len);
     const char *message = find_element(body, "<Message>", MESSAGE_MAX_CHARS, &message_len);
 
     return code_len ? mem_format("%.*s: %.*s", code_len, code, message_len, message)
-                    : mem_format("the managers' API returned status %ld", status);
-}
-
-/* Return the Content-Length, or -1 if there is none. */
-static long content_length(const char *head, const char *end)
-{
-    static const char name[] = "\r\nContent-Length:";
-    const char *at = strcasestr(head, name);
-
-    return at && at < end ? strtol(at + strlen(name), NULL, 10) : -1;
+                    : mem_format("the managers' API returned status %d", status);
 }
 
 /* The statuses that AWS's SDKs retry. */
-static bool is_retryable(long status)
+static bool is_retryable(int status)
 {
     return status == 500 || (status >= 502 && status <= 504);
 }
 
-enum api_get_result api_get_evaluate(struct buffer *response, bool is_eof, struct bytes *out_body,
-                                     char **out_problem)
+enum api_get_result api_get_evaluate(struct response_parser *response, struct bytes received,
+                                     struct bytes *out_body, char **out_problem)
 {
-    static const char header_end[] = "\r\n\r\n";
-    const char *head = buffer_text(response), *end = strstr(head, header_end);
-    const char *body = end ? end + strlen(header_end) : NULL;
-    size_t len = body ? response->len - (size_t)(body - head) : 0;
-    long declared_len = body ? content_length(head, body) : -1, status;
+    bool is_eof = !received.base;
+    int r = is_eof ? response_parser_end(response)
+                   : response_parser_feed(response, received.base, received.len);
+    int status = response->status;
 
-    if (!body || declared_len < 0 || len < (size_t)declared_len) {
-        if (!is_eof)
-            return API_GET_INCOMPLETE;
-        if (!body || declared_len >= 0) {
-            *out_problem = mem_string("the response from the managers' API was truncated");
-            return API_GET_RETRY;
-        }
+    if (r == RESPONSE_PARTIAL)
+        return API_GET_INCOMPLETE;
+    if (r < 0 && is_eof) {
+        *out_problem = mem_string("the response from the managers' API was truncated");
+        return API_GET_RETRY;
     }
-    status = text_starts_with(head, "HTTP/1.") ? strtol(head + strcspn(head, " "), NULL, 10) : 0;
-    if (status == 200)
-        *out_body = (struct bytes){body, declared_len >= 0 ? (size_t)declared_len : len};
+    if (status != 200)
+        *out_problem = describe(status, buffer_text(&response->bytes) + response->head_len);
+    else if (r < 0) /* Of what managers send, the parser refuses only a huge length. */
+        *out_problem = mem_string(too_large);
     else
-        *out_problem = describe(status, body);
+        *out_body = response_parser_body(response);
     if (status == 403)
         return API_GET_DENIED;
     return is_retryable(status) ? API_GET_RETRY : API_GET_DONE;
@@ -110,7 +99,7 @@ static void on_timer_closed(uv_handle_t *timer)
     struct api_get *get = timer->data;
 
     wipe(&get->request);
-    wipe(&get->response);
+    wipe(&get->response.bytes);
     free(get);
 }
 
@@ -157,16 +146,17 @@ static void try_again(struct api_get *get, const char *problem)
         return;
     }
     disconnect(get);
-    wipe(&get->response);
+    wipe(&get->response.bytes);
+    response_parser_fini(&get->response);
     uv_timer_start(&get->timer, on_retry_timer, get->retry_ms, 0);
     get->retry_ms = 2 * get->retry_ms < RETRY_MAX_MS ? 2 * get->retry_ms : RETRY_MAX_MS;
 }
 
-static void handle_response(struct api_get *get, bool is_eof)
+static void handle_response(struct api_get *get, struct bytes received)
 {
     scope(text_free) char *problem = NULL;
     struct bytes body = {0};
-    enum api_get_result result = api_get_evaluate(&get->response, is_eof, &body, &problem);
+    enum api_get_result result = api_get_evaluate(&get->response, received, &body, &problem);
 
     if (result == API_GET_RETRY ||
         (result == API_GET_DENIED && get->attempt_started_ms - get->started_ms < PROPAGATION_MS))
@@ -179,17 +169,16 @@ static void on_data(void *context, struct bytes bytes)
 {
     struct api_get *get = context;
 
-    buffer_append(&get->response, bytes.base, bytes.len);
-    if (get->response.len > get->config.max_bytes + HEADER_MAX_BYTES)
-        finish(get, (struct bytes){0}, "it is too large");
+    if (get->response.bytes.len + bytes.len > get->config.max_bytes + RESPONSE_PARSER_HEAD_MAX)
+        finish(get, (struct bytes){0}, too_large);
     else
-        handle_response(get, false);
+        handle_response(get, bytes);
 }
 
 static void on_eof(void *context, int reason)
 {
     (void)reason;
-    handle_response(context, true);
+    handle_response(context, (struct bytes){0});
 }
 
 static void on_timeout(uv_timer_t *timer)

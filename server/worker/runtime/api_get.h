@@ -11,6 +11,7 @@
 #include <uv.h>
 
 #include "proto/base/bytes.h"
+#include "server/net/response_parser.h"
 
 struct api_get;
 
@@ -40,7 +41,7 @@ enum api_get_result {
     API_GET_DENIED,     /* Transient only if the manager is lagging. */
 };
 
-/* Evaluate the HTTP response received so far. `is_eof` means that no more will arrive. On failure
- * the caller frees *out_problem. */
-enum api_get_result api_get_evaluate(struct buffer *response, bool is_eof, struct bytes *out_body,
-                                     char **out_problem);
+/* Add `received` to the response and evaluate it. A NULL `received.base` means that the connection
+ * has closed. On failure the caller frees *out_problem. */
+enum api_get_result api_get_evaluate(struct response_parser *response, struct bytes received,
+                                     struct bytes *out_body, char **out_problem);

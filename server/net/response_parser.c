@@ -1,4 +1,4 @@
-#include "server/cli/response_parser.h"
+#include "server/net/response_parser.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -200,15 +200,9 @@ const char *response_parser_header(const struct response_parser *parser, const c
     return header((const char *)parser->bytes.base, name);
 }
 
-int response_parser_json(const struct response_parser *parser, json_t **out)
+struct bytes response_parser_body(const struct response_parser *parser)
 {
-    const char *body = (const char *)parser->bytes.base + parser->head_len;
-    json_t *json = json_loadb(body, parser->body_len, JSON_REJECT_DUPLICATES, NULL);
-
-    if (!json)
-        return err_new(-EPROTO);
-    *out = json;
-    return 0;
+    return (struct bytes){parser->bytes.base + parser->head_len, parser->body_len};
 }
 
 void response_parser_fini(struct response_parser *parser)

@@ -7,7 +7,6 @@
  */
 #pragma once
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -52,9 +51,8 @@ int response_parser_end(struct response_parser *parser);
  * The result points into the parser's buffer. */
 const char *response_parser_header(const struct response_parser *parser, const char *name);
 
-/* Parse the body of a complete response as JSON; return -EPROTO if it is invalid. The caller frees
- * *out. */
-int response_parser_json(const struct response_parser *parser, json_t **out);
+/* Return the body of a complete response. It points into the parser's buffer. */
+struct bytes response_parser_body(const struct response_parser *parser);
 
 void response_parser_fini(struct response_parser *parser);
 
