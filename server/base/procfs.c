@@ -65,7 +65,7 @@ void procfs_each(void (*each)(void *context, pid_t pid), void *context)
     scope(directory_close) DIR *dir = opendir("/proc");
     uint32_t pid;
 
-    for (const char *name; (name = directory_read(dir));)
+    for (const char *name; (name = directory_read(dir, NULL));)
         if (number_parse_u32(name, 1, INT32_MAX, &pid))
             each(context, (pid_t)pid);
 }

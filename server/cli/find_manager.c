@@ -67,7 +67,7 @@ static char *find_in(const char *dir, const char *socket)
     if (is_listening(dir, socket))
         return mem_string(dir);
     listing = opendir(dir);
-    for (const char *entry; (entry = directory_read(listing));) {
+    for (const char *entry; (entry = directory_read(listing, NULL));) {
         scope(text_free) char *one = mem_format("%s/%s", dir, entry);
 
         if (*entry != '.' && is_listening(one, socket))

@@ -57,23 +57,16 @@ static bool is_ignored(const char *name)
     return strcmp(name, "lab.lock") == 0 || strcmp(name, ".lab.json") == 0;
 }
 
-static bool is_empty(DIR *listing)
-{
-    for (const char *entry; (entry = directory_read(listing));) {
-        if (!is_ignored(entry))
-            return false;
-    }
-    return true;
-}
-
 int lab_dir_check(const char *dir)
 {
     scope(record_free) struct record *record = NULL;
-    scope(directory_close) DIR *listing = opendir(dir);
+    scope(directory_close) DIR *listing = NULL;
+    int r = directory_open(dir, &listing);
 
-    if (!listing)
-        return errno == ENOENT ? 0 : err_new(-errno);
-    return is_empty(listing) || record_load(dir, &record) == 0 ? 0 : LAB_DIR_FOREIGN;
+    for (const char *entry; (entry = directory_read(listing, &r));)
+        if (!is_ignored(entry))
+            return record_load(dir, &record) == 0 ? 0 : LAB_DIR_FOREIGN;
+    return err_up(r);
 }
 
 int lab_dir_create(const char *dir, size_t *out_created)
@@ -213,15 +206,13 @@ bool lab_dir_is_lost(const char *dir)
 
 static bool has_tasks(const struct layout *layout, const char *dir)
 {
-    size_t count = 0;
-
     for (size_t i = layout->manager_count; i < layout->node_count; i++) {
-        char *worker_dir = launch_dir(layout, i, dir);
+        scope(text_free) char *worker_dir = launch_dir(layout, i, dir);
 
-        count += machine_task_count(worker_dir);
-        free(worker_dir);
+        if (machine_may_have_tasks(worker_dir))
+            return true;
     }
-    return count > 0;
+    return false;
 }
 
 bool lab_dir_has_leftovers(const char *dir, const struct record *record)

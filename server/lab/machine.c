@@ -42,6 +42,13 @@ size_t machine_task_count(const char *worker_dir)
     return count;
 }
 
+bool machine_may_have_tasks(const char *worker_dir)
+{
+    size_t count = 0;
+
+    return task_files_each(worker_dir, count_one, &count) < 0 || count > 0;
+}
+
 /* Identify a task's supervisor. The lock is checked again afterwards, to be sure that the identity
  * is its holder's. */
 static bool identify(const char *path, struct proc *out)

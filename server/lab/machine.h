@@ -13,6 +13,9 @@
 /* Count the tasks in this worker's directory whose supervisor is running. */
 size_t machine_task_count(const char *worker_dir);
 
+/* Return whether that count is above 0, or the tasks cannot be listed. */
+bool machine_may_have_tasks(const char *worker_dir);
+
 /* Send SIGTERM to every supervisor, so that it stops its task. Return how many were signalled. */
 size_t machine_stop_tasks(const char *worker_dir);
 

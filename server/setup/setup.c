@@ -54,11 +54,13 @@ static int report(const struct setup_request *request, char *problem)
 
 /* ---- starting */
 
+/* A directory that cannot be listed counts as used, so that undo() does not clear it. */
 static bool has_content(const char *dir)
 {
-    scope(directory_close) DIR *stream = opendir(dir);
+    scope(directory_close) DIR *stream = NULL;
+    int r = directory_open(dir, &stream);
 
-    return stream ? directory_read(stream) != NULL : errno != ENOENT;
+    return directory_read(stream, &r) || r < 0;
 }
 
 static char *write_files(const struct setup *setup)
@@ -179,10 +181,10 @@ static void print_summary(const struct setup *setup, const char *state)
 static char *clear_dir(const struct setup *setup)
 {
     const char *dir = setup->plan.dir;
-    scope(directory_close) DIR *stream = opendir(dir);
-    int r = 0;
+    scope(directory_close) DIR *stream = NULL;
+    int r = directory_open(dir, &stream);
 
-    for (const char *entry; r == 0 && (entry = directory_read(stream));) {
+    for (const char *entry; r == 0 && (entry = directory_read(stream, &r));) {
         scope(text_free) char *path = mem_format("%s/%s", dir, entry);
 
         r = tree_remove(path);

@@ -73,10 +73,25 @@ int directory_make(const char *path)
     return err_up(r);
 }
 
-const char *directory_read(DIR *dir)
+int directory_open(const char *path, DIR **out)
 {
-    for (const struct dirent *entry; dir && (entry = readdir(dir));)
+    *out = opendir(path);
+    return *out || errno == ENOENT ? 0 : err_new(-errno);
+}
+
+const char *directory_read(DIR *dir, int *out_error)
+{
+    while (dir) {
+        const struct dirent *entry;
+
+        errno = 0;
+        entry = readdir(dir);
+        if (!entry && errno != 0 && out_error)
+            *out_error = err_new(-errno);
+        if (!entry)
+            break;
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             return entry->d_name;
+    }
     return NULL;
 }

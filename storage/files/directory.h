@@ -18,14 +18,19 @@ int directory_sync_parent(const char *path);
  * Returns 0 or -errno. */
 int directory_make(const char *path);
 
+/* Open a directory for listing. If it does not exist, *out is NULL and lists as empty. Returns 0 or
+ * -errno. */
+int directory_open(const char *path, DIR **out);
+
 /* Return the next name in a directory, skipping "." and "..". It is valid until the next call.
- * Returns NULL at the end, on an error, or if `dir` is NULL, so that a directory that cannot be
- * opened lists as empty:
+ * Returns NULL at the end, if `dir` is NULL, or after storing -errno in *out_error. Pass NULL for
+ * that only if a short listing does no harm.
  *
- *     scope(directory_close) DIR *dir = opendir(path);
+ *     scope(directory_close) DIR *dir = NULL;
+ *     int r = directory_open(path, &dir);
  *
- *     for (const char *name; (name = directory_read(dir));) */
-const char *directory_read(DIR *dir);
+ *     for (const char *name; (name = directory_read(dir, &r));) */
+const char *directory_read(DIR *dir, int *out_error);
 
 static inline void directory_close(DIR *dir)
 {

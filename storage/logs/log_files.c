@@ -120,10 +120,9 @@ static int compare(const void *a, const void *b)
 static int list_files(const char *path, bool is_finished, struct numbers *out)
 {
     scope(directory_close) DIR *dir = opendir(path);
+    int r = dir ? 0 : err_new(-errno);
 
-    if (!dir)
-        return err_new(-errno);
-    for (const char *entry; (entry = directory_read(dir));) {
+    for (const char *entry; (entry = directory_read(dir, &r));) {
         uint64_t number = 0;
         const char *suffix = number_scan(entry, 1, UINT64_MAX, &number);
 
@@ -134,7 +133,7 @@ static int list_files(const char *path, bool is_finished, struct numbers *out)
     }
     if (out->count > 0)
         qsort(out->items, out->count, sizeof *out->items, compare);
-    return 0;
+    return err_up(r);
 }
 
 static bool is_among(const struct numbers *numbers, uint64_t number)

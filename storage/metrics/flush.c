@@ -108,10 +108,9 @@ static void open_part(struct metric_store *store, const struct metric_part_name 
 int store_open_parts(struct metric_store *store)
 {
     scope(directory_close) DIR *dir = opendir(store->dir);
+    int r = dir ? 0 : err_new(-errno);
 
-    if (!dir)
-        return err_new(-errno);
-    for (const char *entry; (entry = directory_read(dir));) {
+    for (const char *entry; r == 0 && (entry = directory_read(dir, &r));) {
         struct metric_part_name name;
 
         if (metric_part_parse(entry, &name))
@@ -119,8 +118,9 @@ int store_open_parts(struct metric_store *store)
         else if (text_ends_with(entry, ".new"))
             (void)unlinkat(dirfd(dir), entry, 0);
     }
-    remove_merged(store);
-    return 0;
+    if (r == 0)
+        remove_merged(store);
+    return err_up(r);
 }
 
 /* ---- flushing memory */

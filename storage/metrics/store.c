@@ -355,16 +355,15 @@ static int compare_numbers(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
-/* List the journals' numbers in order. The caller frees *out. */
+/* List the journals' numbers in order. The caller frees *out, even on failure. */
 static int find_journals(const struct metric_store *store, uint64_t **out, size_t *out_count)
 {
     scope(directory_close) DIR *dir = opendir(store->dir);
     uint64_t *numbers = NULL, number;
     size_t count = 0;
+    int r = dir ? 0 : err_new(-errno);
 
-    if (!dir)
-        return err_new(-errno);
-    for (const char *entry; (entry = directory_read(dir));)
+    for (const char *entry; (entry = directory_read(dir, &r));)
         if (sample_journal_parse(entry, &number)) {
             numbers = mem_resize(numbers, count + 1, sizeof *numbers);
             numbers[count++] = number;
@@ -373,7 +372,7 @@ static int find_journals(const struct metric_store *store, uint64_t **out, size_
         qsort(numbers, count, sizeof *numbers, compare_numbers);
     *out = numbers;
     *out_count = count;
-    return 0;
+    return err_up(r);
 }
 
 static bool is_flush_started(const struct metric_store *store, uint64_t journal)

@@ -84,11 +84,21 @@ TEST(a_listing_has_neither_dot_nor_dot_dot)
 {
     scope(directory_close) DIR *dir = NULL;
 
-    ck_assert_ptr_null(directory_read(dir));
+    ck_assert_ptr_null(directory_read(dir, NULL));
     ck_assert_int_eq(directory_make(in_home("/a")), 0);
     dir = opendir(home);
-    ck_assert_pstr_eq(directory_read(dir), "a");
-    ck_assert_ptr_null(directory_read(dir));
+    ck_assert_pstr_eq(directory_read(dir, NULL), "a");
+    ck_assert_ptr_null(directory_read(dir, NULL));
+}
+
+TEST(only_a_missing_directory_opens_as_empty)
+{
+    DIR *dir;
+
+    close(open(in_home("/file"), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    ck_assert_int_eq(directory_open(in_home("/nowhere"), &dir), 0);
+    ck_assert_ptr_null(dir);
+    ck_assert_int_eq(directory_open(in_home("/file"), &dir), -ENOTDIR);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

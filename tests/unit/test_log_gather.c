@@ -145,6 +145,17 @@ TEST(whole_lines_are_gathered_once)
     ck_assert_gathered(12, "12:9 three,12:0 error,");
 }
 
+TEST(lines_are_kept_while_the_tasks_cannot_be_listed)
+{
+    write_log("main.stdout", "one\n");
+    ck_assert_int_eq(rename(scratch_path("tasks"), scratch_path("aside")), 0);
+    ck_assert_int_eq(symlink("tasks", scratch_path("tasks")), 0); /* Opening it gives ELOOP. */
+    ck_assert_gathered(10, "nothing");
+    ck_assert_int_eq(unlink(scratch_path("tasks")), 0);
+    ck_assert_int_eq(rename(scratch_path("aside"), scratch_path("tasks")), 0);
+    ck_assert_gathered(11, "11:0 one,");
+}
+
 /* Check a single line, ignoring its wall-clock timestamp. */
 static void ck_assert_gathered_now(const char *expected)
 {

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "proto/arn/arn.h"
+#include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "storage/files/directory.h"
@@ -24,18 +25,20 @@ char *task_files_lab_dir(void)
     return NULL;
 }
 
-void task_files_each(const char *worker_dir, void (*each)(void *context, const char *path),
-                     void *context)
+int task_files_each(const char *worker_dir, void (*each)(void *context, const char *path),
+                    void *context)
 {
     scope(text_free) char *path = mem_format("%s/tasks", worker_dir);
-    scope(directory_close) DIR *dir = opendir(path);
+    scope(directory_close) DIR *dir = NULL;
+    int r = directory_open(path, &dir);
 
-    for (const char *entry; (entry = directory_read(dir));) {
+    for (const char *entry; (entry = directory_read(dir, &r));) {
         scope(text_free) char *task = mem_format("%s/%s", path, entry);
 
         if (id_is_valid(entry))
             each(context, task);
     }
+    return err_up(r);
 }
 
 pid_t task_files_supervisor(const char *path)

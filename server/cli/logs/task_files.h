@@ -16,8 +16,8 @@ char *task_files_lab_dir(void);
 
 /* Call each(context, path) for every unfinished task in a worker's directory, which may be
  * missing. */
-void task_files_each(const char *worker_dir, void (*each)(void *context, const char *path),
-                     void *context);
+int task_files_each(const char *worker_dir, void (*each)(void *context, const char *path),
+                    void *context);
 
 /* Return the pid of the task's supervisor, or 0 if none is running. */
 pid_t task_files_supervisor(const char *path);

@@ -37,7 +37,7 @@ static void each_worker(const char *dir, void (*each)(void *context, const char 
 {
     scope(directory_close) DIR *listing = opendir(dir);
 
-    for (const char *name; (name = directory_read(listing));) {
+    for (const char *name; (name = directory_read(listing, NULL));) {
         scope(text_free) char *path = mem_format("%s/%s", dir, name);
 
         if (strchr("ws", *name) && name[1] && !name[1 + strspn(name + 1, "0123456789")])
@@ -130,7 +130,7 @@ static void clear_worker(void *context, const char *worker_dir)
 {
     (void)context;
     machine_clear_tasks(worker_dir);
-    task_files_each(worker_dir, clear_task, NULL);
+    log_failure(worker_dir, task_files_each(worker_dir, clear_task, NULL));
     log_failure(worker_dir, network_leave(worker_dir));
     clear_filter(worker_dir);
 }
@@ -151,5 +151,5 @@ static void clear_orphan(void *context, const char *worker_dir)
 void workers_clear(const char *dir)
 {
     each_worker(dir, clear_worker, NULL);
-    worker_net_each_orphan(clear_orphan, (char *)dir);
+    log_failure(dir, worker_net_each_orphan(clear_orphan, (char *)dir));
 }

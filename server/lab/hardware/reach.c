@@ -56,7 +56,7 @@ static void walk_below(const struct walk *walk, pid_t parent)
     scope(text_free) char *path = mem_format("/proc/%d/task", (int)parent);
     scope(directory_close) DIR *threads = opendir(path);
 
-    for (const char *thread; (thread = directory_read(threads));)
+    for (const char *thread; (thread = directory_read(threads, NULL));)
         walk_children(walk, parent, thread);
 }
 

@@ -114,7 +114,7 @@ static uint64_t partial_bytes(const char *layout)
     uint64_t bytes = 0;
     struct stat st;
 
-    for (const char *entry; (entry = directory_read(directory));)
+    for (const char *entry; (entry = directory_read(directory, NULL));)
         if (text_starts_with(entry, PARTIAL_BLOB_PREFIX) &&
             fstatat(dirfd(directory), entry, &st, AT_SYMLINK_NOFOLLOW) == 0)
             bytes += (uint64_t)st.st_size;

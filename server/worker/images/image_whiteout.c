@@ -63,7 +63,7 @@ static int hide_within(const char *path, const struct image_paths *own)
 
     if (!stream)
         return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
-    for (const char *entry; r == 0 && (entry = directory_read(stream));) {
+    for (const char *entry; r == 0 && (entry = directory_read(stream, &r));) {
         scope(text_free) char *inner = mem_format("%s%s%s", path, *path ? "/" : "", entry);
 
         r = hide(inner, own);

@@ -36,7 +36,7 @@ void offline_clear_below(const char *dir)
 {
     scope(directory_close) DIR *stream = opendir(dir);
 
-    for (const char *entry; (entry = directory_read(stream));) {
+    for (const char *entry; (entry = directory_read(stream, NULL));) {
         scope(text_free) char *worker = mem_format("%s/%s", dir, entry);
 
         if (entry[0] != '.')

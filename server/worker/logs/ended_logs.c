@@ -42,7 +42,7 @@ static uint64_t size_of(const char *path)
     uint64_t bytes = 0;
     struct stat st;
 
-    for (const char *entry; (entry = directory_read(stream));)
+    for (const char *entry; (entry = directory_read(stream, NULL));)
         if (fstatat(dirfd(stream), entry, &st, AT_SYMLINK_NOFOLLOW) == 0)
             bytes += S_ISREG(st.st_mode) ? (uint64_t)st.st_blocks * BLOCK_BYTES : 0;
     return bytes;
@@ -78,15 +78,14 @@ static int list_logs(const char *dir, struct ended *out)
 {
     scope(text_free) char *path = mem_format("%s/ended", dir);
     scope(directory_close) DIR *stream = opendir(path);
+    int r = stream ? 0 : err_new(-errno);
 
-    if (!stream)
-        return err_new(-errno);
-    for (const char *entry; (entry = directory_read(stream));)
+    for (const char *entry; (entry = directory_read(stream, &r));)
         if (id_is_valid(entry))
             add(out, dir, entry);
     if (out->count)
         qsort(out->entries, out->count, sizeof *out->entries, by_age);
-    return 0;
+    return err_up(r);
 }
 
 static int remove_logs(const char *dir, const struct entry *entry)

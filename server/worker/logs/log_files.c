@@ -190,7 +190,7 @@ static void scan_directory(struct log_files *files)
 {
     scope(directory_close) DIR *stream = opendir(files->path);
 
-    for (const char *entry; (entry = directory_read(stream));)
+    for (const char *entry; (entry = directory_read(stream, NULL));)
         add_if_log(files, entry);
     files->was_scanned = true;
 }

@@ -90,10 +90,11 @@ static bool find_access_log(const struct log_gather *gather, struct shipped_task
 }
 
 /* Locate the task's directory, which moves when the task ends. Return false if it no longer
- * exists. */
+ * exists. If the search fails, task->path is NULL until the next round. */
 static bool find_task(const struct log_gather *gather, struct shipped_task *task)
 {
     scope(text_free) char *running = task_dir_path(gather->dir, task->shipping->task_id);
+    int r;
 
     if (is_access_log(task))
         return find_access_log(gather, task);
@@ -102,8 +103,9 @@ static bool find_task(const struct log_gather *gather, struct shipped_task *task
     free(steal(task->path));
     for (size_t i = 0; i < task->shipping->n_outputs; i++)
         log_output_rewind(&task->outputs[i]);
-    if (task_dir_find(gather->dir, task->shipping->task_id, &task->path) != 0)
-        return false;
+    r = task_dir_find(gather->dir, task->shipping->task_id, &task->path);
+    if (r != 0)
+        return r < 0;
     task->has_ended = strcmp(task->path, running) != 0;
     return true;
 }
@@ -151,6 +153,8 @@ static size_t gather_task(struct log_gather *gather, struct shipped_task *task, 
 {
     size_t count = task->shipping->n_outputs, bytes = 0, visited = 0;
 
+    if (!task->path)
+        return 0;
     for (; visited < count && bytes < space; visited++) {
         struct log_output *output = &task->outputs[task->turn];
 
@@ -188,7 +192,7 @@ static bool is_done(const struct shipped_task *task)
     for (size_t i = 0; i < task->shipping->n_outputs; i++)
         if (!log_output_is_sent(&task->outputs[i]))
             return false;
-    return task->has_ended;
+    return task->path && task->has_ended;
 }
 
 static void drop_task(struct log_gather *gather, size_t index)

@@ -128,7 +128,7 @@ void shipping_each(const char *dir, void (*each)(void *context, const char *task
     scope(text_free) char *path = records_dir(dir);
     scope(directory_close) DIR *stream = opendir(path);
 
-    for (const char *entry; (entry = directory_read(stream));)
+    for (const char *entry; (entry = directory_read(stream, NULL));)
         if (id_is_valid(entry))
             each(context, entry);
 }

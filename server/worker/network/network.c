@@ -203,10 +203,10 @@ static int remove_own(const char *dir, const char *task_id, char **out_problem)
 {
     scope(work_fini) struct work work = {.lock_fd = -1};
     struct worker_net *net;
-    int r;
+    int r = worker_net_find(dir, &net);
 
-    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
-        return 0;
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
     work_init(&work, net, task_id);
     r = network_lock_directory(work.directory, &work.lock_fd);
     if (r == -ENOENT)
@@ -234,10 +234,10 @@ int network_refresh(const char *dir)
 {
     scope(worker_net_free) struct worker_net *net = NULL;
     scope(text_free) char *problem = NULL;
-    int r;
+    int r = worker_net_find(dir, &net);
 
-    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
-        return 0;
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
     r = worker_net_lock(net);
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);
@@ -267,24 +267,30 @@ static bool is_known(const char *dir, const char *task_id)
     return access(path, F_OK) == 0;
 }
 
-static void sweep_worker(void *context, const char *dir)
+/* Remove the networks of all tasks, or only of those whose directory is gone. */
+static void sweep_tasks(struct sweep *sweep, const char *dir, bool removes_all)
 {
-    struct sweep *sweep = context;
     scope(worker_net_free) struct worker_net *net = NULL;
     scope(directory_close) DIR *stream = NULL;
+    int r = worker_net_find(dir, &net);
 
-    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
+    if (r < 0)
+        record_result(sweep, r);
+    if (r != 0)
         return;
-    stream = opendir(net->path);
-    for (const char *entry; (entry = directory_read(stream));)
-        if (id_is_valid(entry) && !is_known(dir, entry))
+    if (removes_all)
+        range_unpin_all(net);
+    r = directory_open(net->path, &stream);
+    for (const char *entry; (entry = directory_read(stream, &r));)
+        if (id_is_valid(entry) && (removes_all || !is_known(dir, entry)))
             record_result(sweep, network_down(dir, entry));
+    record_result(sweep, r);
     record_result(sweep, sweep_net(net));
 }
 
 static void sweep_orphan(void *context, const char *dir)
 {
-    sweep_worker(context, dir);
+    sweep_tasks(context, dir, false);
     filter_remove(dir);
 }
 
@@ -292,25 +298,16 @@ int network_sweep(const char *dir)
 {
     struct sweep sweep = {0};
 
-    sweep_worker(&sweep, dir);
-    worker_net_each_orphan(sweep_orphan, &sweep);
+    sweep_tasks(&sweep, dir, false);
+    record_result(&sweep, worker_net_each_orphan(sweep_orphan, &sweep));
     return err_up(sweep.result);
 }
 
 int network_leave(const char *dir)
 {
-    scope(worker_net_free) struct worker_net *net = NULL;
-    scope(directory_close) DIR *stream = NULL;
     struct sweep sweep = {0};
 
-    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
-        return 0;
-    range_unpin_all(net);
-    stream = opendir(net->path);
-    for (const char *entry; (entry = directory_read(stream));)
-        if (id_is_valid(entry))
-            record_result(&sweep, network_down(dir, entry));
-    record_result(&sweep, sweep_net(net));
+    sweep_tasks(&sweep, dir, true);
     return err_up(sweep.result);
 }
 
@@ -329,9 +326,13 @@ int network_hold(const char *dir, const char *zone, const char *address, int *ou
 int network_release(const char *dir, int fd)
 {
     scope(worker_net_free) struct worker_net *net = NULL;
+    int r;
 
     file_close(fd);
-    return worker_net_find(dir, &net) == WORKER_NET_ABSENT ? 0 : err_up(sweep_net(net));
+    r = worker_net_find(dir, &net);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    return err_up(sweep_net(net));
 }
 
 /* ---- creating */
@@ -584,8 +585,9 @@ static int use_host_network(const struct network_request *request, Supervise__Ne
 
     if (network_ports_bind(request, NULL, 0, NULL, network, out_problem) != 0)
         return NETWORK_REFUSED;
-    if (worker_net_find(request->dir, &net) == WORKER_NET_ABSENT)
-        return 0;
+    r = worker_net_find(request->dir, &net);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
     r = worker_net_lock(net);
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);

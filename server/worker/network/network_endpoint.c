@@ -92,10 +92,10 @@ int endpoints_remove(const struct endpoint_owner *owner, char **out_problem)
 {
     scope(text_free) char *path =
         mem_format("%s/%s/%s", owner->net->path, owner->task_id, dir_name);
-    scope(directory_close) DIR *stream = opendir(path);
-    int r = stream || errno == ENOENT ? 0 : err_new(-errno);
+    scope(directory_close) DIR *stream = NULL;
+    int r = directory_open(path, &stream);
 
-    for (const char *entry; r == 0 && (entry = directory_read(stream));)
+    for (const char *entry; r == 0 && (entry = directory_read(stream, &r));)
         if (*entry != '.')
             r = remove_one(owner, entry, out_problem);
     return r < 0 ? err_up(r) : r;

@@ -86,10 +86,10 @@ int network_listen(const char *dir, const char *task_id, enum network_service se
     const char *namespaces[LIMIT_CONTAINERS];
     Supervise__Network *network;
     size_t count;
-    int r;
+    int r = worker_net_find(dir, &net);
 
-    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
-        return NETWORK_ABSENT;
+    if (r != 0)
+        return r < 0 ? err_up(r) : NETWORK_ABSENT;
     r = record_read(net, task_id, &network);
     if (r != 0)
         return r < 0 ? err_up(r) : NETWORK_ABSENT;

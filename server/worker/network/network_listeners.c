@@ -12,9 +12,10 @@
 int network_listeners_write(const char *dir, const struct buffer *list)
 {
     scope(worker_net_free) struct worker_net *net = NULL;
+    int r = worker_net_find(dir, &net);
 
-    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT)
-        return 0;
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
     return err_up(worker_net_write(net, FILE_NAME, (struct bytes){list->base, list->len}));
 }
 

@@ -89,19 +89,21 @@ void range_unpin_all(const struct worker_net *net)
 {
     scope(directory_close) DIR *stream = opendir(net->path);
 
-    for (const char *entry; (entry = directory_read(stream));)
+    for (const char *entry; (entry = directory_read(stream, NULL));)
         if (text_starts_with(entry, pin_prefix))
             unlinkat(dirfd(stream), entry, 0);
 }
 
+/* A range whose pins cannot be listed is kept. */
 static bool is_pinned(const struct worker_net *net)
 {
-    scope(directory_close) DIR *stream = opendir(net->path);
+    scope(directory_close) DIR *stream = NULL;
+    int r = directory_open(net->path, &stream);
 
-    for (const char *entry; (entry = directory_read(stream));)
+    for (const char *entry; (entry = directory_read(stream, &r));)
         if (text_starts_with(entry, pin_prefix) && worker_net_has_mark(net, entry))
             return true;
-    return false;
+    return r < 0;
 }
 
 bool range_is_held(const struct worker_net *net)

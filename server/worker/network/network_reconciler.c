@@ -57,12 +57,11 @@ static char *reconcile(void *context, const struct map_round *round)
 {
     struct reconciler *reconciler = context;
     scope(worker_net_free) struct worker_net *net = NULL;
-    bool has_net = worker_net_find(reconciler->dir, &net) == 0;
     char *problem = NULL;
-    int r = 0;
+    int r = worker_net_find(reconciler->dir, &net);
 
-    snprintf(reconciler->bridge, sizeof reconciler->bridge, "%s", has_net ? net->name : "");
-    if (has_net && (round->is_check || !reconciler->knows_listeners))
+    snprintf(reconciler->bridge, sizeof reconciler->bridge, "%s", net ? net->name : "");
+    if (net && (round->is_check || !reconciler->knows_listeners))
         r = check(reconciler, net, &problem);
     return r < 0 ? mem_format("%s (%s)", strerror(-r), err_trace()) : problem;
 }

@@ -82,7 +82,7 @@ int records_read(const struct worker_net *net, struct records *out)
     int r = stream ? 0 : err_new(-errno);
 
     *out = (struct records){0};
-    for (const char *entry; r == 0 && (entry = directory_read(stream));)
+    for (const char *entry; r == 0 && (entry = directory_read(stream, &r));)
         if (id_is_valid(entry))
             r = read_one(net, entry, out);
     return err_up(r);

@@ -95,17 +95,18 @@ static char *owner_of(const char *name)
 
 /* Call each(context, name, owner) for every worker network until it returns true. Both strings are
  * borrowed. */
-static void each_net(bool (*each)(void *context, const char *name, const char *owner),
-                     void *context)
+static int each_net(bool (*each)(void *context, const char *name, const char *owner), void *context)
 {
-    scope(directory_close) DIR *stream = opendir(root_path);
+    scope(directory_close) DIR *stream = NULL;
+    int r = directory_open(root_path, &stream);
     bool done = false;
 
-    for (const char *entry; !done && (entry = directory_read(stream));) {
+    for (const char *entry; !done && (entry = directory_read(stream, &r));) {
         scope(text_free) char *owner = owner_of(entry);
 
         done = owner && each(context, entry, owner);
     }
+    return r == -EACCES ? 0 : err_up(r); /* Only root has worker networks. */
 }
 
 struct search {
@@ -132,13 +133,15 @@ static char *resolve(const char *dir)
     return path ? path : mem_string(dir);
 }
 
-static char *name_of(const char *dir)
+/* *out_name is NULL if the worker has no network. The caller frees it. */
+static int find_name(const char *dir, char **out_name)
 {
     scope(text_free) char *path = resolve(dir);
     struct search search = {.dir = path};
+    int r = each_net(match_owner, &search);
 
-    each_net(match_owner, &search);
-    return search.name;
+    *out_name = search.name;
+    return err_up(r);
 }
 
 struct orphans {
@@ -158,16 +161,17 @@ static bool collect_orphan(void *context, const char *name, const char *owner)
     return false;
 }
 
-void worker_net_each_orphan(void (*each)(void *context, const char *dir), void *context)
+int worker_net_each_orphan(void (*each)(void *context, const char *dir), void *context)
 {
     struct orphans orphans = {0};
+    int r = each_net(collect_orphan, &orphans);
 
-    each_net(collect_orphan, &orphans);
     for (size_t i = 0; i < orphans.count; i++) {
         each(context, orphans.dirs[i]);
         free(orphans.dirs[i]);
     }
     free(orphans.dirs);
+    return err_up(r);
 }
 
 /* ---- choosing a subnet */
@@ -321,8 +325,11 @@ static struct worker_net *net_new(const char *name)
 
 int worker_net_find(const char *dir, struct worker_net **out)
 {
-    scope(text_free) char *name = name_of(dir);
+    scope(text_free) char *name = NULL;
+    int r = find_name(dir, &name);
 
+    if (r < 0)
+        return err_up(r);
     if (!name)
         return WORKER_NET_ABSENT;
     *out = net_new(name);
@@ -351,12 +358,10 @@ static int find_or_choose(const char *dir, const char *zone, const char *address
     scope(file_close) int lock = -1;
     int r = lock_machine(&lock);
 
-    if (r < 0)
-        return err_up(r);
-    *out_name = name_of(dir);
-    if (*out_name)
-        return 0;
-    r = choose(dir, zone, address, out_name);
+    if (r == 0)
+        r = find_name(dir, out_name);
+    if (r == 0 && !*out_name)
+        r = choose(dir, zone, address, out_name);
     return r < 0 ? err_up(r) : r;
 }
 
@@ -471,9 +476,10 @@ int worker_net_reserve(const struct worker_net *net, const char *mark)
     scope(file_close) int lock = -1;
     int r = lock_machine(&lock);
 
+    if (r == 0)
+        r = each_net(has_reserved, &reservation);
     if (r < 0)
         return err_up(r);
-    each_net(has_reserved, &reservation);
     return reservation.is_taken ? WORKER_NET_TAKEN : err_up(worker_net_set_mark(net, mark, true));
 }
 

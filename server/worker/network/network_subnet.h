@@ -106,6 +106,6 @@ int network_lock_directory(const char *path, int *out_fd);
 
 /* Call each(context, dir) for every worker that has a network on this machine but whose DIR is
  * gone. */
-void worker_net_each_orphan(void (*each)(void *context, const char *dir), void *context);
+int worker_net_each_orphan(void (*each)(void *context, const char *dir), void *context);
 
 SCOPED(struct worker_net *, worker_net_free);

@@ -39,7 +39,7 @@ static void load_cdi_dir(const char *dir_path, json_t *list)
 {
     scope(directory_close) DIR *dir = opendir(dir_path);
 
-    for (const char *entry; (entry = directory_read(dir));) {
+    for (const char *entry; (entry = directory_read(dir, NULL));) {
         scope(text_free) char *path = mem_format("%s/%s", dir_path, entry);
         scope(json_free) json_t *found =
             text_ends_with(path, ".json") ? json_load_file(path, 0, NULL)

@@ -195,7 +195,7 @@ static void sweep(const char *parent)
 {
     scope(directory_close) DIR *entries = opendir(parent);
 
-    for (const char *entry; (entry = directory_read(entries));) {
+    for (const char *entry; (entry = directory_read(entries, NULL));) {
         scope(text_free) char *dir = mem_format("%s/%s", parent, entry);
 
         if (!is_stale_probe_dir(parent, entry))

@@ -111,8 +111,9 @@ static void open_files(struct logs *logs, struct stream *stream)
     struct log_files_config config = {.container = logs->request->container,
                                       .errors = stream->errors,
                                       .tail = logs->request->logs->tail};
+    int r = task_dir_find(logs->dir, stream->task, &stream->path);
 
-    switch (task_dir_find(logs->dir, stream->task, &stream->path)) {
+    switch (r) {
     case TASK_DIR_AMBIGUOUS:
         mark_missing(logs, stream,
                      mem_format("several task ids on the worker start with %s", stream->task));
@@ -122,10 +123,14 @@ static void open_files(struct logs *logs, struct stream *stream)
                      mem_format("the worker has no logs of task %s; they may have been removed",
                                 stream->task));
         return;
-    default:
+    case 0:
         config.path = stream->path;
         stream->files = log_files_new(&config);
         resume(logs, stream);
+        return;
+    default:
+        mark_missing(logs, stream,
+                     mem_format("the worker cannot list its tasks: %s", strerror(-r)));
     }
 }
 

@@ -39,7 +39,7 @@ void terminal_resize_inner(pid_t program, uint32_t columns, uint32_t rows)
     scope(directory_close) DIR *dir = opendir(path);
     scope(file_close) int process = (int)syscall(SYS_pidfd_open, program, 0);
 
-    for (const char *entry; process >= 0 && (entry = directory_read(dir));) {
+    for (const char *entry; process >= 0 && (entry = directory_read(dir, NULL));) {
         scope(file_close) int master = -1;
         long number = strtol(entry, NULL, 10); /* Names in /proc/PID/fd are numbers. */
 

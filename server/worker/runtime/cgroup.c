@@ -485,7 +485,7 @@ size_t cgroup_sweep(const struct cgroup_base *base, uint64_t older_than_s)
     for (size_t i = 0; i < base->dir_count; i++) {
         scope(directory_close) DIR *entries = opendir(base->dirs[i]);
 
-        for (const char *entry; (entry = directory_read(entries));)
+        for (const char *entry; (entry = directory_read(entries, NULL));)
             if (text_starts_with(entry, "cais-") && id_is_valid(entry + 5) &&
                 is_old(dirfd(entries), entry, older_than_s) &&
                 remove_stale(base, base->dirs[i], entry) == 0)

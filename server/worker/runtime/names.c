@@ -9,15 +9,14 @@
 
 int names_read(const char *path, struct names *out)
 {
-    scope(directory_close) DIR *dir = opendir(path);
+    scope(directory_close) DIR *dir = NULL;
+    int r = directory_open(path, &dir);
 
-    if (!dir)
-        return errno == ENOENT ? 0 : err_new(-errno);
-    for (const char *entry; (entry = directory_read(dir));) {
+    for (const char *entry; (entry = directory_read(dir, &r));) {
         out->list = mem_resize(out->list, out->count + 1, sizeof *out->list);
         out->list[out->count++] = mem_string(entry);
     }
-    return 0;
+    return err_up(r);
 }
 
 void names_free(struct names names)

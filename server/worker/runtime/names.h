@@ -13,8 +13,8 @@ struct names {
     size_t count;
 };
 
-/* Fill *out with all names except "." and "..", unsorted. Release it with names_free(). A missing
- * directory counts as empty. */
+/* Fill *out with all names except "." and "..", unsorted. Release it with names_free(), on
+ * failure too. A missing directory counts as empty. */
 int names_read(const char *path, struct names *out);
 void names_free(struct names names);
 

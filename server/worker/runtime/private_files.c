@@ -112,10 +112,10 @@ static int copy_file(const char *from, const char *to)
 static int each_in(const char *path, int (*each)(const char *task, const char *name),
                    const char *task)
 {
-    scope(directory_close) DIR *dir = opendir(path);
-    int r = 0;
+    scope(directory_close) DIR *dir = NULL;
+    int r = directory_open(path, &dir);
 
-    for (const char *entry; r == 0 && (entry = directory_read(dir));)
+    for (const char *entry; r == 0 && (entry = directory_read(dir, &r));)
         r = each(task, entry);
     return err_up(r);
 }
@@ -139,17 +139,17 @@ static int link_config(const char *task, const char *container)
 /* Copy the regular files of a directory, if it exists. */
 static int copy_files(const char *from, const char *to)
 {
-    scope(directory_close) DIR *dir = opendir(from);
-    struct dirent *entry;
-    int r = 0;
+    scope(directory_close) DIR *dir = NULL;
+    int r = directory_open(from, &dir);
 
     if (mkdir(to, 0700) < 0 && errno != EEXIST)
         return err_new(-errno);
-    while (dir && r == 0 && (entry = readdir(dir))) {
-        scope(text_free) char *file = mem_format("%s/%s", from, entry->d_name);
-        scope(text_free) char *copy = mem_format("%s/%s", to, entry->d_name);
+    for (const char *entry; r == 0 && (entry = directory_read(dir, &r));) {
+        scope(text_free) char *file = mem_format("%s/%s", from, entry);
+        scope(text_free) char *copy = mem_format("%s/%s", to, entry);
+        struct stat st;
 
-        if (entry->d_type == DT_REG)
+        if (lstat(file, &st) == 0 && S_ISREG(st.st_mode))
             r = copy_file(file, copy);
     }
     return err_up(r);
@@ -159,7 +159,10 @@ static int copy_runtime(const char *task, const char *container)
 {
     scope(text_free) char *from = mem_format("%s/runtime/%s", task, container);
     scope(text_free) char *to = mem_format("%s/private/runtime/%s", task, container);
+    struct stat st;
 
+    if (lstat(from, &st) == 0 && S_ISREG(st.st_mode))
+        return err_up(copy_file(from, to));
     return err_up(copy_files(from, to));
 }
 

@@ -78,21 +78,16 @@ static bool is_log(const char *name)
 
 static int remove_all_but_logs(const char *path)
 {
-    scope(directory_close) DIR *entries = opendir(path);
+    scope(directory_close) DIR *entries = NULL;
+    int r = directory_open(path, &entries);
 
-    if (!entries)
-        return errno == ENOENT ? 0 : err_new(-errno);
-    for (const char *entry; (entry = directory_read(entries));) {
+    for (const char *entry; r == 0 && (entry = directory_read(entries, &r));) {
         scope(text_free) char *inner = mem_format("%s/%s", path, entry);
-        int r;
 
-        if (is_log(entry))
-            continue;
-        r = tree_remove(inner);
-        if (r < 0)
-            return err_up(r);
+        if (!is_log(entry))
+            r = tree_remove(inner);
     }
-    return 0;
+    return err_up(r);
 }
 
 int task_dir_retire(const char *dir, const char *task_id)
@@ -118,12 +113,13 @@ struct search {
 };
 
 /* A task that moves from tasks/ to ended/ during the search is found twice. */
-static void find_in(struct search *search, const char *dir, const char *inner)
+static int find_in(struct search *search, const char *dir, const char *inner)
 {
     scope(text_free) char *path = mem_format("%s/%s", dir, inner);
-    scope(directory_close) DIR *entries = opendir(path);
+    scope(directory_close) DIR *entries = NULL;
+    int r = directory_open(path, &entries);
 
-    for (const char *entry; (entry = directory_read(entries));) {
+    for (const char *entry; (entry = directory_read(entries, &r));) {
         if (!id_is_valid(entry) || !text_starts_with(entry, search->prefix))
             continue;
         search->is_ambiguous |= search->id && strcmp(search->id, entry) != 0;
@@ -132,20 +128,24 @@ static void find_in(struct search *search, const char *dir, const char *inner)
         search->id = mem_string(entry);
         search->path = mem_format("%s/%s", path, entry);
     }
+    return err_up(r);
 }
 
 int task_dir_find(const char *dir, const char *prefix, char **out_path)
 {
     struct search search = {.prefix = prefix};
+    int r = find_in(&search, dir, "tasks");
 
-    find_in(&search, dir, "tasks");
-    find_in(&search, dir, "ended");
+    if (r == 0)
+        r = find_in(&search, dir, "ended");
     free(search.id);
     if (search.path && !search.is_ambiguous) {
         *out_path = search.path;
         return 0;
     }
     free(search.path);
+    if (r < 0)
+        return err_up(r);
     return search.is_ambiguous ? TASK_DIR_AMBIGUOUS : TASK_DIR_ABSENT;
 }
 
@@ -153,13 +153,12 @@ int task_dir_each(const char *dir, void (*each)(void *context, const char *task_
 {
     scope(text_free) char *tasks = mem_format("%s/tasks", dir);
     scope(directory_close) DIR *entries = opendir(tasks);
+    int r = entries ? 0 : err_new(-errno);
 
-    if (!entries)
-        return err_new(-errno);
-    for (const char *entry; (entry = directory_read(entries));)
+    for (const char *entry; (entry = directory_read(entries, &r));)
         if (id_is_valid(entry))
             each(context, entry);
-    return 0;
+    return err_up(r);
 }
 
 /* ---- spec and state: not synced, because they describe processes. After a power failure, the boot

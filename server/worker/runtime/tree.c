@@ -59,7 +59,7 @@ static int remove_entries(struct removal *removal, DIR *dir, int depth)
 {
     int r = 0;
 
-    for (const char *entry; r == 0 && (entry = directory_read(dir));)
+    for (const char *entry; r == 0 && (entry = directory_read(dir, &r));)
         r = remove_entry(removal, dirfd(dir), entry, depth);
     return r;
 }

@@ -116,10 +116,10 @@ int id_range_sweep(void)
 
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);
-    entries = opendir(ranges_dir);
-    for (const char *entry; (entry = directory_read(entries));)
+    r = directory_open(ranges_dir, &entries);
+    for (const char *entry; (entry = directory_read(entries, &r));)
         if (faccessat(lock, entry, F_OK, 0) < 0 && errno == ENOENT)
             unlinkat(lock, entry, 0);
     remove_dirs_if_empty();
-    return 0;
+    return err_up(r);
 }

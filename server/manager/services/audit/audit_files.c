@@ -58,14 +58,13 @@ static void add_if_audit_file(struct audit_files *files, const char *name)
 static int find_files(struct audit_files *files)
 {
     scope(directory_close) DIR *dir = opendir(files->dir);
+    int r = dir ? 0 : err_new(-errno);
 
-    if (!dir)
-        return err_new(-errno);
-    for (const char *entry; (entry = directory_read(dir));)
+    for (const char *entry; (entry = directory_read(dir, &r));)
         add_if_audit_file(files, entry);
     if (files->count > 0)
         qsort(files->items, files->count, sizeof *files->items, compare);
-    return 0;
+    return err_up(r);
 }
 
 int audit_files_open(const char *manager_dir, uint64_t max_bytes, struct audit_files *out)

@@ -261,8 +261,10 @@ int filter_update(const char *dir, const Network__Map *map, bool verifies, char 
     scope(worker_net_free) struct worker_net *net = NULL;
     scope(facts_fini) struct facts facts = {0};
     scope(filter_change_close) struct filter_change *change = NULL;
-    int r = worker_net_find(dir, &net) == WORKER_NET_ABSENT ? -ENOENT : worker_net_lock(net);
+    int r = worker_net_find(dir, &net);
 
+    if (r == 0)
+        r = worker_net_lock(net);
     if (r < 0 && r != -ENOENT)
         return err_new(r);
     facts.net = r == 0 ? net : NULL;

@@ -198,7 +198,7 @@ int filter_read_hosts(const char *dir, struct records *out)
     int r = stream ? 0 : err_new(-errno);
 
     *out = (struct records){0};
-    for (const char *entry; r == 0 && (entry = directory_read(stream));)
+    for (const char *entry; r == 0 && (entry = directory_read(stream, &r));)
         if (id_is_valid(entry))
             r = read_host(dir, entry, out);
     return err_up(r);

@@ -97,14 +97,14 @@ static void check_supervisor(void *context, const char *task_id)
     found->any = found->any || task_dir_lock_holder(path) > 0;
 }
 
-/* A task that is still waiting for its images will need the server too. */
+/* A task that is still waiting for its images will need the server too. If the tasks
+ * cannot be listed, assume that there are some. */
 static bool has_tasks(const struct name_server *server)
 {
     struct supervisors found = {server->dir, !list_is_empty(&server->served.tasks)};
+    int r = found.any ? 0 : task_dir_each(server->dir, check_supervisor, &found);
 
-    if (!found.any)
-        (void)task_dir_each(server->dir, check_supervisor, &found);
-    return found.any;
+    return found.any || (r < 0 && r != -ENOENT);
 }
 
 static bool accept_caller(struct name_server *server);

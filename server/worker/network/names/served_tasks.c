@@ -120,11 +120,14 @@ static void adopt_all(struct served_tasks *served)
     scope(worker_net_free) struct worker_net *net = NULL;
     scope(directory_close) DIR *stream =
         worker_net_find(served->dir, &net) == 0 ? opendir(net->path) : NULL;
+    int r = 0;
 
     served->is_complete = stream != NULL;
-    for (const char *entry; (entry = directory_read(stream));)
+    for (const char *entry; (entry = directory_read(stream, &r));)
         if (id_is_valid(entry) && !find(served, entry))
             try_to_adopt(served, net, entry);
+    if (r < 0)
+        served->is_complete = false;
 }
 
 void served_tasks_sweep(struct served_tasks *served)

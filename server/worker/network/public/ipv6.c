@@ -117,7 +117,7 @@ static int keep_accepting_router_adverts(void)
     scope(directory_close) DIR *dir = opendir("/proc/sys/net/ipv6/conf");
     int r = dir ? 0 : err_new(-errno);
 
-    for (const char *entry; r == 0 && (entry = directory_read(dir));)
+    for (const char *entry; r == 0 && (entry = directory_read(dir, &r));)
         if (sysctl_is(conf, entry, "accept_ra", RA_UNLESS_FORWARDING) &&
             sysctl_is(conf, entry, "forwarding", 0))
             r = sysctl_set(conf, entry, "accept_ra", RA_ALWAYS);

@@ -270,7 +270,11 @@ static char *reconcile(void *context, const struct map_round *round)
     char *problem = NULL;
     int r = 0;
 
-    if ((round->is_check || reconciler->has_failed) && worker_net_find(reconciler->dir, &net) == 0)
+    if (round->is_check || reconciler->has_failed)
+        r = worker_net_find(reconciler->dir, &net);
+    if (r == WORKER_NET_ABSENT)
+        r = 0;
+    if (net)
         r = check(reconciler->dir, net, &problem);
     reconciler->has_failed = r != 0;
     return r < 0 ? mem_format("%s (%s)", strerror(-r), err_trace()) : problem;

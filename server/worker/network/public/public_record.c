@@ -42,7 +42,7 @@ int public_records_read(const struct worker_net *net, struct public_records *out
     int r = dir ? 0 : err_new(-errno);
 
     *out = (struct public_records){0};
-    for (const char *entry; r == 0 && (entry = directory_read(dir));) {
+    for (const char *entry; r == 0 && (entry = directory_read(dir, &r));) {
         Supervise__Public *public = NULL;
 
         if (id_is_valid(entry))

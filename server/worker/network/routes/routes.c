@@ -221,7 +221,10 @@ static char *reconcile(void *context, const struct map_round *round)
         buffer_equals(&relevant, &routes->last_input))
         return NULL;
     buffer_clear(&routes->last_input);
-    if (worker_net_find(routes->dir, &net) == WORKER_NET_ABSENT)
+    r = worker_net_find(routes->dir, &net);
+    if (r < 0)
+        return failure(WORKER_NETS_PATH, r);
+    if (r == WORKER_NET_ABSENT)
         return mem_string("the worker's directory in /run/cais is missing: restart the worker");
     r = netlink_open(NETLINK_ROUTE, &netlink);
     if (r < 0)
@@ -248,8 +251,10 @@ static int hold_subnet(const struct routes_config *config, int *out_fd)
     int r = network_hold(config->dir, config->zone, config->address, out_fd);
 
     if (r == 0)
-        r = worker_net_find(config->dir, &net) == 0 ? agreement_begin(net) : err_new(-ENOENT);
-    return err_up(r);
+        r = worker_net_find(config->dir, &net);
+    if (r == WORKER_NET_ABSENT)
+        return err_new(-ENOENT);
+    return err_up(r < 0 ? r : agreement_begin(net));
 }
 
 /* A load balancer node in a lab has no other hosts to reach. */

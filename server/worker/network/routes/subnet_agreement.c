@@ -28,7 +28,7 @@ char *agreement_refusal(const char *dir)
     scope(worker_net_free) struct worker_net *net = NULL;
     char first[CIDR_TEXT_BYTES];
 
-    if (worker_net_find(dir, &net) == WORKER_NET_ABSENT || !worker_net_has_mark(net, contested))
+    if (worker_net_find(dir, &net) != 0 || !worker_net_has_mark(net, contested))
         return NULL;
     return mem_format("the subnet %s/%d belongs to another worker or contains machines: this "
                       "worker moves to another once its tasks have stopped (cais workers drain)",
