@@ -41,6 +41,15 @@ def backup(cluster, name, file):
     return cais("backup", file, "--dir", cluster.path / name)
 
 
+def test_a_refused_backup_changes_no_file(cluster, tmp_path):
+    cluster.bootstrap()
+    file, part = tmp_path / "monday.backup", tmp_path / "monday.backup.part"
+    file.write_text("a backup")
+    part.write_text("another file")
+    assert "already exists" in cais("backup", file, "--dir", cluster.path / "m1", fails=True)
+    assert (file.read_text(), part.read_text()) == ("a backup", "another file")
+
+
 def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     cluster.bootstrap()
     cluster.join("m2", "b")

@@ -158,30 +158,33 @@ static int fetch_into(const char *program, const struct operate *operate, int fd
     return r == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
+static int fetch(const char *program, const struct operate *operate)
+{
+    scope(text_free) char *temp_path = mem_format("%s.part", operate->names[0]);
+    scope(file_close) int fd = open(temp_path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int code;
+
+    if (fd < 0)
+        return cli_failed(program, "%s: %s", temp_path, strerror(errno));
+    code = fetch_into(program, operate, fd, temp_path);
+    unlink(temp_path);
+    return code;
+}
+
 static int create_main(int argc, char **argv)
 {
     struct operate operate = {0};
-    char *temp_path;
-    int code, fd;
+    int code;
 
     operate_parse(argc, argv, OPERATE_JSON | OPERATE_STALE | OPERATE_DISK_KEY, "FILE",
                   "Back up the cluster's state to FILE, which must not exist, while the cluster "
                   "keeps running. The backup contains every change acknowledged before it. Use "
                   "`verify FILE` to check a backup.",
                   &operate);
-    temp_path = mem_format("%s.part", operate.names[0]);
-    fd = open(temp_path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (access(operate.names[0], F_OK) == 0)
         code = cli_failed(argv[0], "%s: file already exists", operate.names[0]);
-    else if (fd < 0)
-        code = cli_failed(argv[0], "%s: %s", temp_path, strerror(errno));
     else
-        code = fetch_into(argv[0], &operate, fd, temp_path);
-    if (fd >= 0) {
-        close(fd);
-        unlink(temp_path);
-    }
-    free(temp_path);
+        code = fetch(argv[0], &operate);
     operate_fini(&operate);
     return code;
 }
