@@ -8,13 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "proto/base/bytes.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "server/base/output.h"
+#include "server/base/random_bytes.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
@@ -253,12 +253,14 @@ static int run_session(struct session *session)
     return session->code;
 }
 
-static void make_id(struct session *session)
+static bool make_id(struct session *session)
 {
     uint8_t secret[SESSION_BYTES];
 
-    if (getrandom(secret, sizeof secret, 0) == sizeof secret)
-        hex_put(secret, sizeof secret, session->id);
+    if (random_bytes(secret, sizeof secret) < 0)
+        return false;
+    hex_put(secret, sizeof secret, session->id);
+    return true;
 }
 
 static int run(const char *program, const struct options *options)
@@ -278,7 +280,8 @@ static int run(const char *program, const struct options *options)
     exec.n_argv = options->arg_count - 1;
     exec.terminal = session.terminal ? &size : NULL;
     exec.term = (char *)(term ? term : "");
-    make_id(&session);
+    if (!make_id(&session))
+        return cli_failed(program, "cannot create a session id: no random bytes are available");
     exec.session = session.id;
     question.what_case = ASK__QUESTION__WHAT_EXEC;
     question.exec = &exec;
