@@ -264,17 +264,18 @@ static int dial(const char *dir, unsigned timeout_ms, int *out_fd)
 
 static int send_request(int fd, const json_t *request)
 {
-    char *text = json_dumps(request, JSON_COMPACT);
-    struct buffer line = {0};
-    ssize_t n;
+    scope(text_free) char *text = json_dumps(request, JSON_COMPACT);
+    scope(buffer_fini) struct buffer line = {0};
 
     must(text);
     buffer_append_format(&line, "%s\n", text);
-    n = send(fd, line.base, line.len, MSG_NOSIGNAL);
-    free(text);
-    buffer_fini(&line);
-    if (n < 0)
-        return err_new(errno == EPIPE ? -ECONNRESET : -errno);
+    for (size_t sent = 0; sent < line.len;) {
+        ssize_t n = send(fd, line.base + sent, line.len - sent, MSG_NOSIGNAL);
+
+        if (n < 0)
+            return err_new(errno == EPIPE ? -ECONNRESET : errno == EAGAIN ? -ETIMEDOUT : -errno);
+        sent += (size_t)n;
+    }
     return 0;
 }
 

@@ -20,6 +20,7 @@ static struct control *control;
 static struct control_call *held; /* A call that is not answered yet. */
 static bool child_ended;
 static int child_code;
+static bool sends_single_bytes;
 static uv_signal_t children;
 
 static void on_request(void *owner, struct control_call *call, const json_t *request)
@@ -81,6 +82,23 @@ static void request_from_child(const char *request, const char *expected)
 
 TEST(a_question_gets_its_answer)
 {
+    request_from_child("{\"say\": \"ahoy\"}", "{\"echo\": \"ahoy\"}");
+    loop_until(child_ended);
+    ck_assert_int_eq(child_code, 0);
+}
+
+ssize_t __real_send(int fd, const void *base, size_t len, int flags);
+ssize_t __wrap_send(int fd, const void *base, size_t len, int flags);
+
+/* A signal can cut any send() short. */
+ssize_t __wrap_send(int fd, const void *base, size_t len, int flags)
+{
+    return __real_send(fd, base, sends_single_bytes ? 1 : len, flags);
+}
+
+TEST(a_short_send_is_continued)
+{
+    sends_single_bytes = true;
     request_from_child("{\"say\": \"ahoy\"}", "{\"echo\": \"ahoy\"}");
     loop_until(child_ended);
     ck_assert_int_eq(child_code, 0);
