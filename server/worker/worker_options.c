@@ -331,7 +331,6 @@ static bool runs_containers(const char *runtime)
 static void clear_oci(struct worker_options *out)
 {
     free(out->oci);
-    free(out->filter_impairment);
     out->oci = NULL;
 }
 
@@ -722,5 +721,6 @@ void worker_options_fini(struct worker_options *out)
     file_system_settings_fini(&out->file_systems);
     host_policy_fini(&out->host_policy);
     free(out->oci);
+    free(out->filter_impairment);
     settings_free(out->arguments);
 }
