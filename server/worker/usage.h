@@ -40,13 +40,13 @@ void usage_of_worker(const char *dir, Worker__Usage *out);
 
 /* Caches usage_of_worker() for one second, for frequent callers. Thread-safe; while one thread
  * measures, the others wait. */
-struct usage_look;
+struct usage_cache;
 
-struct usage_look *
-usage_cache_new(const char *dir);                /* Copies `dir`. The caller frees the result. */
-void usage_cache_free(struct usage_look *cache); /* Accepts NULL. */
+struct usage_cache *
+usage_cache_new(const char *dir);                 /* Copies `dir`. The caller frees the result. */
+void usage_cache_free(struct usage_cache *cache); /* Accepts NULL. */
 
 /* Lock the cache and return the usage, which is valid until the same thread calls
  * usage_cache_unlock(). */
-const Worker__Usage *usage_cache(struct usage_look *cache);
-void usage_cache_unlock(struct usage_look *cache);
+const Worker__Usage *usage_cache_lock(struct usage_cache *cache);
+void usage_cache_unlock(struct usage_cache *cache);

@@ -9,29 +9,29 @@
 
 enum { MAX_AGE_MS = 1000 };
 
-struct usage_look {
+struct usage_cache {
     pthread_mutex_t lock;
     char *dir;
     Worker__Usage *usage; /* NULL before the first measurement. */
     uint64_t measured_ms;
 };
 
-struct usage_look *usage_cache_new(const char *dir)
+struct usage_cache *usage_cache_new(const char *dir)
 {
-    struct usage_look *cache = mem_new(struct usage_look);
+    struct usage_cache *cache = mem_new(struct usage_cache);
 
     must_succeed(pthread_mutex_init(&cache->lock, NULL));
     cache->dir = mem_string(dir);
     return cache;
 }
 
-static void clear_usage(struct usage_look *cache)
+static void clear_usage(struct usage_cache *cache)
 {
     if (cache->usage)
         worker__usage__free_unpacked(steal(cache->usage), NULL);
 }
 
-void usage_cache_free(struct usage_look *cache)
+void usage_cache_free(struct usage_cache *cache)
 {
     if (!cache)
         return;
@@ -41,7 +41,7 @@ void usage_cache_free(struct usage_look *cache)
     free(cache);
 }
 
-const Worker__Usage *usage_cache(struct usage_look *cache)
+const Worker__Usage *usage_cache_lock(struct usage_cache *cache)
 {
     uint64_t now_ms = clock_steady_ms();
 
@@ -56,7 +56,7 @@ const Worker__Usage *usage_cache(struct usage_look *cache)
     return cache->usage;
 }
 
-void usage_cache_unlock(struct usage_look *cache)
+void usage_cache_unlock(struct usage_cache *cache)
 {
     pthread_mutex_unlock(&cache->lock);
 }

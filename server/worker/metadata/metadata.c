@@ -50,7 +50,7 @@ struct metadata {
     uv_poll_t poll;   /* The daemon's epoll descriptor. */
     uv_timer_t timer; /* The daemon's timeout. */
     struct metadata_listeners *listeners;
-    struct usage_look *usages;
+    struct usage_cache *usages;
     struct list requests; /* Suspended until their responses are ready. */
     double tokens;        /* Token bucket for the rate limit. */
     uint64_t tokens_ms;   /* When `tokens` was computed. */

@@ -379,7 +379,7 @@ static unsigned put(json_t *body, unsigned status, struct buffer *out)
 }
 
 unsigned metadata_respond(const struct metadata_caller *caller, const char *subpath,
-                          struct usage_look *usages, struct buffer *out)
+                          struct usage_cache *usages, struct buffer *out)
 {
     Supervise__State *state = NULL;
     const Command__TaskReport *report =

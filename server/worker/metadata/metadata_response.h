@@ -28,7 +28,7 @@ void metadata_caller_fini(struct metadata_caller *caller);
 /* Respond to the part of the path after the caller: "", "/task", "/taskWithTags", "/stats" or
  * "/task/stats". Append a JSON body and return the HTTP status. */
 unsigned metadata_respond(const struct metadata_caller *caller, const char *subpath,
-                          struct usage_look *usages, struct buffer *out);
+                          struct usage_cache *usages, struct buffer *out);
 
 /* Return a container's id in Fargate's format: the task's id and ten digits. The caller frees the
  * result. */

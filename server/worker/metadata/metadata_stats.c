@@ -114,11 +114,11 @@ static json_t *describe(const Supervise__Spec *spec, const Worker__TaskUsage *ta
     return usage ? stats_of(spec, container, usage) : json_null();
 }
 
-json_t *metadata_stats(const struct metadata_caller *caller, struct usage_look *usages,
+json_t *metadata_stats(const struct metadata_caller *caller, struct usage_cache *usages,
                        const Supervise__Container *container)
 {
     const Supervise__Spec *spec = caller->spec;
-    const Worker__TaskUsage *task = find_task(usage_cache(usages), spec->task_id);
+    const Worker__TaskUsage *task = find_task(usage_cache_lock(usages), spec->task_id);
     json_t *out = container ? describe(spec, task, container) : json_object();
 
     for (size_t i = 0; !container && i < spec->n_containers; i++) {

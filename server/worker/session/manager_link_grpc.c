@@ -184,7 +184,7 @@ static int grpc_dial(struct manager_link *link, const char *manager)
 {
     struct grpc *grpc = self(link);
 
-    must(find_address(grpc, manager, &grpc->to));
+    must_do(find_address(grpc, manager, &grpc->to));
     return err_up(open_connection(grpc));
 }
 

@@ -60,7 +60,7 @@ static struct agent_task *add(struct agent *agent, const char *task_id)
     list_append(&agent->tasks, &task->link);
     list_init(&task->report_link);
     list_init(&task->forgettable);
-    must(tsearch(task, &agent->by_id, compare));
+    must_do(tsearch(task, &agent->by_id, compare));
     agent->count++;
     return task;
 }
