@@ -85,3 +85,9 @@ const char *procfs_next_variable(const struct buffer *environment, const char *v
 
     return at < environment->len ? first + at : NULL;
 }
+
+void procfs_read_boot_id(char out[PROCFS_BOOT_ID_SIZE])
+{
+    file_read_text("/proc/sys/kernel/random/boot_id", out, PROCFS_BOOT_ID_SIZE);
+    out[strcspn(out, "\n")] = '\0';
+}

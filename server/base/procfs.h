@@ -11,7 +11,10 @@
 
 #include "proto/base/bytes.h"
 
-enum { PROCFS_NAME_SIZE = 16 }; /* The kernel truncates longer names. */
+enum {
+    PROCFS_NAME_SIZE = 16, /* The kernel truncates longer names. */
+    PROCFS_BOOT_ID_SIZE = 40,
+};
 
 /* Fields of /proc/PID/stat; see proc(5). */
 struct procfs_stat {
@@ -42,3 +45,6 @@ void procfs_read_environment(pid_t pid, struct buffer *out);
 
 /* Return the NAME=VALUE after `variable` (the first one if that is NULL), or NULL at the end. */
 const char *procfs_next_variable(const struct buffer *environment, const char *variable);
+
+/* Read the id of this boot; "" if there is none. Processes of another boot are gone. */
+void procfs_read_boot_id(char out[PROCFS_BOOT_ID_SIZE]);

@@ -17,7 +17,7 @@
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
 #include "server/lab/daemon.h"
-#include "server/lab/faults/kinds/pause.h"
+#include "server/lab/faults/kinds/kinds.h"
 #include "server/lab/machine.h"
 #include "server/lab/spares.h"
 #include "server/lab/status.h"

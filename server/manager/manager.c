@@ -12,6 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/base/descriptors.h"
+#include "server/base/directory_lock.h"
 #include "server/base/log.h"
 #include "server/disk/encryption.h"
 #include "server/disk/key_change.h"
@@ -43,7 +44,6 @@
 #include "server/manager/start_problem.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
-#include "server/net/directory_lock.h"
 #include "storage/rewrite.h"
 
 /* ---- starting */

@@ -7,10 +7,10 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/api/state/tables.h"
+#include "server/base/directory_lock.h"
 #include "server/base/log.h"
 #include "server/manager/scrub.h"
 #include "server/manager/start_problem.h"
-#include "server/net/directory_lock.h"
 #include "storage/files/directory.h"
 
 enum { REAP_INTERVAL_MS = 60000 };

@@ -6,9 +6,9 @@
 
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
+#include "server/base/directory_lock.h"
 #include "server/cli/find_manager.h"
 #include "server/manager/manager_options.h"
-#include "server/net/directory_lock.h"
 #include "server/net/tls/identity.h"
 #include "server/setup/defaults.h"
 #include "server/setup/files.h"

@@ -11,6 +11,7 @@
 #include "proto/task/quantity.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
+#include "server/base/procfs.h"
 #include "server/disk/encryption.h"
 #include "server/disk/key_change.h"
 #include "server/net/address.h"
@@ -29,7 +30,6 @@
 #include "server/worker/remote/remote.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/task_dir.h"
-#include "server/worker/session/boot_id.h"
 #include "server/worker/session/enrolment.h"
 #include "server/worker/session/manager_apis.h"
 #include "server/worker/session/session.h"
@@ -244,7 +244,7 @@ static void open_routes(struct worker *worker, const struct worker_config *confi
 
 static int open_core(struct worker *worker, const struct worker_config *config)
 {
-    char boot_id[BOOT_ID_BYTES];
+    char boot_id[PROCFS_BOOT_ID_SIZE];
     struct worker_core_config core = {
         .store = worker->store,
         .runtime = worker->runtime,
@@ -267,7 +267,7 @@ static int open_core(struct worker *worker, const struct worker_config *config)
         .seed = config->seed,
     };
 
-    boot_id_read(boot_id);
+    procfs_read_boot_id(boot_id);
     return err_up(worker_core_open(&core, clock_wall_ms(), &worker->core));
 }
 

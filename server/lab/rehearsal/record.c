@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/base/text.h"
-#include "server/worker/session/boot_id.h"
+#include "server/base/procfs.h"
 #include "storage/files/file.h"
 
 enum { VERSION = 1 };
@@ -75,9 +75,9 @@ static json_t *record_json(const struct record *record)
 {
     const struct layout_options *o = &record->options;
     json_t *nodes = json_array();
-    char boot_id[BOOT_ID_BYTES];
+    char boot_id[PROCFS_BOOT_ID_SIZE];
 
-    boot_id_read(boot_id);
+    procfs_read_boot_id(boot_id);
     for (size_t i = 0; i < first_spare(record); i++)
         json_array_append_new(nodes, proc_json(&record->nodes[i]));
     return json_pack("{s:i, s:{s:b, s:s, s:b, s:i, s:i, s:i, s:i, s:s, s:s, s:s, s:s, s:i, s:s, "
@@ -195,9 +195,9 @@ static bool read_spares(const json_t *spares, struct record *record)
  * and start time. */
 static void forget_other_boot(const char *recorded, struct record *record)
 {
-    char boot_id[BOOT_ID_BYTES];
+    char boot_id[PROCFS_BOOT_ID_SIZE];
 
-    boot_id_read(boot_id);
+    procfs_read_boot_id(boot_id);
     if (!recorded || !*recorded || !*boot_id || strcmp(recorded, boot_id) == 0)
         return;
     record->daemon = (struct proc){0};

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/ip.h>
+#include <search.h>
 #include <stdlib.h>
 
 #include "proto/base/err.h"
@@ -17,7 +18,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/lab/links/relay.h"
-#include "server/lab/relay/pairs.h"
 #include "server/lab/relay/sockets.h"
 #include "storage/files/file.h"
 
@@ -28,6 +28,13 @@ enum {
 };
 
 enum phase { HELD, DIALLING, ANSWERED, OPEN };
+
+/* All connections from one peer to another share their bandwidth. */
+struct pair {
+    struct traffic_peer from, to;
+    uint64_t busy_us; /* See server/lab/links/flow.h. */
+    size_t user_count;
+};
 
 struct wire {
     struct list link;
@@ -52,7 +59,7 @@ struct switchboard {
     uv_loop_t *loop;
     struct conditions *conditions;
     struct timers *timers;
-    struct pairs pairs;
+    void *pairs; /* A tsearch() tree. */
     struct rng rng;
     int sink; /* Listens but drops every packet, because their TTL is below its IP_MINTTL. */
     union endpoint sink_at;
@@ -61,6 +68,38 @@ struct switchboard {
 };
 
 static void advance(struct wire *wire);
+
+/* ---- pairs */
+
+static int pair_compare(const void *left, const void *right)
+{
+    const struct pair *a = left, *b = right;
+    int order = traffic_peer_compare(&a->from, &b->from);
+
+    return order ? order : traffic_peer_compare(&a->to, &b->to);
+}
+
+static struct pair *pair_acquire(struct switchboard *board, const struct traffic_peer *from,
+                                 const struct traffic_peer *to)
+{
+    struct pair *pair = mem_new(struct pair), **found;
+
+    *pair = (struct pair){.from = *from, .to = *to};
+    found = tsearch(pair, &board->pairs, pair_compare);
+    must(found);
+    if (*found != pair)
+        free(pair);
+    (*found)->user_count++;
+    return *found;
+}
+
+static void pair_release(struct switchboard *board, struct pair *pair)
+{
+    if (--pair->user_count > 0)
+        return;
+    tdelete(pair, &board->pairs, pair_compare);
+    free(pair);
+}
 
 /* ---- the sink */
 
@@ -113,7 +152,7 @@ static void wire_free(void *owner)
     file_close(wire->callee);
     timer_set(board->timers, &wire->timer, UINT64_MAX);
     for (int direction = 0; direction < 2; direction++)
-        pairs_release(&board->pairs, wire->pairs[direction]);
+        pair_release(board, wire->pairs[direction]);
     list_remove(&wire->link);
     free(wire);
     board->wire_count--;
@@ -258,8 +297,8 @@ static struct wire *wire_new(struct switchboard *board, const struct switchboard
 
     *wire = (struct wire){
         .board = board,
-        .pairs[RELAY_OUT] = pairs_acquire(&board->pairs, call->caller, call->callee),
-        .pairs[RELAY_BACK] = pairs_acquire(&board->pairs, call->callee, call->caller),
+        .pairs[RELAY_OUT] = pair_acquire(board, call->caller, call->callee),
+        .pairs[RELAY_BACK] = pair_acquire(board, call->callee, call->caller),
         .target = call->target,
         .source = socket_name(call->socket),
         .foreign = {call->process, call->number, socket_inode(call->socket)},

@@ -8,12 +8,12 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/base/procfs.h"
 #include "server/worker/images/image_internal.h"
 #include "server/worker/images/image_layer.h"
 #include "server/worker/images/image_xattrs.h"
 #include "server/worker/runtime/names.h"
 #include "server/worker/runtime/tree.h"
-#include "server/worker/session/boot_id.h"
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/file.h"
 
@@ -160,7 +160,7 @@ struct work {
     const struct image_store *store;
     const struct image_request *request;
     const char *image;
-    char boot_id[BOOT_ID_BYTES];
+    char boot_id[PROCFS_BOOT_ID_SIZE];
     struct image_sum sum; /* Totals of all layers so far. */
 };
 
@@ -325,7 +325,7 @@ int image_layers_acquire(const struct image_store *store, const char *hex, Oci__
                 ? 0
                 : IMAGE_NEEDS_LOWER; /* An image without layers needs a directory, too. */
 
-    boot_id_read(work.boot_id);
+    procfs_read_boot_id(work.boot_id);
     for (size_t i = 0; i < image->n_layers && r == 0; i++) {
         if (is_repeated_above(image, i))
             continue;

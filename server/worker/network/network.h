@@ -123,3 +123,8 @@ char *network_hostname(const Supervise__Network *network,
 char *network_hosts(const Supervise__Network *network, const Ecs__ContainerDefinition *container);
 char *network_resolv_conf(const Supervise__Network *network,
                           const Ecs__ContainerDefinition *container);
+
+/* Return the first DNS server in /etc/resolv.conf that has a loopback address, which tasks cannot
+ * reach, or NULL. Port 53 of the bridge's address is redirected to it. The caller frees the
+ * result. */
+char *network_local_dns_server(void);

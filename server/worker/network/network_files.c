@@ -12,7 +12,6 @@
 #include "proto/base/text.h"
 #include "proto/task/task_network.h"
 #include "server/worker/network/network.h"
-#include "server/worker/network/network_resolver.h"
 #include "server/worker/network/network_subnet.h"
 #include "storage/files/file.h"
 
@@ -117,7 +116,7 @@ static bool is_loopback_server(const char *line)
            (text_starts_with(address, "127.") || !strcmp(address, "::1"));
 }
 
-char *names_local_server(void)
+char *network_local_dns_server(void)
 {
     scope(file_fclose) FILE *file = fopen("/etc/resolv.conf", "re");
     char line[1024], address[INET_ADDRSTRLEN], *found = NULL;
@@ -158,7 +157,7 @@ static void append_gateway(const char *address, struct buffer *out)
 /* Add the bridge's address, which is redirected to the host's DNS server (network_rules.c). */
 static void append_bridge(const char *address, struct buffer *out)
 {
-    scope(text_free) char *server = names_local_server();
+    scope(text_free) char *server = network_local_dns_server();
 
     if (server)
         append_gateway(address, out);

@@ -16,7 +16,6 @@
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_endpoint.h"
 #include "server/worker/network/network_listeners.h"
-#include "server/worker/network/network_resolver.h"
 #include "server/worker/network/network_rules.h"
 #include "server/worker/network/public/ipv6.h"
 #include "server/worker/network/public/ipv6_rules.h"
@@ -239,7 +238,7 @@ static int write_publics(const struct worker_net *net, const struct records *all
 
 static int write_sets(const struct worker_net *net, const struct records *all, struct buffer *out)
 {
-    scope(text_free) char *dns_server = names_local_server();
+    scope(text_free) char *dns_server = network_local_dns_server();
     scope(text_free) char *dir = mem_format("%s/worker", net->path);
     scope(buffer_fini) struct buffer listeners = {0};
     Supervise__Apis *apis;

@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "server/lab/faults/active_faults.h"
 #include "server/lab/faults/fault.h"
 
 /* Tasks and processes. */
@@ -46,3 +47,6 @@ extern const struct fault_kind fault_two_zones, fault_brown_out;
  * library. */
 char *fault_traffic_limitations(const struct layout_options *options);
 char *fault_library_limitations(const struct layout_options *options);
+
+/* Return an active fault that has stopped this node's process, or NULL. */
+const struct fault *pause_of_node(const struct active *active, size_t node);

@@ -5,7 +5,6 @@
  * `stop` pauses only the tasks that are running at that moment, and `cont` can resume them one by
  * one.
  */
-#include "server/lab/faults/kinds/pause.h"
 
 #include <signal.h>
 #include <stdlib.h>

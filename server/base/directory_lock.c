@@ -1,4 +1,4 @@
-#include "server/net/directory_lock.h"
+#include "server/base/directory_lock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
