@@ -1,7 +1,7 @@
 /*
  * Keys of the state tables: big-endian numbers, ids as 16 bytes, and names verbatim.
  *
- * The longest is 8 + 255 bytes; LMDB allows 511. External input is checked by key_name_fits() or
+ * The longest has KEY_BYTES_MAX; LMDB allows 511. External input is checked by key_name_fits() or
  * key_id() before it becomes part of a key.
  */
 #pragma once
