@@ -1,5 +1,5 @@
-# Plays the scenarios of the directory `rehearsals` for each pull request.
-# Copy this to .github/workflows/rehearsals.yml. It expects the package that deploy/package has made
+# Runs the scenarios in the directory `rehearsals` for each pull request.
+# Copy this to .github/workflows/rehearsals.yml. It expects the package that deploy/package has built
 # on Debian 12 as ci/cais.deb in your repository; change the step "Install Cais" if you keep it elsewhere.
 name: Rehearsals
 
@@ -26,7 +26,7 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends ./ci/cais.deb haproxy
 
-      # The run compares itself with the rehearsal.json that it finds: that of the last run that held.
+      # The run compares itself with the rehearsal.json from the last run that passed.
       - uses: actions/cache@v4
         with:
           path: rehearsal.json

@@ -1,7 +1,7 @@
 # A web service behind a load balancer, as for AWS: terraform init && terraform apply
 #
-# Any key will do in a laboratory; elsewhere `cais keys create` makes one, and endpoint is https://.
-# The provider waits for a minute after it has made an aws_lb.
+# Any key will do in a laboratory; elsewhere `cais keys create` creates one, and endpoint is https://.
+# The provider waits for a minute after creating an aws_lb.
 
 variable "endpoint" {
   default = "http://127.0.0.1:4510"
@@ -21,7 +21,7 @@ provider "aws" {
   region                  = "us-east-1"
   access_key              = "any"
   secret_key              = "any"
-  skip_metadata_api_check = true # There is no machine of EC2.
+  skip_metadata_api_check = true # This is not an EC2 instance.
 
   endpoints {
     sts   = var.endpoint
@@ -85,7 +85,7 @@ resource "aws_ecs_service" "web" {
   task_definition       = aws_ecs_task_definition.web.arn
   desired_count         = 3
   wait_for_steady_state = true
-  depends_on            = [aws_lb_listener.web] # Before that the target group belongs to nobody.
+  depends_on            = [aws_lb_listener.web] # Until then the target group has no load balancer.
 
   network_configuration {
     subnets = data.aws_subnets.all.ids
@@ -98,7 +98,7 @@ resource "aws_ecs_service" "web" {
   }
 }
 
-# A name that your name servers have to pass on to a manager's port 4513.
+# Your DNS servers must forward this name to a manager's port 4513.
 output "address" {
   value = "http://${aws_lb.web.dns_name}:8080"
 }

@@ -1,5 +1,5 @@
-# A report that runs each night and whenever the shop asks for one, and a log group and a web hook that
-# hear of tasks that have failed.
+# A report that runs each night and whenever the shop asks for one, and a log group and a webhook that
+# are notified of failed tasks.
 
 variable "endpoint" {
   default = "http://127.0.0.1:4510"
@@ -23,7 +23,7 @@ provider "aws" {
   region                  = "us-east-1"
   access_key              = "any"
   secret_key              = "any"
-  skip_metadata_api_check = true # There is no machine of EC2.
+  skip_metadata_api_check = true # This is not an EC2 instance.
 
   endpoints {
     sts       = var.endpoint

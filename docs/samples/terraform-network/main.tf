@@ -1,6 +1,6 @@
 # A VPC with a public and a private subnet, as for AWS: terraform init && terraform apply
 #
-# Any key will do in a laboratory; elsewhere `cais keys create` makes one, and endpoint is https://.
+# Any key will do in a laboratory; elsewhere `cais keys create` creates one, and endpoint is https://.
 
 variable "endpoint" {
   default = "http://127.0.0.1:4510"
@@ -16,7 +16,7 @@ provider "aws" {
   region                  = "us-east-1"
   access_key              = "any"
   secret_key              = "any"
-  skip_metadata_api_check = true # There is no machine of EC2.
+  skip_metadata_api_check = true # This is not an EC2 instance.
 
   endpoints {
     sts = var.endpoint
@@ -61,7 +61,7 @@ resource "aws_route_table_association" "public" {
   route_table_id = aws_route_table.public.id
 }
 
-# ---- The private one has the main table, which leads to a NAT gateway.
+# ---- The private one has the main table, which routes to a NAT gateway.
 
 resource "aws_subnet" "private" {
   vpc_id            = aws_vpc.shop.id

@@ -1,9 +1,9 @@
-# A service that works off a queue, and has no task while that is empty:
+# A service that consumes a queue, and has no task while that is empty:
 #
 #     terraform init && terraform apply
 #     aws sqs send-message --queue-url $(terraform output -raw queue) --message-body 20
 #
-# A message says for how many seconds it keeps a task busy. One that is no number fails, and goes to
+# A message says for how many seconds it keeps a task busy. One that is not a number fails, and goes to
 # the dead letter queue after three tries. Applying takes a minute: the provider waits for queues.
 
 variable "endpoint" {
@@ -11,7 +11,7 @@ variable "endpoint" {
 }
 
 variable "image" {
-  description = "Any with Python and boto3, where workers run containers."
+  description = "Any image with Python and boto3, where workers run containers."
   default     = "public.ecr.aws/lambda/python:3.13"
 }
 
@@ -23,9 +23,9 @@ terraform {
 
 provider "aws" {
   region                  = "us-east-1"
-  access_key              = "any" # Outside of a laboratory `cais keys create` makes one.
+  access_key              = "any" # Outside of a laboratory `cais keys create` creates one.
   secret_key              = "any"
-  skip_metadata_api_check = true # There is no machine of EC2.
+  skip_metadata_api_check = true # This is not an EC2 instance.
 
   endpoints {
     sts            = var.endpoint
@@ -107,7 +107,7 @@ locals {
   PYTHON
 }
 
-# Workers are in the cluster "default" unless they are told another.
+# Workers are in the cluster "default" unless started with --cluster.
 data "aws_ecs_cluster" "default" {
   cluster_name = "default"
 }
@@ -134,7 +134,7 @@ resource "aws_ecs_service" "worker" {
   depends_on      = [aws_iam_role_policy.worker]
 
   lifecycle {
-    ignore_changes = [desired_count] # It follows the queue.
+    ignore_changes = [desired_count] # Auto scaling sets it.
   }
 }
 

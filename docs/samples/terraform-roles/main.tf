@@ -1,5 +1,5 @@
-# A service whose tasks may do just what they need, by Terraform: with roles, policies and a cluster
-# as the module terraform-aws-modules/ecs makes them, which applies as it is, too.
+# A service whose tasks have only the permissions that they need, with roles, policies and a cluster
+# as the module terraform-aws-modules/ecs creates them. That module also applies unchanged.
 
 variable "endpoint" {
   default = "http://127.0.0.1:4510"
@@ -19,7 +19,7 @@ provider "aws" {
   region                  = "us-east-1"
   access_key              = "any"
   secret_key              = "any"
-  skip_metadata_api_check = true # There is no machine of EC2.
+  skip_metadata_api_check = true # This is not an EC2 instance.
 
   endpoints {
     sts            = var.endpoint
@@ -49,7 +49,7 @@ resource "aws_secretsmanager_secret_version" "token" {
   secret_string = "sesame"
 }
 
-# Tasks assume both roles, and those of this account alone.
+# Tasks assume both roles, but only tasks of this account.
 data "aws_iam_policy_document" "tasks_assume" {
   statement {
     actions = ["sts:AssumeRole"]
@@ -204,7 +204,7 @@ resource "aws_ecs_service" "reports" {
   }
 
   lifecycle {
-    ignore_changes = [desired_count] # It follows the load.
+    ignore_changes = [desired_count] # Auto scaling sets it.
   }
 
   depends_on = [aws_iam_role_policy_attachment.execution, aws_iam_role_policy.secrets, aws_iam_role_policy_attachment.tasks]

@@ -1,4 +1,4 @@
-# What the service writes, who hears when it is busy, and more tasks for as long as that lasts.
+# The service's logs, an alarm for when it is busy, and more tasks while the alarm lasts.
 
 variable "operator" {
   default = "operator@example.com"

@@ -1,6 +1,6 @@
 # A web service on Cais, by Terraform: terraform init && terraform apply
 #
-# Any key will do in a laboratory; elsewhere `cais keys create` makes one, and endpoint is https://.
+# Any key will do in a laboratory; elsewhere `cais keys create` creates one, and endpoint is https://.
 
 variable "endpoint" {
   default = "http://127.0.0.1:4510"
@@ -24,7 +24,7 @@ provider "aws" {
   region                  = "us-east-1"
   access_key              = "any"
   secret_key              = "any"
-  skip_metadata_api_check = true # There is no machine of EC2.
+  skip_metadata_api_check = true # This is not an EC2 instance.
 
   endpoints {
     sts            = var.endpoint
@@ -48,7 +48,7 @@ output "me" {
   value = data.aws_caller_identity.me.arn
 }
 
-# Workers are in the cluster "default" unless they are told another.
+# Workers are in the cluster "default" unless started with --cluster.
 data "aws_ecs_cluster" "default" {
   cluster_name = "default"
 }
@@ -93,11 +93,11 @@ resource "aws_ecs_service" "web" {
   }
 
   lifecycle {
-    ignore_changes = [desired_count] # It follows the load.
+    ignore_changes = [desired_count] # Auto scaling sets it.
   }
 }
 
-# At least so many copies, and twice as many when they are busy.
+# At least this many tasks, and twice as many when they are busy.
 resource "aws_appautoscaling_target" "web" {
   service_namespace  = "ecs"
   scalable_dimension = "ecs:service:DesiredCount"
@@ -121,7 +121,7 @@ resource "aws_appautoscaling_policy" "busy" {
   }
 }
 
-# Two copies more each minute in which more than a hundred orders wait, by a metric that the shop puts.
+# Add two tasks each minute while over a hundred orders wait, according to a metric that the shop publishes.
 resource "aws_appautoscaling_policy" "more" {
   name               = "more"
   policy_type        = "StepScaling"
