@@ -1,4 +1,4 @@
-// What all pages have around them: the navigation, and the state of the way to the cluster.
+// The frame around all pages: the navigation, and the state of the connection to the cluster.
 import { manager } from './api/manager.js';
 import { pulse, startPulse } from './live/pulse.js';
 import { Page } from './live/page.js';
@@ -34,10 +34,10 @@ function account({ caller, signOut }) {
 
 function trouble() {
     if (pulse.isLost)
-        return 'No manager answers at this address. What you see may be out of date.';
+        return 'No manager responds at this address. What you see may be out of date.';
     if (pulse.status && !pulse.status.serves)
-        return `${pulse.status.name} knows no leader. You see what it knew last, and nothing can ` +
-            'be changed. Tasks run on.';
+        return `${pulse.status.name} has no leader. You see its last known state, and nothing can ` +
+            'be changed. Tasks keep running.';
     return null;
 }
 

@@ -1,4 +1,4 @@
-// Starts the console: finds out who uses it, and then shows the frame or the way to sign in.
+// Starts the console: identifies the user, and then shows the frame or the sign-in page.
 import { onRejection, useSigner } from './api/client.js';
 import { forgetKey, onKeyForgotten, storedKey } from './api/keys.js';
 import { manager, readManager } from './api/manager.js';
@@ -11,8 +11,8 @@ import { applyTheme } from './ui/theme.js';
 const REASON = 'cais.signed-out';
 
 /**
- * Loading the page anew leaves nothing of the session in memory.
- * @param {string} reason Is shown where one signs in.
+ * Reloading the page leaves nothing of the session in memory.
+ * @param {string} reason Shown on the sign-in page.
  */
 async function signOut(reason) {
     sessionStorage.setItem(REASON, reason);
@@ -20,7 +20,7 @@ async function signOut(reason) {
     location.reload();
 }
 
-/** @param {Key | null} key Null: a lab needs none. */
+/** @param {Key | null} key Null in a lab, which needs none. */
 function enter(key) {
     useSigner(key ? signerOf(key) : LAB_SIGNER);
     onRejection(error => signOut(error.message));
@@ -43,4 +43,4 @@ async function start() {
 }
 
 start().catch(error => mount(() => h('main.entrance', h('h1', 'The console cannot start'),
-    h('p', `It needs a browser of 2024 or later that lets it store data. ${error}`))));
+    h('p', `It needs a browser from 2024 or later that allows local storage. ${error}`))));

@@ -1,4 +1,4 @@
-// Which page an address means. All is behind the "#", so a manager has one page to serve.
+// Maps URLs to pages. The whole route follows the "#", so a manager serves only one page.
 import { alarmsPage } from './pages/alarms.js';
 import { backupsPage } from './pages/backups.js';
 import { costPage } from './pages/cost.js';
@@ -14,17 +14,17 @@ import { tasksPage } from './pages/tasks.js';
 import { workerPage } from './pages/worker.js';
 import { empty, heading } from './ui/parts.js';
 
-/** @typedef {(page: Page, ...words: string[]) => View} Opener */
+/** @typedef {(page: Page, ...segments: string[]) => View} Opener */
 
 /**
- * `item` is the page of one thing in a section, which `words` parts of the path name.
- * @type {{path: string, title: string, list: Opener, item?: Opener, words?: number}[]}
+ * `item` is the page for one item of a section, which is named by `segments` path segments.
+ * @type {{path: string, title: string, list: Opener, item?: Opener, segments?: number}[]}
  */
 export const SECTIONS = [
     { path: '', title: 'Overview', list: overviewPage },
-    { path: 'services', title: 'Services', list: servicesPage, item: servicePage, words: 2 },
-    { path: 'tasks', title: 'Tasks', list: tasksPage, item: taskPage, words: 2 },
-    { path: 'machines', title: 'Machines', list: machinesPage, item: workerPage, words: 1 },
+    { path: 'services', title: 'Services', list: servicesPage, item: servicePage, segments: 2 },
+    { path: 'tasks', title: 'Tasks', list: tasksPage, item: taskPage, segments: 2 },
+    { path: 'machines', title: 'Machines', list: machinesPage, item: workerPage, segments: 1 },
     { path: 'events', title: 'Events', list: eventsPage },
     { path: 'metrics', title: 'Metrics', list: metricsPage },
     { path: 'alarms', title: 'Alarms', list: alarmsPage },
@@ -41,13 +41,13 @@ const missingPage = () => () => [heading('No such page'), empty('The console has
  * @returns {{section: string, title: string, open: (page: Page) => View}}
  */
 export function routeOf(hash) {
-    const [path = '', ...words] = hash.replace(/^#/, '').split('/').filter(Boolean);
+    const [path = '', ...segments] = hash.replace(/^#/, '').split('/').filter(Boolean);
     const section = SECTIONS.find(each => each.path === path);
 
-    if (section && words.length === 0)
+    if (section && segments.length === 0)
         return { section: path, title: section.title, open: section.list };
-    const { item, words: count = 0 } = section ?? {};
-    if (!item || words.length < count)
+    const { item, segments: count = 0 } = section ?? {};
+    if (!item || segments.length < count)
         return { section: '?', title: 'No such page', open: missingPage };
-    return { section: path, title: words[count - 1], open: page => item(page, ...words) };
+    return { section: path, title: segments[count - 1], open: page => item(page, ...segments) };
 }

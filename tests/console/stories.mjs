@@ -115,7 +115,7 @@ const stories = {
         await page.route(address => address.pathname === '/', route =>
             route.fulfill({ json: { backups: [], schedule: '12h', keep: 5 } }));
         await page.goto(`${url}#/backups`);
-        await see(page, 'The schedule has made none yet');
+        await see(page, 'No scheduled backup has run yet');
     },
 
     async follow_logs(page, { console: url, go }) {
@@ -151,7 +151,7 @@ const stories = {
             return route.fulfill({ json: { tasks: [], next: before > 1 ? before - 1 : undefined } });
         });
         await page.goto(`${url}#/tasks`);
-        await see(page, 'There is no such task');
+        await see(page, 'No tasks match');
         for (let beats = 0; beats < 2; beats++)
             await page.waitForResponse('**/cais/status');
         assert.equal(searches, 1);
@@ -223,22 +223,22 @@ const stories = {
         await see(page, 'no task of nobody runs');
         await card.getByLabel('Target and arguments').fill('one of web');
         await button(page, 'Inject').click();
-        await page.locator('.lane.fault', { hasText: 'pause one of web' }).getByText('in force').waitFor();
+        await page.locator('.lane.fault', { hasText: 'pause one of web' }).getByText('active').waitFor();
         await assertAccessible(page);
         await button(page, 'Heal pause one of web').click();
-        await page.locator('.lane.fault', { hasText: 'pause one of web' }).getByText('over').waitFor();
-        await see(page, 'No fault is in force');
+        await page.locator('.lane.fault', { hasText: 'pause one of web' }).getByText('ended').waitFor();
+        await see(page, 'No faults are active');
     },
 
     async lose_all_managers(page, { console: url }) {
         await page.goto(`${url}#/lab`);
         await button(page, 'Delay').click();
         await button(page, 'Heal all').click();
-        await see(page, 'All links between managers and workers are well');
+        await see(page, 'All links between managers and workers are healthy');
         for (const name of ['m1', 'm2', 'm3'])
             await button(page, `Kill ${name}`).click();
         await page.locator('.lane', { hasText: 'Leader' }).getByText('none').waitFor();
-        await page.getByRole('alert').getByText('No manager answers').waitFor();
+        await page.getByRole('alert').getByText('No manager responds').waitFor();
         for (const name of ['m1', 'm2', 'm3'])
             await button(page, `Start ${name}`).click();
         await page.locator('.banner').waitFor({ state: 'detached' });
@@ -261,7 +261,7 @@ const stories = {
     async sign_in(page, { console: url, key, readOnly }) {
         await page.goto(url);
         await signIn(page, { id: key.id, secret: 'wrong' });
-        await see(page, 'That is not the secret of this key');
+        await see(page, 'The secret does not match this key');
         await assertAccessible(page);
         await signIn(page, { id: `export AWS_ACCESS_KEY_ID=${key.id} `, secret: ` ${key.secret}` });
         await see(page, 'bob', '.account');

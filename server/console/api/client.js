@@ -27,10 +27,10 @@ let readsStale = false;
 /** @param {Signer} signer */
 export const useSigner = signer => void (sign = signer);
 
-/** @param {typeof rejected} then Is called when the key counts no more. */
+/** @param {typeof rejected} then Called when the key is no longer accepted. */
 export const onRejection = then => void (rejected = then);
 
-/** @param {boolean} stale Whether reads are to be answered without a leader. */
+/** @param {boolean} stale Whether reads may be answered without a leader. */
 export const readStale = stale => void (readsStale = stale);
 
 /** @param {Call} call */
@@ -54,13 +54,13 @@ async function post(headers, body) {
         });
         return { ok: response.ok, answer: await response.json() };
     } catch {
-        throw new ApiError('NoAnswer', 'No manager has answered.');
+        throw new ApiError('NoAnswer', 'No manager responded.');
     }
 }
 
 /**
  * @param {Call} call
- * @returns {Promise<any>} The answer, of a type in types.d.ts. Rejects with an ApiError.
+ * @returns {Promise<any>} The response, of a type in types.d.ts. Rejects with an ApiError.
  */
 export async function send(call) {
     const body = JSON.stringify(call.request);

@@ -1,5 +1,5 @@
-// Keeps the session's key over reloads. Only IndexedDB can hold a key that scripts cannot read. A
-// browser that refuses it asks for the key with each load.
+// Stores the session's key across reloads. Only IndexedDB can hold a key that scripts cannot read. A
+// browser that blocks IndexedDB asks for the key on each load.
 
 const STORE = 'keys';
 const NAME = 'session';
@@ -31,7 +31,7 @@ function withStore(use) {
     }).catch(() => undefined);
 }
 
-/** Opening a database takes longer than all else of the first view, so this says if there is one. */
+/** Opening a database takes longer than the rest of the first view, so this flags a stored key. */
 const MARK = 'cais.has-key';
 
 /** @param {Key} key */

@@ -1,6 +1,6 @@
-// What the manager that has served the page tells everybody, and its clock.
+// The public information and the clock of the manager that served the page.
 
-const CLOCK_TOLERANCE_MS = 3000; // The header Date has whole seconds.
+const CLOCK_TOLERANCE_MS = 3000; // The Date header has whole seconds.
 
 /** @type {{anyKey?: boolean, labPanel?: string}} */
 export const manager = {};
@@ -13,7 +13,7 @@ let aheadMs = 0;
  */
 export const timeout = ms => /** @type {any} */ (AbortSignal).timeout(ms);
 
-/** The manager's time. Signatures and ages are right by it, whatever the browser's clock says. */
+/** The manager's time. Signatures and ages use it, because the browser's clock may be wrong. */
 export const now = () => Date.now() + aheadMs;
 
 /** @param {string} path */
@@ -29,7 +29,7 @@ async function get(path) {
     return response.json();
 }
 
-/** Tries until a manager answers. */
+/** Retry until a manager responds. */
 export async function readManager() {
     for (;;) {
         try {

@@ -1,7 +1,7 @@
-// AWS Signature Version 4, by WebCrypto.
+// AWS Signature Version 4, using WebCrypto.
 
 const ALGORITHM = 'AWS4-HMAC-SHA256';
-const REGION = 'us-east-1'; // A cluster has one region, and takes signatures for any.
+const REGION = 'us-east-1'; // A cluster has one region, but accepts signatures for any.
 const DAY_MS = 24 * 3600e3;
 const SESSION_MS = 12 * 3600e3;
 
@@ -32,8 +32,8 @@ const authorization = (id, scope, names, signature) =>
     `${ALGORITHM} Credential=${id}/${scope}, SignedHeaders=${names}, Signature=${signature}`;
 
 /**
- * The secret is not kept. What is derived from it signs for the days of one session only, and
- * scripts cannot read it.
+ * The secret is not stored. The keys derived from it are valid only for the days of one session,
+ * and scripts cannot read them.
  * @param {{id: string, secret: string, token: string}} credentials
  * @param {number} now
  * @returns {Promise<Key>}
@@ -73,7 +73,7 @@ export const signerOf = key => async ({ service, target, body, now }) => {
 };
 
 /**
- * For managers that take any key. It needs no WebCrypto, and so no HTTPS.
+ * The signer for managers that accept any key. It needs no WebCrypto, and so no HTTPS.
  * @type {Signer}
  */
 export async function LAB_SIGNER({ service, target, now }) {

@@ -1,9 +1,9 @@
-// The members of answers that the console reads. proto/ has all of them, and says what they mean.
+// The response members that the console reads. proto/ defines and documents all of them.
 // Times are seconds since the epoch, unless their names end with Ms.
 
 interface Call { service: 'cais' | 'ecs' | 'logs' | 'monitoring'; operation: string; request: object }
 interface Key { id: string; name: string; token: string; days: Record<string, CryptoKey>; endsAt: number }
-/** Gives the headers of a request; null: the session has ended. */
+/** Returns a request's headers, or null if the session has ended. */
 type Signer = (request: { service: string; target: string; body: string; now: number }) =>
     Promise<Record<string, string> | null>;
 

@@ -1,4 +1,4 @@
-// Reads the output of tasks from where it stopped the last time, and keeps the newest lines.
+// Reads tasks' output from where the last read stopped, and keeps the newest lines.
 import { cais, logs, send } from '../api/client.js';
 
 const LINES_KEPT = 2000;
@@ -7,22 +7,22 @@ const STORED_LINES = 100;
 const COLOUR_CODES = /\x1b\[[0-9;]*[A-Za-z]/g;
 
 /** @typedef {{number: number, task: string, order: number, container: string, isError: boolean, text: string}} Line */
-/** @typedef {{order: number, cursor?: string, problem?: string, isLookedUp?: boolean}} Place */
+/** @typedef {{order: number, cursor?: string, problem?: string, isLookedUp?: boolean}} Position */
 
 export class LogFollower {
     /** @type {Line[]} */
     lines = [];
-    /** @type {Map<string, Place>} */
-    #places = new Map();
+    /** @type {Map<string, Position>} */
+    #positions = new Map();
     #lineCount = 0;
     #taskCount = 0;
 
     /** @param {string} task */
     problemOf(task) {
-        return this.#places.get(task)?.problem;
+        return this.#positions.get(task)?.problem;
     }
 
-    /** @type {(task: string, place: Place, pieces: TaskOutput['pieces']) => void} */
+    /** @type {(task: string, position: Position, pieces: TaskOutput['pieces']) => void} */
     #add(task, { order }, pieces) {
         for (const { container, standardError: isError, text } of pieces)
             for (const line of text.replace(COLOUR_CODES, '').replace(/\r?\n$/, '').split(/\r?\n/).slice(-LINES_KEPT))
@@ -32,46 +32,46 @@ export class LogFollower {
     }
 
     /**
-     * An answer to a question without a cursor has the last lines, whatever was read before. Where
-     * more is written than can be read, the cursor is dropped, so that the newest lines are shown.
-     * @type {(output: TaskOutput, place: Place) => void}
+     * The response to a request without a cursor has the last lines, whatever was read before. If a
+     * task writes faster than it is read, the cursor is dropped, so that the newest lines are shown.
+     * @type {(output: TaskOutput, position: Position) => void}
      */
-    #take({ task, pieces, cursor, more, problem }, place) {
-        if (!place.cursor && pieces.length > 0)
+    #handleOutput({ task, pieces, cursor, more, problem }, position) {
+        if (!position.cursor && pieces.length > 0)
             this.lines = this.lines.filter(line => line.task !== task);
-        this.#add(task, place, pieces);
-        place.cursor = more ? undefined : cursor;
-        place.problem = more ? 'it writes faster than this page reads, so lines are left out' : problem;
+        this.#add(task, position, pieces);
+        position.cursor = more ? undefined : cursor;
+        position.problem = more ? 'it writes faster than this page reads, so lines are skipped' : problem;
     }
 
     /**
-     * Lines of containers with the driver awslogs outlive their worker, at the managers.
-     * @type {(task: string, place: Place) => Promise<void>}
+     * Read lines that the awslogs driver stored on the managers, which outlive the worker.
+     * @type {(task: string, position: Position) => Promise<void>}
      */
-    async #readStored(task, place) {
-        place.isLookedUp = true;
+    async #readStored(task, position) {
+        position.isLookedUp = true;
         for (const { container, logGroupName, logStreamName } of (await send(cais('FindTaskLogs', { task }))).logs) {
             /** @type {{events: {message: string}[]}} */
             const { events } = await send(logs('GetLogEvents', { logGroupName, logStreamName, limit: STORED_LINES }));
 
-            this.#add(task, place, events.map(event => ({ container, standardError: false, text: event.message })));
+            this.#add(task, position, events.map(event => ({ container, standardError: false, text: event.message })));
         }
     }
 
     /** @param {string[]} ids At most 10. */
     async read(ids) {
-        const places = new Map(ids.map(id => [id, this.#places.get(id) ?? { order: this.#taskCount++ }]));
+        const positions = new Map(ids.map(id => [id, this.#positions.get(id) ?? { order: this.#taskCount++ }]));
         /** @type {{tasks: TaskOutput[]}} */
         const answer = ids.length === 0 ? { tasks: [] }
-            : await send(cais('GetTaskOutput', { tasks: ids.map(task => ({ task, cursor: places.get(task)?.cursor })) }));
+            : await send(cais('GetTaskOutput', { tasks: ids.map(task => ({ task, cursor: positions.get(task)?.cursor })) }));
 
-        this.#places = places;
+        this.#positions = positions;
         for (const output of answer.tasks) {
-            const place = /** @type {Place} */ (places.get(output.task));
+            const position = /** @type {Position} */ (positions.get(output.task));
 
-            this.#take(output, place);
-            if (output.problem && !place.cursor && !place.isLookedUp)
-                await this.#readStored(output.task, place).catch(() => {}); // The problem is shown.
+            this.#handleOutput(output, position);
+            if (output.problem && !position.cursor && !position.isLookedUp)
+                await this.#readStored(output.task, position).catch(() => {}); // The problem is shown.
         }
         return this;
     }

@@ -1,17 +1,17 @@
-// Reads GetOverview, the less often the more a manager has to look at for it.
+// Polls GetOverview, less often the more records a manager must scan for it.
 import { cais, send } from '../api/client.js';
 
-const REST_MS_A_RECORD = 3;
+const PAUSE_MS_PER_RECORD = 3;
 
 /** @type {(overview: Overview, of: (zone: ZoneSummary) => number) => number} */
 export const overZones = (overview, of) => overview.zones.reduce((sum, zone) => sum + of(zone), 0);
 
 /** @param {Overview} overview */
-function restMs(overview) {
+function pauseMs(overview) {
     const listedTasks = overZones(overview, zone => zone.workers
         .flatMap(worker => worker.tasks).reduce((sum, group) => sum + group.count, 0));
 
-    return REST_MS_A_RECORD * (overview.serviceCount + overZones(overview, zone => zone.workerCount) + listedTasks / 2);
+    return PAUSE_MS_PER_RECORD * (overview.serviceCount + overZones(overview, zone => zone.workerCount) + listedTasks / 2);
 }
 
 /**
@@ -20,7 +20,7 @@ function restMs(overview) {
  * @returns {Source<Overview>}
  */
 export const watchOverview = (page, request) =>
-    page.watch(() => send(cais('GetOverview', request())), { restMs });
+    page.watch(() => send(cais('GetOverview', request())), { pauseMs });
 
 /** @type {(page: Page) => Source<Managers>} */
 export const watchManagers = page => page.watch(() => send(cais('ListManagers')), { everyMs: 2000 });

@@ -1,26 +1,26 @@
-// What a page reads, kept up to date for as long as the page is shown.
+// A page's data sources, which are kept up to date while the page is shown.
 import { ApiError } from '../api/client.js';
 import { redraw } from '../ui/dom.js';
 import { listeners, pulse } from './pulse.js';
 
 const UNCHANGED_MS = 30e3; // Behind a load balancer a change can be missed.
 const RETRY_MS = 1000;
-const SLACK_MS = 100; // Beats are not exactly a second apart.
+const SLACK_MS = 100; // Status polls are not exactly a second apart.
 
 /**
- * `everyMs` is for what changes outside of the managers' log, such as metrics. Anything else is
- * read when the log has grown, but not sooner than `restMs` after the last time.
+ * `everyMs` is for data that changes outside the Raft log, such as metrics. Anything else is
+ * read when the log has grown, but not sooner than `pauseMs` after the last time.
  * @template T
- * @typedef {{everyMs?: number, restMs?: (value: T) => number}} Pace
+ * @typedef {{everyMs?: number, pauseMs?: (value: T) => number}} Pace
  */
 
 /** @template T */
 export class Source {
-    /** @type {T | undefined} The last answer. */
+    /** @type {T | undefined} The last response. */
     value;
-    /** @type {Error | undefined} Why the last attempt has failed. */
+    /** @type {Error | undefined} Why the last attempt failed. */
     error;
-    #turn = 0;
+    #generation = 0;
     #isLoading = false;
     #loadedAt = 0;
     #changes = 0;
@@ -37,14 +37,14 @@ export class Source {
         return this.error instanceof ApiError && this.error.type.startsWith('AccessDenied');
     }
 
-    /** Read now. An answer to an earlier question is dropped. */
+    /** Read now. The response to an earlier request is dropped. */
     async reload() {
-        const turn = ++this.#turn;
+        const generation = ++this.#generation;
 
         this.#isLoading = true;
         this.#changes = pulse.changes;
         const outcome = await this.#load().then(value => ({ value, error: undefined }), error => ({ error }));
-        if (turn !== this.#turn)
+        if (generation !== this.#generation)
             return;
         Object.assign(this, outcome);
         if (this.isDenied)
@@ -55,13 +55,13 @@ export class Source {
     }
 
     #waitMs() {
-        const { everyMs, restMs } = this.#pace;
+        const { everyMs, pauseMs } = this.#pace;
 
         if (this.error)
             return this.isDenied ? UNCHANGED_MS : RETRY_MS;
         if (everyMs || this.#changes === pulse.changes)
             return everyMs ?? UNCHANGED_MS;
-        return restMs && this.value !== undefined ? restMs(this.value) : 0;
+        return pauseMs && this.value !== undefined ? pauseMs(this.value) : 0;
     }
 
     reloadIfDue() {
@@ -75,7 +75,7 @@ let pages = 0;
 export class Page {
     number = ++pages;
     /** @type {(() => void)[]} */
-    #endings = [];
+    #closers = [];
 
     /**
      * @template T
@@ -92,12 +92,12 @@ export class Page {
         return source;
     }
 
-    /** @param {() => void} ending */
-    onClose(ending) {
-        this.#endings.push(ending);
+    /** @param {() => void} closer */
+    onClose(closer) {
+        this.#closers.push(closer);
     }
 
     close() {
-        this.#endings.splice(0).forEach(ending => ending());
+        this.#closers.splice(0).forEach(closer => closer());
     }
 }

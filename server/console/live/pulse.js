@@ -1,12 +1,12 @@
-// Asks the manager each second how far its log is. That costs it next to nothing, and pages read
-// again only when the answer has changed. A tab that is hidden asks nothing.
+// Polls the manager's applied index each second. That is very cheap, and pages reload their data
+// only when the index has changed. A hidden tab does not poll.
 import { readStale } from '../api/client.js';
 import { readStatus } from '../api/manager.js';
 import { redraw } from '../ui/dom.js';
 
 const EVERY_MS = 1000;
-const EAGER_EVERY_MS = 250; // After an action, whose effects the user waits for,
-const EAGER_FOR_MS = 10e3;  // for so long.
+const EAGER_EVERY_MS = 250; // The interval after an action, while the user waits for its effects.
+const EAGER_FOR_MS = 10e3;  // How long that interval is used.
 const LOST_AFTER = 2; // Failures in a row. One is usual when the leader changes.
 
 /** @type {{status: ManagerStatus | null, isLost: boolean, changes: number}} */
@@ -18,7 +18,7 @@ export const listeners = new Set();
 let failures = 0;
 let eagerUntil = 0;
 
-/** The user has changed something, so pages are to read again. */
+/** Make pages reload their data, because the user has changed something. */
 export function noteChange() {
     eagerUntil = performance.now() + EAGER_FOR_MS;
     pulse.changes++;

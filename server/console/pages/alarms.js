@@ -1,11 +1,11 @@
-// CloudWatch's alarms, those that have gone off first.
+// CloudWatch alarms, with firing ones first.
 import { cloudwatch, send } from '../api/client.js';
 import { h } from '../ui/dom.js';
 import { number } from '../ui/format.js';
 import { age, badge, card, empty, heading, loaded, note, table } from '../ui/parts.js';
 
-const PAGES_MAX = 5; // Of 100 alarms.
-const REST_MS = 5000;
+const PAGES_MAX = 5; // Each page has 100 alarms.
+const PAUSE_MS = 5000;
 
 /** @type {Record<string, [Tone, string]>} In the order in which they are shown. */
 const STATES = { ALARM: ['bad', 'In alarm'], INSUFFICIENT_DATA: ['idle', 'No data'], OK: ['good', 'OK'] };
@@ -13,7 +13,7 @@ const STATES = { ALARM: ['bad', 'In alarm'], INSUFFICIENT_DATA: ['idle', 'No dat
 /** @type {Record<string, string>} */
 const SIGNS = { GreaterThanThreshold: '>', GreaterThanOrEqualToThreshold: '≥', LessThanThreshold: '<', LessThanOrEqualToThreshold: '≤' };
 
-/** @type {(page: Page, filter: object) => Source<{alarms: Alarm[], isWhole: boolean}>} */
+/** @type {(page: Page, filter: object) => Source<{alarms: Alarm[], isComplete: boolean}>} */
 export const watchAlarms = (page, filter) => page.watch(async () => {
     /** @type {Alarm[]} */
     const alarms = [];
@@ -27,8 +27,8 @@ export const watchAlarms = (page, filter) => page.watch(async () => {
         alarms.push(...answer.MetricAlarms ?? [], ...answer.CompositeAlarms ?? []);
         NextToken = answer.NextToken;
     } while (NextToken && ++pages < PAGES_MAX);
-    return { alarms, isWhole: !NextToken };
-}, { restMs: () => REST_MS });
+    return { alarms, isComplete: !NextToken };
+}, { pauseMs: () => PAUSE_MS });
 
 /** @param {Alarm} alarm */
 const ruleOf = alarm => alarm.AlarmRule ?? [
@@ -50,10 +50,10 @@ export function alarmsPage(page) {
     const source = watchAlarms(page, {});
 
     return () => [
-        heading('Alarms', { below: 'Those of CloudWatch, and those that scale services.' }),
-        card('All alarms', loaded(source, ({ alarms, isWhole }) => [
-            alarms.length > 0 ? alarmTable(alarms) : empty('There is no alarm. ', h('code', 'aws cloudwatch put-metric-alarm'), ' makes one.'),
-            !isWhole && note(`These are the first ${number(alarms.length)} by name. The overview has all that are in alarm.`),
+        heading('Alarms', { below: 'CloudWatch alarms, including those that scale services.' }),
+        card('All alarms', loaded(source, ({ alarms, isComplete }) => [
+            alarms.length > 0 ? alarmTable(alarms) : empty('There are no alarms. ', h('code', 'aws cloudwatch put-metric-alarm'), ' creates one.'),
+            !isComplete && note(`These are the first ${number(alarms.length)} by name. The overview lists those that are firing.`),
         ])),
     ];
 }

@@ -1,21 +1,21 @@
-// The backups that managers make by themselves.
+// The managers' scheduled backups.
 import { cais, send } from '../api/client.js';
 import { now } from '../api/manager.js';
 import { h } from '../ui/dom.js';
 import { ago, bytes, dateTime, duration } from '../ui/format.js';
 import { age, callout, card, empty, heading, loaded, table, tile } from '../ui/parts.js';
 
-const REST_MS = 10e3;
+const PAUSE_MS = 10e3;
 
 /** @type {(page: Page) => Source<Backups>} */
-export const watchBackups = page => page.watch(() => send(cais('ListBackups')), { restMs: () => REST_MS });
+export const watchBackups = page => page.watch(() => send(cais('ListBackups')), { pauseMs: () => PAUSE_MS });
 
 /** @param {Source<Backups>} source */
 export function backupTile({ value, error }) {
     const href = '#/backups';
 
     if (!value)
-        return tile('Newest backup', '–', error ? 'Not known' : '', { href });
+        return tile('Newest backup', '–', error ? 'Unknown' : '', { href });
     const made = value.lastSuccessAt ? ago(value.lastSuccessAt) : 'None';
     if (value.failure || value.copyFailure)
         return tile('Newest backup', made, value.failure ? 'The last one failed' : 'Its copy failed', { href, tone: 'bad' });
@@ -38,13 +38,13 @@ const failed = (what, failure) =>
 
 /** @param {Backups} value */
 const backupTable = ({ backups, schedule }) => backups.length === 0
-    ? empty(schedule ? 'The schedule has made none yet.'
-                     : ['There is none. Managers make backups with the setting ', h('code', 'backup-schedule'), '.'])
+    ? empty(schedule ? 'No scheduled backup has run yet.'
+                     : ['There are no backups. Schedule them with the manager setting ', h('code', 'backup-schedule'), '.'])
     : table('Backups', backups, each => `${each.manager} ${each.name}`, {
-        'Made': each => [h('span.name', dateTime(each.createdAt)), h('p.reason', each.name)],
-        'Kept': each => each.directory ? [each.manager, h('p.reason', each.directory)] : h('span.muted', 'Only the copy'),
+        'Created': each => [h('span.name', dateTime(each.createdAt)), h('p.reason', each.name)],
+        'Location': each => each.directory ? [each.manager, h('p.reason', each.directory)] : h('span.muted', 'Only the copy'),
         'Copy.wide': each => h('span.muted', each.copy ?? 'None'),
-        'Size.number': each => [bytes(each.bytes), each.enciphered && h('p.reason', 'enciphered')],
+        'Size.number': each => [bytes(each.bytes), each.enciphered && h('p.reason', 'encrypted')],
         'Age.wide.number': each => age(each.createdAt),
     });
 
@@ -53,12 +53,12 @@ export function backupsPage(page) {
     const source = watchBackups(page);
 
     return () => [
-        heading('Backups', { below: ['Of the managers’ state. ', h('code', 'cais restore'), ' makes a cluster of one.'] }),
+        heading('Backups', { below: ['Backups of the cluster’s state. ', h('code', 'cais restore'), ' creates a cluster from one.'] }),
         loaded(source, value => [
             failed('A backup failed', value.failure), failed('A copy failed', value.copyFailure),
             h('div.tiles', backupTile(source),
                 tile('Schedule', value.schedule ?? 'None', value.keep !== undefined && `Keeps ${value.keep}`),
-                tile('Newest copy', value.lastCopyAt ? ago(value.lastCopyAt) : 'None', value.copy ?? 'No target elsewhere')),
+                tile('Newest copy', value.lastCopyAt ? ago(value.lastCopyAt) : 'None', value.copy ?? 'No copy destination')),
             card('All backups', backupTable(value)),
         ]),
     ];

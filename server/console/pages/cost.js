@@ -38,7 +38,7 @@ function totals({ rows, currency }) {
 
     return h('div.tiles',
         tile('Cost', currency ? money(sum(rows, row => row.cost), currency) : '–',
-            !currency ? 'No prices are set' : rows.some(row => row.unpriced) ? 'Some of it has no price' : 'Of what was reserved'),
+            !currency ? 'No prices are set' : rows.some(row => row.unpriced) ? 'Some resources have no price' : 'For reserved resources'),
         tile('Task hours', number(sum(rows, row => row.taskHours)), 'From placement to stop'),
         tile('vCPU hours', number(cpu), usedShare(sum(rows, row => row.usedVcpuHours), cpu)),
         tile('GB hours', number(memory), usedShare(sum(rows, row => row.usedGbHours), memory)));
@@ -48,28 +48,28 @@ function totals({ rows, currency }) {
 function gaps({ periods, silentManagers }) {
     const missing = periods.reduce((total, period) => total + (period.missingSeconds ?? 0), 0);
 
-    return missing > 0 && callout('warn', `The managers have no records of ${duration(missing)} of this time.`,
-        silentManagers.length > 0 && ` These did not answer, and may have them: ${silentManagers.join(', ')}.`);
+    return missing > 0 && callout('warn', `The managers have no records for ${duration(missing)} of this period.`,
+        silentManagers.length > 0 && ` These managers did not respond, and may have them: ${silentManagers.join(', ')}.`);
 }
 
 /** @param {Cost} cost */
-const costTable = ({ rows, currency }) => rows.length === 0 ? empty('No task is on record for this time. A minute is there when it is over.') : [
+const costTable = ({ rows, currency }) => rows.length === 0 ? empty('No tasks are recorded for this period. Each minute is recorded when it ends.') : [
     table('Cost', rows.slice(0, ROWS_SHOWN), labelOf, {
-        'Of': rowName,
+        'Name': rowName,
         'Task hours.number': row => number(row.taskHours),
         'vCPU hours used.wide': row => usage(row.usedVcpuHours, row.vcpuHours),
         'GB hours used.wide': row => usage(row.usedGbHours, row.gbHours),
         'GPU hours.wide.number': rows.some(row => row.gpuHours > 0) && (row => number(row.gpuHours)),
         'Cost.number': Boolean(currency) && (row => money(row.cost ?? 0, currency)),
     }),
-    rows.length > ROWS_SHOWN && note(`These are ${ROWS_SHOWN} of ${number(rows.length)}. The CSV has all.`),
+    rows.length > ROWS_SHOWN && note(`These are ${ROWS_SHOWN} of ${number(rows.length)}. The CSV has all rows.`),
 ];
 
 /** @param {Cost} cost */
 const adviceTable = ({ advice, currency }) => advice.length === 0
-    ? empty('No task that was watched for a day reserves far more than it uses.')
+    ? empty('No task with a day of data reserves far more than it uses.')
     : table('Advice', advice, labelOf, {
-        'Of': rowName,
+        'Name': rowName,
         'CPU units': each => [`${number(each.cpu)} → ${number(each.advisedCpu)}`, h('p.reason', `peak ${number(each.peakCpu)}`)],
         'MiB': each => [`${number(each.memory)} → ${number(each.advisedMemory)}`, h('p.reason', `peak ${number(each.peakMemory)}`)],
         'Saves.number': Boolean(currency) && (each => money(each.saving ?? 0, currency)),
@@ -80,7 +80,7 @@ function priceTable({ prices, currency }) {
     /** @param {number | undefined} rate */
     const hourly = rate => rate === undefined ? '–' : money(rate, currency, 6);
 
-    return prices.length === 0 ? empty('There is none. ', h('code', 'cais cost prices set'), ' sets them.')
+    return prices.length === 0 ? empty('No prices are set. ', h('code', 'cais cost prices set'), ' sets them.')
         : table('Prices', prices, price => labelOf(price), {
             'For': price => price.launchType || price.zone || price.spot !== undefined ? labelOf(price) : 'All tasks',
             'vCPU.number': price => hourly(price.vcpuHour),
@@ -114,7 +114,7 @@ export function costPage(page) {
     }, { everyMs: EVERY_MS });
 
     return () => [
-        heading('Cost', { below: 'What tasks reserve and use, at your own prices. Days are those of UTC.', actions: [
+        heading('Cost', { below: 'What tasks reserve and use, at your own prices. Days are in UTC.', actions: [
             choice('Grouped by', GROUPS, groups, to => { groups = to; report.reload(); }),
             choice('Time shown', SPANS, span, to => { span = to; report.reload(); }),
         ] }),
@@ -122,9 +122,9 @@ export function costPage(page) {
             gaps(whole), totals(whole),
             card(`${whole.currency ? 'Cost' : 'Reserved vCPU hours'} by ${period}`,
                 chart.view(curves, amount => whole.currency ? money(amount, whole.currency) : number(amount)), null, 'chart'),
-            card('In all', costTable(whole),
+            card('Totals', costTable(whole),
                 h('button', { onclick: () => download('cais-cost.csv', csvOf(byPeriod, groupBy)) }, 'Download CSV')),
-            h('div.columns.even', card('Advice', adviceTable(whole)), card('Prices for an hour', loaded(prices, priceTable))),
+            h('div.columns.even', card('Advice', adviceTable(whole)), card('Hourly prices', loaded(prices, priceTable))),
         ]),
     ];
 }

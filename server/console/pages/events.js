@@ -1,4 +1,4 @@
-// What has happened lately.
+// Recent state changes.
 import { redraw } from '../ui/dom.js';
 import { card, choice, heading, loaded, search } from '../ui/parts.js';
 import { eventList, watchEvents } from '../views/event_list.js';
@@ -19,7 +19,7 @@ export function eventsPage(page) {
         [service, worker, id].join(' ').toLowerCase().includes(filter.text.toLowerCase());
 
     return () => [
-        heading('Events', { below: 'Changes of services, tasks and workers, as they happen.' }),
+        heading('Events', { below: 'Changes to services, tasks and workers, as they happen.' }),
         card(`The newest ${KEPT}`, loaded(events, all => eventList(all.filter(fits))), [
             search('Service, worker or id', text => narrow({ text })),
             choice('Kinds of events', KINDS, filter.kinds, kinds => narrow({ kinds })),

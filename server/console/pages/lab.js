@@ -1,11 +1,11 @@
-// A lab's faults, and what comes of them.
+// A lab's faults and their effects.
 import { readKinds, readTimeline } from '../api/lab.js';
 import { manager } from '../api/manager.js';
 import { Source } from '../live/page.js';
 import { h, redraw } from '../ui/dom.js';
 import { callout, card, choice, empty, heading, loaded } from '../ui/parts.js';
+import { faultsCard } from '../views/active_faults.js';
 import { killLeaderButton, linkCard, nodeBoard } from '../views/faults.js';
-import { ledgerCard } from '../views/ledger.js';
 import { timelineView } from '../views/timeline.js';
 
 const EVERY_MS = 400;
@@ -14,13 +14,13 @@ const SPANS = { '30 s': 30e3, '1 min': 60e3, '5 min': 300e3 };
 /** @type {(page: Page) => View} */
 export function labPage(page) {
     if (!manager.labPanel)
-        return () => [heading('Laboratory'), empty('This cluster is no lab. ', h('code', 'cais lab up'), ' starts one.')];
+        return () => [heading('Laboratory'), empty('This cluster is not a lab. ', h('code', 'cais lab up'), ' starts one.')];
     let spanMs = SPANS['1 min'];
     /** @type {Source<Timeline & {status: LabStatus}>} */
     const lab = new Source(() => readTimeline(lab.value), { everyMs: EVERY_MS });
     const kinds = new Source(readKinds, { everyMs: Infinity });
-    const injectCard = ledgerCard();
-    // The pulse waits for managers, which may be dead.
+    const injectCard = faultsCard();
+    // A separate timer, because the pulse waits for managers, which may be dead.
     const timer = setInterval(() => document.hidden || [lab, kinds].forEach(each => each.reloadIfDue()), EVERY_MS);
 
     page.onClose(() => clearInterval(timer));

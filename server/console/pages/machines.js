@@ -5,7 +5,7 @@ import { dateTime, duration, number } from '../ui/format.js';
 import { badge, card, empty, heading, loaded, meter, note, search, table } from '../ui/parts.js';
 import { isSilent, managerState, workerState } from '../ui/states.js';
 
-const SHOWN = 100; // Of each zone.
+const SHOWN = 100; // Workers per zone.
 
 /** @type {(part: number, whole: number) => VNode} */
 const share = (part, whole) =>
@@ -19,7 +19,7 @@ const managerTable = ({ managers }) => table('Managers', managers, manager => ma
     'Zone': manager => manager.zone,
     'Address.wide': manager => h('span.muted', manager.address),
     'Version.wide': manager => h('span.muted', manager.release),
-    'Certificate ends.wide': ({ certificateEndsAt: at }) => h('span.muted', at && dateTime(at).slice(0, 10)),
+    'Certificate expires.wide': ({ certificateEndsAt: at }) => h('span.muted', at && dateTime(at).slice(0, 10)),
     'Entries behind.wide.number': manager => number(manager.lag ?? 0),
 });
 
@@ -29,7 +29,7 @@ function workerTable(overview) {
     const matching = overZones(overview, zone => zone.matchingWorkers);
 
     if (rows.length === 0)
-        return empty('There is no such worker.');
+        return empty('No workers match.');
     return [table('Workers', rows, worker => worker.id, {
         'Worker': worker => [h('a.name', { href: `#/machines/${worker.id}` }, worker.name),
                              worker.impairment && h('p.reason', worker.impairment)],
@@ -40,7 +40,7 @@ function workerTable(overview) {
         'Memory reserved.wide': worker => share(worker.reservedMemory, worker.memory),
         'Tasks.number': worker => number(worker.runningTasks + worker.pendingTasks),
     }), matching > rows.length &&
-        note(`These are ${number(rows.length)} of ${number(matching)}. Type a part of a name to find the others.`)];
+        note(`These are ${number(rows.length)} of ${number(matching)}. Type part of a name to find the others.`)];
 }
 
 /** @type {(page: Page) => View} */
@@ -50,7 +50,7 @@ export function machinesPage(page) {
     const overview = watchOverview(page, () => ({ maxServices: 0, maxWorkers: SHOWN, match }));
 
     return () => [
-        heading('Machines', { below: 'Managers keep the state and decide. Workers run the tasks.' }),
+        heading('Machines', { below: 'Managers store the state and schedule tasks. Workers run the tasks.' }),
         card('Managers', managers.error ? empty(managers.error.message) : loaded(managers, managerTable),
             managers.value && h('span.muted', `Term ${number(managers.value.term)}`)),
         card('Workers', loaded(overview, workerTable), search('Find a worker', text => {

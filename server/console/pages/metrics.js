@@ -1,11 +1,11 @@
-// Any metric as a curve.
+// A chart of any metric.
 import { cloudwatch, send } from '../api/client.js';
 import { h, redraw } from '../ui/dom.js';
 import { number } from '../ui/format.js';
 import { metricChart, spanChoice } from '../ui/metric_chart.js';
 import { card, choice, empty, heading, loaded, note, search, table } from '../ui/parts.js';
 
-const PAGES_MAX = 4; // Of ListMetrics, with 500 each.
+const PAGES_MAX = 4; // Each page of ListMetrics has 500 metrics.
 const SHOWN = 100;
 const STATISTICS = { Average: 'Average', Maximum: 'Maximum', Sum: 'Sum' };
 
@@ -28,7 +28,7 @@ async function readMetrics(namespace) {
         metrics.push(...answer.Metrics);
         NextToken = answer.NextToken;
     } while (NextToken && ++pages < PAGES_MAX);
-    return { metrics: metrics.sort((a, b) => keyOf(a).localeCompare(keyOf(b))), isWhole: !NextToken };
+    return { metrics: metrics.sort((a, b) => keyOf(a).localeCompare(keyOf(b))), isComplete: !NextToken };
 }
 
 /** @type {(page: Page) => View} */
@@ -51,12 +51,12 @@ export function metricsPage(page) {
         chart.reload();
     }
 
-    /** @param {{metrics: Metric[], isWhole: boolean}} found */
-    function metricTable({ metrics, isWhole }) {
+    /** @param {{metrics: Metric[], isComplete: boolean}} found */
+    function metricTable({ metrics, isComplete }) {
         const fitting = metrics.filter(metric => words.every(word => keyOf(metric).toLowerCase().includes(word)));
 
         return [
-            fitting.length === 0 ? empty('There is no such metric. Those of a new cluster come after a minute.')
+            fitting.length === 0 ? empty('No metrics match. A new cluster’s metrics appear after a minute.')
                 : table('Metrics', fitting.slice(0, SHOWN), keyOf, {
                     'Metric': metric => h('button.link', {
                         'aria-pressed': String(Boolean(chosen && keyOf(chosen) === keyOf(metric))),
@@ -66,17 +66,17 @@ export function metricsPage(page) {
                     'Namespace.wide': metric => h('span.muted', metric.Namespace),
                 }),
             fitting.length > SHOWN && note(`These are ${SHOWN} of ${number(fitting.length)}.`),
-            !isWhole && note('There are more metrics than this page reads. Name a namespace.'),
+            !isComplete && note('There are more metrics than this page reads. Enter a namespace.'),
         ];
     }
 
     return () => [
-        heading('Metrics', { below: 'What Cais measures, and what programs put into CloudWatch.' }),
+        heading('Metrics', { below: 'What Cais measures, and what programs publish to CloudWatch.' }),
         chosen && card(chosen.MetricName, [note(dimensionsOf(chosen) || chosen.Namespace), chart.view()], [
             choice('Statistic', STATISTICS, statistic, to => { statistic = to; chart.reload(); }), spanChoice([chart]),
         ], 'chart'),
         card('All metrics', loaded(listed, metricTable), [
-            (namespace || listed.value?.isWhole === false) && search('Namespace', text => { namespace = text; listed.reload(); }),
+            (namespace || listed.value?.isComplete === false) && search('Namespace', text => { namespace = text; listed.reload(); }),
             search('Find a metric', text => { words = text.toLowerCase().split(/\s+/); redraw(); }),
         ]),
     ];

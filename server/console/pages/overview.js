@@ -10,7 +10,7 @@ import { zoneBoard } from '../views/zones.js';
 import { watchAlarms } from './alarms.js';
 import { backupTile, backupTrouble, watchBackups } from './backups.js';
 
-const SHOWN = 8; // Services, workers of a zone, and events.
+const SHOWN = 8; // Limit for services, for workers per zone, and for events.
 const TROUBLES_SHOWN = 5;
 
 /** @typedef {{tone: Tone, href: string, title: string, text?: string}} Trouble */
@@ -20,7 +20,7 @@ const serviceTroubles = ({ services }) => services
     .filter(({ condition }) => condition === 'FAILING' || condition === 'WAITING')
     .map(({ cluster, name, condition, reason }) => ({
         tone: CONDITIONS[condition][0], href: serviceHref(cluster, name), text: reason && eventText(reason),
-        title: condition === 'FAILING' ? `${name} is failing` : `${name} waits for room`,
+        title: condition === 'FAILING' ? `${name} is failing` : `${name} is waiting for capacity`,
     }));
 
 /** @type {(overview: Overview) => Trouble[]} */
@@ -63,7 +63,7 @@ function clusterTiles(overview) {
 /** @param {Source<Managers>} source */
 function managerTile({ value, error }) {
     if (!value || error)
-        return tile('Managers', '–', error ? 'Not known' : '', { href: '#/machines' });
+        return tile('Managers', '–', error ? 'Unknown' : '', { href: '#/machines' });
     const silent = value.managers.filter(isSilent).length;
     return tile('Managers', value.managers.length - silent, `${value.leader} leads${silent ? `, ${silent} silent` : ''}`,
         { href: '#/machines', tone: silent ? 'bad' : 'good' });

@@ -1,4 +1,4 @@
-// One service: how it is, and what can be done about it.
+// One service: its state and its actions.
 import { ecs, send } from '../api/client.js';
 import { watchOverview } from '../live/overview.js';
 import { h } from '../ui/dom.js';
@@ -14,7 +14,7 @@ import { readTasks, taskList } from '../views/task_list.js';
 
 const TABS = { '': 'Summary', 'logs': 'Logs', 'metrics': 'Metrics' };
 const EVENTS_SHOWN = 12;
-const REST_MS = 2000;
+const PAUSE_MS = 2000;
 
 /** @type {(message: string) => Tone} */
 function toneOf(message) {
@@ -26,20 +26,20 @@ function toneOf(message) {
 }
 
 /** @param {Service} service */
-const serviceEvents = ({ events }) => events.length === 0 ? empty('Nothing has happened.')
+const serviceEvents = ({ events }) => events.length === 0 ? empty('No events.')
     : h('ol.events', events.slice(0, EVENTS_SHOWN).map(({ createdAt, message }) =>
         eventRow(undefined, createdAt, toneOf(message), eventText(message))));
 
 /** @type {(summary: ServiceSummary, logsHref: string) => Child} */
 function diagnosis({ condition, reason }, logsHref) {
     if (condition === 'WAITING')
-        return callout('warn', h('strong', 'Tasks wait for room. '), eventText(reason ?? ''));
+        return callout('warn', h('strong', 'Tasks are waiting for capacity. '), eventText(reason ?? ''));
     return condition === 'FAILING' && callout('bad', h('strong', 'Tasks are failing. '), reason && `${eventText(reason)} `,
         h('a', { href: logsHref }, 'Read their logs'));
 }
 
 /**
- * What a failing task wrote is often the only clue, so the last that stopped are among them.
+ * A failing task's output is often the only clue, so the last stopped tasks are included.
  * @type {(cluster: string, service: string) => Promise<string[]>}
  */
 async function tasksToFollow(cluster, service) {
@@ -74,7 +74,7 @@ export function servicePage(page, cluster, name, tab = '') {
         };
     }
 
-    const body = tab === 'logs' ? logView(page, page.watch(() => tasksToFollow(cluster, name), { restMs: () => REST_MS }))
+    const body = tab === 'logs' ? logView(page, page.watch(() => tasksToFollow(cluster, name), { pauseMs: () => PAUSE_MS }))
         : tab === 'metrics' ? serviceMetrics(page, cluster, name) : summaryTab();
 
     return () => {
@@ -93,7 +93,7 @@ export function servicePage(page, cluster, name, tab = '') {
             }),
             summary && diagnosis(summary, `${href}/logs`),
             pauseOf(rollouts.value?.[0]) && callout('warn', h('strong', 'The deployment has paused. '),
-                'It waits for somebody to continue it.'),
+                'It is waiting for someone to continue it.'),
             h('nav.tabs', { 'aria-label': 'Views of the service' }, Object.entries(TABS).map(([path, title]) =>
                 h('a', { href: `${href}/${path}`, 'aria-current': path === tab && 'page' }, title))),
             loaded(described, value => value ? body(value) : empty('There is no such service.')),

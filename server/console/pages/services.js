@@ -12,11 +12,11 @@ export function servicesPage(page) {
     const overview = watchOverview(page, () => ({ maxServices: SHOWN, maxWorkers: 0, match }));
 
     return () => [
-        heading('Services', { below: 'Of all clusters, with those in trouble first.' }),
+        heading('Services', { below: 'Services of all clusters, with those in trouble first.' }),
         card('All services', loaded(overview, ({ services, matchingServices, serviceCount }) => [
-            services.length === 0 && serviceCount > 0 ? empty('No service has this in its name.') : serviceTable(services),
+            services.length === 0 && serviceCount > 0 ? empty('No services match.') : serviceTable(services),
             matchingServices > services.length &&
-                note(`These are ${SHOWN} of ${number(matchingServices)}. Type a part of a name to find the others.`),
+                note(`These are ${SHOWN} of ${number(matchingServices)}. Type part of a name to find the others.`),
         ]), search('Find a service', text => {
             match = text;
             overview.reload();

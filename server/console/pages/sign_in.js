@@ -1,4 +1,4 @@
-// Asks for an access key, or says why it cannot.
+// Asks for an access key, or explains why sign-in is not possible.
 import { ApiError, cais, send, useSigner } from '../api/client.js';
 import { storeKey } from '../api/keys.js';
 import { manager, now } from '../api/manager.js';
@@ -20,7 +20,7 @@ const pasted = typed => String(typed ?? '').trim().replace(/^(export\s+)?AWS_\w+
 /** @param {Error} error */
 function explain(error) {
     if (error instanceof ApiError && error.type === 'InvalidSignatureException' && /does not match/.test(error.message))
-        return 'That is not the secret of this key. If it is, a proxy on the way changes the header Host.';
+        return 'The secret does not match this key. If it is correct, a proxy is changing the Host header.';
     return error.message;
 }
 
@@ -56,7 +56,7 @@ export function showSignIn(reason, enter) {
 
     document.title = 'Sign in · Cais';
     mount(() => entrance('Sign in to Cais',
-        h('p.muted', 'Use an access key. On a manager’s machine, ', h('code', 'cais keys create NAME'), ' makes one.'),
+        h('p.muted', 'Use an access key. On a manager’s machine, ', h('code', 'cais keys create NAME'), ' creates one.'),
         h('form', { onsubmit: submit },
             field('Access key ID', h('input', { name: 'id', required: true, autofocus: true, autocomplete: 'username', spellcheck: 'false' })),
             field('Secret access key', h('input', { name: 'secret', type: 'password', required: true, autocomplete: 'current-password' })),
@@ -64,8 +64,8 @@ export function showSignIn(reason, enter) {
                 field('Session token', h('input', { name: 'token', type: 'password', autocomplete: 'off' }))),
             h('div', { role: 'alert' }, problem && callout('bad', problem)),
             h('button.primary', 'Sign in'),
-            manager.anyKey && h('button', { type: 'button', onclick: () => enter(null) }, 'Go on without a key')),
-        h('p.muted.small', 'The secret is not sent, and not kept. Your browser signs requests for twelve hours.')));
+            manager.anyKey && h('button', { type: 'button', onclick: () => enter(null) }, 'Continue without a key')),
+        h('p.muted.small', 'The secret is neither sent nor stored. Your browser signs requests for twelve hours.')));
 }
 
 export function showInsecure() {
@@ -73,11 +73,11 @@ export function showInsecure() {
 
     document.title = 'HTTPS is needed · Cais';
     mount(() => entrance('The console needs HTTPS',
-        h('p', 'Anybody on the way could change this page and take your key. Managers speak HTTPS at the same port:'),
+        h('p', 'Anyone on the network could modify this page and steal your key. Managers serve HTTPS on the same port:'),
         h('p', h('a', { href: secure }, secure)),
-        h('p.muted', 'Your browser has to trust the cluster’s authority. Import ', h('code', 'identity/ca.pem'),
-            ' from the directory of any manager, or give the managers a certificate that it knows, with ',
-            h('code', '--api-certificate'), '. ', h('code', '--api-names'), ' adds names to their own.'),
-        h('p.muted', 'A tunnel does too: ', h('code', `ssh -L 4510:localhost:${location.port || 80} ${location.hostname}`),
-            ', and then http://localhost:4510/console.')));
+        h('p.muted', 'Your browser must trust the cluster’s certificate authority. Import ', h('code', 'identity/ca.pem'),
+            ' from the directory of any manager, or runCommand the managers a certificate that it trusts, with ',
+            h('code', '--api-certificate'), '. ', h('code', '--api-names'), ' adds host names to their own certificate.'),
+        h('p.muted', 'An SSH tunnel also works: ', h('code', `ssh -L 4510:localhost:${location.port || 80} ${location.hostname}`),
+            ', and then open http://localhost:4510/console.')));
 }

@@ -9,7 +9,7 @@ import { logView } from '../views/log_view.js';
 import { readTasks } from '../views/task_list.js';
 
 /** @type {Record<string, string>} */
-const DEPENDENCIES = { START: 'has started', COMPLETE: 'has ended', SUCCESS: 'has ended well', HEALTHY: 'is healthy' };
+const DEPENDENCIES = { START: 'has started', COMPLETE: 'has exited', SUCCESS: 'has exited successfully', HEALTHY: 'is healthy' };
 
 /** @type {(task: Task, definitions: ContainerDefinition[]) => string[]} */
 const dependenciesOf = (task, definitions) => definitions
@@ -20,19 +20,19 @@ const dependenciesOf = (task, definitions) => definitions
 /**
  * @param {Task} task
  * @param {ContainerDefinition[]} definitions
- * @returns {string | null} What has to happen before it goes on.
+ * @returns {string | null} What the task is waiting for.
  */
 function awaited(task, definitions) {
     if (task.lastStatus === 'STOPPED')
         return null;
     if (task.desiredStatus === 'STOPPED')
-        return task.lastStatus === 'DEACTIVATING' ? 'It waits for its last requests to end.' : 'It waits for its containers to end.';
+        return task.lastStatus === 'DEACTIVATING' ? 'Waiting for its last requests to finish.' : 'Waiting for its containers to exit.';
     if (task.lastStatus === 'RUNNING')
         return null;
     if (task.pullStartedAt && !task.pullStoppedAt)
-        return 'It waits for its images to be pulled.';
+        return 'Waiting for its images to be pulled.';
     return dependenciesOf(task, definitions).join(' ') ||
-        'It waits for its worker, which gets its images, network and volumes ready.';
+        'Waiting for its worker to prepare its images, network and volumes.';
 }
 
 /** @param {Container} container */
@@ -49,12 +49,12 @@ const containerTable = containers => table('Containers', containers, each => eac
     'Exit code.number': containers.some(each => each.exitCode !== undefined) && (each => each.exitCode),
 });
 
-/** @type {(cluster: string, task: Task, place?: TaskSummary) => VNode} */
-const taskFacts = (cluster, task, place) => facts([
+/** @type {(cluster: string, task: Task, summary?: TaskSummary) => VNode} */
+const taskFacts = (cluster, task, summary) => facts([
     ['Id', h('span.id', nameIn(task.taskArn))],
     ['Service or group', groupLink(cluster, task.group)],
     ['Task definition', nameIn(task.taskDefinitionArn)],
-    ['Worker', place?.worker && [h('a', { href: `#/machines/${place.workerId}` }, place.worker), `, ${place.zone}`]],
+    ['Worker', summary?.worker && [h('a', { href: `#/machines/${summary.workerId}` }, summary.worker), `, ${summary.zone}`]],
     ['Reserves', [task.cpu && `${task.cpu} CPU units`, task.memory && `${task.memory} MiB`].filter(Boolean).join(', ')],
     ['Health', task.healthStatus !== 'UNKNOWN' && task.healthStatus && sentenceCase(task.healthStatus)],
     ['Created', age(task.createdAt)], ['Started', age(task.startedAt)], ['Stopped', age(task.stoppedAt)],
@@ -63,19 +63,19 @@ const taskFacts = (cluster, task, place) => facts([
 /** @type {(cluster: string, id: string, task: Task) => Child} */
 const stopButton = (cluster, id, task) => task.desiredStatus !== 'STOPPED' &&
     actionButton(ecs('StopTask', { cluster, task: id, reason: 'Stopped in the console' }), {
-        verb: 'Stop', title: `Stop task ${shortId(id)}?`, hurts: true, done: 'The task is stopping.',
-        text: task.group.startsWith('service:') ? 'Its service starts another one.' : 'Nothing starts it again.',
+        label: 'Stop', title: `Stop task ${shortId(id)}?`, isDestructive: true, done: 'The task is stopping.',
+        text: task.group.startsWith('service:') ? 'Its service starts another one.' : 'It will not be restarted.',
     });
 
 /** @type {(page: Page, cluster: string, id: string) => View} */
 export function taskPage(page, cluster, id) {
     /** @type {TaskSummary | undefined} */
-    let place;
-    let soughtAt = ''; // Its status when its place was last sought, which may take a look at all tasks.
+    let summary;
+    let lookupStatus = ''; // The task's status at the last lookup of its worker, which may scan all tasks.
     /** @type {ContainerDefinition[] | undefined} */
     let definitions;
 
-    /** A key may be refused the rest, and still see the task. @returns {Promise<Task | null>} */
+    /** A key that is denied the other calls still sees the task. @returns {Promise<Task | null>} */
     async function read() {
         /** @type {{tasks: Task[]}} */
         const { tasks: [task] } = await send(ecs('DescribeTasks', { cluster, tasks: [id] }));
@@ -84,9 +84,9 @@ export function taskPage(page, cluster, id) {
             return null;
         definitions ??= await send(ecs('DescribeTaskDefinition', { taskDefinition: task.taskDefinitionArn }))
             .then(answer => answer.taskDefinition.containerDefinitions, () => []);
-        if (!place?.worker && soughtAt !== task.lastStatus) {
-            soughtAt = task.lastStatus;
-            place = await readTasks({ match: id, stopped: soughtAt === 'STOPPED' }, 1).then(({ tasks }) => tasks[0], () => undefined);
+        if (!summary?.worker && lookupStatus !== task.lastStatus) {
+            lookupStatus = task.lastStatus;
+            summary = await readTasks({ match: id, stopped: lookupStatus === 'STOPPED' }, 1).then(({ tasks }) => tasks[0], () => undefined);
         }
         return task;
     }
@@ -105,8 +105,8 @@ export function taskPage(page, cluster, id) {
             waits && callout('busy', waits),
             task?.stoppedReason && callout('idle', h('strong', 'Why it was stopped: '), task.stoppedReason),
             loaded(source, value => value
-                ? [card('Details', taskFacts(cluster, value, place)), card('Containers', containerTable(value.containers))]
-                : empty('The managers know no such task. They forget one an hour after it has stopped.')),
+                ? [card('Details', taskFacts(cluster, value, summary)), card('Containers', containerTable(value.containers))]
+                : empty('There is no such task. Stopped tasks are removed after an hour.')),
             logs(),
         ];
     };

@@ -6,5 +6,5 @@ import { taskList } from '../views/task_list.js';
 export function tasksPage(page) {
     const list = taskList(page, {}, 50);
 
-    return () => [heading('Tasks', { below: 'Of all clusters, newest first. Stopped ones are kept for an hour.' }), list()];
+    return () => [heading('Tasks', { below: 'Tasks of all clusters, newest first. Stopped tasks are kept for an hour.' }), list()];
 }

@@ -12,10 +12,10 @@ import { taskList } from '../views/task_list.js';
 function drainButton({ id, name, status, runningTasks }) {
     if (status === 'DRAINING')
         return actionButton(cais('ActivateWorker', { name: id }), {
-            verb: 'Activate', title: `Activate ${name}?`, text: 'The worker gets tasks again.', done: `${name} is active.`,
+            label: 'Activate', title: `Activate ${name}?`, text: 'The worker gets tasks again.', done: `${name} is active.`,
         });
     return actionButton(cais('DrainWorker', { name: id }), {
-        verb: 'Drain', title: `Drain ${name}?`, hurts: true, done: `${name} is draining.`,
+        label: 'Drain', title: `Drain ${name}?`, isDestructive: true, done: `${name} is draining.`,
         text: `The worker runs ${counted(runningTasks, 'task')}, and gets no new ones until you activate it. Each task ` +
             'of a service is replaced on another worker, and then stopped. Standalone tasks stay.',
     });
@@ -23,7 +23,7 @@ function drainButton({ id, name, status, runningTasks }) {
 
 /** @type {(worker: WorkerSummary, zone: string) => Child} */
 const summary = (worker, zone) => [
-    !worker.connected && callout('bad', 'The managers do not hear from this worker. Its services’ tasks run elsewhere, if there is room.'),
+    !worker.connected && callout('bad', 'This worker is not responding. Its services’ tasks are replaced elsewhere, if there is capacity.'),
     worker.impairment && callout('warn', worker.impairment),
     h('div.tiles',
         tile('Zone', zone, [`Cluster ${worker.cluster}`, worker.capacityProvider && `, pool ${worker.capacityProvider}`]),

@@ -1,4 +1,4 @@
-// Buttons that change something. Each is shown only to a key that may press it, and asks first.
+// Buttons that change something. Each is shown only to a key that may use it, and asks for confirmation.
 import { ApiError, send } from '../api/client.js';
 import { noteChange } from '../live/pulse.js';
 import { may } from '../live/rights.js';
@@ -9,17 +9,17 @@ import { notify } from './notice.js';
  * @typedef {object} Question
  * @property {string} title
  * @property {Child} text What will happen.
- * @property {string} verb On the button that does it.
- * @property {boolean} [hurts]
+ * @property {string} label The label of the confirming button.
+ * @property {boolean} [isDestructive]
  * @property {Child} [fields]
- * @property {(form: FormData) => Promise<string>} act Gives what to tell afterwards.
+ * @property {(form: FormData) => Promise<string>} act Returns the message to show afterwards.
  */
 
 /**
  * The dialog stays open, with the reason, if the action is refused.
  * @param {Question} question
  */
-export function ask({ title, text, verb, hurts, fields, act }) {
+export function ask({ title, text, label, isDestructive, fields, act }) {
     const dialog = document.body.appendChild(document.createElement('dialog'));
     let problem = '', isBusy = false;
 
@@ -36,7 +36,7 @@ export function ask({ title, text, verb, hurts, fields, act }) {
         } catch (error) {
             problem = /** @type {Error} */ (error).message;
             if (error instanceof ApiError && error.type === 'NoAnswer')
-                problem += ' It may have been done all the same.';
+                problem += ' The change may still have been made.';
             if (!dialog.open)
                 notify(problem, 'bad');
         }
@@ -50,7 +50,7 @@ export function ask({ title, text, verb, hurts, fields, act }) {
         h('div', { role: 'alert' }, problem && h('p.callout.bad', problem)),
         h('div.actions',
             h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel'),
-            h(hurts ? 'button.danger' : 'button.primary', { 'aria-disabled': isBusy && 'true' }, verb))));
+            h(isDestructive ? 'button.danger' : 'button.primary', { 'aria-disabled': isBusy && 'true' }, label))));
 
     dialog.setAttribute('aria-labelledby', 'question');
     dialog.onclose = () => dialog.remove();
@@ -62,9 +62,9 @@ export function ask({ title, text, verb, hurts, fields, act }) {
 export const field = (label, control) => h('label.field', label, control);
 
 /**
- * A button that opens a dialog of its own.
+ * A button that opens a custom dialog.
  * @param {string} label
- * @param {Call} call Like the one that it will make, for the question whether the key may.
+ * @param {Call} call A call like the one that it will make, for the permission check.
  * @param {() => void} open
  * @param {string} [name] For screen readers, if a page has several with this label.
  */
@@ -72,9 +72,9 @@ export const allowedButton = (label, call, open, name) =>
     may(call) && h('button', { onclick: open, 'aria-label': name }, label);
 
 /**
- * A button that asks, and then makes this call.
+ * A button that asks for confirmation, and then makes this call.
  * @param {Call} call
  * @param {Omit<Question, 'act'> & {done: string, name?: string}} question
  */
-export const actionButton = (call, question) => allowedButton(question.verb, call,
+export const actionButton = (call, question) => allowedButton(question.label, call,
     () => ask({ ...question, act: () => send(call).then(() => question.done) }), question.name);

@@ -7,16 +7,16 @@ import { dateTime, number } from './format.js';
  * @property {string[]} labels
  * @property {(number | null)[][]} rows Each has a time in milliseconds, and a value for each label.
  * @property {[number, number]} window The times at both ends.
- * @property {boolean} [steps] Values hold until the next one.
+ * @property {boolean} [steps] Each value lasts until the next one.
  * @property {boolean} [stacked]
  */
 
-export const COLOURS = 8; // style/tokens.css has so many.
+export const COLOURS = 8; // The number of series colours in style/tokens.css.
 
 /** @type {Promise<void> | undefined} */
 let loading;
 
-// The library writes its labels through innerHTML, which this policy allows for plain text alone.
+// The library writes its labels through innerHTML, which this policy allows only for plain text.
 // Its legend is markup with inline styles, so the console draws its own.
 async function loadLibrary() {
     globalThis.trustedTypes?.createPolicy('default', {
@@ -27,7 +27,7 @@ async function loadLibrary() {
 }
 
 /**
- * A canvas knows nothing of style sheets.
+ * Resolve a CSS colour variable, because a canvas cannot use style sheets.
  * @type {(element: HTMLElement, name: string) => string}
  */
 function colour(element, name) {
@@ -73,7 +73,7 @@ export class Chart {
             axes: { x: { drawGrid: false, pixelsPerLabel: 80 },
                     y: { axisLabelWidth: 50, axisLabelFormatter: axisNumber } },
             interactionModel: {},
-            highlightCallback: (/** @type {any[]} */ ...told) => this.#point(told[3]),
+            highlightCallback: (/** @type {any[]} */ ...args) => this.#point(args[3]),
             unhighlightCallback: () => this.#point(undefined),
         };
     }
@@ -92,7 +92,7 @@ export class Chart {
     }
 
     /**
-     * @param {Curves} curves It is plotted again when this is another object.
+     * @param {Curves} curves The chart is redrawn when this is a different object.
      * @param {(value: number) => string} format
      */
     view(curves, format = number) {
@@ -100,7 +100,7 @@ export class Chart {
         const row = rows[this.#pointed ?? -1] ?? rows.filter(each => each.slice(1).some(value => value !== null)).at(-1);
 
         if (!row)
-            return h('p.empty.no-curve', 'There are no samples of this time.');
+            return h('p.empty.no-curve', 'There are no samples for this period.');
         return h('div.chart',
             h('div.plot', { foreign: true, 'aria-hidden': 'true',
                             after: (/** @type {HTMLElement} */ element) => this.#plot(element, curves) }),

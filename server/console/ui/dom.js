@@ -1,5 +1,5 @@
 // Views are functions that return trees made by h(). After each change the tree is compared with
-// the document, so that focus, selection and scrolling stay.
+// the document, so that focus, selection and scroll position are preserved.
 //
 // Text only ever becomes a text node or an attribute's value. Nothing here parses markup.
 
@@ -18,9 +18,9 @@ const flatten = children => children.flatMap(child => {
 });
 
 /**
- * Beside HTML's attributes there are `key`, which identifies an element among its siblings;
+ * Besides HTML's attributes there are `key`, which identifies an element among its siblings;
  * `onclick` and the like; `style`, an object; and `after`, which is called with the element when it
- * has been drawn. What is in an element with `foreign` is left alone.
+ * has been drawn. The children of an element with `foreign` are left alone.
  * @param {string} selector A tag and classes: "p.note.bad".
  * @param {...(Child | Record<string, unknown>)} rest Attributes may come before the children.
  * @returns {VNode}
@@ -75,7 +75,7 @@ function create(parent, child) {
 }
 
 /**
- * Make an element's children what these say. Those without a key are matched in their order.
+ * Update an element's children to match `content`. Those without a key are matched in order.
  * @param {Element} parent
  * @param {Child} content
  */
@@ -114,7 +114,7 @@ let mounted = () => null;
 /** @type {Promise<void> | null} */
 let drawing = null;
 
-/** Draw the mounted view again, once for all who ask at the same time. */
+/** Redraw the mounted view. Simultaneous calls share one redraw. */
 export function redraw() {
     return drawing ??= Promise.resolve().then(() => {
         drawing = null;
@@ -122,7 +122,7 @@ export function redraw() {
     });
 }
 
-/** @param {View} view Is the whole page from now on. */
+/** @param {View} view The view of the whole page from now on. */
 export function mount(view) {
     mounted = view;
     redraw();

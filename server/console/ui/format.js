@@ -1,4 +1,4 @@
-// Numbers, times and names as people read them.
+// Formats numbers, times and names for display.
 import { now } from '../api/manager.js';
 
 /**
@@ -30,7 +30,7 @@ export function duration(seconds) {
     return whole < 48 * 3600 ? `${Math.floor(whole / 3600)} h` : `${Math.floor(whole / 86400)} days`;
 }
 
-/** @param {number} at Seconds since the epoch, as all times here. */
+/** @param {number} at Seconds since the epoch, like all times here. */
 export const ago = at => `${duration(now() / 1000 - at)} ago`;
 
 /** @param {number} at In the browser's time zone: "2026-12-24 08:00:00". */
@@ -53,10 +53,10 @@ export const sentenceCase = word => word[0].toUpperCase() + word.slice(1).toLowe
 /** @param {string} arn */
 export const nameIn = arn => arn.slice(arn.lastIndexOf('/') + 1);
 
-/** @param {string} id Ids begin with their time, so it is their ends that differ. */
+/** @param {string} id Ids start with a timestamp, so they differ at the end. */
 export const shortId = id => id.slice(-8);
 
-/** @param {string} message A service's event, without what each of them has. */
+/** @param {string} message A service event. The boilerplate that all events share is removed. */
 export function eventText(message) {
     const text = message.replace(/^\(service [^)]*\) /, '').replace(/ For more information, see .*/, '')
         .replace(/ because no container instance met all of its requirements\. Reason:/, '.')

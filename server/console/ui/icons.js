@@ -1,4 +1,4 @@
-// Icons, as paths on a grid of 20 by 20. They only adorn words.
+// Icons, as paths on a grid of 20 by 20. They are purely decorative.
 import { h } from './dom.js';
 
 /** @type {Record<string, string>} */

@@ -18,7 +18,7 @@ const SPANS = {
     '7 days': { seconds: 7 * 86400, period: 3600 },
 };
 
-let span = SPANS['1 h']; // All charts show the same time.
+let span = SPANS['1 h']; // All charts show the same time span.
 
 /** @type {(series: Series[]) => Promise<import('./chart.js').Curves>} */
 async function readCurves(series) {

@@ -1,4 +1,4 @@
-// Tells for some seconds what has come of an action.
+// Shows the result of an action for a few seconds.
 import { h, redraw } from './dom.js';
 
 const SHOWN_MS = 6000;

@@ -1,4 +1,4 @@
-// What pages are built of.
+// The components of pages.
 import { h } from './dom.js';
 import { ago, dateTime } from './format.js';
 
@@ -34,7 +34,7 @@ export const tile = (label, value, below, { href, tone } = {}) =>
         h('span.below', tone && h(`span.dot.${tone}`), below));
 
 /**
- * A bar that repeats what words beside it say.
+ * A bar that illustrates the text next to it.
  * @type {(whole: number, ...parts: [number, Tone][]) => VNode}
  */
 export const meter = (whole, ...parts) =>
@@ -46,7 +46,7 @@ export const facts = pairs =>
     h('dl.facts', pairs.map(([name, value]) => (value || value === 0) && h('div', h('dt', name), h('dd', value))));
 
 /**
- * A column's name may end with classes: ".number" for figures, ".wide" if narrow screens do without.
+ * A column's name may end with classes: ".number" for figures, ".wide" to hide it on narrow screens.
  * @template T
  * @param {string} label
  * @param {T[]} rows
@@ -67,7 +67,7 @@ export function table(label, rows, keyOf, columns) {
 }
 
 /**
- * A source's value as `view` shows it, or why there is none.
+ * Render a source's value with `view`, or show why it has none.
  * @template T
  * @param {Source<T>} source
  * @param {(value: T) => Child} view
@@ -88,7 +88,7 @@ export const search = (label, typed) => h('input', {
 });
 
 /**
- * Buttons of which one is pressed.
+ * A group of buttons of which exactly one is selected.
  * @template T
  * @param {string} label
  * @param {Record<string, T>} options

@@ -1,4 +1,4 @@
-// The words and colours of states, the same on every page.
+// The labels and colours of states, the same on every page.
 import { sentenceCase } from './format.js';
 
 /** @typedef {[Tone, string]} State */
@@ -39,7 +39,7 @@ export function managerState(manager) {
         return ['bad', 'Silent'];
     if (manager.diskFull)
         return ['warn', 'Disk full'];
-    return manager.leader ? ['busy', 'Leader'] : ['idle', manager.role === 'voter' ? 'Voter' : 'Stand-by'];
+    return manager.leader ? ['busy', 'Leader'] : ['idle', manager.role === 'voter' ? 'Voter' : 'Standby'];
 }
 
 /** @type {(zone: ZoneSummary) => State} */

@@ -1,4 +1,4 @@
-// Light or dark colours: as the system has them, unless the user chooses.
+// The light or dark theme, which follows the system unless the user chooses one.
 import { redraw } from './dom.js';
 
 const SETTING = 'cais.theme';

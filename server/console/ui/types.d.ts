@@ -1,4 +1,4 @@
-// What views are made of (dom.js).
+// The types of views (dom.js).
 
 interface VNode { tag: string; attributes: Record<string, any>; children: (VNode | string)[] }
 type Child = VNode | string | number | boolean | null | undefined | Child[];
@@ -8,7 +8,7 @@ type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'idle';
 type Page = import('../live/page.js').Page;
 type Source<T> = import('../live/page.js').Source<T>;
 
-/** What the console uses of the chart library. */
+/** The part of the chart library that the console uses. */
 declare class Dygraph {
     static PLUGINS: unknown[];
     static Plugins: { Legend: unknown };

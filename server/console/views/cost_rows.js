@@ -1,9 +1,9 @@
-// Reads the rows of GetCost, and makes curves and CSV of them.
+// Reads the rows of GetCost, and turns them into curves and CSV.
 import { cais, send } from '../api/client.js';
 import { COLOURS } from '../ui/chart.js';
 
 /**
- * All periods of a range, however many answers they take.
+ * Read all periods of a range, across as many responses as needed.
  * @type {(request: object) => Promise<Cost>}
  */
 export async function readPeriods(request) {
@@ -28,13 +28,13 @@ export const labelOf = ({ cluster, service, family, launchType, spot, zone }) =>
 ].filter(Boolean).join(' / ') || cluster || 'No zone';
 
 /**
- * What a row weighs: its cost, or without prices what it reserves.
+ * Return a row's cost or, without prices, its reserved vCPU hours.
  * @param {CostRow} row
  */
 export const amountOf = row => row.cost ?? row.vcpuHours;
 
 /**
- * A curve for each of the largest groups, and one for the rest. Each period holds until the next.
+ * A curve for each of the largest groups, and one for the rest. Each period's value lasts until the next.
  * @type {(whole: Cost, byPeriod: Cost) => import('../ui/chart.js').Curves}
  */
 export function curvesOf(whole, { periods, rows, since, until }) {
@@ -55,7 +55,7 @@ export function curvesOf(whole, { periods, rows, since, until }) {
 }
 
 /**
- * RFC 4180. An apostrophe keeps spreadsheets from taking a name for a formula.
+ * RFC 4180. An apostrophe keeps spreadsheets from evaluating a name as a formula.
  * @param {unknown} value
  */
 function csvField(value) {

@@ -1,4 +1,4 @@
-// The log of state changes, as `cais events` has it.
+// The log of state changes, as `cais events` shows it.
 import { cais, send } from '../api/client.js';
 import { h } from '../ui/dom.js';
 import { clockTime, dateTime, shortId } from '../ui/format.js';
@@ -7,10 +7,10 @@ import { empty, serviceHref } from '../ui/parts.js';
 /** @type {Record<string, [Tone, string]>} */
 const NAMED = {
     SERVICE_STEADY_STATE: ['good', 'has reached a steady state'],
-    SERVICE_TASK_PLACEMENT_FAILURE: ['warn', 'has no place for a task'],
+    SERVICE_TASK_PLACEMENT_FAILURE: ['warn', 'cannot place a task'],
     SERVICE_TASK_START_IMPAIRED: ['bad', 'keeps failing to start tasks'],
-    SERVICE_DESIRED_COUNT_UPDATED: ['idle', 'has another desired count'],
-    SERVICE_DEPLOYMENT_IN_PROGRESS: ['busy', 'has begun a deployment'],
+    SERVICE_DESIRED_COUNT_UPDATED: ['idle', 'has a new desired count'],
+    SERVICE_DEPLOYMENT_IN_PROGRESS: ['busy', 'has started a deployment'],
     SERVICE_DEPLOYMENT_COMPLETED: ['good', 'has completed a deployment'],
     SERVICE_DEPLOYMENT_FAILED: ['bad', 'has a failed deployment'],
 };
@@ -26,7 +26,7 @@ export function watchEvents(page, count) {
 
     return page.watch(async () => {
         const after = known[0]?.number ?? 0;
-        /** @type {number} How many are new; below 0 if the cluster was restored. */
+        /** @type {number} The number of new events; negative if the cluster was restored. */
         const fresh = after > 0 ? (await send(cais('ListEvents', { latest: 0 }))).last - after : count;
 
         if (fresh < 0 || fresh >= count)
@@ -34,11 +34,11 @@ export function watchEvents(page, count) {
         else if (fresh > 0)
             known = [...(await send(cais('ListEvents', { after }))).events.reverse(), ...known].slice(0, count);
         return known;
-    }, { restMs: () => count * 5 });
+    }, { pauseMs: () => count * 5 });
 }
 
 /** @type {(event: StateChange) => [Tone, ...Child[]]} */
-function told({ kind, cluster, service, id = '', worker, eventName = '', ...event }) {
+function describe({ kind, cluster, service, id = '', worker, eventName = '', ...event }) {
     const serviceLink = service && h('a', { href: serviceHref(cluster, service) }, service);
 
     if (kind === 'instance') {
@@ -52,7 +52,7 @@ function told({ kind, cluster, service, id = '', worker, eventName = '', ...even
 
         return [event.lastStatus === 'RUNNING' && !stops ? 'good' : 'idle',
                 'Task ', h('a.id', { href: `#/tasks/${cluster}/${id}` }, shortId(id)), service && [' of ', serviceLink],
-                stops ? ' is to stop' : ` is ${String(event.lastStatus).toLowerCase()}`];
+                stops ? ' is stopping' : ` is ${String(event.lastStatus).toLowerCase()}`];
     }
     const [tone, text] = NAMED[eventName] ?? ['idle', eventName];
     return [tone, serviceLink, ` ${text}`];
@@ -63,9 +63,9 @@ export const eventRow = (key, at, tone, text) =>
     h('li', { key }, h('time', { title: dateTime(at) }, clockTime(at)), h(`span.dot.${tone}`), h('span', text));
 
 /** @param {StateChange[]} events */
-export const eventList = events => events.length === 0 ? empty('Nothing has happened.')
+export const eventList = events => events.length === 0 ? empty('No events.')
     : h('ol.events', events.map(event => {
-        const [tone, ...text] = told(event);
+        const [tone, ...text] = describe(event);
 
         return eventRow(event.number, event.time, tone, text);
     }));

@@ -1,4 +1,4 @@
-// What tasks write, as it comes.
+// A live view of tasks' output.
 import { LogFollower } from '../live/log_follower.js';
 import { h, redraw } from '../ui/dom.js';
 import { shortId } from '../ui/format.js';
@@ -14,7 +14,7 @@ const AT_END_PX = 30;
  */
 export function logView(page, tasks) {
     const follower = new LogFollower();
-    let follows = true, isAtEnd = true, text = '', isBegun = false;
+    let follows = true, isAtEnd = true, text = '', isStarted = false;
     const source = page.watch(async () => follows && tasks.value && await follower.read(tasks.value) || follower,
         { everyMs: 2000 });
 
@@ -35,7 +35,7 @@ export function logView(page, tasks) {
         const namesContainers = new Set(lines.map(line => line.container)).size > 1;
 
         if (lines.length === 0)
-            return empty(text ? 'No line has this.' : ids.length > 0 ? 'Nothing has been written yet.' : 'There is no task.');
+            return empty(text ? 'No lines match.' : ids.length > 0 ? 'Nothing has been written yet.' : 'There are no tasks.');
         return h('div.log', { tabindex: 0, role: 'group', 'aria-label': 'Lines', onscroll: scrolled, after: stayAtEnd },
             lines.map(line => h(line.isError ? 'p.error' : 'p', { key: line.number },
                 ids.length > 1 && h('span.from', h(`span.swatch.series-${line.order % COLOURS}`), shortId(line.task)),
@@ -43,14 +43,14 @@ export function logView(page, tasks) {
     }
 
     return () => card('Logs', loaded(tasks, ids => {
-        if (!isBegun) {
-            isBegun = true;
+        if (!isStarted) {
+            isStarted = true;
             source.reload();
         }
         return source.error && (source.isDenied || follower.lines.length === 0) ? empty(source.error.message)
             : [lineList(ids), ids.map(id => follower.problemOf(id) && note(`Task ${shortId(id)}: ${follower.problemOf(id)}.`))];
     }), [
-        search('Find in the lines', typed => {
+        search('Search the logs', typed => {
             text = typed.toLowerCase();
             redraw();
         }),

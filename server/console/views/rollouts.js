@@ -1,4 +1,4 @@
-// A service's deployments: those that have tasks now, and those before them.
+// A service's deployments: the current ones, and their history.
 import { ecs, send } from '../api/client.js';
 import { h } from '../ui/dom.js';
 import { counted, nameIn, number, sentenceCase } from '../ui/format.js';
@@ -72,9 +72,9 @@ export function deploymentTable(service, rollout) {
 }
 
 /** @param {Rollout[]} rollouts */
-export const rolloutTable = rollouts => rollouts.length === 0 ? empty('No deployment is on record.')
+export const rolloutTable = rollouts => rollouts.length === 0 ? empty('No deployments are recorded.')
     : table('History', rollouts, each => each.serviceDeploymentArn, {
         'Task definition': each => [h('span.name', each.taskDefinition), each.statusReason && h('p.reason', each.statusReason)],
         'Outcome': each => statusBadge(each.status),
-        'Begun.number': each => age(each.createdAt),
+        'Started.number': each => age(each.createdAt),
     });

@@ -2,7 +2,7 @@
 import { ecs, send } from '../api/client.js';
 import { actionButton, allowedButton, ask, field } from '../ui/ask.js';
 import { h } from '../ui/dom.js';
-import { counted, nameIn } from '../ui/format.js';
+import { counted, nameIn, number } from '../ui/format.js';
 import { pauseOf } from './rollouts.js';
 
 /** @typedef {import('./rollouts.js').Rollout} Rollout */
@@ -11,14 +11,14 @@ import { pauseOf } from './rollouts.js';
 /** @type {(service: Service, update: Update) => Child} */
 function scaleButton({ serviceName, desiredCount }, update) {
     return allowedButton('Scale', update({ desiredCount: 1 }), () => ask({
-        title: `Scale ${serviceName}`, verb: 'Scale',
-        text: `It is to have ${counted(desiredCount, 'task')} now. With fewer, the others are stopped; with 0, it serves nobody.`,
+        title: `Scale ${serviceName}`, label: 'Scale',
+        text: `Its desired count is ${number(desiredCount)}. Lowering it stops tasks; at 0, it serves no requests.`,
         fields: field('Desired tasks', h('input', { name: 'count', type: 'number', min: 0, required: true, value: desiredCount })),
         async act(form) {
             const count = Number(form.get('count'));
 
             await send(update({ desiredCount: count }));
-            return `${serviceName} is to have ${counted(count, 'task')}.`;
+            return `${serviceName} is scaling to ${counted(count, 'task')}.`;
         },
     }));
 }
@@ -36,8 +36,8 @@ function deployButton(name, current, update) {
         const revisions = await revisionsOf(current.split(':')[0]);
 
         ask({
-            title: `Deploy ${name}`, verb: 'Deploy',
-            text: `It runs ${current} now. All its tasks are replaced, also if you choose the same revision.`,
+            title: `Deploy ${name}`, label: 'Deploy',
+            text: `It runs ${current} now. All its tasks are replaced, even if you choose the same revision.`,
             fields: field('Task definition', revisions?.length
                 ? h('select', { name: 'definition' }, revisions.map(each => h('option', each)))
                 : h('input', { name: 'definition', required: true, value: current })),
@@ -52,8 +52,8 @@ function deployButton(name, current, update) {
 }
 
 /**
- * A deployment that is under way is taken back. After one that is over, the last other task
- * definition that succeeded is deployed again.
+ * A deployment in progress is rolled back. Otherwise the last successful task definition other
+ * than the current one is deployed again.
  * @type {(name: string, current: string, rollouts: Rollout[], update: Update) => Child}
  */
 function rollBackButton(name, current, [newest, ...older], update) {
@@ -66,7 +66,7 @@ function rollBackButton(name, current, [newest, ...older], update) {
         ? ecs('StopServiceDeployment', { serviceDeploymentArn: newest.serviceDeploymentArn, stopType: 'ROLLBACK' })
         : update({ taskDefinition: good.taskDefinition });
     return actionButton(call, {
-        verb: 'Roll back', title: `Roll ${name} back to ${good.taskDefinition}?`, hurts: true,
+        label: 'Roll back', title: `Roll ${name} back to ${good.taskDefinition}?`, isDestructive: true,
         text: isUnderWay ? `The deployment of ${current} ends, and its tasks are stopped.`
                          : `The tasks of ${current} are replaced. The service’s other settings stay as they are.`,
         done: `${name} is rolling back to ${good.taskDefinition}.`,
@@ -79,8 +79,8 @@ function continueButton(name, rollout) {
 
     return rollout && hook && actionButton(ecs('ContinueServiceDeployment',
         { serviceDeploymentArn: rollout.serviceDeploymentArn, hookId: hook.hookId, action: 'CONTINUE' }), {
-        verb: 'Continue', title: `Continue the deployment of ${rollout.taskDefinition}?`,
-        text: 'It has paused, and goes on to its next stage.', done: `The deployment of ${name} goes on.`,
+        label: 'Continue', title: `Continue the deployment of ${rollout.taskDefinition}?`,
+        text: 'The paused deployment moves to its next stage.', done: `The deployment of ${name} continues.`,
     });
 }
 

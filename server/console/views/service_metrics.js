@@ -1,4 +1,4 @@
-// The curves of a service.
+// A service's metric charts.
 import { cloudwatch, send } from '../api/client.js';
 import { h } from '../ui/dom.js';
 import { number } from '../ui/format.js';
@@ -11,7 +11,7 @@ import { card, note } from '../ui/parts.js';
 const percent = value => `${number(value)} %`;
 
 /**
- * The metrics of a target group have its load balancer as a dimension too, which ListMetrics knows.
+ * The metrics of a target group also have its load balancer as a dimension, which ListMetrics finds.
  * @type {(groupArn: string) => Promise<Metric | null>}
  */
 async function requestsOf(groupArn) {
@@ -54,9 +54,9 @@ export function serviceMetrics(page, cluster, name) {
             });
         }
         return [
-            h('div.section-head', note('Each point is there when its minute is over.'), spanChoice([cpu, memory, count, latency])),
-            h('div.columns.even', card('CPU, in percent of what is reserved', cpu.view()),
-                card('Memory, in percent of what is reserved', memory.view()),
+            h('div.section-head', note('Each point appears when its minute ends.'), spanChoice([cpu, memory, count, latency])),
+            h('div.columns.even', card('CPU, in percent of the reservation', cpu.view()),
+                card('Memory, in percent of the reservation', memory.view()),
                 requests && [card('Requests', count.view()), card('Response time, in seconds', latency.view())]),
         ];
     };

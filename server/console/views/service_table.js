@@ -12,7 +12,7 @@ export const taskCounts = ({ runningCount, pendingCount, desiredCount }) => h('s
 /** @param {ServiceSummary[]} services */
 export function serviceTable(services) {
     if (services.length === 0)
-        return empty('There is no service. ', h('code', 'cais run IMAGE'), ' makes one.');
+        return empty('There are no services. ', h('code', 'cais run IMAGE'), ' creates one.');
     return table('Services', services, service => `${service.cluster}/${service.name}`, {
         'Service': ({ cluster, name, reason }) => [
             h('a.name', { href: serviceHref(cluster, name) }, name), reason && h('p.reason', eventText(reason))],

@@ -5,10 +5,10 @@ import { shortId } from '../ui/format.js';
 import { age, badge, card, choice, empty, groupLink, loaded, search, table } from '../ui/parts.js';
 import { taskState } from '../ui/states.js';
 
-const REST_MS = 2000; // For each call, of a list that one call does not read to its end.
+const PAUSE_MS = 2000; // The pause per call, for a list that one call does not read to its end.
 
 /**
- * Read until there are as many tasks as asked for: a filter may leave a page short.
+ * Read until there are `count` tasks, because a filter may leave a page short.
  * @param {object} request
  * @param {number} count
  * @param {number} [before]
@@ -44,16 +44,16 @@ const taskTable = (tasks, { service, worker }) => table('Tasks', tasks, task => 
 
 /**
  * @param {Page} page
- * @param {{cluster?: string, service?: string, worker?: string}} of Nothing: all tasks.
- * @param {number} count On a page.
+ * @param {{cluster?: string, service?: string, worker?: string}} of Empty for all tasks.
+ * @param {number} count Tasks per page.
  * @returns {View}
  */
 export function taskList(page, of, count) {
     const filter = { stopped: false, match: '' };
-    /** @type {number[]} Where this page begins, and those before it but the first. */
+    /** @type {number[]} The start of each page up to this one, except the first. */
     let starts = [];
     const source = page.watch(() => readTasks({ ...of, ...filter }, count, starts.at(-1)),
-        { restMs: ({ next, calls }) => next || calls > 1 ? calls * REST_MS : 0 });
+        { pauseMs: ({ next, calls }) => next || calls > 1 ? calls * PAUSE_MS : 0 });
 
     /**
      * @param {number[]} to
@@ -71,7 +71,7 @@ export function taskList(page, of, count) {
         h('button', { disabled: !next, onclick: () => next && turn([...starts, next]) }, 'Older'));
 
     return () => card(filter.stopped ? 'Stopped tasks' : 'Current tasks', loaded(source, value => [
-        value.tasks.length > 0 ? taskTable(value.tasks, of) : empty('There is no such task.'), pager(value),
+        value.tasks.length > 0 ? taskTable(value.tasks, of) : empty('No tasks match.'), pager(value),
     ]), [
         !of.service && search('Service, family or id', match => turn([], { match })),
         !of.worker && choice('Which tasks', { Current: false, Stopped: true }, filter.stopped, stopped => turn([], { stopped })),

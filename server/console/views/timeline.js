@@ -1,17 +1,17 @@
-// The picture of a rehearsal's report, as it grows: tasks in each zone, who leads, whether
-// services answer, and which faults are in force.
+// A live version of a rehearsal report's timeline: tasks in each zone, the leader, whether
+// services respond, and which faults are active.
 import { COLOURS } from '../ui/chart.js';
 import { h } from '../ui/dom.js';
 import { duration } from '../ui/format.js';
 
-const LABEL_PERCENT = 2.5; // A narrower block has no room for a label.
+const LABEL_PERCENT = 2.5; // A narrower block has no space for a label.
 const TICKS = 6;
 
 /** @typedef {string | number | boolean | null | undefined} Value */
 /** @typedef {{value: Value, from: number, to: number}} Run */
 
 /**
- * The times in which a value stayed the same, from `start` on.
+ * The intervals in which a value stayed the same, from `start` on.
  * @type {(timeline: Timeline, start: number, valueOf: (seen: Seen) => Value) => Run[]}
  */
 function runsOf({ looks, now }, start, valueOf) {
@@ -30,7 +30,7 @@ function runsOf({ looks, now }, start, valueOf) {
 }
 
 /**
- * The times in which each fault was in force, from `start` on.
+ * The intervals in which each fault was active, from `start` on.
  * @type {(timeline: Timeline, start: number) => Map<string, Run[]>}
  */
 function faultsOf({ faults, now }, start) {
@@ -48,7 +48,7 @@ function faultsOf({ faults, now }, start) {
 }
 
 /** @type {(order: Timeline['orders'][number]) => string} */
-const wordsOf = ({ verb, args = [] }) => (verb === 'inject' ? args : [verb === 'withdraw' ? 'heal' : verb, ...args]).join(' ');
+const commandOf = ({ verb, args = [] }) => (verb === 'inject' ? args : [verb === 'withdraw' ? 'heal' : verb, ...args]).join(' ');
 
 /** @param {Run[]} runs */
 function silenceOf(runs) {
@@ -66,7 +66,7 @@ export function timelineView(timeline, spanMs, managers) {
     const start = timeline.now - spanMs, seen = timeline.looks.at(-1)?.seen;
     const x = (/** @type {number} */ at) => Math.max(0, 100 * (at - start) / spanMs);
     const zones = Object.keys(seen?.zones ?? {}).map(name => ({ name, runs: runsOf(timeline, start, each => each.zones[name]) }));
-    const most = Math.max(1, ...zones.flatMap(zone => zone.runs.map(run => Number(run.value))));
+    const maxTasks = Math.max(1, ...zones.flatMap(zone => zone.runs.map(run => Number(run.value))));
     const orders = timeline.orders.filter(order => order.at >= start);
 
     /** @type {(run: Run, kind: string, label?: Value, height?: number) => VNode} */
@@ -84,7 +84,7 @@ export function timelineView(timeline, spanMs, managers) {
         h('div.lane.orders', { 'aria-hidden': 'true' }, h('p'), h('div.track',
             orders.map((order, i) => h('span.pin', { style: { left: `${x(order.at)}%` } }, i + 1)))),
         zones.map(({ name, runs }) => row('tasks', name, `${seen?.zones[name]} running`,
-            runs.filter(run => run.value).map(run => block(run, 'level', run.value, 100 * Number(run.value) / most)))),
+            runs.filter(run => run.value).map(run => block(run, 'level', run.value, 100 * Number(run.value) / maxTasks)))),
         row('bar', 'Leader', seen?.leader ?? 'none', runsOf(timeline, start, each => each.leader).map(run =>
             block(run, `leader.series-${managers.indexOf(String(run.value)) % COLOURS}`, run.value))),
         Object.keys(seen?.services ?? {}).map(name => {
@@ -93,9 +93,9 @@ export function timelineView(timeline, spanMs, managers) {
             return runs.length > 0 && row('bar', name, silenceOf(runs), runs.map(run => block(run, run.value ? 'good' : 'bad')));
         }),
         [...faultsOf(timeline, start)].map(([statement, runs]) =>
-            row('bar.fault', statement, runs.some(run => run.value) ? 'in force' : 'over', runs.map(run => block(run, 'warn')))),
+            row('bar.fault', statement, runs.some(run => run.value) ? 'active' : 'ended', runs.map(run => block(run, 'warn')))),
         h('div.lane', { 'aria-hidden': 'true' }, h('p'), h('div.ticks', Array.from({ length: TICKS + 1 }, (_, i) =>
             h('span', i < TICKS ? `−${(TICKS - i) * spanMs / TICKS / 1000} s` : 'now')))),
-        orders.length > 0 && h('ol.order-list', { 'aria-label': 'Orders' }, orders.map((order, i) =>
-            h('li', h('span.pin', i + 1), h('code', wordsOf(order)), h('span.muted', `${duration((timeline.now - order.at) / 1000)} ago`)))));
+        orders.length > 0 && h('ol.order-list', { 'aria-label': 'Commands' }, orders.map((order, i) =>
+            h('li', h('span.pin', i + 1), h('code', commandOf(order)), h('span.muted', `${duration((timeline.now - order.at) / 1000)} ago`)))));
 }

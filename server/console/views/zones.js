@@ -7,13 +7,13 @@ import { counted, number } from '../ui/format.js';
 import { badge, empty } from '../ui/parts.js';
 import { managerState, workerState, zoneState } from '../ui/states.js';
 
-/** @typedef {Map<string, string>} Palette The class of each group of tasks that has a colour. */
+/** @typedef {Map<string, string>} Palette The CSS class of each task group that has a colour. */
 
 /** @param {string} group */
 const groupName = group => group.replace(/^service:/, '');
 
 /**
- * The largest groups get a colour, by their names, so that colours stay while counts change.
+ * The largest groups get a colour, in name order, so that colours are stable while counts change.
  * @param {ZoneSummary[]} zones
  * @returns {Palette}
  */
@@ -34,11 +34,11 @@ function workerRow(worker, palette) {
     const groups = [...worker.tasks].sort((a, b) => a.name.localeCompare(b.name));
     const squares = groups.flatMap(({ name, count }) =>
         Array(count).fill(h(`span.swatch.${palette.get(name) ?? 'other'}`, { title: groupName(name) })));
-    const told = groups.map(({ name, count }) => `${count} of ${groupName(name)}`).join(', ');
+    const description = groups.map(({ name, count }) => `${count} of ${groupName(name)}`).join(', ');
 
     return h('li', { key: worker.id }, h('a.machine', { href: `#/machines/${worker.id}` },
         h(`span.dot.${tone}`), h('span.name', worker.name),
-        h('span.squares', { role: told && 'img' || null, 'aria-label': told || null }, squares),
+        h('span.squares', { role: description && 'img' || null, 'aria-label': description || null }, squares),
         tone === 'good' ? h('span.muted', worker.capacityProvider?.replace(/^FARGATE(_SPOT)?$/, (_, spot) => spot ? 'Spot' : 'Fargate'))
                         : badge(tone, word),
         h('span.count', number(worker.runningTasks + worker.pendingTasks))));
@@ -57,11 +57,11 @@ function managerRow(manager) {
 function zoneButton({ name, status, runningTasks }) {
     if (status !== 'OPEN')
         return actionButton(cais('SetZone', { name, status: 'OPEN' }), {
-            verb: 'Reopen', name: `Reopen ${name}`, title: `Reopen ${name}?`, done: `${name} is open.`,
+            label: 'Reopen', name: `Reopen ${name}`, title: `Reopen ${name}?`, done: `${name} is open.`,
             text: 'The zone gets tasks again. Services that balance their zones move some there.',
         });
     return actionButton(cais('SetZone', { name, status: 'EVACUATING' }), {
-        verb: 'Evacuate', name: `Evacuate ${name}`, title: `Evacuate ${name}?`, hurts: true,
+        label: 'Evacuate', name: `Evacuate ${name}`, title: `Evacuate ${name}?`, isDestructive: true,
         text: `The zone runs ${counted(runningTasks, 'task')}, and gets no new ones until you reopen it. Each task ` +
             'of a service is replaced in another zone, and then stopped. Standalone tasks and managers stay.',
         done: `${name} is being evacuated.`,
@@ -92,5 +92,5 @@ export function zoneBoard(zones, managers) {
             h('p.legend', [...palette].map(([name, colour]) => h('span', h(`span.swatch.${colour}`), groupName(name))))),
         h('div.zones', names.map(name => zoneCard(name, zones.find(zone => zone.name === name),
             managers.filter(manager => manager.zone === name), palette))),
-        zones.length === 0 && empty('No worker has joined yet. ', h('code', 'cais setup worker'), ' makes a machine one.'));
+        zones.length === 0 && empty('No worker has joined yet. ', h('code', 'cais setup worker'), ' adds one.'));
 }

@@ -1,8 +1,8 @@
-// The faults of docs/reference/faults.md: a form that begins any kind, and those in force.
+// The faults of docs/reference/faults.md: a form to inject any kind, and the active ones.
 import { field } from '../ui/ask.js';
 import { h, redraw } from '../ui/dom.js';
 import { badge, card, empty } from '../ui/parts.js';
-import { give } from './faults.js';
+import { runCommand } from './faults.js';
 
 /** @param {SubmitEvent} event */
 function inject(event) {
@@ -10,7 +10,7 @@ function inject(event) {
     const seconds = form.get('seconds');
 
     event.preventDefault();
-    give('inject', [`${form.get('kind')} ${form.get('words')} ${seconds ? `for ${seconds}s` : ''}`.trim()]);
+    runCommand('inject', [`${form.get('kind')} ${form.get('words')} ${seconds ? `for ${seconds}s` : ''}`.trim()]);
 }
 
 /** @type {(fault: LabFault, all: LabFault[]) => VNode} */
@@ -19,14 +19,14 @@ function faultRow({ kind, number, statement = '' }, all) {
 
     return h('li.machine', { key: number }, badge('warn', kind),
         h('span.squares', statement.slice(kind.length), parts.length > 0 && h('span.muted', parts.join(', '))),
-        h('button', { 'aria-label': `Heal ${statement}`, onclick: () => give('withdraw', [statement], { number }) }, 'Heal'));
+        h('button', { 'aria-label': `Heal ${statement}`, onclick: () => runCommand('withdraw', [statement], { number }) }, 'Heal'));
 }
 
 /**
  * The card remembers which kind is chosen.
  * @returns {(status: LabStatus, kinds: FaultKind[]) => VNode}
  */
-export function ledgerCard() {
+export function faultsCard() {
     let name = '';
     /** @param {Event} event */
     const choose = event => {
@@ -36,7 +36,7 @@ export function ledgerCard() {
 
     return (status, kinds) => {
         const chosen = kinds.find(each => each.kind === name) ?? kinds[0];
-        const wholes = status.faults.filter(fault => fault.statement && !fault.part_of);
+        const topLevel = status.faults.filter(fault => fault.statement && !fault.part_of);
 
         return card('Faults', [
             chosen && h('form.inline', { key: 'form', onsubmit: inject },
@@ -48,8 +48,8 @@ export function ledgerCard() {
                 h('div.actions', h('button', { disabled: Boolean(chosen.why_not) }, 'Inject')),
                 h('p.muted', h('code', `${chosen.kind} ${chosen.usage}`), `: ${chosen.summary}.`,
                     chosen.why_not && ` Not in this lab: ${chosen.why_not}.`,
-                    chosen.misses && ` It misses ${chosen.misses}.`)),
-            wholes.length > 0 ? h('ul.workers', wholes.map(fault => faultRow(fault, status.faults))) : empty('No fault is in force.'),
+                    chosen.misses && ` It does not affect ${chosen.misses}.`)),
+            topLevel.length > 0 ? h('ul.workers', topLevel.map(fault => faultRow(fault, status.faults))) : empty('No faults are active.'),
         ]);
     };
 }
