@@ -15,8 +15,8 @@ pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.75)
-pkg_check_modules(CURL REQUIRED libcurl>=7.85) # Its headers: server/manager/services/gateway/curl_library.h loads it.
-find_path(SNAPPY_HEADERS snappy-c.h REQUIRED) # Likewise: server/manager/services/prometheus/receiver.c. Of libsnappy-dev.
+pkg_check_modules(CURL REQUIRED libcurl>=7.85) # Headers only: server/manager/services/gateway/curl_library.h loads it.
+find_path(SNAPPY_HEADERS snappy-c.h REQUIRED) # Likewise: server/manager/services/prometheus/receiver.c. From libsnappy-dev.
 pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
@@ -24,7 +24,7 @@ pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(YAML REQUIRED yaml-0.1)
 pkg_get_variable(YAML_LIBDIR yaml-0.1 libdir)
-add_library(yaml STATIC IMPORTED) # Static: hardly a process needs it, and each would wait for it to be loaded.
+add_library(yaml STATIC IMPORTED) # Static: few processes need it, and all would pay for loading it.
 set_target_properties(yaml PROPERTIES IMPORTED_LOCATION ${YAML_LIBDIR}/libyaml.a)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto)
@@ -34,22 +34,22 @@ if(NOT RAFT_FOUND)
     message(FATAL_ERROR "libraft 0.22.1 is needed (Debian 13, or bookworm-backports); run deploy/install-deps")
 endif()
 pkg_get_variable(RAFT_LIBDIR raft libdir)
-add_library(raft STATIC IMPORTED) # Static: what runs is the very library that was built against.
+add_library(raft STATIC IMPORTED) # Static: exactly the library that Cais was built against must run.
 set_target_properties(raft PROPERTIES IMPORTED_LOCATION ${RAFT_LIBDIR}/libraft.a)
 
-# What programs allocate with: docs/dev/decisions/0040-an-allocator-for-managers.md. Sanitizers bring their own.
+# The memory allocator: docs/dev/decisions/0040-an-allocator-for-managers.md. Sanitizers bring their own.
 if(NOT CAIS_SANITIZE AND NOT CAIS_FUZZ)
-    find_package(mimalloc REQUIRED) # Its files refuse any other major version than the one that is named here.
+    find_package(mimalloc REQUIRED) # No version is named, because its CMake files would refuse any other major one.
     if(mimalloc_VERSION VERSION_LESS 2.0)
         message(FATAL_ERROR "mimalloc ${mimalloc_VERSION} is too old: 2.0 is needed")
     endif()
     set(ALLOCATOR mimalloc)
 endif()
 
-# The schema, compiled once. Generated code is not held to our warnings.
+# The schema, compiled once. Our warnings do not apply to generated code.
 find_program(PROTOC_C protoc-c REQUIRED)
 file(GLOB SCHEMA_FILES CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/proto/*.proto ${PROJECT_SOURCE_DIR}/proto/aws/*.proto)
-list(FILTER SCHEMA_FILES EXCLUDE REGEX "/dispatcher.proto$") # For other people's gRPC: no messages.
+list(FILTER SCHEMA_FILES EXCLUDE REGEX "/dispatcher.proto$") # It is for other gRPC clients, and has no messages.
 foreach(file ${SCHEMA_FILES})
     get_filename_component(schema ${file} NAME_WE)
     list(APPEND SCHEMA_NAMES ${schema}.proto)
@@ -69,13 +69,13 @@ target_include_directories(schema SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated 
 target_link_libraries(schema PUBLIC PkgConfig::PROTOBUF_C)
 target_compile_options(schema PRIVATE -w)
 
-# One static library a layer. What a layer links to is what it may know (docs/dev/architecture.md).
+# One static library per layer, linked only to the layers that it may use (docs/dev/architecture.md).
 function(layer name folder)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.c)
-    if(folder STREQUAL storage) # Workers use files and an environment, and know no more of storage.
+    if(folder STREQUAL storage) # env and files are separate layers, because workers use only those.
         list(FILTER sources EXCLUDE REGEX "/storage/(env|files)/")
     endif()
-    list(FILTER sources EXCLUDE REGEX "/hardware/preload/") # A library of its own: cmake/preload.cmake.
+    list(FILTER sources EXCLUDE REGEX "/hardware/preload/") # A separate library: cmake/preload.cmake.
     if(sources)
         add_library(${name} STATIC ${sources})
         target_link_libraries(${name} PUBLIC ${ARGN} PRIVATE house)

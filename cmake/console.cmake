@@ -1,7 +1,7 @@
 # The console's files: bundled by esbuild, compressed, and linked into the manager (docs/dev/console.md).
 find_program(ESBUILD esbuild REQUIRED)
 find_program(GZIP gzip REQUIRED)
-find_file(DYGRAPHS dygraph.min.js PATHS /usr/share/javascript/dygraphs REQUIRED) # Of libjs-dygraphs.
+find_file(DYGRAPHS dygraph.min.js PATHS /usr/share/javascript/dygraphs REQUIRED) # From libjs-dygraphs.
 
 set(console_source ${PROJECT_SOURCE_DIR}/server/console)
 set(console_built ${PROJECT_BINARY_DIR}/generated/console)

@@ -1,5 +1,5 @@
 # cmake -DGZIP=PROGRAM -DFOLDER=DIR -DNAMES=A;B -P embed.cmake
-# Writes DIR/files.c, which has these files of DIR compressed, as server/manager/services/console/files.h declares them.
+# Writes DIR/files.c, with these files of DIR compressed, in the form of server/manager/services/console/files.h.
 set(arrays "")
 set(rows "")
 foreach(name ${NAMES})

@@ -1,4 +1,4 @@
-# What `cmake --install` puts down, and so what deploy/package packs: docs/guides/installing.md lists it.
+# The files that `cmake --install` installs, and so deploy/package packs. docs/guides/installing.md lists them.
 include(GNUInstallDirs)
 set(docs ${CMAKE_INSTALL_DOCDIR})
 set(data ${CMAKE_INSTALL_DATADIR}/cais)
@@ -8,7 +8,7 @@ install(PROGRAMS deploy/busybox-image deploy/rootless DESTINATION ${data})
 install(DIRECTORY deploy/prometheus DESTINATION ${data} OPTIONAL FILES_MATCHING PATTERN "*.yml" PATTERN "*test*" EXCLUDE)
 install(FILES README.md CHANGELOG.md CONTRIBUTING.md LICENSE deploy/debian/copyright DESTINATION ${docs})
 install(DIRECTORY docs DESTINATION ${docs} PATTERN samples EXCLUDE)
-# Terraform leaves its state and providers in the samples that one has tried.
+# Terraform leaves its state and providers in samples that were run.
 install(DIRECTORY docs/samples/ DESTINATION ${docs}/examples PATTERN ".terraform*" EXCLUDE PATTERN "*.tfstate*" EXCLUDE)
 
 install(CODE "

@@ -1,5 +1,5 @@
-# Run by `cmake --install`: the files that are made of the built program, or that name the prefix, which --prefix may
-# change until then. They are made outside of the build directory, which is often another user's.
+# Run by `cmake --install`: installs the files that are generated from the built program, or that contain the prefix,
+# which --prefix may still change. They are generated outside the build directory, which often belongs to another user.
 execute_process(COMMAND mktemp -d OUTPUT_VARIABLE made OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 foreach(folder bindir datadir docdir)
     cmake_path(ABSOLUTE_PATH ${folder} BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}")
@@ -16,6 +16,6 @@ foreach(unit ${units})
     file(INSTALL "${made}/${unit}" DESTINATION "${CMAKE_INSTALL_PREFIX}/lib/systemd/system")
 endforeach()
 
-file(CREATE_LINK ../examples "${made}/samples" SYMBOLIC) # Where the pages say that they are.
+file(CREATE_LINK ../examples "${made}/samples" SYMBOLIC) # The manual's links point there.
 file(INSTALL "${made}/samples" DESTINATION "${docdir}/docs")
 file(REMOVE_RECURSE "${made}")

@@ -7,7 +7,7 @@ target_compile_options(house INTERFACE
     -Werror=format-security -Wimplicit-fallthrough -fno-strict-aliasing -fno-omit-frame-pointer)
 
 if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
-    target_compile_options(house INTERFACE -Wno-string-conversion) # must(!"what cannot be") says it in words.
+    target_compile_options(house INTERFACE -Wno-string-conversion) # Allows must(!"reason").
 endif()
 
 # File names in messages and debug information are relative to the source root, whichever checkout filled the cache.

@@ -1,5 +1,5 @@
 # The library that a lab preloads (server/lab/hardware/preload/preload.h), linked into the program as bytes.
-# It goes into other people's programs, so it has no sanitizer, no hardening that needs glibc, and no C library of its own.
+# It is loaded into users' programs, so it has no sanitizer, no hardening that needs glibc, and no C library of its own.
 file(GLOB preload_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/server/lab/hardware/preload/*.c)
 add_library(preload MODULE ${preload_sources})
 target_link_libraries(preload PRIVATE house)

@@ -24,7 +24,7 @@ LIBRARY = "#include <protobuf-c/protobuf-c.h>\n"
 
 
 def shorten(header: str, source: str) -> tuple[str, str]:
-    """The header and the source of one .proto file, without the wrapper functions."""
+    """Return the header and the source of one .proto file, without the wrapper functions."""
     types = dict(INIT.findall(header))
     declared = set(DECLARATION.findall(header))
     if LIBRARY not in header or declared != set(DEFINITION.findall(source)) or any(m not in types for m, _ in declared):

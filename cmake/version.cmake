@@ -1,5 +1,5 @@
-# Run by each build: writes what deploy/version says into the source file OUTPUT. The file is left alone while the
-# version stays, so that nothing is compiled or linked again.
+# Run by each build: writes the output of deploy/version into the source file OUTPUT. The file is untouched if the
+# version is unchanged, so that nothing is compiled or linked again.
 execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/../deploy/version
     OUTPUT_VARIABLE version OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 file(CONFIGURE OUTPUT ${OUTPUT} CONTENT [[

@@ -1,6 +1,6 @@
-"""Makes the man pages and the shells' completions of a built `cais` from what its --help says.
+"""Generates the man pages and shell completions of a built `cais` from its --help output.
 
-Usage: python3 deploy/manual PROGRAM DIR. DIR gets what belongs below /usr/share.
+Usage: python3 deploy/manual PROGRAM DIR. DIR gets the files that belong below /usr/share.
 """
 import pathlib
 import sys

@@ -1,4 +1,4 @@
-"""Completions for bash, zsh and fish: verbs, options, and values where their names tell what they are."""
+"""Completions for bash, zsh and fish: commands, options, and values whose names reveal their type."""
 import enum
 import re
 from collections.abc import Iterator
@@ -6,11 +6,11 @@ from shlex import quote
 
 from commands import Command, Option
 
-NOTE = "# Made from what `cais --help` says, by deploy/manual of Cais's source."
+NOTE = "# Generated from `cais --help` by deploy/manual in Cais's source."
 
 
 class Path(enum.Enum):
-    """What kind of path a value is, by the option of bash's compgen."""
+    """The kind of path that a value is, as an option of bash's compgen."""
     NONE = ""
     FILE = "-f"
     DIR = "-d"
@@ -23,7 +23,7 @@ def path_in(form: str) -> Path:
 
 
 def choices_in(form: str) -> list[str]:
-    """Of "auto|off", or of "[OPTION...] grow|remove CLUSTER": the literal words that may come first."""
+    """Return the literal words that may come first in "auto|off" or "[OPTION...] grow|remove CLUSTER"."""
     first = form.removeprefix("[OPTION...]").split()[:1]
     return [word for word in first[0].strip("[]").split("|") if re.fullmatch(r"[a-z][a-z0-9-]*", word)] if first else []
 
@@ -33,22 +33,22 @@ def spellings(option: Option) -> list[str]:
 
 
 def brief(option: Option) -> str:
-    """Its help without the default, up to the first break."""
+    """Return the first clause of an option's help, without the default."""
     return re.split(r"[;:] | \[| \(default", option.help)[0]
 
 
 # ---- bash
 
 BASH = r"""
-# Bash breaks words at = and :, so "--dir=a" comes as three. This needs nothing of the package bash-completion.
+# Bash breaks words at = and :, so "--dir=a" comes as three. This does not need the package bash-completion.
 _cais() {
-    local command=cais current=$2 previous=$3 first=true verbs options words path word
+    local command=cais current=$2 previous=$3 first=true subcommands options words path word
     _cais_command "$command"
     for word in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
         if [[ $word == -- ]]; then
             compopt -o default
             return
-        elif $first && [[ " $verbs " == *" $word "* ]]; then
+        elif $first && [[ " $subcommands " == *" $word "* ]]; then
             command+=" $word"
             _cais_command "$command"
         else
@@ -61,7 +61,7 @@ _cais() {
     elif [[ $current == -* ]]; then
         words=$options path=
     elif $first; then
-        words+=" $verbs"
+        words+=" $subcommands"
     fi
     mapfile -t COMPREPLY < <(compgen -W "$words" -- "$current")
     if [[ -n $path ]]; then
@@ -81,9 +81,9 @@ def bash_completes(form: str) -> str:
 def bash_lines(top: Command) -> Iterator[str]:
     yield from (NOTE, "", "_cais_command() {", "    case $1 in")
     for command in top.walk():
-        verbs = " ".join(verb.words[-1] for verb in command.verbs)
+        subcommands = " ".join(subcommand.words[-1] for subcommand in command.subcommands)
         options = " ".join(f"--{option.name}" for option in command.options) or "--help"
-        yield f"    {quote(command.name)}) verbs={quote(verbs)} options={quote(options)} {bash_completes(command.forms[0])} ;;"
+        yield f"    {quote(command.name)}) subcommands={quote(subcommands)} options={quote(options)} {bash_completes(command.forms[0])} ;;"
     yield from ("    esac", "}", "", "_cais_value() {", "    case $1 in")
     for command in top.walk():
         for option in command.options:
@@ -104,7 +104,7 @@ def zsh_text(text: str) -> str:
 
 
 def zsh_action(form: str) -> str:
-    """Where nothing can be offered it is an empty list: with a mere hint zsh would insert no option either."""
+    """With nothing to offer, return an empty list: with only a hint, zsh would not insert options either."""
     return {Path.FILE: "_files", Path.DIR: "_files -/", Path.NONE: f"({' '.join(choices_in(form))} )"}[path_in(form)]
 
 
@@ -121,13 +121,13 @@ def zsh_specs(command: Command) -> Iterator[str]:
 
 def zsh_function(command: Command) -> Iterator[str]:
     yield f"__{command.page}() {{"
-    if command.verbs:
-        yield "    local -a verbs=("
-        yield from (f"        {quote(verb.words[-1] + ':' + verb.summary)}" for verb in command.verbs)
+    if command.subcommands:
+        yield "    local -a subcommands=("
+        yield from (f"        {quote(subcommand.words[-1] + ':' + subcommand.summary)}" for subcommand in command.subcommands)
         yield from ("    )",
                     f"    if ((CURRENT > 2 && $+functions[__{command.page}-$words[2]])); then",
                     "        shift words", "        ((CURRENT--))", f"        __{command.page}-$words[1]", "        return", "    fi",
-                    "    ((CURRENT > 2)) || _describe verb verbs")
+                    "    ((CURRENT > 2)) || _describe command subcommands")
     if command.options:
         yield " \\\n        ".join(["    _arguments -s -S", *map(quote, zsh_specs(command))])
     else:
@@ -149,7 +149,7 @@ function __cais_after
     test "$words[2..]" = "$argv"
 end
 
-# Whether the line begins with these words, and goes on with none of the verbs that follow the --.
+# Whether the line begins with these words, and does not continue with one of the subcommands after the --.
 function __cais_within
     set -l words (commandline -opc)[2..]
     set -l count (math (contains -i -- -- $argv) - 1)
@@ -173,12 +173,12 @@ def fish_completes(form: str) -> str:
 
 def fish_lines(command: Command) -> Iterator[str]:
     after = f"complete -c cais -n '{' '.join(['__cais_after', *command.words[1:]])}'"
-    for verb in command.verbs:
-        yield f"{after} -a {verb.words[-1]} -d {fish_quote(verb.summary)}"
+    for subcommand in command.subcommands:
+        yield f"{after} -a {subcommand.words[-1]} -d {fish_quote(subcommand.summary)}"
     if not command.options:
         yield f"{after} -l help -d 'Give this help list'"
         return
-    within = f"complete -c cais -n '{' '.join(['__cais_within', *command.words[1:], '--', *(v.words[-1] for v in command.verbs)])}'"
+    within = f"complete -c cais -n '{' '.join(['__cais_within', *command.words[1:], '--', *(v.words[-1] for v in command.subcommands)])}'"
     yield f"{within} {fish_completes(command.forms[0])}"
     for option in command.options:
         letter = f" -s {option.letter}" if option.letter.isalnum() else ""

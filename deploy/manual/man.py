@@ -10,14 +10,14 @@ from functools import cache
 from commands import Command, Option
 
 SPECIAL = {"\\": r"\e", "-": r"\-", "'": r"\(aq", "`": r"\(ga", '"': r"\(dq", "~": r"\(ti", "^": r"\(ha", "…": "..."}
-WIDTH = 78  # Of a line of the source: mandoc's lint names longer ones.
-EXIT_STATUS = "0 is success, 1 a failure, and 2 means that the arguments are wrong, unless a verb says otherwise."
-MANUAL = "The manual begins with README.md in /usr/share/doc/cais, or in /usr/local/share/doc/cais."
+WIDTH = 78  # Maximum length of a source line: mandoc's lint reports longer ones.
+EXIT_STATUS = "0 for success, 1 for failure, and 2 for invalid arguments, unless a command's page says otherwise."
+MANUAL = "The manual starts at README.md in /usr/share/doc/cais, or in /usr/local/share/doc/cais."
 
 
 @cache
 def date() -> str:
-    """That of the source, so that two builds make the same pages."""
+    """Return the date of the source, so that builds are reproducible."""
     version = pathlib.Path(__file__).resolve().parents[1] / "version"
     seconds = os.environ.get("SOURCE_DATE_EPOCH") or subprocess.check_output([version, "--time"], text=True)
     return time.strftime("%Y-%m-%d", time.gmtime(int(seconds)))
@@ -28,7 +28,7 @@ def escaped(text: str) -> str:
 
 
 def filled(roff: str) -> Iterator[str]:
-    """Lines of text, none of which can be taken for a request."""
+    """Wrap text into lines, none of which roff can mistake for a request."""
     line = ""
     for word in roff.split():
         if line and len(line) + len(word) >= WIDTH:
@@ -40,7 +40,7 @@ def filled(roff: str) -> Iterator[str]:
 
 
 def prose(text: str) -> Iterator[str]:
-    """What help quotes in `backticks` is bold."""
+    """Format help text, with text in `backticks` in bold."""
     parts = re.split(r"`([^`]*)`", text)
     return filled("".join(rf"\fB{escaped(part)}\fR" if i % 2 else escaped(part) for i, part in enumerate(parts)))
 
@@ -70,8 +70,8 @@ def option_item(option: Option) -> Iterator[str]:
     yield from (".TP", rf"{letter}\fB\-\-{escaped(option.name)}\fR{value}", *prose(option.help))
 
 
-def verb_item(verb: Command) -> Iterator[str]:
-    yield from (".TP", f".BR {escaped(verb.page)} (1)", *prose(verb.summary))
+def subcommand_item(subcommand: Command) -> Iterator[str]:
+    yield from (".TP", f".BR {escaped(subcommand.page)} (1)", *prose(subcommand.summary))
 
 
 def see_also(command: Command) -> Iterator[str]:
@@ -87,7 +87,7 @@ def page(command: Command, version: str) -> str:
         "SYNOPSIS": list(synopsis(command)),
         "DESCRIPTION": list(description(command)),
         "OPTIONS": [line for option in command.options for line in option_item(option)],
-        "VERBS": [line for verb in command.verbs for line in verb_item(verb)],
+        "COMMANDS": [line for subcommand in command.subcommands for line in subcommand_item(subcommand)],
         "EXIT STATUS": list(prose(EXIT_STATUS)) if len(command.words) == 1 else [],
         "SEE ALSO": list(see_also(command)),
     }

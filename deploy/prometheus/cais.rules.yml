@@ -1,9 +1,9 @@
 # Alerts for Cais. They expect one job for each cluster, whose name begins with "cais", and which
 # scrapes every manager (prometheus.yml beside this file).
 #
-# Every manager tells of all services and workers. The rules believe the one that has applied most
-# of the log: `and on (job, instance) topk by (job) (1, cais_raft_applied_index)`. So they pass over
-# a manager that is cut off, go on through a change of leaders, and hold while none leads.
+# Every manager reports all services and workers. The rules use the one that has applied most of
+# the log: `and on (job, instance) topk by (job) (1, cais_raft_applied_index)`. So they ignore a
+# partitioned manager, and keep working during an election or without a leader.
 groups:
   - name: cais-services
     rules:
@@ -17,7 +17,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.service }} has too few tasks: it lacks {{ $value }}. Its events say whether
-            they fail or find no room: aws ecs describe-services --cluster {{ $labels.cluster }}
+            they fail or cannot be placed: aws ecs describe-services --cluster {{ $labels.cluster }}
             --services {{ $labels.service }}
 
       - alert: CaisServiceIsDown
@@ -52,7 +52,7 @@ groups:
         annotations:
           summary: >-
             The deployment of {{ $labels.service }} in {{ $labels.cluster }} was rolled back. Read
-            why with aws ecs list-service-deployments, mend the new version, and deploy it again.
+            why with aws ecs list-service-deployments, fix the new version, and deploy it again.
 
   - name: cais-workers
     rules:
@@ -66,7 +66,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.zone }} has lost {{ $value }} of its workers; cais workers list names them.
-            Start them again, or forget them with cais workers remove.
+            Start them again, or remove them with cais workers remove.
 
       - alert: CaisWorkerDiskIsShort
         expr: max by (job) (cais_workers_disk_short) > 0
@@ -75,7 +75,7 @@ groups:
         annotations:
           summary: >-
             The disks of {{ $value }} workers are nearly full; they are IMPAIRED in aws ecs
-            describe-container-instances. Make space there, for instance with cais images remove.
+            describe-container-instances. Free some space, for example with cais images remove.
 
   - name: cais-managers
     rules:
@@ -93,7 +93,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            No manager of {{ $labels.job }} leads: tasks run on, but none is replaced. Start managers
+            {{ $labels.job }} has no leader: tasks keep running, but none is replaced. Start managers
             until a majority runs. If they are lost for good, use cais manager --recover.
 
       - alert: CaisManagerIsDown
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: >-
             The leader of {{ $labels.job }} does not hear from all managers; cais managers list shows
-            which are silent. Start them, mend the network, or use cais managers remove.
+            which are silent. Start them, fix the network, or use cais managers remove.
 
       - alert: CaisMajorityIsAtRisk
         expr: |
@@ -132,8 +132,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The managers of {{ $labels.job }} keep electing. Look for a slow disk or network, or raise
-            election-timeout-ms.
+            The managers of {{ $labels.job }} keep electing new leaders. Look for a slow disk or
+            network, or raise election-timeout-ms.
 
       - alert: CaisVersionsDiffer
         expr: count by (job) (count by (job, version) (cais_build_info)) > 1
@@ -150,8 +150,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            The disk of the manager at {{ $labels.instance }} is full. Make space there; the manager
-            notices by itself.
+            The disk of the manager at {{ $labels.instance }} is full. Free some space; the manager
+            notices automatically.
 
       - alert: CaisDiskIsShort
         expr: cais_disk_free_bytes / cais_disk_size_bytes < 0.1
@@ -160,7 +160,7 @@ groups:
         annotations:
           summary: >-
             The disk of the manager at {{ $labels.instance }} has {{ $value | humanizePercentage }}
-            left. Make space, or lower logs-mb, metrics-mb or backup-keep.
+            left. Free some space, or lower logs-mb, metrics-mb or backup-keep.
 
       - alert: CaisStateIsNearItsLimit
         expr: cais_state_bytes / cais_state_limit_bytes > 0.8
@@ -171,7 +171,7 @@ groups:
             The state of the manager at {{ $labels.instance }} takes {{ $value | humanizePercentage }}
             of its limit. Raise map-mb on every manager.
 
-      # Certificates of the default life, 90 days, are renewed 18 days before their end at the latest.
+      # Certificates with the default lifetime of 90 days are renewed at least 18 days before they expire.
       - alert: CaisCertificateEndsSoon
         expr: (cais_certificate_ends_seconds > 0) - time() < 7 * 86400
         for: 1h
@@ -181,7 +181,7 @@ groups:
             The certificate of the manager at {{ $labels.instance }} is not being renewed. Its log
             says why, in certificate.unrenewed; check its clock, too.
 
-      # These are ECS's operations. Some of other APIs wait on purpose, or carry whole images.
+      # These are ECS's operations. Some operations of other APIs wait on purpose, or carry whole images.
       - alert: CaisApiIsSlow
         expr: |
           histogram_quantile(0.99, sum by (job, le) (rate(cais_api_request_duration_seconds_bucket{
@@ -191,7 +191,7 @@ groups:
         annotations:
           summary: >-
             One request in a hundred to {{ $labels.job }} takes {{ $value | humanizeDuration }} or
-            more. Look at the managers' disks, processors and the network between them.
+            more. Check the managers' disks, CPUs and the network between them.
 
       - alert: CaisApiFails
         expr: |
@@ -215,8 +215,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            Backups of {{ $labels.job }} fail; cais backups says why. Mend that, and the next
-            attempt follows by itself.
+            Backups of {{ $labels.job }} fail; cais backups says why. Fix that; the backup
+            is retried automatically.
 
       - alert: CaisBackupIsLate
         expr: time() - max by (job) (cais_backup_due_timestamp_seconds) > 3600
@@ -239,7 +239,7 @@ groups:
         annotations:
           summary: >-
             Copies of the backups of {{ $labels.job }} are behind or fail; cais backups says why.
-            Mend the target, and the next attempt follows by itself.
+            Fix the destination; the copy is retried automatically.
 
       - alert: CaisBackupsAreOff
         expr: |

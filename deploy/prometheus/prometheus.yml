@@ -1,4 +1,4 @@
-# A configuration of Prometheus that watches one cluster of Cais. Copy what you need of it into
+# A Prometheus configuration that monitors one Cais cluster. Copy the parts that you need into
 # /etc/prometheus/prometheus.yml.
 global:
   scrape_interval: 15s
@@ -11,7 +11,7 @@ scrape_configs:
   # One job for each cluster. The rules expect its name to begin with "cais".
   - job_name: cais
     static_configs:
-      # Every manager by its own address, never a load balancer before them.
+      # Every manager by its own address, never through a load balancer.
       - targets: ["10.0.0.1:4510", "10.0.0.2:4510", "10.0.0.3:4510"]
     # For HTTPS, with a copy of identity/ca.pem from a manager's directory:
     # scheme: https

@@ -128,4 +128,4 @@ def test_a_user_without_ids_to_give_is_told_how_to_get_some():
 @pytest.mark.skipif(os.geteuid() != 0, reason="this is not root")
 def test_root_is_told_that_there_is_no_need():
     status, _, problem = run("true", user=pwd.getpwuid(0))
-    assert (status, problem) == (1, "rootless: you are root, and need no other machine for containers: run the command as it is\n")
+    assert (status, problem) == (1, "rootless: you are root, and can already run containers: run the command directly\n")

@@ -57,7 +57,7 @@ tests:
           - exp_labels: {job: cais, cluster: c, service: web, severity: warning}
             exp_annotations:
               summary: >-
-                web has too few tasks: it lacks 2. Its events say whether they fail or find no room:
+                web has too few tasks: it lacks 2. Its events say whether they fail or cannot be placed:
                 aws ecs describe-services --cluster c --services web
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
