@@ -1,7 +1,7 @@
-"""5,000 workers, each with a connection and a certificate of its own: what they cost the leader, and how they come back
-to the next one when it is killed.
+"""5,000 workers, each with its own connection and certificate: what they cost the leader, and how fast they reconnect to
+the next one when it is killed.
 
-The workers are those of bench_c1m. They are back when each has registered with a leader anew.
+The workers are those of bench_c1m. They are back when each has registered with a leader again.
 """
 import statistics
 import time
@@ -30,7 +30,7 @@ def run(rounds):
         figures = {"agent_workers": WORKERS, "agent_join_s": round(wait_back(hollow, began), 1)}
         harness.wait_until("all are counted",
                            lambda: cluster(managers.api(leader))["registeredContainerInstancesCount"] == WORKERS, BOUND_S)
-        time.sleep(common.size(2 * LOST_S / 3, 0))  # Each has had an answer to its first Pull, and waits again.
+        time.sleep(common.size(2 * LOST_S / 3, 0))  # By now each has had a response to its first Pull, and waits again.
         figures["agent_leader_kib_each"] = round((managers.memory_kb(leader) - before) / WORKERS, 1)
         took = [fail_over(managers, hollow) for _ in range(rounds or ROUNDS)]
         for at, name in enumerate(("agent_back_s", "agent_back_leader_cpu_s")):
@@ -41,7 +41,7 @@ def run(rounds):
 
 
 def wait_back(hollow, since):
-    """Seconds from then until the last one has registered."""
+    """Return the seconds from then until the last worker has registered."""
     def back():
         return hollow.all_live() and all(hollow.arrived.get(f"registered-{zone}", 0) > since for zone in ZONES)
     harness.wait_until("all workers are registered", back, BOUND_S, every=0.02)
@@ -49,7 +49,8 @@ def wait_back(hollow, since):
 
 
 def fail_over(managers, hollow):
-    """Kill the leader: seconds until all are back, of them of the next one's processors, and elections after its own."""
+    """Kill the leader. Returns the seconds until all are back, the new leader's CPU seconds meanwhile, and further
+    elections."""
     killed = managers.leader()
     at = time.monotonic()
     managers.kill(killed)

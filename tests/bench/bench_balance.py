@@ -1,7 +1,7 @@
-"""Load balancers: requests through a node beside the same HAProxy with hand-written configurations, by turns; how soon
-a new task and a new target get requests, and how soon a dead task and a dead node get none; what a thousand targets cost.
+"""Load balancers: throughput of a node, alternating with the same HAProxy in hand-written configurations; how soon a new
+task or target gets requests, and how soon a dead task or node gets none; what a thousand targets cost.
 
-Targets are answered by one more HAProxy, which sends fixed texts, so that the balancers are what is measured.
+The targets are one more HAProxy, which sends fixed responses, so that only the balancers are measured.
 """
 import concurrent.futures
 import contextlib
@@ -18,7 +18,7 @@ import common
 import harness
 
 CLIENTS = common.size(64, 2)
-SECONDS = common.size(1, 0.05)  # A shared machine's speed changes within seconds: many short rounds, and ratios within each.
+SECONDS = common.size(1, 0.05)  # A shared machine's speed changes within seconds, so use many short rounds, and a ratio within each.
 ROUNDS = common.size(25, 1)
 LOGGED_SECONDS = common.size(4, 0.05)
 ANSWERS = 9001  # The port at which every address of 127.0.0.0/8 answers.
@@ -28,7 +28,7 @@ GROUPS, TARGETS_EACH = common.size((100, 10), (1, 2))
 LOST_ZONES = common.size(harness.ZONES, harness.ZONES[:1])
 TASK_ROUNDS = common.size(5, 1)
 CHECK_S = 5
-ASK_EVERY_S, PATIENCE_S = 0.05, 2  # Of the requests that find out who still gets some.
+ASK_EVERY_S, PATIENCE_S = 0.05, 2  # For the probes that find out which targets still get requests.
 DEFAULTS = """
 global
     nbthread 1
@@ -45,8 +45,8 @@ frontend answers
 """
 SERVERS = "".join(f"    server s{n} 127.20.0.{n}:{ANSWERS} check\n" for n in (1, 2, 3))
 RANDOM = "%[rand,htonl,hex,lower]"
-# The first frontend is the least that anybody writes. The second gives targets the headers of an ALB, and tries another
-# target when one has died. Neither measures response times, or limits the age of connections.
+# The first frontend is minimal. The second gives targets the headers of an ALB, and tries another target when one has died.
+# Neither measures response times, or limits the age of connections.
 HAND_WRITTEN = DEFAULTS.replace("    nbthread 1\n", "") + f"""
 frontend bare
     bind {BY_HAND}
@@ -74,7 +74,7 @@ backend same_job
 
 @contextlib.contextmanager
 def haproxy(path, text):
-    """HAProxy with this configuration, which is checked first."""
+    """Check this configuration, and run HAProxy with it."""
     path.write_text(text)
     common.run(["/usr/sbin/haproxy", "-c", "-f", path], timeout=10)
     child = subprocess.Popen(["/usr/sbin/haproxy", "-db", "-f", path], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -86,7 +86,7 @@ def haproxy(path, text):
 
 
 class Balancer:
-    """A load balancer of the lab with one listener, and what is behind it."""
+    """A load balancer in the lab with one listener, and its targets."""
 
     def __init__(self, lab):
         self.elb = lab.client(service="elbv2")
@@ -111,7 +111,7 @@ class Balancer:
                                                      DefaultActions=actions)["Listeners"][0]["ListenerArn"]
 
     def forward_now(self, lab, group):
-        """forward(), and all nodes have loaded it."""
+        """Like forward(), but wait until all nodes have loaded the change."""
         loads = loaded(lab)
         self.forward(group)
         self.wait_loaded(lab, loads)
@@ -159,7 +159,7 @@ def throughput(lab, balancer, rounds):
 
 
 def logged_throughput(lab, balancer, per_s):
-    """One round with an access log: what it costs, the managers' part too, and how many of its lines HAProxy drops."""
+    """One round with an access log: its cost, including the managers' share, and how many lines HAProxy drops."""
     def dropped():
         infos = (told(lab.directory / name, "@1 show info") for name in NODES)
         return sum(int(info.partition("DroppedLogs:")[2].split()[0]) for info in infos)
@@ -173,7 +173,7 @@ def logged_throughput(lab, balancer, per_s):
 
 
 def first_request(lab, balancer, rounds):
-    """From a task's RUNNING, as the API says, to the first answer at a node; and from a target's registration."""
+    """Time from a task's RUNNING in the API, and from a target's registration, to the first response at a node."""
     ecs, group = lab.client(), balancer.group("task", kind="instance")
     balancer.forward_now(lab, group)
     ecs.register_task_definition(**json.loads(harness.SAMPLE.read_text()))
@@ -202,17 +202,17 @@ def first_request(lab, balancer, rounds):
 
 
 def memory_mib(directory):
-    """Of a node's HAProxy: what its processes have for themselves."""
+    """Return the private memory of a node's HAProxy processes."""
     pids = [line.split()[0] for line in harness.processes_naming(f"-f {directory}") if "haproxy" in line]
     rollups = []
     for pid in pids:
-        with contextlib.suppress(OSError):  # A process from before a reload has ended.
+        with contextlib.suppress(OSError):  # A process from before a reload has exited.
             rollups.append(pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines())
     return round(sum(int(line.split()[1]) for lines in rollups for line in lines if line.startswith("Pss:")) / 1024, 1)
 
 
 def told(node, command):
-    """What a node's HAProxy answers at the socket of its master."""
+    """Return the response of a node's HAProxy on its master socket."""
     directory = os.open(node / "balancer", os.O_PATH)
     try:
         with socket.socket(socket.AF_UNIX) as line:
@@ -228,7 +228,7 @@ def targets_of(node):
     """The addresses and ports that get requests from a node's HAProxy."""
     worker = next(row.split()[0] for row in told(node, "show proc").splitlines() if " worker " in row)
     rows = [row.split() for row in told(node, f"@!{worker} show servers state").splitlines()]
-    return [(row[4], int(row[18])) for row in rows if len(row) > 18 and row[5] == "2"]  # 2: it runs.
+    return [(row[4], int(row[18])) for row in rows if len(row) > 18 and row[5] == "2"]  # State 2 means running.
 
 
 def serving(node, network):
@@ -236,7 +236,7 @@ def serving(node, network):
 
 
 def lose_task(lab, balancer, group, how):
-    """One of two tasks gets a signal while clients ask: the ms until no node sends it requests, and how many failed."""
+    """Signal one of two tasks under load. Returns the ms until no node sends it requests, and how many failed."""
     def has(task, where):
         return where(task.address in targets_of(lab.directory / name) for name in NODES)
 
@@ -251,7 +251,7 @@ def lose_task(lab, balancer, group, how):
 
         begun = time.monotonic()
         for pid in pids:
-            with contextlib.suppress(ProcessLookupError):  # The server's child for one request has ended.
+            with contextlib.suppress(ProcessLookupError):  # The server's child for one request has exited.
                 os.kill(pid, how)
         harness.wait_until("no node sends it requests", is_out, 60, every=ASK_EVERY_S if how == signal.SIGSTOP else 0.002)
         took_ms = (time.monotonic() - begun) * 1000
@@ -261,7 +261,7 @@ def lose_task(lab, balancer, group, how):
 
 
 def task_death(lab, balancer, rounds):
-    """A task that is killed has a closed port. One that hangs takes connections, so only health checks find it out."""
+    """A killed task's port is closed. A hanging one accepts connections, so only health checks detect it."""
     ecs = lab.client()
     group = lab.service()["loadBalancers"][0]["targetGroupArn"]
     balancer.forward_now(lab, group)
@@ -275,7 +275,7 @@ def task_death(lab, balancer, rounds):
 
 
 def node_death(lab, balancer):
-    """Each zone loses its power in turn: until all addresses answer that a manager of another zone gives for the name."""
+    """Cut each zone's power in turn, and wait until all addresses respond that another zone's manager resolves."""
     name = balancer.elb.describe_load_balancers(LoadBalancerArns=[balancer.arn])["LoadBalancers"][0]["DNSName"]
     group, took = balancer.group("zones"), []
     balancer.register(group, ["127.22.0.1"])
@@ -319,7 +319,7 @@ def thousand(lab, balancer):
 
 
 def loaded(lab):
-    """How often nodes have loaded a new configuration."""
+    """Return how often nodes have loaded a new configuration."""
     return sum((lab.directory / name / "log").read_text().count("balancer.loaded") for name in NODES)
 
 

@@ -1,6 +1,7 @@
-"""A hundred containers at once on one worker, with networks of either kind: how long until all run, and whether the worker stays heard.
+"""A hundred containers at once on one worker, in both network modes: how long until all run, and whether the worker stays
+connected.
 
-Those of the burst before are still being removed, as in a rollout.
+The previous burst's containers are still being removed, as in a rollout.
 """
 import os
 import statistics
@@ -12,7 +13,7 @@ import harness
 
 ROUNDS = common.size(8, 1)
 BURST = common.size(100, 2)
-AT_ONCE = common.size(10, 2)  # As many as RunTask takes.
+AT_ONCE = common.size(10, 2)  # The maximum of one RunTask.
 
 
 def run(rounds):

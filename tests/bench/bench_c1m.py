@@ -1,8 +1,8 @@
-"""A million tasks: 1,000 services on 5,000 workers in three zones, placed, reported, half lost, and scaled to none.
+"""A million tasks: 1,000 services on 5,000 workers in three zones, placed, reported, half lost, and scaled to zero.
 
-Three managers, with their defaults but for the silence after which a worker is given up. The workers are real but for what they run: each has the product's own session over a
-connection of its own (hollow.c), a process for each zone. What runs is what the managers say: DescribeClusters counts
-a task as running when its worker's report is durable on a majority.
+Three managers with default settings, except for the timeout for a lost worker. The workers are real except for their
+tasks: each has the product's own session over its own connection (hollow.c), with one process per zone. Running tasks
+are counted by the managers: DescribeClusters counts a task when its worker's report is durable on a majority.
 """
 import contextlib
 import math
@@ -20,11 +20,11 @@ TASKS_OF_WORKER = 200
 ZONES = ("us-east-1a", "us-east-1b", "us-east-1c")
 PROBES = common.size(200, 2)
 PROBE_PAUSE_S = 0.01
-LOOK_S = common.size(0.5, 0.05)  # Each look has the managers commit what they hold: a tenth of a second apart, looking costs a tenth of it all.
+LOOK_S = common.size(0.5, 0.05)  # Each poll forces a commit: every 0.1 s, polling would take a tenth of the total.
 BOUND_S = 900
-FIRST_ANSWER_MS = common.size(100, math.inf)  # A probe that takes longer has waited for a worker's first answer.
+FIRST_ANSWER_MS = common.size(100, math.inf)  # A slower probe has waited for a worker's first response.
 LOST_S = common.size(9, 2)
-FLAGS = ("--worker-lost-ms", LOST_S * 1000)  # 5,000 workers speak every three seconds, not every one.
+FLAGS = ("--worker-lost-ms", LOST_S * 1000)  # 5,000 workers send heartbeats every three seconds instead of every second.
 DEFINITION = {"family": "c1m", "containerDefinitions": [{"name": "one", "image": "none", "cpu": 8, "memory": 16}]}
 tasks = common.size(1_000_000, 6)
 
@@ -58,7 +58,7 @@ def run(_):
 
         with spent.of(figures, "c1m_zone_loss_replaced"):
             lost = hollow.lose(ZONES[0])
-            due = time.monotonic() + common.size(LOST_S + 1, 0)  # Few tasks are replaced between two looks.
+            due = time.monotonic() + common.size(LOST_S + 1, 0)  # A few tasks can be replaced between two polls.
             wait("they are given up", lambda: cluster(api)["runningTasksCount"] < figures["c1m_tasks"] or time.monotonic() > due)
             wait("all are replaced", lambda: cluster(api)["runningTasksCount"] == figures["c1m_tasks"]
                  and disconnected(api) == lost)
@@ -80,7 +80,7 @@ def cluster(api):
 
 
 def disconnected(api):
-    """Workers that the managers have given up."""
+    """Workers that the managers have declared lost."""
     found, token = 0, {}
     while True:
         page = api.ask("ListContainerInstances", maxResults=100, **token)
@@ -93,7 +93,7 @@ def disconnected(api):
 
 
 def probe(api, hollow, name, count=PROBES):
-    """Services of one task, one after the other: from before the request to the arrival of the order, in ms."""
+    """Create services of one task, one by one. Measures the ms from before the request until the order arrives."""
     asked = {}
     for number in range(count):
         service = f"probe-{name}-{number}"
@@ -108,7 +108,7 @@ def probe(api, hollow, name, count=PROBES):
 
 
 class Spent:
-    """Seconds that passed, and seconds of processors that the managers and the workers used meanwhile."""
+    """Elapsed seconds, and the CPU seconds that the managers and the workers used meanwhile."""
 
     def __init__(self, managers, hollow):
         self.managers = managers
@@ -124,7 +124,7 @@ class Spent:
         yield
         ended, *after = self.now()
         figures[f"{name}_s"] = round(ended - began, 1)
-        common.progress(f"{name}: {figures[f'{name}_s']} s")  # All of it takes minutes.
+        common.progress(f"{name}: {figures[f'{name}_s']} s")  # The whole run takes minutes.
         for whose, old, new in zip(("managers", "workers"), before, after):
             figures[f"{name}_{whose}_cpu_s"] = round(sum(new[pid] - old[pid] for pid in new), 1)
 
@@ -172,7 +172,7 @@ class Hollow:
         return True
 
     def lose(self, zone):
-        """Nobody there answers any more: how many workers that were."""
+        """Silence a zone's workers, and return their number."""
         process = self.running.pop(zone)
         process.kill()
         process.wait(clusters.END_S)

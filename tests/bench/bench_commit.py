@@ -1,10 +1,10 @@
-"""Acknowledged small writes per second, beside etcd's in the same run.
+"""Acknowledged small writes per second, compared with etcd's in the same run.
 
 A small write is RegisterTaskDefinition with a body of 256 bytes, a new revision each, and for etcd a Put of a new key
-with a value of 256 bytes. The headline is three managers without a lab, as etcd's three members are, clients at
-the leader for both; `_leader_us` is the leader's processor time for a write, which tells more where others use the
-machine. The same through a lab (`commit_lab_`: its relay carries what managers say to each other) and through a lab's
-front too (`commit_front_`). `commit_raw_` is the core without HTTP, with commands of 200 bytes (raw.c).
+with a value of 256 bytes. The main figure is for three managers without a lab, like etcd's three members, with clients
+at the leader for both. `_leader_us` is the leader's CPU time per write, which is more reliable on a shared machine. The
+same is measured through a lab (`commit_lab_`: its relay carries the traffic between managers) and also through its front
+end (`commit_front_`). `commit_raw_` is the core without HTTP, with commands of 200 bytes (raw.c).
 """
 import contextlib
 
@@ -32,7 +32,7 @@ def run(rounds):
 
 
 def raw(rounds):
-    """Without HTTP: three managers' cores, a process each, and callers in the leader's."""
+    """Without HTTP: three managers' cores, a process each, with the callers in the leader's process."""
     found = []
     for _ in range(rounds):
         with common.scratch("raw") as path:
@@ -42,7 +42,7 @@ def raw(rounds):
 
 
 def beside_etcd(rounds):
-    """Ours and etcd's alternately, round by round, so that what else the machine does meets both."""
+    """Alternate between Cais and etcd in each round, so that other load on the machine affects both."""
     with contextlib.ExitStack() as stack:
         path = stack.enter_context(common.scratch("commit"))
         systems = {"": ("http", stack.enter_context(clusters.managers(path)), "register")}
@@ -53,7 +53,7 @@ def beside_etcd(rounds):
 
 
 def cost(rounds, leader):
-    """The leader's processor time for each entry of the log, while the most clients write: the least of the rounds."""
+    """The leader's CPU time per log entry with the most clients: the minimum over the rounds."""
     found = []
     for _ in range(rounds):
         address = leader()

@@ -1,9 +1,9 @@
 """The console with 1,000 and 10,000 tasks: its first view, and what an open page costs the manager that serves it.
 
 There are ten tasks to a service and twenty to a worker (hollow.c). The first view is the overview in a new profile of
-Chromium, from the navigation to the first frame with zones in it; its bytes include headers and all answers until the
-page rests. The empty view is the same for a line of text, which is what the browser takes by itself. A page's cost is the
-processor time of the follower that serves it, less that of the other follower at the same time. It is measured while nothing
+Chromium, from the navigation to the first frame with zones in it; its bytes include headers and all responses until the
+page is idle. The empty view is the same for a line of text, which is the browser's own overhead. A page's cost is the
+CPU time of the follower that serves it, minus that of the other follower at the same time. It is measured while nothing
 changes, and while the state changes all the time.
 """
 import contextlib
@@ -32,7 +32,7 @@ TOOLS = pathlib.Path(os.environ.get("CAIS_BROWSER_TOOLS", harness.ROOT / "build"
 
 @contextlib.contextmanager
 def browser(address: str, rounds: int):
-    """Gives the first views, and a function that shows the overview of a manager."""
+    """Yield the first views, and a function that shows a manager's overview."""
     words = ["node", harness.ROOT / "tests/console/measure.mjs", f"http://{address}/console", str(rounds)]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
                           env={**os.environ, "CAIS_BROWSER_TOOLS": str(TOOLS)}) as child:
@@ -60,7 +60,7 @@ def lead(first: str, second: str, api: common.Api | None) -> float:
 
 
 def page_costs(followers: list[str], show: Callable[[str], None], api: common.Api | None) -> list[float]:
-    """A figure for each pair of windows, between which the page changes sides."""
+    """One figure for each pair of time windows, between which the page moves to the other follower."""
     def at(first: str, second: str) -> float:
         show(first)
         return lead(first, second, api)

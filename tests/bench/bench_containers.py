@@ -1,4 +1,4 @@
-"""Containers: how much longer one takes to start than by the OCI runtime alone, and how many start in a second."""
+"""Containers: how much longer one takes to start than with the bare OCI runtime, and how many start per second."""
 import concurrent.futures
 import contextlib
 import ctypes
@@ -41,7 +41,7 @@ def with_runtime(program, rounds):
         first = tasks.run()[0]
         with contextlib.closing(Bare(program, lab, first)) as bare:
             alone, ours = [], []
-            for number in range(rounds):  # In turn, as the machine's other work changes.
+            for number in range(rounds):  # Alternate, because the machine's other load changes.
                 alone.append(bare.start(number))
                 ours.append(tasks.start_ms(tasks.run()[0]))
             return {
@@ -88,14 +88,14 @@ class Tasks:
 
 
 class Bare:
-    """The same container by the runtime alone: its config.json, on the files of its image."""
+    """The same container with the bare runtime: its config.json, on its image's files."""
 
     def __init__(self, program, lab, arn):
         task = arn.rsplit("/", 1)[1]
         config = json.loads((lab.directory / "w1" / "tasks" / task / "containers" / "main" / "config.json").read_text())
         root = next((lab.directory / "w1" / "images" / "layers").glob("*/root"))
         self.bundle = lab.directory / "bare"
-        config["linux"]["resources"]["cpu"]["shares"] = 1024  # As a task has: it is not below one here.
+        config["linux"]["resources"]["cpu"]["shares"] = 1024  # As for a task, since it has no task cgroup above it here.
         config["root"]["path"] = str(self.bundle / "rootfs")
         shutil.copytree(root, self.bundle / "rootfs", symlinks=True)
         self.config = config
@@ -121,7 +121,7 @@ class Bare:
             subprocess.run([*self.words, "delete", "--force", name], check=False, stderr=subprocess.DEVNULL, timeout=60)
 
     def burst(self, first):
-        """As many a second as this machine's processors give, one after the other on each."""
+        """Start containers as fast as possible, one after the other on each CPU."""
         with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
             began = time.monotonic()
             started = list(pool.map(self.start, range(first, first + BURST)))
@@ -129,7 +129,7 @@ class Bare:
 
 
 def hide_version_2():
-    """crun does not start where both versions of control groups are mounted; only for this process."""
+    """Unmount cgroup version 2 for this process only, because crun does not start if both versions are mounted."""
     libc = ctypes.CDLL(None, use_errno=True)
     if pathlib.Path("/sys/fs/cgroup/unified").is_dir() and libc.unshare(CLONE_NEWNS) == 0:
         libc.mount(None, b"/", None, MS_REC | MS_PRIVATE, None)

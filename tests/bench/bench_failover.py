@@ -1,11 +1,11 @@
-"""SIGKILL of the leader, again and again, with a service of six tasks running and a writer writing.
+"""Repeated SIGKILL of the leader, with a service of six tasks and a writer.
 
-The writer has one connection to the lab's front, reconnects at once on any error, and gives up on an answer after
+The writer has one connection to the lab's front end, reconnects immediately on any error, and times out after
 WRITE_TIMEOUT_S. A pause lasts from the kill to the first acknowledgement of a write that was sent after it.
 
-A killed process leaves closed connections behind, which say so at once; a machine without power does not. So there are
-rounds with SIGSTOP in its place too (`failover_silent_`), and rounds in which the leader is well and every link between
-it and anybody else swallows what is sent (`failover_cut_`): in both nobody is told, and time alone tells.
+A killed process's connections close, which its peers notice at once; those of a machine without power do not. So there
+are also rounds with SIGSTOP instead (`failover_silent_`), and rounds in which the leader is healthy but all its links
+drop everything (`failover_cut_`). In both, only a timeout detects the failure.
 """
 import http.client
 import os
@@ -74,12 +74,12 @@ class Writer(threading.Thread):
 
 
 class Killed:
-    """SIGKILL, and a start afterwards."""
+    """SIGKILL, and a restart afterwards."""
     name = "failover_ms"
 
     @staticmethod
     def begin(lab, leader):
-        """Returns the moment from which nobody leads."""
+        """Return the time from which there is no leader."""
         pid = lab.managers()[leader]["pid"]
         began = time.monotonic()
         os.kill(pid, signal.SIGKILL)
@@ -108,7 +108,7 @@ class Silent:
 
 
 class Cut:
-    """No link to it carries anything, and none breaks."""
+    """All its links drop everything, but no connection closes."""
     name = "failover_cut_ms"
 
     @staticmethod
@@ -151,7 +151,7 @@ def summary(name, pauses):
 
 
 def one(lab, writer, how):
-    """End the leader; milliseconds until writes are acknowledged again. Then all three are well again."""
+    """Fail the leader, and return the ms until writes are acknowledged again. Then restore all three managers."""
     harness.wait_until("writes are acknowledged", lambda: len(writer.acknowledged) > WARM_UP_WRITES, 10, every=0.01)
     leader = lab.leader()
     time.sleep(random.uniform(0, 0.2))  # Any moment between two heartbeats.
@@ -165,7 +165,7 @@ def one(lab, writer, how):
 
 
 def hand_over(lab, number):
-    """`cais managers transfer` under the writer: the longest time without an acknowledgement around it, and what failed."""
+    """`cais managers transfer` under the writer: the longest gap between acknowledgements, and the failed writes."""
     with Writer(f"127.0.0.1:{lab.port}", f"transfer-{number}") as writer:
         harness.wait_until("writes are acknowledged", lambda: len(writer.acknowledged) > WARM_UP_WRITES, 10, every=0.01)
         leader, before = lab.leader(), len(writer.acknowledged)
@@ -180,7 +180,7 @@ def hand_over(lab, number):
 
 
 def wait_for_a_marker(lab):
-    """A write after all others: who has it has them all. What a manager says of itself may be of another time."""
+    """Wait for a final write: a manager that has it has all earlier ones. A manager's own status may be out of date."""
     common.Api(f"127.0.0.1:{lab.port}").ask("CreateCluster", clusterName=MARKER)
     for name, manager in lab.managers().items():
         api = common.Api(manager["api"])
@@ -193,7 +193,7 @@ def has(api, name):
 
 
 def lost_anywhere(lab, names):
-    """Those that were acknowledged and that some manager itself does not have."""
+    """Return the acknowledged writes that are missing on some manager."""
     lost = set()
     for manager in lab.managers().values():
         api = common.Api(manager["api"])

@@ -18,7 +18,7 @@ PROGRAM = common.RELEASE / "tests" / "filter_worker"
 ROUNDS = common.size(5, 1)
 TRANSFER = common.size(("--time", "2"), ("--bytes", "1M"))
 GROUPS, MEMBERS, WORKERS = common.size((50, 5000, 100), (2, 4, 2))
-CHANGES = STARTS = common.size(10, 1)  # In each round.
+CHANGES = STARTS = common.size(10, 1)  # Per round.
 ANY = {"protocol": -1, "from_port": -1, "to_port": -1, "cidr": "0.0.0.0/0"}
 
 
@@ -27,7 +27,7 @@ def attachment(group):
 
 
 def network_map(groups, members=0, first=0):
-    """The members are in the groups by turns."""
+    """Members are assigned to the groups round-robin."""
     numbers = [range(first + (i - first) % GROUPS, first + members, GROUPS) for i in range(GROUPS)] if members else []
     return {"layout": {"default_subnet": {"vpc_id": DEFAULT_VPC},
                        "groups": [{"id": DEFAULT_GROUP, "vpc_id": DEFAULT_VPC, "ingress": [ANY], "egress": [ANY]}, *groups]},
@@ -37,7 +37,7 @@ def network_map(groups, members=0, first=0):
 
 
 def ring(port):
-    """Each group lets in its own members and those of the next."""
+    """Each group admits its own members and those of the next."""
     return [{"id": made("sg", i), "vpc_id": DEFAULT_VPC, "egress": [ANY],
              "ingress": [{"protocol": 6, "from_port": 5201, "to_port": 5201 if i else port, "group_id": made("sg", j % GROUPS)} for j in (i, i + 1)]}
             for i in range(GROUPS)]
@@ -72,7 +72,7 @@ def gbit_per_s(client, server):
 
 
 def serve(connection, is_filtered):
-    """A machine of its own, so that the other's rules cost it nothing. It measures what it is asked for."""
+    """Run the requested measurements in a separate network, so that the other one's rules cost nothing."""
     worker.own_machine()
     for family in ("ip", "ip6"):  # As on Debian, which does not load br_netfilter.
         if os.path.exists(path := f"/proc/sys/net/bridge/bridge-nf-call-{family}tables"):

@@ -13,7 +13,7 @@ import botocore.exceptions
 import common
 import harness
 
-SECONDS = common.size(120, 0.1)  # Of each of the four floods, and of all together.
+SECONDS = common.size(120, 0.1)  # For each of the four floods, and for all together.
 CONNECTIONS = common.size(96, 3)
 BODY_BYTES = common.size(1000000, 10000)
 TASKS = common.size(6, 1)
@@ -39,7 +39,7 @@ def client_of(session, service, address):
 
 
 def signed(session, address, service, operation, members):
-    """The request as bytes, to be sent again and again without the SDK's costs."""
+    """Return the request as bytes, to be sent repeatedly without the SDK's overhead."""
     def intercept(request, **_):
         raise Signed(request)
 

@@ -1,4 +1,4 @@
-"""Health checks that hang, fail and recover: how many containers are said to be what they are not when they must be known."""
+"""Health checks that hang, fail and recover: how many containers have the wrong status after the deadline."""
 import json
 import time
 
@@ -9,9 +9,9 @@ TASKS = common.size(100, 1)  # With ten containers each; --rounds N takes N.
 CONTAINERS = common.size(10, 3)
 INTERVAL, TIMEOUT, RETRIES = 5, 2, 2
 BOUND = RETRIES * (INTERVAL + TIMEOUT)
-SLACK = 1  # For the way from a worker to who asks.
+SLACK = 1  # For the status to get from a worker to the client.
 CHECK = "read m <{file}; case $m in hang) exec sleep 600 ;; fail) exit 1 ;; esac"
-KINDS = ("well", "hang", "fail")  # A third of the containers is each, and then the next.
+KINDS = ("well", "hang", "fail")  # A third of the containers has each kind, and they rotate.
 TURNS = common.size(len(KINDS) + 1, 1)
 TURN_S = common.size(BOUND + SLACK, 0.2)
 
@@ -27,7 +27,7 @@ def run(rounds):
 
 
 class Checked:
-    """Tasks whose containers are as files say, one file for each third of them."""
+    """Tasks whose containers' health is controlled by files, one for each third of them."""
 
     def __init__(self, lab, tasks):
         self.ecs = lab.client()
@@ -51,7 +51,7 @@ class Checked:
                 "healthCheck": {"command": ["CMD-SHELL", check], "interval": INTERVAL, "timeout": TIMEOUT, "retries": RETRIES}}
 
     def mistakes(self, expected):
-        """How many containers are not as their third of them should be."""
+        """Return how many containers have a different status than their third should."""
         wrong = 0
         for at in range(0, len(self.arns), 100):
             for task in self.ecs.describe_tasks(tasks=self.arns[at:at + 100])["tasks"]:
@@ -60,12 +60,12 @@ class Checked:
         return wrong
 
     def turn(self, turn):
-        """The next kind for each third. Mistakes when the bound is over, and when the last verdict came."""
+        """Rotate the kinds. Returns the wrong statuses at the deadline, and when the last status arrived."""
         kinds = [KINDS[(number + turn) % len(KINDS)] for number in range(len(KINDS))]
         expected = ["HEALTHY" if kind == "well" else "UNHEALTHY" for kind in kinds]
         for file, kind in zip(self.files, kinds):
             file.with_suffix(".new").write_text(kind + "\n")
-            file.with_suffix(".new").replace(file)  # No check reads half of it.
+            file.with_suffix(".new").replace(file)  # Atomically, so that no check reads half of it.
         began, last = time.monotonic(), None
         while time.monotonic() < began + TURN_S:
             asked = time.monotonic() - began

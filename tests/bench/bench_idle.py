@@ -40,7 +40,7 @@ def figures(lab, everything, windows):
 
 
 def processes_of(lab):
-    """Managers, workers, the lab's own process, shims and tasks: whoever is started by the lab, or names it."""
+    """Managers, workers, the lab's own process, shims and tasks: every process that the lab started or that names it."""
     status = lab.status()
     found = {node["pid"] for node in status["managers"] + status["workers"]}
     found |= {int(line.split()[0]) for line in harness.processes_naming(str(lab.directory))}
@@ -68,7 +68,7 @@ def median_share(windows, pids):
 
 
 def rss_mb(pid):
-    """Zero for a process that has ended."""
+    """Zero for a process that has exited."""
     with contextlib.suppress(OSError):
         lines = pathlib.Path(f"/proc/{pid}/status").read_text().splitlines()
         return sum(int(line.split()[1]) for line in lines if line.startswith("VmRSS:")) / 1024

@@ -1,4 +1,4 @@
-"""The way of log lines on real processes: from containers through workers to two managers, and on to a reader."""
+"""The path of log lines through real processes: from containers through workers to two managers, and on to a reader."""
 import statistics
 
 import common
@@ -43,7 +43,7 @@ def has_sent_all(lab: harness.Lab, load: log_load.Load) -> bool:
 
 
 def throughput(lines_per_s: int = LINES_PER_S) -> dict[str, float]:
-    """Lines count by the time at which a manager took them. One writer's are followed meanwhile."""
+    """Lines are counted by the time at which a manager accepted them. One writer's lines are followed meanwhile."""
     with common.running_lab("log-path", "--workers", common.size(3, 1)) as lab:
         load = log_load.Load(lab, "/path", common.size(10, 1), lines_per_s)
         began_ms = log_load.now_ms()
@@ -62,7 +62,7 @@ def throughput(lines_per_s: int = LINES_PER_S) -> dict[str, float]:
 
 
 def faults(_rounds: int | None = None, lines_per_s: int = FAULTS_LINES_PER_S) -> dict[str, float]:
-    """100 containers on five workers. It fails if a line is missing, out of order or there twice."""
+    """100 containers on five workers. It fails if a line is missing, out of order or duplicated."""
     common.need(harness.AWS)
     common.detect_loss_of(common.LEADER, common.WORKER)
     with common.running_lab("log-faults", "--workers", "5") as lab:

@@ -1,5 +1,6 @@
-"""What it costs the leader of three managers to measure 10,000 containers one by one each ten seconds, and how soon after the end of
-a period a web hook hears of an alarm meanwhile. The workers are those of c1m, which make up what their tasks use."""
+"""What it costs the leader of three managers to measure 10,000 containers individually every ten seconds, and how soon
+after the end of a period a webhook receives an alarm meanwhile. The workers are those of c1m, which invent their tasks'
+usage."""
 import contextlib
 import http.server
 import json
@@ -17,7 +18,7 @@ PERIOD_S = 10
 PERIODS = common.size(2, 1)
 TASKS_OF_SERVICE = common.size(100, 3)
 TASKS_OF_WORKER = 100
-SERIES_OF_TASK = 20  # Ten of the task, and ten of its container.
+SERIES_OF_TASK = 20  # Ten for the task, and ten for its container.
 tasks = common.size(10_000, 3)
 
 
@@ -68,7 +69,7 @@ def watch(address: str, hook: http.server.HTTPServer) -> None:
 
 
 def measure(address: str, hook: http.server.HTTPServer) -> dict[str, float]:
-    """Whole periods from the middle of one, each with a sample that changes the alarm."""
+    """Whole periods, starting in the middle of one, each with a sample that changes the alarm."""
     cloudwatch, late = common.client(address, "cloudwatch"), []
     time.sleep(common.size((PERIOD_S / 2 - time.time()) % PERIOD_S, 0))
     began, spent = time.time(), clusters.processor_us(address)

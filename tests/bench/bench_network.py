@@ -1,4 +1,4 @@
-"""What it takes to give a task a network, and to take it back (bench_network.c): one by one, and for all at once. Needs root."""
+"""The time to create and remove a task's network (bench_network.c): one by one, and all at once. Needs root."""
 import common
 
 ROUNDS = common.size(5, 1)

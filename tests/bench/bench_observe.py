@@ -1,5 +1,5 @@
-"""What metrics and logs cost: the store of samples of a large cluster's containers, how fast a day of one metric is read, and how
-fast log lines are kept and found."""
+"""What metrics and logs cost: storing a large cluster's container samples, reading a day of one metric, and storing and
+searching log lines."""
 import statistics
 
 import bench_log_path

@@ -1,4 +1,5 @@
-"""Throughput between two tasks behind a router, by turns with the same WireGuard set up by hand on two machines without Cais. Needs root."""
+"""Throughput between two tasks behind a router, alternating with the same WireGuard set up by hand on two machines without
+Cais. Needs root."""
 import json
 import statistics
 
@@ -12,7 +13,7 @@ TRANSFER = common.size(("--time", 3), ("--bytes", "1M"))
 PROBE = common.size(("--time", 1), TRANSFER)
 CONNECT_MS = common.size(1000, 30000)
 
-# The least that a machine needs for what a worker does: tasks reach out, and only one port of theirs is open.
+# The minimal equivalent of a worker's rules: tasks can connect out, and only one of their ports is open.
 FIREWALL = """table ip by_hand {
     chain leaving { type nat hook postrouting priority 100; oifname != { "wg0", "br0" } ip saddr 172.16.0.0/16 masquerade; }
     chain to_machine { type filter hook input priority 0; ct state established,related accept; iifname "br0" drop; }
@@ -22,7 +23,8 @@ FIREWALL = """table ip by_hand {
 
 
 def by_hand(site: machines.Machines, name: str, firewall: str = "") -> tuple[list[str], str]:
-    """A namespace at a bridge on each machine, and iperf3 in the second. Gives the words that lead into the first, and the address."""
+    """Create a namespace on a bridge on each machine, with iperf3 in the second. Returns the command prefix that enters the
+    first, and the address."""
     ends = [site.machine(f"{name}1"), site.machine(f"{name}2", segment=2)]
     keys = [machines.run("wg", "genkey").stdout for _ in ends]
     for own, other in ((0, 1), (1, 0)):
@@ -42,7 +44,7 @@ def by_hand(site: machines.Machines, name: str, firewall: str = "") -> tuple[lis
 
 
 def by_cais(site: machines.Machines) -> tuple[list[str], str]:
-    """The same of two awsvpc tasks."""
+    """The same with two awsvpc tasks."""
     ends = [site.machine("a"), site.machine("b", segment=2)]
     site.managers(ends[0])
     site.workers(*ends)

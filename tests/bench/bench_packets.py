@@ -1,6 +1,6 @@
-"""What delayed traffic of containers carries, and how late it is (bench_packets.c). Needs root.
+"""The throughput of containers' delayed traffic, and how late it is (bench_packets.c). Needs root.
 
-The share of a core is that of the thread that lets packets go, which also delivers them.
+The CPU share is that of the thread that releases packets, which also delivers them.
 """
 import common
 

@@ -1,8 +1,7 @@
-"""What policies cost: a key of `cais keys`, which has none, and that of a user with ten attached ones, round by round.
+"""What policies cost: a key from `cais keys`, which has none, against that of a user with ten attached policies.
 
-`policies_commit_` and `policies_read_` are bench_commit's commit_256_ and bench_read's read_ by either, with requests that
-are signed and checked. The ratio is with policies by without: the median of the rounds, in each of which the two take
-turns to be first.
+`policies_commit_` and `policies_read_` are bench_commit's commit_256_ and bench_read's read_ with each key, with signed
+and checked requests. The ratio is with policies to without: the median of the rounds, whose order alternates.
 """
 import contextlib
 import json
@@ -22,7 +21,7 @@ ATTACHED = 10
 
 
 def policy(number):
-    """Of a common size. The last one allows what the clients ask, so all are read."""
+    """A policy of typical size. Only the last one allows the clients' calls, so all are evaluated."""
     allowed = ["ecs:DescribeTasks", "ecs:RegisterTaskDefinition"] if number == ATTACHED - 1 else [f"ecs:Describe{number}*"]
     return json.dumps({"Version": "2012-10-17", "Statement": [
         {"Sid": f"Some{number}", "Effect": "Allow", "Action": allowed, "Resource": "*"},

@@ -25,7 +25,7 @@ def policy(_rounds: int | None) -> dict[str, float]:
 
 
 def requests(_rounds: int | None) -> dict[str, str]:
-    """Its values are texts: they name operations."""
+    """Its values are strings: the names of operations."""
     with common.scratch("requests") as path:
         printed = common.run([PROGRAMS / "bench_requests", path], 880)
     return {name: value for name, _, value in (line.partition(": ") for line in printed.splitlines())}

@@ -1,7 +1,7 @@
-"""Messages through a queue of three managers, by turns with a quorum queue of three nodes of RabbitMQ.
+"""Messages through a queue on three managers, alternating with a quorum queue on three RabbitMQ nodes.
 
-queue/load.c makes the load for both. Clients are at the leader; a quorum queue's leader is at the node that declares it.
-Each turn has a new queue, so that it meets nothing that the last one has left.
+queue/load.c generates the load for both. Clients are at the leader; a quorum queue's leader is the node that declares
+it. Each run has a new queue, so that the previous run's leftovers do not affect it.
 """
 import collections
 import contextlib
@@ -54,7 +54,7 @@ def run(rounds: int | None) -> dict[str, float]:
 
 
 def turns(number: int, systems: dict) -> dict[str, float]:
-    """One round. systems: name -> its load's program, and its servers, the leader first."""
+    """One round. systems: name -> its load generator, and its servers, the leader first."""
     figures = {}
     for batch in BATCHES:
         for name, (program, servers) in systems.items():

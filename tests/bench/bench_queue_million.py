@@ -1,7 +1,7 @@
-"""A million messages that wait in a queue, by turns with a state of as many bytes that has no queue.
+"""A million messages that wait in a queue, alternating with a state of equal size that has no queue.
 
-That other state consists of task definitions, which a manager only stores. bench_fill makes both, by commands. A manager
-takes no snapshots, since its state is on disk; what reads all of it is `cais backup`, and a newcomer's join.
+That other state consists of task definitions, which a manager only stores. bench_fill creates both, through commands. A
+manager takes no snapshots, since its state is on disk; only `cais backup` and a joining manager read all of it.
 """
 import pathlib
 import statistics
@@ -54,7 +54,7 @@ def sqs(managers: clusters.Managers):
 
 
 def fill(managers: clusters.Managers, kind: str, amount: int) -> int:
-    """Leaves m1 stopped. The megabytes of its state."""
+    """Return the state's size in megabytes, and leave m1 stopped."""
     managers.bootstrap("m1")
     if kind == "messages":
         sqs(managers).create_queue(QueueName="waiting", Attributes={"CaisMaximumQueueSize": str(1 << 30)})
@@ -85,7 +85,7 @@ def backup_ms(managers: clusters.Managers) -> float:
 
 
 def join_ms(managers: clusters.Managers) -> float:
-    """Until one more manager has all that the leader has now."""
+    """Time until a new manager has everything that the leader has now."""
     name, goal = f"m{len(managers.names()) + 1}", managers.status("m1")["applied_index"]
     began = time.monotonic()
     managers.join(name, "m1")

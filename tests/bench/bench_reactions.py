@@ -35,7 +35,7 @@ def is_denied(client):
 
 
 def policy_ms(lab, rounds):
-    """From the answer to DeleteUserPolicy until every manager denies the user."""
+    """From the response to DeleteUserPolicy until every manager denies the user."""
     iam = lab.client(service="iam")
     iam.create_user(UserName="ann")
     key = iam.create_access_key(UserName="ann")["AccessKey"]
@@ -61,7 +61,7 @@ def haproxy_ms(lab, shop, rounds):
 
 
 def weights_ms(lab, shop, rounds):
-    """From putting back weights that somebody had changed until the deployment goes on."""
+    """From restoring edited weights until the deployment resumes."""
     def forward(weights):
         groups = [{"TargetGroupArn": group, "Weight": weight} for group, weight in zip(shop.groups, weights)]
         shop.elb.modify_listener(ListenerArn=shop.listener, DefaultActions=[{"Type": "forward", "ForwardConfig": {"TargetGroups": groups}}])

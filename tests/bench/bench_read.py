@@ -1,8 +1,8 @@
-"""Reads by 64 clients: DescribeTasks of one task, linearizable at the leader, at its fastest and at half of that; stale
+"""Reads by 64 clients: DescribeTasks of one task, linearizable at the leader, at the maximum rate and at half of it; stale
 at one manager and spread over three; DescribeClusters of one cluster.
 
-Three managers without a lab, with a state of some tasks made by bench_fill. Half: calls arrive at a fixed rate, half of
-the median just measured, however slow the answers are. etcd's linearizable Range of one key of 256 bytes beside it.
+Three managers without a lab, with some tasks created by bench_fill. Half: calls arrive at a fixed rate, half of the
+median just measured, however slow the responses are. For comparison, etcd's linearizable Range of one key of 256 bytes.
 """
 import contextlib
 
@@ -17,12 +17,12 @@ KEY = "bench"
 TASKS = common.size(1000, 3)
 WORKERS = common.size(10, 3)
 SERVICES = common.size(10, 1)
-FLAGS = ("--worker-lost-ms", "3600000")  # They are not there.
+FLAGS = ("--worker-lost-ms", "3600000")  # The workers do not exist.
 JOIN_S = 30
 
 
 def begin(path, managers):
-    """Three that vote, with tasks: one of these."""
+    """Start three voters with tasks, and return one of the tasks."""
     managers.bootstrap("m1")
     managers.stop("m1")
     common.run([common.FILL, path / "m1" / "state", TASKS, WORKERS, SERVICES], timeout=60)

@@ -1,7 +1,7 @@
-"""SIGKILL of a worker and of its tasks, to all of them RUNNING on other workers.
+"""From SIGKILL of a worker and its tasks until all of them are RUNNING on other workers.
 
-The time begins before the order is given to the lab, and ends when DescribeServices has as many running as
-desired and DescribeTasks says that each is RUNNING, none on the lost worker; asked every 20 ms.
+The time starts before the lab gets the command. It ends when DescribeServices shows the desired number running and
+DescribeTasks shows each as RUNNING, none on the lost worker. Both are polled every 20 ms.
 """
 import statistics
 import time
@@ -33,7 +33,7 @@ def run(rounds):
 
 
 def one(lab, api):
-    """Lose the worker with most tasks: milliseconds until they run elsewhere. Then all workers are back."""
+    """Kill the worker with the most tasks, and return the ms until they run elsewhere. Then restore all workers."""
     tasks = lab.wait_serving(TASKS)
     by_worker = {}
     for task in tasks:

@@ -1,6 +1,6 @@
-"""The lab's relay between two tasks that are processes (bench_relay.c): what it carries, and how exact its delays are.
+"""The lab's relay between two tasks that are processes (bench_relay.c): its throughput, and the accuracy of its delays.
 
-The tasks share the machine with it, so each rate is also given for a second of the relay's own processor time.
+The tasks share the machine with it, so each rate is also given per second of the relay's own CPU time.
 """
 import json
 import os

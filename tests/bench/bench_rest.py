@@ -1,7 +1,7 @@
 """What encryption at rest costs: two clusters of three managers side by side, one with it, round by round.
 
-`rest_commit_` and `rest_read_` are bench_commit's commit_256_ and bench_read's read_ of both. The ratio is enciphered by
-plain: the median of the rounds, in each of which the two take turns to be first.
+`rest_commit_` and `rest_read_` are bench_commit's commit_256_ and bench_read's read_ of both. The ratio is encrypted to
+plain: the median of the rounds, whose order alternates.
 """
 import contextlib
 import statistics
@@ -37,7 +37,7 @@ def run(rounds):
 
 
 def begin(stack, path, network, *flags):
-    """Managers with some tasks, restarted with these flags: the leader's address, and a task that it knows."""
+    """Create managers with some tasks, and restart them with these flags. Returns the leader's address and a task."""
     path.mkdir()
     managers = stack.enter_context(clusters.Managers(path, bench_read.FLAGS, network))
     task = bench_read.begin(path, managers)

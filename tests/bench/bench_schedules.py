@@ -69,7 +69,7 @@ def fill(address: str, numbers: range) -> None:
 
 
 def idle_percent(pid: int) -> float:
-    """Of one core, by all threads of the process."""
+    """Percent of one core, for all threads of the process."""
     began, before = time.monotonic_ns(), common.processor_ns(pid)
     time.sleep(WINDOW_S)
     return round(100 * (common.processor_ns(pid) - before) / (time.monotonic_ns() - began), 2)

@@ -1,4 +1,4 @@
-"""What /metrics costs a manager with 10,000 services (--rounds N: N services), by its processor time.
+"""What /metrics costs a manager with 10,000 services (--rounds N: N services), in CPU time.
 
 `counted`: a scrape after a change, which counts all services. `kept`: one while nothing changes.
 """
@@ -25,7 +25,7 @@ def fill(api, count):
 
 
 def scrape(address):
-    """The page, and the milliseconds that the manager has used meanwhile."""
+    """Return the page, and the manager's CPU milliseconds for it."""
     before = clusters.processor_us(address)
     with urllib.request.urlopen(f"http://{address}/metrics", timeout=30) as answer:
         page = answer.read()

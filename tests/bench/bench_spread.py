@@ -1,7 +1,7 @@
 """How long a changed rule, and a new member of a group, take to reach 100 workers. Needs root.
 
-A lab with containers, and a task on each worker. A worker has the map when it has written DIR/network-map, and the rule is in force when it
-has written DIR/filter/applied."""
+A lab with containers, and a task on each worker. A worker has the map when it has written DIR/network-map, and enforces
+the rule when it has written DIR/filter/applied."""
 import statistics
 import time
 
@@ -11,12 +11,12 @@ import harness
 
 ROUNDS = common.size(9, 1)
 WORKERS = common.size(100, 2)
-STEP = common.size(10, 2)  # Tasks that start together. For a start nft reads all tables of the machine.
+STEP = common.size(10, 2)  # Tasks that start together. Each start makes nft read all tables of the machine.
 BOUND_S = 60
 
 
 def last_written(folders, file, after):
-    """When the last of these workers wrote this file, once all have since `after`."""
+    """Wait until all these workers have written this file since `after`, and return the latest time."""
     def all_written():
         found = [(folder / file).stat() for folder in folders]
         return all(each.st_size and each.st_mtime > after for each in found) and max(each.st_mtime for each in found)
@@ -34,14 +34,14 @@ def run(rounds):
             return {"awsvpcConfiguration": {"subnets": subnets, "securityGroups": [group]}}
 
         def allow(port):
-            """When it was asked."""
+            """Return the time of the request."""
             asked = time.time()
             ec2.authorize_security_group_ingress(GroupId=servers, IpPermissions=[
                 {"IpProtocol": "tcp", "FromPort": port, "ToPort": port, "UserIdGroupPairs": [{"GroupId": clients}]}])
             return asked
 
         def join(_):
-            """When the new member's containers started."""
+            """Return when the new member's containers started."""
             arn = ecs.run_task(taskDefinition="idle", networkConfiguration=network(clients))["tasks"][0]["taskArn"]
             return harness.wait_until("it runs", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0].get("startedAt"), BOUND_S,
                                       every=0.25).timestamp()

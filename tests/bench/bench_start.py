@@ -1,4 +1,4 @@
-"""Tasks of one worker, as processes: how many start in a second, how soon each runs, and what looking after them costs."""
+"""Tasks of one worker, as processes: how many start per second, how soon each runs, and what supervising them costs."""
 import json
 import os
 import pathlib
@@ -14,7 +14,7 @@ TASKS = common.size(500, 2)
 KEPT = common.size(200, 2)
 ENDED = common.size(20, 1)
 SINGLES = common.size(100, 2)
-REST_S = common.size(4, 0)  # A supervisor gives memory back two seconds after something has happened.
+REST_S = common.size(4, 0)  # A supervisor releases memory two seconds after its last activity.
 SLEEP = {"family": "sleep", "containerDefinitions": [
     {"name": "main", "image": "busybox", "memory": 4, "stopTimeout": 1, "command": ["/bin/sleep", "1000"]}]}
 
@@ -38,7 +38,7 @@ def start_service(lab, ecs, name, count):
 
 
 def start_many(lab, ecs, name, count):
-    """From the placement of a service's first task to the last one's RUNNING; then it is taken away."""
+    """From the placement of a service's first task to the last one's RUNNING; then the service is removed."""
     tasks = start_service(lab, ecs, name, count)
     took = max(task.raw["startedAt"] for task in tasks) - min(task.raw["createdAt"] for task in tasks)
     take_away(ecs, name, tasks)
@@ -60,7 +60,7 @@ def look_after(lab, ecs):
 
 
 def singly(ecs, definition, name):
-    """RunTask, one after the other: from the placement to RUNNING, by the clocks of manager and worker, which are one here."""
+    """RunTask, one at a time: from the placement to RUNNING. The manager and the worker share a clock here."""
     waits = []
     for _ in range(SINGLES):
         arn = ecs.run_task(taskDefinition=definition)["tasks"][0]["taskArn"]
@@ -78,7 +78,7 @@ def memory_kib(pid):
 
 
 def memory(lab):
-    """The agent's, and each supervisor's; proportional is what one more adds to the machine's."""
+    """The agent's memory and each supervisor's; proportional is what one more supervisor adds to the machine's total."""
     agent = memory_kib(lab.status()["workers"][0]["pid"])
     shims = [memory_kib(line.split()[0]) for line in harness.processes_naming(f"cais shim {lab.directory}")]
     return {
@@ -90,7 +90,7 @@ def memory(lab):
 
 
 def agent_back(lab, ecs, tasks):
-    """SIGKILL of the agent; some tasks end; from its start until the managers know of each."""
+    """SIGKILL the agent and end some tasks. Measures from its restart until the managers know of each."""
     ended = [task.arn for task in tasks[:ENDED]]
     lab.cais("kill", "w1")
     for task in tasks[:ENDED]:

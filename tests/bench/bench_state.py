@@ -1,8 +1,8 @@
-"""A million tasks in the state: how long a manager takes to start, how much memory it needs, how fast the state reaches
-a new manager, and how soon a new leader places a task.
+"""A million tasks in the state: how long a manager takes to start, how much memory it needs, how fast the state reaches a
+new manager, and how soon a new leader places a task.
 
-The state is made by bench_fill, by the commands a live installation would have applied. The workers are not there:
-nobody counts as lost for an hour. Starting is from the exec of the process to the first answer to a linearizable read.
+bench_fill creates the state with the commands that a live installation would have applied. The workers do not exist, but
+none is declared lost for an hour. Starting is from the exec of the process to the first response to a linearizable read.
 """
 import contextlib
 import http.client
@@ -38,7 +38,7 @@ def run(rounds):
 
 
 def starts(managers, rounds):
-    """Alone, with everything in its state."""
+    """Start a sole manager with the whole state."""
     took = []
     for _ in range(rounds):
         began = time.monotonic()
@@ -53,12 +53,12 @@ def starts(managers, rounds):
 
 
 def serves(api):
-    """An answer to a read that the leader has confirmed."""
+    """Whether it answers a read that the leader has confirmed."""
     return api.ask("DescribeClusters")["clusters"]
 
 
 def joining(managers, megabytes):
-    """Two managers that come with nothing, one after the other, while a writer writes to the first."""
+    """Join two empty managers, one after the other, while a writer writes to the first."""
     figures = {}
     harness.wait_until("m1 serves", lambda: serves(managers.api("m1")), START_S, every=0.05)
     with Writes(managers.api("m1")) as writes:
@@ -73,7 +73,7 @@ def joining(managers, megabytes):
 
 
 class Writes(threading.Thread):
-    """One write after the other, and how long each took."""
+    """Writes continuously, and records how long each write took."""
 
     def __init__(self, api):
         super().__init__(daemon=True)

@@ -1,7 +1,7 @@
 """What TLS between managers costs: handshakes and bytes alone (bench_tls.c), and commits with it and without (raw.c).
 
-The commits are those of `commit --raw`, alternately on plain links and on enciphered ones, so that what else the machine does
-meets both. Processor time is the leader's.
+The commits are those of `commit --raw`, alternately on plain links and on encrypted ones, so that other load on the
+machine affects both. CPU time is the leader's.
 """
 import common
 

@@ -1,9 +1,9 @@
-"""Requests that fail while all that can happen to a service behind a load balancer happens, one after the other.
+"""Requests that fail while a service behind a load balancer goes through every kind of disruption in turn.
 
-Clients ask 200 times a second on new connections, and more on kept ones and WebSockets (tests/e2e/traffic.py). In the end a
-zone loses its power: what was in flight there fails, and nothing else may.
+Clients send 200 requests a second on new connections, and more on persistent ones and WebSockets (tests/e2e/traffic.py).
+Finally a zone loses its power: requests in flight there fail, and no others may.
 """
-import common  # It tells where the others are.
+import common  # It sets the import path for the others.
 import balanced
 import harness
 from traffic import Traffic

@@ -1,4 +1,4 @@
-"""Three processes on loopback that agree: ours and etcd's, started alike, on the same disk, with nothing in between."""
+"""Three-node clusters of Cais and etcd on loopback, started alike, on the same disk, without a relay."""
 import contextlib
 import http.client
 import json
@@ -19,7 +19,7 @@ END_S = 30
 
 @contextlib.contextmanager
 def processes(commands):
-    """Children that are gone afterwards, and also if this process is: the kernel sees to that."""
+    """Child processes that are killed afterwards, or by the kernel if this process dies."""
     children = []
     try:
         for words, log in commands:
@@ -37,7 +37,7 @@ def processes(commands):
 
 @contextlib.contextmanager
 def managers(path):
-    """Three managers with their defaults, without a lab: the leader's API address, asked each time."""
+    """Run three managers with default settings, without a lab. Yields a function that finds the leader's API address."""
     port = harness.free_port()
     hosts = {f"m{n}": f"127.200.0.{n}" for n in (1, 2, 3)}
     joining = ["--join", f"{hosts['m1']}:{port + 2}", "--token-file", path / "m1" / "manager.token"]
@@ -57,11 +57,11 @@ def managers(path):
 
 
 def processor_us(address):
-    """What the manager at this address of managers() has used since it began."""
+    """Return the CPU time that the manager at this address of managers() has used since it started."""
     host, _, port = address.encode().partition(b":")
     network = os.readlink("/proc/self/ns/net")  # A run in another network namespace has the same addresses.
     for each in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
-        with contextlib.suppress(OSError):  # It has ended.
+        with contextlib.suppress(OSError):  # The process has exited.
             words = each.read_bytes().split(b"\0")
             if b"manager" in words and host in words and port in words and os.readlink(each.parent / "ns" / "net") == network:
                 return common.processor_ns(each.parent.name) / 1000
@@ -69,7 +69,7 @@ def processor_us(address):
 
 
 class Managers:
-    """Managers that come and go one by one: each is begun, stopped, killed and started again by its name."""
+    """Managers that are started, stopped, killed and restarted individually, by name."""
 
     def __init__(self, path, flags=(), network=1):
         self.path = path
@@ -104,7 +104,7 @@ class Managers:
         self.begin(name, "--join", f"{self.host(via)}:{self.port + 2}", "--token-file", self.path / via / "manager.token")
 
     def begin_three(self):
-        """m1 to m3, all voters: the leader."""
+        """Start m1 to m3 as voters, and return the leader."""
         self.bootstrap("m1")
         self.join("m2", "m1")
         self.join("m3", "m1")
@@ -140,7 +140,7 @@ class Managers:
         return harness.wait_until("a leader", leads, START_S)
 
     def role(self, name):
-        """voter, stand-by, or what else it takes itself for; None while it does not answer."""
+        """Return the role that the manager reports, such as voter, or None while it does not respond."""
         with contextlib.suppress(OSError, http.client.HTTPException, ValueError):
             return self.status(name)["member"]
         return None
@@ -169,7 +169,7 @@ def has_etcd():
 
 @contextlib.contextmanager
 def etcd(path):
-    """Three members: the leader's client address, asked each time."""
+    """Run three members. Yields a function that finds the leader's client address."""
     first = harness.free_port() + 1000
     ports = {f"e{n}": (first + 2 * n, first + 2 * n + 1) for n in range(3)}
     cluster = ",".join(f"{name}=http://127.0.0.1:{peer}" for name, (_, peer) in ports.items())

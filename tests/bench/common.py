@@ -1,4 +1,4 @@
-"""What benches share: the build, a directory, a lab, a load, a plain client of the API."""
+"""What benchmarks share: the build, a directory, a lab, a load generator, and a simple API client."""
 import contextlib
 import http.client
 import json
@@ -16,7 +16,7 @@ SMALLEST = bool(os.environ.get("BENCH_SMALLEST"))
 RELEASE = pathlib.Path(os.environ.get("BENCH_BUILD") or ROOT / "build" / "release").resolve()
 SCRATCH = pathlib.Path(os.environ.get("BENCH_SCRATCH") or ROOT / "build" / "bench").resolve()  # On a disk, not on a tmpfs.
 LEADER, WORKER = "CAIS_ELECTION_TIMEOUT_MS", "CAIS_WORKER_LOST_MS"
-os.environ["CAIS"] = str(RELEASE / "cais")  # What the harness runs.
+os.environ["CAIS"] = str(RELEASE / "cais")  # The binary that the harness runs.
 if SMALLEST:  # The machine may be busy: a stall must not start an election, lose a worker or end a wait.
     os.environ.update({LEADER: "10000", WORKER: "60000"})
     os.environ.setdefault("CAIS_PATIENCE", "3")
@@ -37,12 +37,12 @@ RELAY = RELEASE / "tests" / "bench_relay"
 HOLLOW = RELEASE / "tests" / "bench_hollow"
 LOAD_SLACK_S = 30
 keep = False
-observed = None  # Whether this turn of observed.py is one with metrics; None: there are no turns.
+observed = None  # Whether this run of observed.py has metrics on; None without --observed.
 left_out = []  # Parts of a benchmark that could not run here.
 
 
 class Failed(Exception):
-    """A bench that cannot tell a true figure tells none."""
+    """A benchmark that cannot measure a correct figure reports none."""
 
 
 class Unavailable(Exception):
@@ -107,7 +107,7 @@ def build(targets):
 
 
 def run(words, timeout, cwd=ROOT, **variables):
-    """A program to its end: what it printed."""
+    """Run a program to completion, and return its output."""
     done = subprocess.run([str(w) for w in words], cwd=cwd, env={**os.environ, **variables}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.PIPE, text=True, timeout=timeout * harness.PATIENCE)
     if done.returncode != 0:
@@ -117,7 +117,7 @@ def run(words, timeout, cwd=ROOT, **variables):
 
 @contextlib.contextmanager
 def processors_busy():
-    """Two loops for each processor, in sessions of their own as tasks are."""
+    """Run two busy loops per CPU, in their own sessions like tasks."""
     loops = [subprocess.Popen(["sh", "-c", "while [ -d /proc/$PPID ]; do :; done"], start_new_session=True)
              for _ in range(size(2 * os.cpu_count(), 1))]
     try:
@@ -129,23 +129,23 @@ def processors_busy():
 
 
 def processor_ticks():
-    """All of them so far, and those that a hypervisor gave to others."""
+    """Return the total CPU ticks so far, and those that a hypervisor stole."""
     ticks = [int(word) for word in pathlib.Path("/proc/stat").read_text().split()[1:9]]
     return sum(ticks), ticks[7]
 
 
 def processor_ns(pid):
-    """What the live threads of a process have used."""
+    """Return the CPU time of a process's live threads."""
     used = 0
     for thread in os.listdir(f"/proc/{pid}/task"):
-        with contextlib.suppress(OSError):  # It has ended.
+        with contextlib.suppress(OSError):  # The thread has exited.
             used += int(pathlib.Path(f"/proc/{pid}/task/{thread}/schedstat").read_text().split()[0])
     return used
 
 
 @contextlib.contextmanager
 def scratch(name):
-    """A directory that is gone afterwards, unless it is to be kept."""
+    """A directory that is removed afterwards, except with --keep."""
     SCRATCH.mkdir(parents=True, exist_ok=True)
     path = pathlib.Path(tempfile.mkdtemp(prefix=f"{name}-", dir=SCRATCH))
     try:
@@ -171,7 +171,7 @@ def running_lab(name, *options):
 
 
 def wait_all_up(lab, bound=30):
-    """Every manager runs, and has applied what the leader has now."""
+    """Wait until every manager runs, and has applied what the leader has now."""
     apis = {name: Api(m["api"]) for name, m in lab.managers().items()}
     goal = harness.wait_until("a leader is ready", lambda: max(map(ready_index, apis.values())), bound, every=0.02)
     for name, api in apis.items():
@@ -186,7 +186,7 @@ def client(address, service):
 
 
 def observe(address):
-    """In a turn with metrics: Container Insights, and alarms on the services that c1m makes first."""
+    """In a run with metrics, enable Container Insights, and add alarms on the first services that c1m creates."""
     if not observed:
         return
     ecs, cloudwatch = client(address, "ecs"), client(address, "cloudwatch")
@@ -205,7 +205,7 @@ def ready_index(api):
 
 
 class Api:
-    """One keep-alive connection to the ECS API, made when needed."""
+    """One keep-alive connection to the ECS API, opened on demand."""
 
     def __init__(self, address, timeout=5 * harness.PATIENCE):
         self.host, port = address.rsplit(":", 1)
@@ -230,13 +230,13 @@ class Api:
             raise
 
     def call(self, action, stale=False, **request):
-        """(status, answer)."""
+        """Return (status, response)."""
         headers = {"Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": harness.TARGET + action,
                    **harness.SIGNED, **({"X-Cais-Consistency": "stale"} if stale else {})}
         return self.request("POST", "/", json.dumps(request), headers)
 
     def ask(self, action, stale=False, **request):
-        """The answer to a call that must succeed."""
+        """Return the response to a call that must succeed."""
         status, answer = self.call(action, stale, **request)
         if status != 200:
             raise Failed(f"{action}: {status} {answer}")
@@ -247,14 +247,14 @@ class Api:
 
 
 def load(protocol, servers, clients, seconds, operation, *what, key=""):
-    """One run of the load generator: its figures. Errors are the caller's to judge. key: "ID:SECRET", to sign by."""
+    """Run the load generator once, and return its figures. The caller checks for errors. key: "ID:SECRET", for signing."""
     words = [LOAD, protocol, servers, clients, seconds, operation, *what]
     lines = run(words, timeout=1.2 * seconds + LOAD_SLACK_S, LOAD_KEY=key).splitlines()
     return {name: float(value) for name, _, value in (line.partition(": ") for line in lines)}
 
 
 def steady_load(*words, **more):
-    """The same, where nothing fails on purpose: a failure is no figure."""
+    """Like load(), for runs without injected faults: any error fails the benchmark."""
     figures = load(*words, **more)
     if figures["acknowledged"] == 0:
         raise Failed(f"{words}: no call was acknowledged, {figures['errors']:.0f} failed")
@@ -263,11 +263,11 @@ def steady_load(*words, **more):
 
 
 def lines(words, timeout):
-    """The "name: value" lines that a program prints."""
+    """Parse the "name: value" lines that a program prints."""
     return {name: float(value) for name, _, value in
             (line.partition(": ") for line in run(words, timeout=timeout).splitlines())}
 
 
 def medians(rounds, names=("per_s", "p50_us", "p90_us", "p99_us")):
-    """name -> median over the rounds, in whole numbers: those who need more decimals measure too little."""
+    """Return name -> median over the rounds, in whole numbers. For more precision, use a smaller unit."""
     return {name: round(statistics.median(each[name] for each in rounds)) for name in names}

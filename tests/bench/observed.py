@@ -1,7 +1,7 @@
-"""Any benchmark by turns with and without metrics, alarms, remote write and the store of log lines: --observed.
+"""Run any benchmark alternately with and without metrics, alarms, remote write and log storage: --observed.
 
-With them the leader makes points each ten seconds, and a server that takes anything gets its remote writes. Workers of c1m report what
-their tasks use in both turns.
+With them, the leader publishes points every ten seconds, and sends remote writes to a server that accepts anything. The
+workers of c1m report their tasks' usage in both runs.
 """
 import http.server
 import os
@@ -27,7 +27,7 @@ class Sink(http.server.BaseHTTPRequestHandler):
 
 
 def by_turns(bench: Callable[[int], dict[str, float]], rounds: int | None) -> dict[str, float]:
-    """The medians of each figure, as NAME_on and NAME_off, and the first in percent of the second."""
+    """The medians of each figure, as NAME_on and NAME_off, and the first as a percentage of the second."""
     found: dict[bool, list[dict[str, float]]] = {False: [], True: []}
     with bench_measuring.serving(Sink) as sink:
         settings = {False: {"CAIS_METRICS_MB": "0", "CAIS_LOGS_MB": "0"},

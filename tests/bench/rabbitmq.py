@@ -9,7 +9,7 @@ import clusters
 import common
 import harness
 
-PROGRAMS = pathlib.Path("/usr/lib/rabbitmq/bin")  # Those in /usr/sbin change to the user and the files of the system's node.
+PROGRAMS = pathlib.Path("/usr/lib/rabbitmq/bin")  # The wrappers in /usr/sbin switch to the user and files of the system's node.
 NODES = [f"r{number}@localhost" for number in (1, 2, 3)]
 START_S = 120
 
@@ -21,7 +21,7 @@ def is_installed() -> bool:
 class Cluster:
     def __init__(self, path: pathlib.Path):
         self.path = path
-        self.port = harness.free_port() + 2000  # Of epmd. Three for AMQP follow, and three for Erlang's distribution.
+        self.port = harness.free_port() + 2000  # epmd's port. Three for AMQP follow, and three for Erlang's distribution.
         self.addresses = [f"127.0.0.1:{self.port + 1 + number}" for number in range(len(NODES))]
         self.variables = {"HOME": str(path), "ERL_EPMD_PORT": str(self.port), "ERL_EPMD_ADDRESS": "127.0.0.1",
                           "RABBITMQ_CONF_ENV_FILE": str(path / "absent"), "LC_ALL": "C.UTF-8"}
@@ -38,7 +38,7 @@ class Cluster:
             "NODENAME": NODES[number], "DIST_PORT": self.port + 4 + number, "CONFIG_FILE": home / "rabbitmq.conf",
             "ADVANCED_CONFIG_FILE": home / "advanced.config", "ENABLED_PLUGINS_FILE": home / "plugins",
             "MNESIA_BASE": home, "LOG_BASE": home,
-            "ALLOW_INPUT": 1,  # The script then becomes the node, so that a signal to it ends the node.
+            "ALLOW_INPUT": 1,  # The script then execs the node, so that signals reach the node.
             "SERVER_ADDITIONAL_ERL_ARGS": "-noinput -start_epmd false"}.items()}
         return ["env", *(f"{name}={value}" for name, value in variables.items()), PROGRAMS / "rabbitmq-server"], home / "out.log"
 
@@ -46,7 +46,7 @@ class Cluster:
         return "Starting broker... completed" in (self.path / f"r{number + 1}" / "out.log").read_text()
 
     def check_replicas(self, queue: str) -> None:
-        """A queue with fewer than three replicas would be no comparison."""
+        """A queue with fewer than three replicas would not be a fair comparison."""
         words = [PROGRAMS / "rabbitmq-queues", "--node", NODES[0], "--formatter", "json", "quorum_status", queue]
         states = [replica["Raft State"] for replica in json.loads(common.run(words, timeout=START_S, **self.variables))]
         if sorted(states) != ["follower", "follower", "leader"]:

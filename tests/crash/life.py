@@ -1,4 +1,4 @@
-"""One manager of a cluster of its own, from its start until it has stopped: what is let fail or recorded in it."""
+"""One run of a manager in its own cluster, from start to stop, in which calls are failed or recorded."""
 import http.client
 import json
 import os
@@ -10,15 +10,15 @@ HEADERS = {"Content-Type": "application/x-amz-json-1.1", "X-Amz-Date": "20260101
            "Authorization": "AWS4-HMAC-SHA256 Credential=lab/20260101/us-east-1/ecs/aws4_request, "
                             "SignedHeaders=host;x-amz-date, Signature=" + "0" * 64}
 API_PORT = 4510
-LIFE_S = 120  # Only against hanging.
+LIFE_S = 120  # Only to detect hangs.
 
 
 class Wrong(Exception):
-    """What a manager must not do, in words."""
+    """A description of something that a manager must not do."""
 
 
 def call(host, action, stale=False, bound_s=LIFE_S, **request):
-    """The status, None without an answer, and what was answered. stale: by what it has itself."""
+    """Return the status (None without a response) and the response. stale: read the manager's own tables."""
     connection = http.client.HTTPConnection(host, API_PORT, timeout=bound_s)
     try:
         connection.request("POST", "/", json.dumps(request),
@@ -33,7 +33,7 @@ def call(host, action, stale=False, bound_s=LIFE_S, **request):
 
 
 class Life:
-    """One manager from its start to its end: status, what it said, and whether it acknowledged a write."""
+    """One run of a manager: its exit status, its output, and whether it acknowledged a write."""
 
     def __init__(self, build, directory, host, env=None):
         self.host = host
@@ -50,7 +50,7 @@ class Life:
             self.said = said.read_text(errors="replace")
 
     def ask(self, action, what, **request):
-        """What was answered with 200; None: it ended before."""
+        """Return the response with status 200, or None if the manager exited first."""
         until = time.monotonic() + LIFE_S
         while self.process.poll() is None:
             status, answer = call(self.host, action, **request)
@@ -79,7 +79,7 @@ class Life:
 
 
 class Again(Life):
-    """The life after: what was acknowledged has to be there before anything is written."""
+    """The next run: acknowledged writes must be present before anything is written."""
 
     def __init__(self, *words, expected):
         self.expected = expected

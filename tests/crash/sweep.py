@@ -1,9 +1,9 @@
-"""Lets the first, the second, the third, ... call of each kind fail in a process, and says what was wrong with any of it.
+"""Fails the first, second, third, ... call of each kind in a process, and reports any that is handled wrongly.
 
-A story has two methods: count(home, host, env) lives a life in which calls are counted, and is why it could not; meet(home,
-host, env, kind) lives one in which a call fails, and what comes after it, and returns what was wrong, None if nothing was. Its
-directory is home/dir, in a home of its own; what failed there is injected by env. Its member `more` is how many calls there
-may be beyond those that were counted, since no two lives are quite the same.
+A scenario has two methods. count(home, host, env) runs the process while calls are counted, and returns why it could
+not. meet(home, host, env, kind) runs it with one failing call, then checks the recovery, and returns what was wrong, or
+None. Its directory is home/dir, with a separate home for each run; env injects the failure. Its attribute `more` is how
+many calls there may be beyond those counted, since no two runs are quite the same.
 """
 import argparse
 import concurrent.futures
@@ -20,7 +20,7 @@ from life import Wrong
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 KINDS = {"open": ("EIO", "ENOSPC", "EMFILE"), "write": ("EIO", "ENOSPC"), "sync": ("EIO", "ENOSPC"), "size": ("EIO", "ENOSPC"),
          "rename": ("EIO", "ENOSPC"), "map": ("ENOMEM",), "read": ("EIO",), "memory": ("ENOMEM",)}
-NO_THREAD = os.strerror(errno.EAGAIN)  # As pthread_create() says that it has no memory.
+NO_THREAD = os.strerror(errno.EAGAIN)  # How pthread_create() reports a lack of memory.
 
 
 def options(program, doc):
@@ -34,7 +34,7 @@ def options(program, doc):
 
 
 def judge(status, said, served, kind, directory):
-    """How a process in which a call failed has ended: well, or with a sentence that says what and where."""
+    """Check how a process with a failed call exited: successfully, or with a message that says what failed and where."""
     if status == 0:
         if not served:
             raise Wrong("it ended well without having served")
@@ -61,13 +61,13 @@ def spread(calls, most):
 
 
 class Sweep:
-    """Every failure to be met, one after the other on each host."""
+    """Injects every failure, one after the other on each host."""
 
     def __init__(self, chosen, story, work, hosts):
         self.chosen, self.story, self.work, self.hosts = chosen, story, work, hosts
 
     def count(self, kind, error):
-        """How many calls of a kind a life makes."""
+        """Count the calls of one kind in a run."""
         home = pathlib.Path(tempfile.mkdtemp(dir=self.work))
         why = self.story.count(home, self.hosts[0], environment(self.chosen, home, kind, error, 0))
         if why:
@@ -77,7 +77,7 @@ class Sweep:
         return calls
 
     def meet(self, kind, error, k):
-        """Whether there was a k-th call, and what is wrong with how its failure was met; None: nothing."""
+        """Return whether there was a k-th call, and what was wrong with the handling of its failure, or None."""
         home = pathlib.Path(tempfile.mkdtemp(dir=self.work))
         host = self.hosts.pop()
         try:
@@ -100,7 +100,7 @@ class Sweep:
 
 
 def sweep(chosen, open_story):
-    """Sweep a story that is opened, as a context, with a directory of its own and the hosts; the exit status."""
+    """Sweep a scenario, which is opened as a context manager with its own directory and the hosts. Returns the exit status."""
     injected = wrong = 0
     began = time.monotonic()
     work = pathlib.Path(tempfile.mkdtemp(prefix="cais-inject-", dir="/dev/shm"))

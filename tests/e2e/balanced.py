@@ -1,11 +1,11 @@
-"""A service behind a load balancer in a lab, and what may happen to it while clients ask."""
+"""A service behind a load balancer in a lab, and the disruptions that it may meet under load."""
 import re
 
 import harness
 from harness import wait_until
 
 PROGRAM = ("/usr/bin/python3", "-B", harness.ROOT / "tests" / "e2e" / "visited.py")
-DRAIN_S = min(harness.HANG_S, 3600)  # A task stops when nothing is left at it, however slow the machine is.
+DRAIN_S = min(harness.HANG_S, 3600)  # A task stops only when it has drained, however slow the machine is.
 
 
 def serve(lab, *words, program=PROGRAM, check=True):
@@ -13,7 +13,7 @@ def serve(lab, *words, program=PROGRAM, check=True):
 
 
 def served(lab):
-    """Start the service hello. Where it is reached: host and port."""
+    """Start the service hello, and return its host and port."""
     said = serve(lab, "--count", 3, "--port", 8080).stdout
     found = re.fullmatch(r"hello runs 3 times: http://([\d.]+):(\d+)\n", said)
     assert found, said
@@ -25,7 +25,7 @@ def served(lab):
 
 
 def complete(lab, count):
-    """So many tasks run, all of them healthy, and nothing else is left of the service."""
+    """Whether this many tasks run, all healthy, and the service has no others."""
     def steady():
         service = lab.service("hello")
         return len(service["deployments"]) == 1 and service["runningCount"] == service["desiredCount"] == count and \
@@ -34,7 +34,7 @@ def complete(lab, count):
 
 
 def nodes(lab):
-    """The addresses that the load balancer's name stands for, by DNS."""
+    """Resolve the load balancer's name through DNS."""
     name = lab.client(service="elbv2").describe_load_balancers(Names=["hello"])["LoadBalancers"][0]["DNSName"]
     return harness.resolve(name, lab.managers()[lab.leader()]["api"])
 
@@ -80,7 +80,7 @@ def kill_leader(lab):
 
 
 def kill_agents(lab):
-    """HAProxy serves on while the agents of all nodes are away, and is taken up by the next ones."""
+    """HAProxy keeps serving while the agents of all nodes are down, and the restarted agents adopt it."""
     def registrations(worker):
         return (lab.directory / worker / "log").read_text().count(" worker.registered ")
 
@@ -94,7 +94,7 @@ def kill_agents(lab):
 
 
 def fail_zone(lab, zone, traffic):
-    """Cut the power of a zone. The failures of requests that began after that: there should be none."""
+    """Cut a zone's power. Returns the failed requests that started after that, of which there should be none."""
     traffic.wait_for(100)
     lab.cais("fail-zone", zone)
     cut = traffic.now()

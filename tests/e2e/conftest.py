@@ -1,4 +1,4 @@
-"""A lab for each file of stories: up before the first, down and gone after the last."""
+"""A lab for each test file: started before the first test, and stopped and removed after the last."""
 import contextlib
 import os
 import pathlib
@@ -17,7 +17,7 @@ TROUBLE = re.compile(r'^\S+Z \S+ (?:warning|error|info task\.stopped .*reason="[
 TROUBLES_TOLD = 10
 # Tests preload libraries before ASan's. Its usual quarantine is 256 MB for each process, and a lab has twenty.
 ASAN_OPTIONS = "verify_asan_link_order=0:quarantine_size_mb=16"
-# Beside gcc's ASan, UBSan writes its report to standard error, and only the summary to log_path.
+# Together with gcc's ASan, UBSan writes its report to standard error, and only the summary to log_path.
 UBSAN_OPTIONS = "print_summary=1:print_stacktrace=1"
 
 
@@ -28,7 +28,8 @@ def pytest_configure(config):
 
 
 def is_ours(pid, variables, owner, below):
-    """Whether it has inherited our mark. Name servers, HAProxy and tasks inherit nothing, but use our temporary directory."""
+    """Whether the process inherited our mark. DNS servers, HAProxy and tasks inherit nothing, but use our temporary
+    directory."""
     if variables.get(harness.OWNER) == owner:
         return True
     if "CAIS_TASK_ID" in variables and os.readlink(f"/proc/{pid}/cwd").startswith(below):
@@ -38,7 +39,7 @@ def is_ours(pid, variables, owner, below):
 
 
 def processes_left(owner, below):
-    """(pid, start time) -> command line, of our live processes and their descendants."""
+    """Return (pid, start time) -> command line, for our live processes and their descendants."""
     seen = {int(entry.name): harness.environment_of(entry.name) for entry in pathlib.Path("/proc").glob("[0-9]*")}
     live = {pid: (variables, status) for pid, (variables, status) in seen.items() if status and status[0] not in "ZX" and pid != os.getpid()}
     ours, found = set(), {}
@@ -55,7 +56,7 @@ def processes_left(owner, below):
 
 
 def end_processes_left(owner, below):
-    """Give them time to end, and kill those that do not: their pids and command lines."""
+    """Wait for our processes to exit, and kill those that do not. Returns their pids and command lines."""
     with contextlib.suppress(AssertionError):
         harness.wait_until("all processes have ended", lambda: not processes_left(owner, below))
         return []
@@ -95,7 +96,7 @@ def environment(request, tmp_path_factory):
 
 
 def last_troubles(item):
-    """The last warnings of a story's nodes, and why its tasks stopped. A service for CI may keep nothing but the output."""
+    """Return the last warnings of a test's nodes, and why its tasks stopped. A CI service may keep only the output."""
     labs = [value for value in item.funcargs.values() if isinstance(value, harness.Lab)]
     logs = [log for lab in labs for log in lab.directory.glob("*/log")]
     lines = []
@@ -116,18 +117,19 @@ def pytest_runtest_makereport(item, call):
 
 
 def keep_logs(directory, name):
-    """Keep what a failed story's processes said. Databases, sockets and the like stay behind, and so do links: those of images lead out."""
+    """Save a failed test's logs. Databases, sockets and the like are skipped, and so are links, since images' links point
+    outside."""
     def others(folder, names):
         paths = [pathlib.Path(folder, n) for n in names]
         return [p.name for p in paths if p.is_symlink() or not p.is_dir() and (
             not p.is_file() or p.suffix == ".mdb" or p.stat().st_size > KEPT_BYTES_MAX)]
     shutil.rmtree(KEPT / name, ignore_errors=True)
-    with contextlib.suppress(shutil.Error):  # Of files that went meanwhile: the lab still runs. The others are there.
+    with contextlib.suppress(shutil.Error):  # Files may vanish, since the lab still runs. The others are copied.
         shutil.copytree(directory, KEPT / name, ignore=others, copy_function=shutil.copyfile)
 
 
 def take_down(lab, story):
-    """Whatever happened, no process and no directory of the lab is left."""
+    """Remove all of the lab's processes and directories, whatever happened."""
     if not lab.directory.exists():
         return
     try:
@@ -140,7 +142,7 @@ def take_down(lab, story):
 
 @pytest.fixture(scope="module")
 def lab(request, tmp_path_factory):
-    """A running lab. A file may say how large: LAB = ("--workers", "9")."""
+    """A running lab. A file may set its size: LAB = ("--workers", "9")."""
     made = harness.Lab(tmp_path_factory.mktemp("lab") / "lab")
     try:
         made.up(*getattr(request.module, "LAB", ()))

@@ -1,7 +1,7 @@
-"""A client of one queue that writes down what it does, for tests/history/delivery_check.c.
+"""A client of one queue that records its calls, for tests/history/delivery_check.c.
 
-As a program it is a task that takes messages until it is told to stop: consumer.py QUEUE DIRECTORY. It is slow with those
-whose number is above the one in DIRECTORY/limit, so that a story has time for its faults.
+As a program it is a task that consumes messages until it is told to stop: consumer.py QUEUE DIRECTORY. It is slow with
+messages whose number is above the one in DIRECTORY/limit, so that a test has time for its faults.
 """
 import contextlib
 import http.client
@@ -21,11 +21,11 @@ import botocore.credentials
 
 HIDDEN_S = 4
 SLACK_NS = 50_000_000  # Managers count whole milliseconds, on a clock that may be slewed.
-AGAIN = 1_000_000  # A standard queue takes a repeated send for another message, so that has a number higher by this.
+AGAIN = 1_000_000  # In a standard queue a retried send is a new message, so its number is higher by this.
 
 
 class Queue:
-    """It makes each call once, where an SDK would repeat it unseen. That also takes a tenth of the processor's time."""
+    """Makes each call once, where an SDK would retry silently. It also needs only a tenth of the CPU time."""
 
     def __init__(self, endpoint, credentials, name, history):
         self.endpoint, self.name = endpoint, name
@@ -41,7 +41,7 @@ class Queue:
         os.write(self.history, "".join(line + "\n" for line in lines).encode())
 
     def call(self, action, **members):
-        """The answer, and when it came; None and "-" if there was none."""
+        """Return the response and its time, or None and "-" if there was none."""
         request = botocore.awsrequest.AWSRequest("POST", self.endpoint + "/", data=json.dumps({"QueueUrl": self.name, **members}), headers={
             "X-Amz-Target": "AmazonSQS." + action, "Content-Type": "application/x-amz-json-1.0"})
         self.signer.add_auth(request)
@@ -58,7 +58,7 @@ class Queue:
         return None, "-"
 
     def send(self, numbers, groups):
-        """Until it is answered. groups: how many a FIFO queue has; otherwise 0."""
+        """Send until it succeeds. groups: the number of groups in a FIFO queue, or 0."""
         while True:
             entries = [{"Id": str(n), "MessageBody": str(n),
                         **({"MessageGroupId": str(n % groups), "MessageDeduplicationId": str(n)} if groups else {})} for n in numbers]
@@ -79,7 +79,7 @@ class Queue:
         return got
 
     def delete(self, got):
-        """It is written down before, too: the power may fail during the call."""
+        """The call is also recorded beforehand, because the power may fail during it."""
         invoked = time.monotonic_ns()
         self.note(f"delete {n} {invoked} - {attempt}" for n, attempt, _ in got)
         answer, returned = self.call("DeleteMessageBatch", Entries=[{"Id": str(n), "ReceiptHandle": handle} for n, _, handle in got])
@@ -87,7 +87,7 @@ class Queue:
 
 
 def protect(enabled):
-    """Whether it is so now."""
+    """Set the task's protection, and return whether that succeeded."""
     asked = urllib.request.Request(os.environ["ECS_AGENT_URI"] + "/task-protection/v1/state", method="PUT",
                                    data=json.dumps({"ProtectionEnabled": enabled}).encode())
     try:

@@ -5,7 +5,7 @@
     with Registry(tmp_path / "registry") as registry:      # or Registry(path, user="u", password="p")
         image = registry.push(layout, "busybox:latest")    # "127.0.0.1:PORT/busybox:latest"
 
-From a shell: container_images.py DIRECTORY makes the layout there and prints its reference.
+From a shell: container_images.py DIRECTORY creates the layout there and prints its reference.
 """
 import contextlib
 import crypt
@@ -35,7 +35,7 @@ CONFIG = {"Cmd": ["sh"], "Env": ["PATH=/bin"]}
 
 
 def missing():
-    """Why images cannot be made and served here; None if they can."""
+    """Return why images cannot be built and served here, or None."""
     for program in (BUSYBOX, "/usr/bin/skopeo", "/usr/bin/docker-registry"):
         if not os.access(program, os.X_OK):
             return f"there is no {program}: deploy/install-deps"
@@ -98,7 +98,7 @@ def make_image(path, config=None, layers=(), tag="latest"):
 
 
 def digest_of(layout):
-    """Of an image that make_image() made, as ECS tells it."""
+    """Return the digest of an image from make_image(), as ECS reports it."""
     path = pathlib.Path(layout.split(":")[1])
     return json.loads((path / "index.json").read_text())["manifests"][0]["digest"]
 
@@ -154,7 +154,7 @@ class Registry:
         self.process = None
 
     def push(self, layout, name):
-        """Copy an image there. Returns the reference under which containers have it."""
+        """Push an image, and return the reference that containers use for it."""
         login = ["--dest-creds", f"{self.user}:{self.password}"] if self.user else []
         subprocess.run(["/usr/bin/skopeo", "--insecure-policy", "copy", "--quiet", "--dest-tls-verify=false", *login,
                         layout, f"docker://{self.address}/{name}"], check=True, timeout=HANG_S)

@@ -1,7 +1,7 @@
-"""A log router for stories, which runs in a container: it prints what it gets by Fluentd's forward protocol, as JSON.
+"""A log router for tests, which runs in a container and prints what it receives over Fluentd's forward protocol, as JSON.
 
-Its argument is the path of its configuration, which says where to listen. It listens once the file /tmp/gate/open is there. At SIGTERM it
-prints what it has read and ends, so that it misses what is sent too late.
+Its argument is the path of its configuration, which says where to listen. It listens once the file /tmp/gate/open
+exists. On SIGTERM it prints what it has read and exits, so it misses anything that is sent too late.
 """
 import json
 import os

@@ -26,13 +26,13 @@ class Step:
     shown: list  # The lines of output that the page shows; … stands for anything.
 
     def typed(self, printed):
-        """The command, with what the page shortens pasted from what earlier commands have printed."""
+        """Return the command, with the page's abbreviations filled in from earlier commands' output."""
         if "…" not in self.command:
             return self.command
         return re.search(pattern(self.command), printed).group()
 
     def lacks(self, output):
-        """The lines that the page shows, and the output does not have in that order."""
+        """Return the lines that the page shows and that the output does not have in that order."""
         lines = iter(output.splitlines())
         return [shown for shown in map(str.strip, self.shown) if shown != "…" and not any(re.search(pattern(shown), line) for line in lines)]
 
@@ -80,7 +80,7 @@ class Reader:
         self.steps, self.terminals, self.polled, self.printed = steps(GUIDES / page), terminals, polled, ""
 
     def follow(self, until=None):
-        """Go on to this heading, or to the end of the page."""
+        """Continue up to this heading, or to the end of the page."""
         count = [step.heading for step in self.steps].index(until) if until else len(self.steps)
         for step in self.steps[:count]:
             self.type(step)
@@ -110,7 +110,7 @@ def make_nginx(path):
 
 @contextlib.contextmanager
 def site(path, names):
-    """New machines without systemd. Their docker.io is a registry on the router, and apt-get only puts the program in place."""
+    """New machines without systemd. Their docker.io is a registry on the router, and apt-get only installs the binary."""
     with machines.Machines(path) as made:
         for name in names:
             made.machine(name).make_private()

@@ -1,4 +1,4 @@
-"""A task that tries its disk, its clock or its descriptors when a datagram asks for it, and answers with what came of that."""
+"""A task that tests its disk, clock or descriptors when a datagram requests it, and replies with the result."""
 import ctypes
 import errno
 import os
@@ -17,7 +17,7 @@ def sync():
 
 
 def wait():
-    """How long a wait takes that is to end 0.2 s from now, by the wall clock."""
+    """Measure a wait until a wall-clock deadline 0.2 s from now."""
     began = time.monotonic()
     until = (ctypes.c_long * 2)(*divmod(time.time_ns() + 200_000_000, 10**9))
     LIBC.clock_nanosleep(time.CLOCK_REALTIME, 1, until, None)

@@ -1,6 +1,6 @@
-"""Containers that write numbered lines at a steady rate, and what has to become of the lines while nodes fail.
+"""Containers that write numbered lines at a steady rate, and checks of those lines while nodes fail.
 
-A story runs this at a small size (test_logs.py), and benchmarks at the full one (tests/bench/bench_log_path.py).
+A test runs this at a small size (test_logs.py), and benchmarks at the full size (tests/bench/bench_log_path.py).
 """
 import collections
 import contextlib
@@ -14,12 +14,12 @@ import harness
 from harness import wait_until
 
 LINE_BYTES = 120
-SAFE_MS = 2000  # What was written so long before its worker went is at the managers.
+SAFE_MS = 2000  # Lines written this long before their worker failed must be on the managers.
 FOR_EVER_MS = 1 << 50
-CONTAINERS_MOST = 10  # Of a task.
+CONTAINERS_MOST = 10  # Per task.
 CLI = {"AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab", "AWS_DEFAULT_REGION": harness.REGION,
        "AWS_EC2_METADATA_DISABLED": "true", "PYTHONUNBUFFERED": "1"}
-# Each line is "WRITER NUMBER MS" and filling. It ends when a file is there, or the file's directory is gone.
+# Each line is "WRITER NUMBER MS" and padding. The writer exits when a file appears, or its directory is removed.
 WRITER = f"""
 import os, sys, time
 name, per_s, stop = os.environ["CAIS_TASK_ID"] + "/" + sys.argv[1], float(sys.argv[2]), sys.argv[3]
@@ -63,7 +63,7 @@ def events(lab: harness.Lab, group: str, **wanted):
 
 
 def count_in_order(texts) -> collections.Counter:
-    """How many lines each writer has among these. Each has to come once, behind the one before it."""
+    """Count each writer's lines among these. Each line must appear once, after its predecessor."""
     counts = collections.Counter()
     for line in map(parse, texts):
         assert line.number == counts[line.writer], f"line {counts[line.writer]} is due, and this comes: {line}"
@@ -72,7 +72,7 @@ def count_in_order(texts) -> collections.Counter:
 
 
 class Load:
-    """Writers in a lab whose tasks are processes: so many on each worker, with so many lines a second together."""
+    """Writers in a lab whose tasks are processes: a given number on each worker, with a given total of lines per second."""
 
     def __init__(self, lab: harness.Lab, group: str, per_worker: int, lines_per_s: float):
         self.lab, self.group = lab, group
@@ -98,13 +98,13 @@ class Load:
                 if any((self.lab.directory / name / "tasks" / writer.split("/")[0]).exists() for name in workers)]
 
     def written(self, writer: str) -> list[Line]:
-        """What the newest file on its worker's disk has."""
+        """Return what the newest log file on the writer's worker contains."""
         for path in self.lab.directory.glob(f"w*/*/{writer}.stdout.log"):
             return [parse(text) for text in path.read_text().split("\n")[:-1]]
         raise FileNotFoundError(writer)
 
     def run_for(self, ms: float, writer: str) -> None:
-        """Until this writer has written for so much longer."""
+        """Wait until this writer has written for this much longer."""
         until = now_ms() + ms
         wait_until(f"{writer} writes on", lambda: self.written(writer)[-1].ms > until, every=0.25)
 
@@ -113,14 +113,14 @@ class Load:
         wait_until("the writers have ended", lambda: not set(self.tasks) & set(harness.processes_of_tasks()))
 
     def kept(self, writers=None) -> collections.Counter:
-        """How many lines the managers have of each writer, or of these."""
+        """Return how many lines the managers have from each writer, or from these."""
         streams = {"logStreamNames": ["/".join(reversed(writer.split("/"))) for writer in writers]} if writers else {}
         return count_in_order(event["message"] for event in events(self.lab, self.group, endTime=FOR_EVER_MS, **streams))
 
 
 @contextlib.contextmanager
 def tail(lab: harness.Lab, group: str):
-    """`aws logs tail --follow`: a list that grows by what it prints."""
+    """Run `aws logs tail --follow`, and collect its output in a growing list."""
     seen = []
     words = [harness.AWS, "--endpoint-url", lab.endpoint, "logs", "tail", group, "--follow", "--since", "1h", "--format", "short"]
     with subprocess.Popen(words, env={**os.environ, **CLI, "AWS_MAX_ATTEMPTS": "10"}, stdin=subprocess.DEVNULL,
@@ -138,7 +138,7 @@ def tail(lab: harness.Lab, group: str):
 
 
 def burn(load: Load, is_timed: bool, workers: list[str], *verb: str) -> collections.Counter:
-    """End these workers with their tasks. Gives how many lines each of their writers had written early enough; those are kept."""
+    """Kill these workers with their tasks. Returns how many lines each of their writers wrote early enough to be stored."""
     writers, safe_ms = load.on(workers), now_ms() - SAFE_MS * harness.PATIENCE
 
     def early() -> collections.Counter:
@@ -153,9 +153,10 @@ def burn(load: Load, is_timed: bool, workers: list[str], *verb: str) -> collecti
 
 
 def outlive_faults(lab: harness.Lab, per_worker: int, lines_per_s: float, between_ms: float, is_timed: bool = True) -> int:
-    """A worker goes, then a zone, and once that is back the leader. Gives how many lines had to be there, and were.
+    """Fail a worker, then a zone, and once that is back, the leader. Returns how many lines had to be stored, and were.
 
-    The lab needs a zone with two workers. Benchmarks hold lines to SAFE_MS; without is_timed each fault waits until they have arrived.
+    The lab needs a zone with two workers. Benchmarks require lines to arrive within SAFE_MS; without is_timed, each
+    fault waits until they have arrived.
     """
     load = Load(lab, "/faults", per_worker, lines_per_s)
     *_, last = workers = lab.workers()
@@ -180,7 +181,7 @@ def outlive_faults(lab: harness.Lab, per_worker: int, lines_per_s: float, betwee
         wait_until("the managers have all lines", lambda: not due - load.kept(), every=0.5)
 
         def is_due(text: str) -> bool:
-            """The last lines of a worker that went may come when it is back, which is too late for a tail."""
+            """A failed worker's last lines may arrive when it returns, which is too late for a tail."""
             line = parse(text)
             return line.number < due[line.writer]
         wait_until("the tail has shown them", lambda: count_in_order(filter(is_due, seen[:])) == due, every=1)

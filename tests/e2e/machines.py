@@ -9,9 +9,10 @@
         one, other = site.running(2, serviceName="web")
         assert site.fetch(one, address_of(other))
 
-A machine has its own network, processes, /run and boot id. The story itself is the router between the segments: while the site is
-open its thread, and what that starts, are in a network of their own, at 192.168.SEGMENT.1. The router does not know 10.64.0.0/10,
-and drops what comes from there. Nothing of all this is left when the story's process ends, however it ends.
+A machine has its own network, processes, /run and boot id. The test itself is the router between the segments: while the
+site is open, its thread and the processes that it starts are in their own network, at 192.168.SEGMENT.1. The router does
+not know 10.64.0.0/10, and drops packets from there. All of this is removed when the test's process exits, however it
+exits.
 """
 import contextlib
 import ctypes
@@ -29,12 +30,13 @@ import harness
 from harness import wait_until
 
 NEW_NETWORK = 0x40000000
-MAP_CHECK_S = 10  # MAP_CHECK_MS: a worker checks its rules and routes so often, whatever it is told.
+MAP_CHECK_S = 10  # MAP_CHECK_MS: a worker checks its rules and routes this often, even without updates.
 API_PORT, RPC_PORT, PEER_PORT = 4510, 4511, 4512
 LIBC = ctypes.CDLL(None, use_errno=True)
 
-# The first process of a machine collects orphans, and ends with its standard input. The kernel lets containers with users of their
-# own mount /proc and /sys only if the machine has one of each that nothing is mounted in: these are in /run.
+# A machine's first process reaps orphans, and exits when its standard input closes. The kernel lets containers with user
+# namespaces mount /proc and /sys only if the machine has an instance of each with nothing mounted inside; these are in
+# /run.
 BOOT = """
 mount -t tmpfs -o mode=755 none /run
 mkdir /run/proc /run/sys
@@ -47,7 +49,7 @@ echo up
 exec env --ignore-signal=CHLD cat
 """
 
-# Layers of images cannot be kept on an overlay, so /var/lib/cais is a plain directory.
+# Image layers cannot be stored on an overlay, so /var/lib/cais is a plain directory.
 PRIVATE = """
 hostname "$1"
 for folder in etc var/lib; do
@@ -62,12 +64,12 @@ mount --bind "$2/bin" /usr/local/bin
 
 
 def missing():
-    """Why there can be no machines here; None if there can."""
+    """Return why machines cannot be created here, or None."""
     return harness.no_containers() or container_images.missing()
 
 
 def run(*words, check=True, timeout=30, input=""):
-    """A command where the story is: on the router, while a site is open."""
+    """Run a command in the test's network, which is the router's while a site is open."""
     done = subprocess.run([str(word) for word in words], input=input, capture_output=True, text=True, timeout=timeout)
     assert not check or done.returncode == 0, f"{shlex.join(map(str, words))}: {done.stdout}{done.stderr}"
     return done
@@ -83,7 +85,8 @@ def child_of(pid):
 def without_periodic_check(*steps):
     """Workers react to changes at once. Each step makes a change and waits for its effect.
 
-    The steps are repeated so often that a worker which waited for its periodic check would take longer than the hang limit.
+    The steps are repeated often enough that a worker which waited for its periodic check would take longer than the hang
+    limit.
     """
     until = time.monotonic() + harness.HANG_S
     for _ in range(-(-(harness.HANG_S // MAP_CHECK_S + 2) // len(steps))):
@@ -97,18 +100,18 @@ def set_option(name, value):
 
 
 def id_of(task):
-    """Of a task as DescribeTasks has it."""
+    """Return the id of a task from DescribeTasks."""
     return task["taskArn"].rsplit("/", 1)[1]
 
 
 def address_of(task):
-    """Of an awsvpc task as DescribeTasks has it."""
+    """Return the address of an awsvpc task from DescribeTasks."""
     details = {detail["name"]: detail["value"] for attachment in task["attachments"] for detail in attachment["details"]}
     return details["privateIPv4Address"]
 
 
 class Daemon:
-    """A program that runs on a machine until it is ended. What it prints is in NAME.log of the site."""
+    """A program that runs on a machine until it is killed. Its output is in the site's NAME.log."""
 
     def __init__(self, machine, name, words):
         self.machine, self.name, self.words = machine, name, [str(word) for word in words]
@@ -125,11 +128,11 @@ class Daemon:
         return self.process is not None and self.process.poll() is None
 
     def pid(self):
-        """As the story sees it."""
+        """The pid in the test's namespace."""
         return child_of(self.process.pid)
 
     def kill(self, how=signal.SIGKILL):
-        """Only this process ends: the tasks of a worker run on."""
+        """Kill only this process: a worker's tasks keep running."""
         os.kill(self.pid(), how)
         self.process.wait(harness.HANG_S)
 
@@ -141,7 +144,7 @@ class Daemon:
 
 
 class Machine:
-    """It is at `address` on eth0, and the router is its way to all else."""
+    """A machine at `address` on eth0, with the router as its default gateway."""
 
     def __init__(self, site, name, segment, number):
         self.site, self.name, self.segment, self.number = site, name, segment, number
@@ -165,7 +168,7 @@ class Machine:
             route add default via 192.168.{self.segment}.1""")
 
     def power_off(self):
-        """All of its processes and namespaces go, and its directories stay. Gives the daemons that ran."""
+        """Remove all its processes and namespaces, but keep its directories. Returns the daemons that were running."""
         ran = [daemon for daemon in self.daemons.values() if daemon.runs()]
         if self.holder:
             run("ip", "link", "delete", f"to{self.number}", check=False)
@@ -179,24 +182,24 @@ class Machine:
         return ran
 
     def reboot(self):
-        """The daemons that ran are started again."""
+        """Reboot, and restart the daemons that were running."""
         ran = self.power_off()
         self.boot()
         for daemon in ran:
             daemon.start()
 
     def make_private(self):
-        """Until its power goes it has its name as its host name, and an /etc, /var/lib and /usr/local/bin of its own."""
+        """Until it is powered off, give it its own host name, /etc, /var/lib and /usr/local/bin."""
         self.run("sh", "-euc", PRIVATE, "private", self.name, self.site.path / f"{self.name}.root")
 
     def plug(self, connected):
-        """Its cable is put in, or pulled at the switch."""
+        """Plug its cable in, or pull it at the switch."""
         run("ip", "link", "set", f"to{self.number}", *(("master", f"segment{self.segment}") if connected else ("nomaster",)))
 
     # ---- commands
 
     def entry(self):
-        """The words before a command that is to run here."""
+        """The prefix for a command that runs on this machine."""
         return ["nsenter", f"--target={self.first_pid}", "--net", "--mount", "--uts", "--pid"]
 
     def run(self, *words, **how):
@@ -208,7 +211,7 @@ class Machine:
         return self.daemons[name].start()
 
     def file(self, path):
-        """A file of this machine, such as one in its /run, as the story can open it."""
+        """Return the path at which the test can open a file of this machine, such as one in its /run."""
         return pathlib.Path(f"/proc/{self.first_pid}/root{path}")
 
     def network(self):
@@ -216,13 +219,14 @@ class Machine:
         return pathlib.Path(f"/proc/{self.first_pid}/ns/net")
 
     def routes(self, *words, family="-4"):
-        """What `ip route show WORDS` says."""
+        """Return the output of `ip route show WORDS`."""
         return json.loads(self.run("ip", "-json", family, "route", "show", *words).stdout)
 
     # ---- Cais
 
     def worker(self, *more, name=None, zone="us-east-1a", address=None, program=harness.CAIS):
-        """Start a worker that runs containers, or start it again with other words. Its name is the machine's unless it is given."""
+        """Start a worker that runs containers, or restart it with other arguments. Its name is the machine's unless it is
+        given."""
         name = name or self.name
         return self.daemon(name, program, "worker", "--dir", self.site.path / name, "--name", name, "--zone", zone, "--address",
                            address or self.address, "--runtime", "runc", "--token-file", self.site.path / "m1" / "worker.token",
@@ -236,9 +240,9 @@ class Machine:
 
 @contextlib.contextmanager
 def inside(network):
-    """This thread is in a network namespace for a while. Sockets that it opens meanwhile stay there."""
+    """Move this thread into a network namespace temporarily. Sockets that it opens meanwhile stay there."""
     with open("/proc/thread-self/ns/net") as own, open(network) as other:
-        if LIBC.setns(other.fileno(), NEW_NETWORK) != 0:  # The file of a task that ends outlasts its namespace.
+        if LIBC.setns(other.fileno(), NEW_NETWORK) != 0:  # A stopping task's file outlasts its namespace.
             raise FileNotFoundError(f"{network} is no namespace: {os.strerror(ctypes.get_errno())}")
         try:
             yield
@@ -272,7 +276,7 @@ class Machines:
         self.undo.close()
 
     def remove_control_groups(self):
-        """The machines have those of this one, which do not go with their power."""
+        """The machines share the host's cgroups, which survive their power-off."""
         for task in (*self.path.glob("*/tasks/*"), *self.path.glob("*.root/cais/*/tasks/*")):
             for pattern in ("cais", "*/cais"):
                 for group in pathlib.Path("/sys/fs/cgroup").glob(f"{pattern}/{task.name}"):
@@ -299,7 +303,7 @@ class Machines:
     # ---- Cais
 
     def managers(self, *machines, more=(), program=harness.CAIS):
-        """Start m1, m2, ... on these machines, and wait until all vote. Gives their daemons."""
+        """Start m1, m2, ... on these machines, and wait until all vote. Returns their daemons."""
         for number, machine in enumerate(machines, 1):
             name = f"m{number}"
             first = ("--bootstrap",) if number == 1 else (
@@ -325,7 +329,7 @@ class Machines:
         return harness.client(f"http://{self.leader().machine.address}:{API_PORT}", service)
 
     def verb(self, *words, **how):
-        """`cais WORDS` on the leader's machine: what it printed."""
+        """Run `cais WORDS` on the leader's machine, and return its output."""
         leader = self.leader()
         return leader.machine.run(harness.CAIS, *words, "--dir", leader.directory, **how).stdout
 
@@ -348,10 +352,10 @@ class Machines:
         arns = ecs.list_container_instances()["containerInstanceArns"]
         return ecs.describe_container_instances(containerInstances=arns)["containerInstances"] if arns else []
 
-    # ---- tasks, as DescribeTasks has them
+    # ---- tasks, as DescribeTasks returns them
 
     def running(self, count, **which):
-        """Wait until ListTasks has so many of these tasks, and all run."""
+        """Wait until ListTasks has this many of these tasks, and all run."""
         ecs = self.client()
 
         def there():
@@ -361,7 +365,7 @@ class Machines:
         return wait_until(f"{count} tasks run: {which}", there)
 
     def start_tasks(self, *workers, **request):
-        """StartTask on each of the workers of these names. Gives the tasks in that order, when all run."""
+        """StartTask on each of the workers of these names. Returns the tasks in that order, when all run."""
         ecs = self.client()
         arns = []
         for name in workers:
@@ -377,7 +381,7 @@ class Machines:
         return wait_until(f"tasks run on {workers}", there)
 
     def find(self, task, container="*"):
-        """The machine of a task, and the file of its network namespace: of one container's, in mode bridge."""
+        """Return a task's machine, and the file of its network namespace, or in bridge mode that of one container."""
         for machine in self.machines.values():
             for network in machine.file("/run/cais").glob(f"*/{id_of(task)}/namespaces/{container}") if machine.holder else ():
                 return machine, network
@@ -388,10 +392,10 @@ class Machines:
         return where.network() if isinstance(where, Machine) else self.find(where)[1]
 
     def run_in(self, where, *words, **how):
-        """A command of this machine's, in the network of a task or a machine."""
+        """Run one of the host's commands in the network of a task or a machine."""
         return run("nsenter", f"--net={self.network(where)}", *words, **how)
 
     def fetch(self, where, address, port=80, timeout=2):
-        """What a task or a machine gets for GET / from there; None if nobody answers in that time, as when a filter drops."""
+        """Return the response to GET / from a task or a machine, or None on a timeout, as when a filter drops the packets."""
         with inside(self.network(where)):
             return harness.fetch((address, port), timeout)

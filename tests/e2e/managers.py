@@ -1,4 +1,4 @@
-"""Managers of one's own, without a lab: begun, joined, killed, by hand as an operator does it."""
+"""Managers without a lab, which are started, joined and killed by hand, as an operator does it."""
 import json
 import os
 import pathlib
@@ -9,8 +9,8 @@ import botocore.config
 
 import harness
 
-NET = f"127.220.{os.getpid() % 250 + 1}."  # Of this run alone.
-LOST_MS = harness.WORKER_LOST_MS  # Then a stand-by replaces a silent voter.
+NET = f"127.220.{os.getpid() % 250 + 1}."  # Unique to this run.
+LOST_MS = harness.WORKER_LOST_MS  # After this, a standby replaces a silent voter.
 
 
 class Managers:
@@ -21,10 +21,10 @@ class Managers:
         self.port = harness.free_port()
         self.children = {}
         self.workers = {}
-        self.more = []  # Words for all of them.
+        self.more = []  # Arguments for all of them.
         self.signing = ["--any-key"]  # None: clients need a key.
-        self.environment = {}  # Of one manager or worker, beside what all have.
-        self.programs = {}  # Of one manager or worker, if it is another than harness.CAIS.
+        self.environment = {}  # For one manager or worker, in addition to the common one.
+        self.programs = {}  # For one manager or worker, if it differs from harness.CAIS.
 
     def host(self, name):
         return NET + name.lstrip("mw").split("-")[0]
@@ -42,7 +42,7 @@ class Managers:
         return ecs
 
     def verb(self, name, *words, check=True, program=harness.CAIS):
-        """An operator's verb at one manager: what it printed."""
+        """Run an operator command at one manager, and return its output."""
         done = subprocess.run([str(program), *map(str, words), "--dir", str(self.path / name)], stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=harness.HANG_S,
                               env=harness.environment_for(program))
@@ -50,7 +50,7 @@ class Managers:
         return done.stdout
 
     def three(self):
-        """m1, which leads, m2 and m3 vote."""
+        """Start m1, m2 and m3 as voters, with m1 as the leader."""
         self.bootstrap()
         self.leader()
         for name in ("m2", "m3"):
@@ -72,7 +72,7 @@ class Managers:
                 "--peer-port", self.port + 2, "--manager-lost-ms", LOST_MS]
 
     def start(self, name, *more):
-        """Start it, or start it again: with no more than its directory and address, unless told otherwise."""
+        """Start or restart a manager, by default with only its directory and address."""
         with open(self.path / f"{name}.log", "ab") as log:
             self.children[name] = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *self.words(name, *more)], stdin=subprocess.DEVNULL, stdout=log,
@@ -89,7 +89,7 @@ class Managers:
                    f"{self.host(at)}:{self.port + 2}", *(token or ["--token-file", self.token_file()]))
 
     def worker(self, name, *more):
-        """Start a worker, or start it again; it runs nothing unless told otherwise."""
+        """Start or restart a worker, which by default runs nothing."""
         words = [str(self.programs.get(name, harness.CAIS)), "worker", "--dir", str(self.path / name), "--name", name, "--zone", "a", "--address",
                  self.host(name), "--managers", ",".join(f"{self.host(each)}:{self.port + 1}" for each in ("m1", "m2", "m3")),
                  "--runtime", "hollow", *map(str, more)]
@@ -109,12 +109,12 @@ class Managers:
         child.wait(harness.HANG_S)
 
     def stop(self, name):
-        """Orderly: what it has applied is on the disk then."""
+        """Stop it cleanly, so that everything that it has applied is on disk."""
         self.children[name].send_signal(signal.SIGTERM)
         self.wait_end(name)
 
     def wait_end(self, name):
-        """The exit status of one that ends by itself."""
+        """Return the exit status of a process that exits by itself."""
         return self.children.pop(name).wait(harness.HANG_S)
 
     def end(self):
@@ -139,7 +139,7 @@ class Managers:
             connection.close()
 
     def roles(self):
-        """What each running manager is, and which one leads and is ready."""
+        """Return each running manager's role, and which one leads and is ready."""
         states = {name: self.status(name) for name in self.children}
         return {name: state["member"] for name, state in states.items()}
 

@@ -1,4 +1,4 @@
-"""SeaweedFS, a store that speaks S3, for stories to put behind Cais."""
+"""SeaweedFS, an S3-compatible store for tests to put behind Cais."""
 import contextlib
 import json
 import os
@@ -31,14 +31,14 @@ def free_ports(count):
 
 
 class Store:
-    """A store on loopback alone. Cais is told of it by `environment`.
+    """A store that listens only on loopback. `environment` configures Cais to use it.
 
-    Its master lets a quarter of a minute pass before it makes volumes for a second bucket: stories share one store.
+    Its master waits 15 seconds before it creates volumes for a second bucket, so tests share one store.
     """
 
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
-        self.sockets = pathlib.Path(tempfile.mkdtemp(prefix="weed-"))  # Paths of sockets are short.
+        self.sockets = pathlib.Path(tempfile.mkdtemp(prefix="weed-"))  # Socket paths must be short.
         self.child = None
 
     def start(self):
@@ -61,11 +61,11 @@ class Store:
         with open(self.directory / "log", "wb") as log:
             self.child = subprocess.Popen([str(word) for word in words], cwd=self.directory, stdin=subprocess.DEVNULL,
                                           stdout=log, stderr=log, start_new_session=True,
-                                          env={**os.environ, "TMPDIR": str(self.sockets)})  # For logs of its own.
+                                          env={**os.environ, "TMPDIR": str(self.sockets)})  # For its own logs.
         harness.wait_until("the store serves", self.serves)
 
     def serves(self):
-        """It answers, and has room for objects."""
+        """Whether it responds, and has space for objects."""
         assert self.child.poll() is None, (self.directory / "log").read_text()[-3000:]
         with urllib.request.urlopen(f"{self.url}/status", timeout=harness.HANG_S) as answer:
             return answer.status == 200
@@ -75,6 +75,6 @@ class Store:
             os.killpg(self.child.pid, signal.SIGKILL)
             self.child.wait()
         shutil.rmtree(self.sockets, ignore_errors=True)
-        for port in self.grpc if self.child else ():  # It makes sockets in /tmp as well.
+        for port in self.grpc if self.child else ():  # It also creates sockets in /tmp.
             for service in SERVICES:
                 pathlib.Path(f"/tmp/seaweedfs-{service}-grpc-{port}.sock").unlink(missing_ok=True)

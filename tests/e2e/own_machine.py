@@ -1,4 +1,4 @@
-"""A machine of a test's own, as far as its network and its /run go."""
+"""Gives a test its own network and /run."""
 import ctypes
 import os
 import subprocess
@@ -8,7 +8,7 @@ NEW_NETWORK, NEW_MOUNTS, PRIVATE = 0x40000000, 0x20000, 0x40000 | 0x4000
 
 
 def on_a_machine_of_its_own(story):
-    """Run story() in a child with such a network; its failure is ours, told on standard error."""
+    """Run story() in a child with such a network. If it fails, so does the test, with details on standard error."""
     pid = os.fork()
     if pid == 0:
         code = 1
@@ -20,7 +20,7 @@ def on_a_machine_of_its_own(story):
             subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
             story()
             code = 0
-        except BaseException:  # Whatever it was, the child ends here.
+        except BaseException:  # Whatever the exception, the child exits here.
             traceback.print_exc()
         finally:
             os._exit(code)

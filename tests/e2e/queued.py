@@ -1,6 +1,6 @@
-"""What test_queues.py asks of SQS by each boto3: Debian's sends forms, and today's sends JSON.
+"""The SQS calls that test_queues.py makes with each boto3: Debian's sends forms, and the current one sends JSON.
 
-As a program, it asks by the boto3 of whatever Python runs it: queued.py ENDPOINT PREFIX.
+As a program, it uses the boto3 of whatever Python runs it: queued.py ENDPOINT PREFIX.
 """
 import hashlib
 import json

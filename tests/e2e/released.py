@@ -1,4 +1,4 @@
-"""What released versions left: a state, its backups, and their program."""
+"""The state, backups and programs of released versions."""
 import json
 import os
 import shutil
@@ -41,7 +41,7 @@ def program(version):
 
 
 class State(managers.Managers):
-    """A cluster that goes on from what a release left. Its clocks say when that was, so that time has taken nothing away."""
+    """A cluster that continues from a release's state. Its clocks are set to that time, so that nothing has expired."""
 
     def __init__(self, path, release):
         super().__init__(path)
@@ -50,7 +50,7 @@ class State(managers.Managers):
         self.level = told["level"]
         self.disk_key = []
         self.signing = []
-        self.more = ["--worker-lost-ms", 3600000]  # Its workers are gone, and their tasks are to stay.
+        self.more = ["--worker-lost-ms", 3600000]  # Its workers are gone, but their tasks must stay.
         self.ahead_s = told["recorded"] - int(time.time())
         self.clock = {"LD_PRELOAD": str(harness.CAIS.parent / "tests" / "libcrash_clock.so"), "CAIS_CLOCK_AHEAD_S": str(self.ahead_s),
                       "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
@@ -67,9 +67,9 @@ class State(managers.Managers):
         if not (self.path / "m1").exists():
             self.unpack()
         self.assert_whole("m1")
-        status, said = self.recover("m1")  # The others of its cluster are gone.
+        status, said = self.recover("m1")  # The cluster's other managers are gone.
         assert status == 0, said
-        self.port = 4510  # For good: its cluster knows it by that.
+        self.port = 4510  # Fixed, because its member record has this port.
         self.start("m1", *more)
         self.leader()
 
@@ -92,7 +92,7 @@ class State(managers.Managers):
         return key
 
     def record(self, name):
-        """What this manager answers."""
+        """Record this manager's responses."""
         done = tool("record.py", self.requests, self.release / "cluster.json", f"http://{self.api(name)}", harness.CAIS, self.path / name,
                     CAIS_CLOCK_AHEAD_S=str(self.ahead_s))
         assert done.returncode == 0, done.stderr
@@ -103,7 +103,7 @@ class State(managers.Managers):
         assert done.returncode == 0, done.stdout + done.stderr
 
     def assert_as_before(self, name):
-        """It answers as the release did, and its tables fit each other."""
+        """Assert that it responds as the release did, and that its tables are consistent."""
         self.assert_whole(name)
         compared = self.compare(self.record(name))
         assert compared.returncode == 0, compared.stdout + compared.stderr

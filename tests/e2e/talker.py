@@ -1,4 +1,4 @@
-"""A task that echoes, and that does with sockets what a test tells it: a line of Python in, a line of JSON out."""
+"""An echo server that also runs socket operations for a test: a line of Python in, a line of JSON out."""
 import errno
 import json
 import os
@@ -28,21 +28,21 @@ class Server(socketserver.ThreadingTCPServer):
 
 
 def dial(name, host, port, timeout=None):
-    """Connect, and give the peer's address. Without a timeout connect() blocks."""
+    """Connect, and return the peer's address. Without a timeout connect() blocks."""
     kept[name] = socket.create_connection((host, port), timeout)
     kept[name].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return kept[name].getpeername()[:2]
 
 
 def begin(name, host, port):
-    """What a connect() says that does not block."""
+    """Return the result of a non-blocking connect()."""
     kept[name] = socket.socket()
     kept[name].setblocking(False)
     return errno.errorcode[kept[name].connect_ex((host, port))]
 
 
 def outcome(name, seconds):
-    """Of begin(): "waits", "connected" or the error."""
+    """Return the outcome of begin(): "waits", "connected" or the error."""
     if not select.select([], [kept[name]], [], seconds)[1]:
         return "waits"
     return errno.errorcode.get(kept[name].getsockopt(socket.SOL_SOCKET, socket.SO_ERROR), "connected")
@@ -58,7 +58,7 @@ def hear(name, size=1, timeout=120):
 
 
 def echo(name, size=1, timeout=120):
-    """The seconds until so many bytes are back."""
+    """Return the seconds until this many bytes have been echoed."""
     began = time.monotonic()
     kept[name].settimeout(timeout)
     kept[name].sendall(b"x" * size)

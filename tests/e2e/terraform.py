@@ -1,4 +1,4 @@
-"""Terraform with its AWS provider, on a sample of docs/samples: for stories to import."""
+"""Helpers that run Terraform with its AWS provider on a sample from docs/samples."""
 import contextlib
 import os
 import pathlib
@@ -21,8 +21,8 @@ needed = pytest.mark.skipif(not (INSTALLED / "bin" / "terraform").exists(), reas
 
 @contextlib.contextmanager
 def provider():
-    """One provider for all commands of a story, as its developers run it: Terraform would start some for each, and a start
-    takes seconds of a processor. Gives what tells Terraform of it."""
+    """Run one provider for all of a test's commands, as its developers do. Terraform would start several per command, at
+    seconds of CPU time each. Yields the settings that point Terraform to it."""
     (program,) = INSTALLED.glob("plugins/registry.terraform.io/hashicorp/aws/*/*/terraform-provider-aws*")
     child = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", program, "-debug"], stdin=subprocess.DEVNULL,
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, **UNCOLLECTED})
@@ -39,8 +39,8 @@ def provider():
 
 @contextlib.contextmanager
 def terraform_in(work, lab):
-    """Runs it on the files in this directory: what it says."""
-    (work / "rc").touch()  # Nobody's own settings.
+    """Run Terraform on the files in this directory, and return its output."""
+    (work / "rc").touch()  # Ignore the user's own settings.
     environment = {**os.environ, **UNCOLLECTED, "TF_CLI_CONFIG_FILE": str(work / "rc"), "CHECKPOINT_DISABLE": "1", "TF_IN_AUTOMATION": "1",
                    "TF_VAR_endpoint": lab.endpoint}
 

@@ -1,4 +1,4 @@
-"""The sample of a queue's worker is applied; a message starts a task, which keeps it when the service is scaled in.
+"""Applies the queue worker sample. A message starts a task, which keeps that message when the service is scaled in.
 
 The provider's own waits take a minute, so pytest runs this file only if it is named.
 """

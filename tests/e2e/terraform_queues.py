@@ -1,4 +1,4 @@
-"""The unmodified Terraform makes queues with their policies, and finds them as they were made.
+"""Unmodified Terraform creates queues with their policies, and then finds no drift.
 
 The provider's own waits take minutes, so pytest runs this file only if it is named.
 """

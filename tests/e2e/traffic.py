@@ -10,14 +10,14 @@ from harness import HANG_S, wait_until
 
 WEBSOCKET = ("GET /socket HTTP/1.1\r\nHost: web\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
              "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n").encode()
-Failure = collections.namedtuple("Failure", "begun kind what")  # When the request began, as Traffic.now() tells.
+Failure = collections.namedtuple("Failure", "begun kind what")  # The request's start time, from Traffic.now().
 
 
 class Traffic:
-    """Asks for `rate` answers a second: on new connections and kept ones, by GET and POST, some of two seconds.
+    """Sends `rate` requests a second, on new and persistent connections, with GET and POST; some take two seconds.
 
-    Connections go to the addresses in turn, and to the next one if one refuses. failures has each request that was not
-    answered with 200. tasks counts who answered.
+    Connections go to the addresses in turn, and to the next one if one refuses. `failures` has each request that did not
+    get a 200. `tasks` counts the responses of each task.
     """
 
     def __init__(self, *addresses, rate=100, sockets=2, kept=4):
@@ -97,7 +97,7 @@ class Traffic:
             if writer:
                 writer.close()
 
-    # ---- who asks
+    # ---- clients
 
     async def steadily(self):
         """New connections, at the rate."""

@@ -10,7 +10,7 @@ NAMES = ("m1", "m2", "m3")
 
 
 class Writer:
-    """Makes clusters, one after the other, by whichever manager answers."""
+    """Creates clusters one after the other, through whichever manager responds."""
 
     def __init__(self, cluster):
         self.clients = [cluster.client(name, timeout=3) for name in NAMES]
@@ -47,14 +47,14 @@ def listed(cluster, at="m1"):
 
 
 def stop(cluster, name):
-    """In good order: what it has applied is on its disk."""
+    """Stop it cleanly, so that everything that it has applied is on disk."""
     child = cluster.children.pop(name)
     child.send_signal(signal.SIGTERM)
     assert child.wait(harness.HANG_S) == 0
 
 
 def replace(cluster, name, program, *more):
-    """As an operator does it: hand on leadership, stop it, start the other program."""
+    """As an operator does it: transfer leadership, stop it, start the other program."""
     others = [each for each in NAMES if each != name and each in cluster.children]
     if listed(cluster, name)["leader"] == name:
         cluster.verb(name, "managers", "transfer", others[0])
@@ -66,5 +66,5 @@ def replace(cluster, name, program, *more):
 
 
 def has_every_write(cluster, name, writer):
-    """It has them itself."""
+    """Whether its own tables have every write."""
     harness.wait_until(f"{name} has every write", lambda: not harness.absent_clusters(cluster.client(name, stale=True), writer.done))

@@ -1,7 +1,7 @@
-"""A small web server for stories of load balancers: kept connections, slow answers, bodies and WebSockets.
+"""A small web server for load balancer tests: persistent connections, slow responses, bodies and WebSockets.
 
-Usage: visited.py, with HOST and PORT in the environment, as tasks have them. It answers with its task's id, and ends at
-once when it is told to: nothing should be at it by then.
+Usage: visited.py, with HOST and PORT in the environment, as for tasks. It responds with its task's id, and exits
+immediately on its stop signal, by which time it should have drained.
 """
 import asyncio
 import base64

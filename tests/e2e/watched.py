@@ -1,6 +1,6 @@
-"""What test_alarms.py asks for by each client: an alarm on a service's CPU that tells a web hook, and scales it.
+"""What test_alarms.py creates with each client: an alarm on a service's CPU that notifies a webhook, and scales it.
 
-As a program, it asks by the boto3 of whatever Python runs it: watched.py ENDPOINT SERVICE HOOK.
+As a program, it uses the boto3 of whatever Python runs it: watched.py ENDPOINT SERVICE HOOK.
 """
 import sys
 
@@ -81,7 +81,7 @@ resource "aws_cloudwatch_metric_alarm" "cpu" {
 
 
 def scale(call, service, more, fewer):
-    """Two policies that set a service to so many tasks, above an alarm's threshold and below it."""
+    """Two policies that set a service to a given number of tasks, above an alarm's threshold and below it."""
     target = {"ServiceNamespace": "ecs", "ResourceId": f"service/default/{service}", "ScalableDimension": "ecs:service:DesiredCount"}
     call("application-autoscaling", "register_scalable_target", **target, MinCapacity=0, MaxCapacity=5)
     return [call("application-autoscaling", "put_scaling_policy", **target, PolicyName=name, PolicyType="StepScaling",
@@ -91,7 +91,7 @@ def scale(call, service, more, fewer):
 
 
 def watch(call, service, hook):
-    """The same as TERRAFORM. call(api, operation, **members) gives the answer."""
+    """The same as TERRAFORM. call(api, operation, **members) returns the response."""
     topic = call("sns", "create_topic", Name=service)["TopicArn"]
     call("sns", "subscribe", TopicArn=topic, Protocol="http", Endpoint=hook)
     more, fewer = scale(call, service, 2, 1)

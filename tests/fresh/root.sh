@@ -1,4 +1,4 @@
-# A root of Debian that holds nothing else, for the tests beside this file. They set `suite` and `root`.
+# A bare Debian root for the tests in this directory. They set `suite` and `root`.
 # shellcheck shell=bash disable=SC2154
 
 skip() {
@@ -12,7 +12,7 @@ need_roots() {
     unshare --mount --pid --fork true || skip "this machine lets nobody mount anything"
 }
 
-debian_uri() { # where this machine gets Debian from
+debian_uri() { # prints this machine's Debian mirror
     # shellcheck disable=SC2016 # $(...) is apt's own notation here
     apt-get indextargets --format '$(REPO_URI) $(LABEL)' 'Created-By: Packages' |
         awk '$2 == "Debian" && NF == 2 && !found { print $1; found = 1 }'
@@ -28,7 +28,7 @@ make_root() {
 
 BARE=(/usr/bin/env -i HOME=/root LANG=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin)
 
-# Run a line of the shell in the root. Mounts and processes are in namespaces that end with it.
+# Run a shell command in the root. Mounts and processes are in namespaces that end with it.
 inside() { # line [option of unshare...]
     local line=$1
     shift

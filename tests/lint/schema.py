@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""What was released stays: every field and value of the .proto files has the number, type and name that it had.
+"""Checks that every released field and enum value of the .proto files keeps its number, type and name.
 
-Usage: schema.py [--write | --release] [ROOT]. Run by ctest. Exits 1 and names everything that is no longer as
-proto/released.txt says. What is new is free until the first release. After it, whatever a command or a stored record may hold
-beyond that list needs a row in proto/level/level_known.c, with a level above the released one, so that managers of the released
-version never meet it. Stored records are the messages of proto/state.proto and those that storage/format.md names.
+Usage: schema.py [--write | --release] [ROOT]. Run by ctest. Exits 1 and names everything that differs from
+proto/released.txt. Additions are free until the first release. After it, anything new in a command or a stored record
+needs a row in proto/level/level_known.c, with a level above the released one, so that managers of the released version
+never meet it. Stored records are the messages of proto/state.proto and those that storage/format.md names.
 
-  --write    make the list anew, as everything is now: until the first release
-  --release  the same, and say that it was released, and at which level: with each release
+  --write    regenerate the list from the current schema; only before the first release
+  --release  the same, and mark it as released, with its level; for each release
 """
 import pathlib
 import re
@@ -27,11 +27,11 @@ SCALARS = {"double", "float", "bool", "string", "bytes"} | {
 
 
 class Schema:
-    """Fields and values of all files, by where they are and their number."""
+    """Fields and values of all files, by their container and number."""
 
     def __init__(self, root):
-        self.entries = {}  # (message or enumeration, number) -> what is there, as text.
-        self.types = {}  # (message, number) -> the message that it is of, if it is one.
+        self.entries = {}  # (message or enumeration, number) -> its declaration, as text.
+        self.types = {}  # (message, number) -> the field's message type, if it has one.
         self.reserved = set()
         for path in sorted((root / "proto").rglob("*.proto"), key=lambda path: path.name):
             self.read(re.sub(r"//[^\n]*", "", path.read_text()))
@@ -63,7 +63,7 @@ class Schema:
                 self.types[name, int(found[4])] = found[2]
 
     def find(self, where, kind):
-        """The full name of a type as it is written in a message."""
+        """Return the full name of a type that is written this way in a message."""
         parts = where.split(".")
         names = [".".join((*parts[:count], kind)) for count in range(len(parts), -1, -1)]
         return next((name for name in names if name in self.names), None)
@@ -89,17 +89,17 @@ def lines(schema):
 
 
 def plain(name):
-    """The same for ecs.RunTaskRequest and ecs__run_task_request."""
+    """Return a form that is the same for ecs.RunTaskRequest and ecs__run_task_request."""
     return re.sub(r"[._]", "", name).lower()
 
 
 def rows_above(root, level):
-    """Messages, and members of messages, that come with a later level than this."""
+    """Messages, and members of messages, that belong to a later level than this."""
     return {(plain(message), field) for message, field, its in ROW.findall(text_of(root / LEVELS)) if int(its) > level}
 
 
 def newer(schema, released, level, rows):
-    """What commands and records may hold that is neither released nor of a later level."""
+    """Return what commands and records may hold that is neither released nor assigned to a later level."""
     reachable = schema.reachable(rows)
     for (name, number), what in schema.entries.items():
         kind = schema.find(name, schema.types.get((name, number), "")) or ""

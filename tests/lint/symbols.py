@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""No two layers have a function or variable of one name: the linker would take either, and say nothing.
+"""Checks that no two layers define the same function or variable: the linker would silently pick one.
 
 Usage: tests/lint/symbols.py LIBRARY...
 """
@@ -10,7 +10,7 @@ import sys
 
 
 def defined(library: str) -> set[str]:
-    """What others can call or read."""
+    """Return a library's exported functions and variables."""
     said = subprocess.run(["nm", "--extern-only", "--defined-only", "--format=posix", library],
                           stdout=subprocess.PIPE, text=True, check=True).stdout
     words = (line.split() for line in said.splitlines())

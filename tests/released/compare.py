@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""What two records of one cluster (record.py) differ in, less the differences that are intended.
+"""Prints the differences between two records of one cluster (record.py), except the intended ones.
 
 Usage: compare.py BEFORE NOW [DIFFERENCES]... Exits 1 if there are others.
 
-DIFFERENCES has a row for each: the operation, the member by its path, and the reason. `*` stands for anything, items of a list
-have the list's path, and a row holds for what is in its member too.
+DIFFERENCES has a row for each: the operation, the member's path, and the reason. `*` matches anything, items of a list
+have the list's path, and a row also covers everything inside its member.
 """
 import collections
 import fnmatch
@@ -26,7 +26,7 @@ ABSENT = Absent()
 
 class Difference(NamedTuple):
     request: str
-    member: str  # "" is the answer as a whole.
+    member: str  # "" is the whole response.
     was: Any
     now: Any
 

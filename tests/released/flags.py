@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every verb and flag of a `cais`, a line each, as its --help has them.
+"""Prints every command and flag of a `cais`, one per line, from its --help.
 
 Usage: flags.py CAIS
 """
@@ -13,7 +13,7 @@ DEPTH = 3  # cais cost prices set
 
 
 def help_of(program: str, verbs: tuple[str, ...]) -> Optional[str]:
-    """None if there is no such verb."""
+    """None if there is no such command."""
     done = subprocess.run([program, *verbs, "--help"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.DEVNULL, text=True, timeout=20)
     return done.stdout if done.returncode == 0 else None

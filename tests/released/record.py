@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Sends the requests of a record to a cluster again, and prints the new record.
 
-Usage: record.py RECORD CLUSTER URL CAIS DIR. CLUSTER is a cluster.json, with the access keys. DIR is the directory of the manager at
-URL, for the commands of the program CAIS. CAIS_CLOCK_AHEAD_S is how far that manager's clock is ahead.
+Usage: record.py RECORD CLUSTER URL CAIS DIR. CLUSTER is a cluster.json, with the access keys. DIR is the directory of
+the manager at URL, for the commands of the program CAIS. CAIS_CLOCK_AHEAD_S is how far that manager's clock is ahead.
 
-A record is a JSON object that maps requests to answers. Requests are written like this:
+A record is a JSON object that maps requests to responses. Requests are written like this:
 
     ecs.ListTasks {"cluster": "default"}       JSON protocols: the body
     iam.GetUser {"UserName": "ann"}            query protocols: the form
@@ -12,8 +12,8 @@ A record is a JSON object that maps requests to answers. Requests are written li
     sts.GetCallerIdentity {} as ann            signed with another key of CLUSTER
     cais.cost ["prices", "list"]               a command and its arguments (default: list), run with --json
 
-No SDK builds requests or parses answers: it would drop the members that it does not know. The word URL stands for the manager's.
-Events and join tokens that are newer than the state are left out, since every manager that opens it adds some.
+No SDK builds requests or parses responses: it would drop the members that it does not know. The word URL stands for the
+manager's. Events and join tokens that are newer than the state are omitted, since every manager that opens it adds some.
 """
 import http.client
 import json
@@ -80,7 +80,7 @@ def decode(text: str) -> dict[str, Any]:
 
 
 def until(moment: float, name: str, value: Any) -> Any:
-    """The value without the events and tokens that were made from that moment on."""
+    """Return the value without the events and tokens that were created at or after that time."""
     if isinstance(value, dict):
         return {key: until(moment, key, each) for key, each in value.items()}
     if isinstance(value, list) and name in ("events", "tokens"):
@@ -96,10 +96,10 @@ class Client:
         self.recorded = told["recorded"]
         self.keys = {"": told, **told.get("others", {})}
         self.url, self.program, self.directory, self.ahead_s = url, program, directory, ahead_s
-        self.status = 0  # Of the last HTTP answer.
+        self.status = 0  # The status of the last HTTP response.
 
     def sign(self, request: botocore.awsrequest.AWSRequest, service: str, user: str) -> None:
-        """By the manager's clock. SigV4Auth.add_auth() would use this machine's."""
+        """Sign with the manager's clock. SigV4Auth.add_auth() would use this machine's."""
         key = botocore.credentials.Credentials(self.keys[user]["key"], self.keys[user]["secret"])
         auth = botocore.auth.SigV4Auth(key, SIGNING_NAMES.get(service, service), "us-east-1")
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time() + self.ahead_s))

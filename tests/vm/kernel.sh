@@ -1,7 +1,8 @@
-# The kernel of a virtual machine, for the scripts of this folder. They have $kept, $work and die, and get $kernel and $version.
+# The kernel of a virtual machine, for the scripts in this directory. They define $kept, $work and die, and get $kernel and
+# $version.
 # shellcheck shell=bash disable=SC2154
 
-# Debian's newest, as files: this machine would boot one that is installed.
+# Unpack Debian's newest kernel. Installing it would make this machine boot it.
 fetch_kernel() {
     local package
     package=$(apt-cache depends linux-image-cloud-amd64 | awk '$1 == "Depends:" && !found { print $2; found = 1 }')
@@ -16,7 +17,7 @@ fetch_kernel() {
     depmod -b "$kernel/usr" "$version"
 }
 
-# What the kernel starts with: enough to mount the guest's root.
+# Build an initrd with just enough to mount the guest's root.
 make_initrd() { # type device module...
     local tree=$work/initrd type=$1 device=$2 file
     shift 2

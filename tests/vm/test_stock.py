@@ -1,4 +1,4 @@
-"""One small lab, for whoever runs this: it does what `cais lab faults` has said, and nothing is left of it."""
+"""One small lab, as whichever user runs this: it does what `cais lab faults` promises, and leaves nothing behind."""
 import contextlib
 import json
 import os
@@ -68,7 +68,7 @@ def test_memory_runs_out(small, tmp_path, name):
 
 @pytest.fixture(scope="module")
 def boxed(small, tmp_path_factory):
-    """A container with an address of its own, which grows by 64 MiB at SIGUSR1."""
+    """A container with its own address, which grows by 64 MiB at SIGUSR1."""
     if not IS_ROOT:
         pytest.skip("there are no containers")
     ecs = small.client()
@@ -82,7 +82,7 @@ def boxed(small, tmp_path_factory):
 
 def test_a_container_loses_packets(small, boxed):
     def arrivals():
-        """Of 100 datagrams."""
+        """Return how many of 100 datagrams arrive."""
         with socket_in(boxed.space, socket.SOCK_DGRAM) as inside, socket.socket(type=socket.SOCK_DGRAM) as outside:
             inside.bind(("", 0))
             inside.settimeout(2)
