@@ -165,7 +165,7 @@ static inline void add_invocations(unsigned number)
     Command__RunTimers timers = COMMAND__RUN_TIMERS__INIT;
     Command__TimerRun run = COMMAND__TIMER_RUN__INIT;
 
-    ck_assert_int_eq(table_event_rule(txn, "daily", &rule), 0);
+    ck_assert_int_eq(table_get(txn, &event_rule_table, key_text("daily"), &rule), 0);
     run.seq = rule->timing->seq;
     run.due_ms = rule->timing->due_ms;
     run.next_due_ms = number + 1;

@@ -81,15 +81,18 @@ static char *lookup_connection(struct txn *txn, const State__Settings *settings)
 {
     scope(event_connection_record_free) State__EventConnection *record = NULL;
 
-    return table_connection(txn, "sim", &record) == 0 ? connection_arn(settings, record) : NULL;
+    return table_get(txn, &event_connection_table, key_text("sim"), &record) == 0
+               ? connection_arn(settings, record)
+               : NULL;
 }
 
 static char *lookup_destination(struct txn *txn, const State__Settings *settings)
 {
     scope(api_destination_record_free) State__ApiDestination *record = NULL;
 
-    return table_api_destination(txn, "sim", &record) == 0 ? api_destination_arn(settings, record)
-                                                           : NULL;
+    return table_get(txn, &api_destination_table, key_text("sim"), &record) == 0
+               ? api_destination_arn(settings, record)
+               : NULL;
 }
 
 static char *lookup_actions(struct txn *txn, const State__Settings *settings)

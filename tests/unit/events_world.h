@@ -190,7 +190,7 @@ static inline State__Bus *bus_now(void)
     State__Bus *bus = NULL;
 
     ck_assert_int_eq(env_read(world.env, &txn), 0);
-    ck_assert_int_ge(table_bus(txn, &bus), 0);
+    ck_assert_int_ge(table_get(txn, &bus_table, key_text(DEFAULT_BUS), &bus), 0);
     return bus ? bus : (State__Bus *)message_new(&state__bus__descriptor);
 }
 

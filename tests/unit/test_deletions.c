@@ -2,7 +2,8 @@
  * bounded number of the records. The tables are checked after every command, and they alone track
  * the remaining work. */
 #include "server/api/ecr/tables_write.h"
-#include "server/api/events/tables_write.h"
+#include "server/api/events/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/manager/services/events/timers.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/queue_world.h"
@@ -141,7 +142,7 @@ TEST(the_events_of_a_removed_target_go_in_steps)
     done("AWSEvents.PutRule", "'Name':'r','ScheduleExpression':'rate(1 day)'");
     done("AWSEvents.PutTargets",
          "'Rule':'r','Targets':[{'Id':'a','Arn':'" ARN "q'},{'Id':'b','Arn':'" ARN "q'}]");
-    ck_assert_int_eq(table_event_rule(w.txn, "r", &rule), 0);
+    ck_assert_int_eq(table_get(w.txn, &event_rule_table, key_text("r"), &rule), 0);
     run_timer(rule->timing, MANY / 2);
     done("AWSEvents.RemoveTargets", "'Rule':'r','Ids':['a','b']");
     ck_assert_uint_eq(keys_in(TABLE_TARGET_BACKLOG), 0);
@@ -170,7 +171,7 @@ static State__Schedule *open_with_schedules(void)
     ck_assert_int_eq(table_schedule(w.txn, "g", "s0", &copy), 0);
     for (int i = 1; i < MANY_SCHEDULES; i++) {
         message_set_text(&copy->spec->name, mem_format("s%d", i));
-        ck_assert_int_eq(table_put_schedule(w.txn, copy), 0);
+        ck_assert_int_eq(table_put(w.txn, &schedule_table, copy), 0);
     }
     ck_assert_int_eq(table_schedule(w.txn, "g", "z", &last), 0);
     return last;

@@ -1,5 +1,6 @@
 /* Tests for the path of an event from the bus to its targets. */
-#include "server/api/events/tables_write.h"
+#include "server/api/events/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "tests/unit/events_world.h"
 
 enum { SECOND_MS = 1000, HOUR_MS = 3600 * SECOND_MS };
@@ -616,7 +617,7 @@ static void add_pending_bytes(int64_t event_bytes, int64_t invocation_bytes)
     bus->event_bytes += (uint64_t)event_bytes;
     bus->invocation_bytes += (uint64_t)invocation_bytes;
     ck_assert_int_eq(env_write(world.env, &txn), 0);
-    ck_assert_int_eq(table_put_bus(txn, bus), 0);
+    ck_assert_int_eq(table_put_at(txn, &bus_table, key_text(DEFAULT_BUS), bus), 0);
     ck_assert_int_eq(txn_commit(txn), 0);
 }
 

@@ -8,7 +8,7 @@ static int need_with_tags(struct access *access, const char *resource, const cha
 {
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
     struct access_need *need = access_need(access, resource);
-    int r = table_schedule_group(access->txn, group_name, &group);
+    int r = table_get(access->txn, &schedule_group_table, key_text(group_name), &group);
 
     if (r == 0)
         ACCESS_TAGS(access, need, group);

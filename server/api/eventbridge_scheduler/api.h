@@ -5,22 +5,17 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition scheduler_api;
 
 #define SCHEDULE_ABSENT "Schedule %.64s does not exist."
-#define GROUP_ABSENT    "Schedule group %.64s does not exist."
 
-/* Request validators (validate_check.h). */
+/* Request validation (kit/rules.h). */
+extern const struct field_rule schedule_rules[];
 validate_operation validate_create_schedule;
 validate_operation validate_update_schedule;
-validate_operation validate_schedule_names; /* For requests that contain only names. */
-validate_operation validate_list_schedules;
-validate_operation validate_list_schedule_groups;
-validate_operation validate_create_schedule_group;
-validate_operation validate_tag_schedule_group;
-validate_operation validate_untag_schedule_group;
 
 /* Renderers fill the response from the tables (render.h). */
 int render_get_schedule(struct render *render);

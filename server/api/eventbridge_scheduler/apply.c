@@ -8,13 +8,6 @@
 
 #define refuse(a, code, ...) apply_refuse(a, COMMAND__ERROR_CODE__ERROR_##code, __VA_ARGS__)
 
-static int find_group(struct apply *a, const char *name, State__ScheduleGroup **out)
-{
-    int r = table_schedule_group(a->txn, name, out);
-
-    return r > 0 ? refuse(a, RESOURCE_NOT_FOUND, GROUP_ABSENT, text_or(name, "")) : err_up(r);
-}
-
 static int check_quota(struct apply *a, enum table table, size_t limit, const char *what)
 {
     size_t count;
@@ -77,7 +70,7 @@ static int check_schedule(struct apply *a, const Scheduler__CreateScheduleReques
     int r = apply_settings(a, &settings);
 
     if (r == 0)
-        r = find_group(a, spec->group_name, &group);
+        r = apply_find(a, &schedule_group_kind, spec->group_name, &group);
     if (r == 0)
         r = role_trust_refusal(a->txn, settings, spec->target->role_arn, arn, &error);
     if (r != 0 || !error)
@@ -92,13 +85,11 @@ static int check_schedule(struct apply *a, const Scheduler__CreateScheduleReques
 
 static int new_schedule(struct apply *a, const char *group, State__Schedule **out)
 {
-    struct key schedules;
+    struct key schedules = schedules_prefix(group);
     State__Bus *bus;
-    int r;
+    int r = deletion_check_done(a, TABLE_SCHEDULE, &schedules,
+                                "schedules of a deleted group with this name");
 
-    schedules_prefix(&schedules, group);
-    r = deletion_check_done(a, TABLE_SCHEDULE, &schedules,
-                            "schedules of a deleted group with this name");
     if (r == 0)
         r = check_quota(a, TABLE_SCHEDULE, QUOTA_SCHEDULES, "schedules");
     if (r == 0)
@@ -125,7 +116,7 @@ static int replace_spec(struct apply *a, State__Schedule *schedule,
     schedule->spec = spec;
     schedule->updated_ms = a->now_ms;
     if (r == 0)
-        r = table_put_schedule(a->txn, schedule);
+        r = table_put(a->txn, &schedule_table, schedule);
     return err_up(r < 0 ? r : backlog_update_for_schedule(a, schedule));
 }
 
@@ -179,7 +170,7 @@ int schedule_remove(struct apply *a, State__Schedule *schedule)
 
     if (r == 0)
         r = backlog_drop(a, schedule->target_seq);
-    return err_up(r < 0 ? r : table_del_schedule(a->txn, schedule));
+    return err_up(r < 0 ? r : table_del(a->txn, &schedule_table, schedule));
 }
 
 static int delete_schedule(struct apply *a, const Scheduler__DeleteScheduleRequest *request)
@@ -207,7 +198,7 @@ static int add_group(struct apply *a, const Scheduler__CreateScheduleGroupReques
     if (r == 0)
         r = tags_put(a, &(struct tag_list){&group->tags, &group->n_tags}, request->tags,
                      request->n_tags);
-    return r != 0 ? out_up(r) : err_up(table_put_schedule_group(a->txn, group));
+    return r != 0 ? out_up(r) : err_up(table_put(a->txn, &schedule_group_table, group));
 }
 
 static int create_group(struct apply *a, const Scheduler__CreateScheduleGroupRequest *request)
@@ -220,7 +211,7 @@ static int create_group(struct apply *a, const Scheduler__CreateScheduleGroupReq
     int r = apply_settings(a, &settings);
 
     if (r == 0)
-        r = table_schedule_group(a->txn, request->name, &existing);
+        r = schedule_group_kind.find(a->txn, request->name, &existing);
     if (r < 0)
         return err_up(r);
     if (!events_name_is_valid(request->name))
@@ -238,34 +229,28 @@ static int create_group(struct apply *a, const Scheduler__CreateScheduleGroupReq
 static int delete_group(struct apply *a, const char *name)
 {
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
-    struct key schedules;
+    struct key schedules = schedules_prefix(name);
     int r = text_same(name, DEFAULT_GROUP)
                 ? refuse(a, INVALID_PARAMETER, "The schedule group default cannot be deleted.")
-                : find_group(a, name, &group);
+                : apply_find(a, &schedule_group_kind, name, &group);
 
     if (r != 0)
         return out_up(r);
-    schedules_prefix(&schedules, name);
     r = deletion_begin(a, TABLE_SCHEDULE, &schedules);
-    return err_up(r < 0 ? r : table_del_named(a->txn, TABLE_SCHEDULE_GROUP, name));
+    return err_up(r < 0 ? r : table_del(a->txn, &schedule_group_table, group));
 }
 
-static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *added,
-                       size_t added_count, char *const *removed, size_t removed_count)
+static int change_tags(struct apply *a, const ProtobufCMessage *request)
 {
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
     char name[EVENTS_NAME_CHARS + 1];
-    struct tag_list list;
-    int r = find_group(a, events_arn_name(arn, "scheduler", "schedule-group", name) ? name : NULL,
-                       &group);
+    bool is_group =
+        events_arn_name(field_text(request, "resource_arn"), "scheduler", "schedule-group", name);
+    int r = apply_find(a, &schedule_group_kind, is_group ? name : NULL, &group);
 
-    if (r != 0)
-        return out_up(r);
-    list = (struct tag_list){&group->tags, &group->n_tags};
-    for (size_t i = 0; i < removed_count; i++)
-        tags_drop(&list, removed[i]);
-    r = tags_put(a, &list, added, added_count);
-    return r != 0 ? out_up(r) : err_up(table_put_schedule_group(a->txn, group));
+    if (r == 0)
+        r = tags_change(a, &schedule_group_kind, &group->base, request);
+    return r != 0 ? out_up(r) : err_up(table_put(a->txn, &schedule_group_table, group));
 }
 
 int apply_change_schedules(struct apply *a, const void *message)
@@ -284,12 +269,9 @@ int apply_change_schedules(struct apply *a, const void *message)
     case COMMAND__CHANGE_SCHEDULES__REQUEST_DELETE_SCHEDULE_GROUP:
         return out_up(delete_group(a, body->delete_schedule_group->name));
     case COMMAND__CHANGE_SCHEDULES__REQUEST_TAG_RESOURCE:
-        return out_up(change_tags(a, body->tag_resource->resource_arn, body->tag_resource->tags,
-                                  body->tag_resource->n_tags, NULL, 0));
+        return out_up(change_tags(a, &body->tag_resource->base));
     case COMMAND__CHANGE_SCHEDULES__REQUEST_UNTAG_RESOURCE:
-        return out_up(change_tags(a, body->untag_resource->resource_arn, NULL, 0,
-                                  body->untag_resource->tag_keys,
-                                  body->untag_resource->n_tag_keys));
+        return out_up(change_tags(a, &body->untag_resource->base));
     default:
         return refuse(a, SERVER, "The change has no known body.");
     }

@@ -1,48 +1,47 @@
 #include "server/api/eventbridge_scheduler/api.h"
+#include "server/api/events/tables.h"
 
 #define WITH_RESPONSE(Name, name, answer)                                                          \
-    &scheduler_api, "scheduler." #Name, &scheduler__##name##_request__descriptor,                  \
-        &scheduler__##answer##_response__descriptor
+    .api = &scheduler_api, "scheduler." #Name, &scheduler__##name##_request__descriptor,           \
+    &scheduler__##answer##_response__descriptor
 #define OPERATION(Name, name) WITH_RESPONSE(Name, name, name)
-#define CHANGES               render_managed, .kind = OPERATION_CHANGES
+#define CHANGES               .kind = OPERATION_CHANGES, .render = render_managed
+#define READS(renderer)       .kind = OPERATION_READS, .render = (renderer)
 
 static const struct operation operations[] = {
-    {OPERATION(CreateSchedule, create_schedule), validate_create_schedule, CHANGES, .grows = true,
-     .rest = "POST /schedules/{Name}", .access = access_schedule},
-    {WITH_RESPONSE(UpdateSchedule, update_schedule, create_schedule), validate_update_schedule,
-     CHANGES, .grows = true, .rest = "PUT /schedules/{Name}", .access = access_schedule},
-    {OPERATION(DeleteSchedule, delete_schedule), validate_schedule_names, CHANGES,
+    {OPERATION(CreateSchedule, create_schedule), .validate = validate_create_schedule, CHANGES,
+     .grows = true, .rest = "POST /schedules/{Name}", .access = access_schedule},
+    {WITH_RESPONSE(UpdateSchedule, update_schedule, create_schedule),
+     .validate = validate_update_schedule, CHANGES, .grows = true, .rest = "PUT /schedules/{Name}",
+     .access = access_schedule},
+    {OPERATION(DeleteSchedule, delete_schedule), CHANGES,
      .rest = "DELETE /schedules/{Name}?groupName={GroupName}&clientToken={ClientToken}",
      .access = access_schedule},
-    {OPERATION(GetSchedule, get_schedule), validate_schedule_names, render_get_schedule,
-     .kind = OPERATION_READS, .rest = "GET /schedules/{Name}?groupName={GroupName}",
-     .access = access_schedule},
-    {OPERATION(ListSchedules, list_schedules), validate_list_schedules, render_list_schedules,
-     .kind = OPERATION_READS,
+    {OPERATION(GetSchedule, get_schedule), READS(render_get_schedule),
+     .rest = "GET /schedules/{Name}?groupName={GroupName}", .access = access_schedule},
+    {OPERATION(ListSchedules, list_schedules), READS(render_list_schedules),
      .rest = "GET /schedules?ScheduleGroup={GroupName}&NamePrefix={NamePrefix}&State={State}"
              "&MaxResults={MaxResults}&NextToken={NextToken}",
      .access = access_any},
 
-    {OPERATION(CreateScheduleGroup, create_schedule_group), validate_create_schedule_group, CHANGES,
-     .grows = true, .rest = "POST /schedule-groups/{Name}"},
-    {OPERATION(DeleteScheduleGroup, delete_schedule_group), validate_schedule_names, CHANGES,
+    {OPERATION(CreateScheduleGroup, create_schedule_group), CHANGES, .grows = true,
+     .rest = "POST /schedule-groups/{Name}"},
+    {OPERATION(DeleteScheduleGroup, delete_schedule_group), CHANGES,
      .rest = "DELETE /schedule-groups/{Name}?clientToken={ClientToken}",
      .access = access_delete_schedule_group},
-    {OPERATION(GetScheduleGroup, get_schedule_group), validate_schedule_names,
-     render_get_schedule_group, .kind = OPERATION_READS, .rest = "GET /schedule-groups/{Name}"},
-    {OPERATION(ListScheduleGroups, list_schedule_groups), validate_list_schedule_groups,
-     render_list_schedule_groups, .kind = OPERATION_READS,
+    {OPERATION(GetScheduleGroup, get_schedule_group), READS(render_get_schedule_group),
+     .rest = "GET /schedule-groups/{Name}"},
+    {OPERATION(ListScheduleGroups, list_schedule_groups), READS(render_list_schedule_groups),
      .rest = "GET /schedule-groups?NamePrefix={NamePrefix}&MaxResults={MaxResults}"
              "&NextToken={NextToken}",
      .access = access_any},
 
-    {OPERATION(TagResource, tag_resource), validate_tag_schedule_group, CHANGES, .grows = true,
+    {OPERATION(TagResource, tag_resource), CHANGES, .grows = true,
      .rest = "POST /tags/{ResourceArn}"},
-    {OPERATION(UntagResource, untag_resource), validate_untag_schedule_group, CHANGES,
+    {OPERATION(UntagResource, untag_resource), CHANGES,
      .rest = "DELETE /tags/{ResourceArn}?TagKeys={TagKeys}"},
-    {OPERATION(ListTagsForResource, list_tags_for_resource), validate_schedule_names,
-     render_list_tags_of_schedule_group, .kind = OPERATION_READS,
-     .rest = "GET /tags/{ResourceArn}"},
+    {OPERATION(ListTagsForResource, list_tags_for_resource),
+     READS(render_list_tags_of_schedule_group), .rest = "GET /tags/{ResourceArn}"},
 };
 
 static const struct error_row errors[] = {
@@ -61,11 +60,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CHANGE_SCHEDULES, apply_change_schedules},
 };
 
-static const struct record_row records[] = {
-    {TABLE_SCHEDULE, &state__schedule__descriptor},
-    {TABLE_SCHEDULE_GROUP, &state__schedule_group__descriptor},
-};
-
 const struct api_definition scheduler_api = {
     .service = "scheduler",
     .protocol = API_REST,
@@ -75,7 +69,10 @@ const struct api_definition scheduler_api = {
     API_ROWS(errors, error_count),
     API_ROWS(statuses, status_count),
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&schedule_table, &schedule_group_table),
+    .rules = schedule_rules,
+    .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+    .bad_token = "NextToken is not valid for this listing.",
     .access = access_schedule_group,
     .readable = true,
 };

@@ -1,23 +1,9 @@
 /* Renders the operations that read schedules and their groups. */
-#include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/eventbridge_scheduler/api.h"
 #include "server/api/events/page.h"
-
-static int find_group(struct render *render, const char *name, State__ScheduleGroup **out)
-{
-    int r = table_schedule_group(render->txn, name, out);
-
-    return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                 GROUP_ABSENT, name)
-                 : err_up(r);
-}
-
-static bool has_prefix(const char *name, const char *prefix)
-{
-    return !prefix || strncmp(name, prefix, strlen(prefix)) == 0;
-}
 
 /* ---- schedules */
 
@@ -61,26 +47,25 @@ int render_get_schedule(struct render *render)
     return 0;
 }
 
-static int add_schedule(struct render *render, const void *record)
+static int add_if_matching(struct render *render, const State__Schedule *schedule)
 {
     const Scheduler__ListSchedulesRequest *request = render->request;
     Scheduler__ListSchedulesResponse *response = render->response;
-    const State__Schedule *schedule = record;
     const char *state = schedule->spec->state;
     Scheduler__GetScheduleResponse *summary;
     bool is_deleted;
     int r = table_schedules_are_deleted(render->txn, schedule->spec->group_name, &is_deleted);
 
-    if (r < 0 || is_deleted || !has_prefix(schedule->spec->name, request->name_prefix) ||
+    if (r < 0 || is_deleted ||
+        !text_starts_with(schedule->spec->name, text_or(request->name_prefix, "")) ||
         !text_same(text_or(request->state, state), state))
         return err_up(r);
-    summary = (Scheduler__GetScheduleResponse *)message_new(
-        &scheduler__get_schedule_response__descriptor);
+    summary = (void *)message_new(&scheduler__get_schedule_response__descriptor);
     summarize(render, schedule, summary);
     summary->target = (Scheduler__Target *)message_new(&scheduler__target__descriptor);
     summary->target->arn = mem_string(schedule->spec->target->arn);
     ADD(response, schedules, summary);
-    return 1;
+    return 0;
 }
 
 int render_list_schedules(struct render *render)
@@ -88,16 +73,24 @@ int render_list_schedules(struct render *render)
     const Scheduler__ListSchedulesRequest *request = render->request;
     Scheduler__ListSchedulesResponse *response = render->response;
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
-    int r =
-        text_or(request->group_name, NULL) ? find_group(render, request->group_name, &group) : 0;
-    scope(text_free) char *prefix = group
-                                        ? mem_format("%s" SCHEDULE_KEY_SEPARATOR "%s", group->name,
-                                                     text_or(request->name_prefix, ""))
-                                        : NULL;
-    const struct named_page page = {TABLE_SCHEDULE, prefix, request->next_token,
-                                    request->max_results, add_schedule};
+    scope(named_page_fini) struct named_page page = {0};
+    State__Schedule *schedule;
+    struct key prefix = {0};
 
-    return render_up(r != 0 ? r : named_page_render(render, &page, &response->next_token));
+    if (text_or(request->group_name, NULL)) {
+        int r = render_find(render, &schedule_group_kind, request->group_name, &group);
+
+        if (r != 0)
+            return render_up(r);
+        prefix = text_or(request->name_prefix, NULL)
+                     ? schedule_key(group->name, request->name_prefix)
+                     : schedules_prefix(group->name);
+    }
+    page = named_page_begin(render, &schedule_table, prefix, request->next_token,
+                            request->max_results);
+    while (named_page_next(&page, response->n_schedules, &schedule))
+        page.base.scan.error = add_if_matching(render, schedule);
+    return render_up(page_end(&page.base, &response->next_token));
 }
 
 /* ---- groups */
@@ -116,7 +109,7 @@ int render_get_schedule_group(struct render *render)
 {
     const Scheduler__GetScheduleGroupRequest *request = render->request;
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
-    int r = find_group(render, request->name, &group);
+    int r = render_find(render, &schedule_group_kind, request->name, &group);
 
     if (r == 0)
         describe_group(render, group, render->response);
@@ -134,38 +127,33 @@ static void list_group(struct render *render, const State__ScheduleGroup *group)
     ADD(response, schedule_groups, summary);
 }
 
-static int add_group(struct render *render, const void *record)
-{
-    const State__ScheduleGroup *group = record;
-
-    if (text_same(group->name, DEFAULT_GROUP))
-        return 0;
-    list_group(render, group);
-    return 1;
-}
-
 /* The default group may have no record. It comes first, on the first page. */
 int render_list_schedule_groups(struct render *render)
 {
     const Scheduler__ListScheduleGroupsRequest *request = render->request;
     Scheduler__ListScheduleGroupsResponse *response = render->response;
-    scope(schedule_group_record_free) State__ScheduleGroup *first = NULL;
-    struct named_page page = {TABLE_SCHEDULE_GROUP, request->name_prefix, request->next_token,
-                              request->max_results ? request->max_results : EVENTS_LIST_PAGE,
-                              add_group};
+    scope(named_page_fini) struct named_page page =
+        named_page_begin(render, &schedule_group_table, key_text(request->name_prefix),
+                         request->next_token, request->max_results);
+    State__ScheduleGroup *group;
 
-    if (!text_or(request->next_token, NULL) && has_prefix(DEFAULT_GROUP, request->name_prefix)) {
-        int r = find_group(render, DEFAULT_GROUP, &first);
+    if (!text_or(request->next_token, NULL) &&
+        text_starts_with(DEFAULT_GROUP, text_or(request->name_prefix, ""))) {
+        scope(schedule_group_record_free) State__ScheduleGroup *first = NULL;
+        int r = render_find(render, &schedule_group_kind, DEFAULT_GROUP, &first);
 
         if (r != 0)
             return render_up(r);
         list_group(render, first);
-        page.limit--;
     }
-    if (page.limit > 0)
-        return render_up(named_page_render(render, &page, &response->next_token));
-    response->next_token = named_page_token(render, " "); /* Sorts before all names. */
-    return 0;
+    if (response->n_schedule_groups == page.size) {
+        response->next_token = named_page_token(render, " "); /* Sorts before all names. */
+        return 0;
+    }
+    while (named_page_next(&page, response->n_schedule_groups, &group))
+        if (!text_same(group->name, DEFAULT_GROUP))
+            list_group(render, group);
+    return render_up(page_end(&page.base, &response->next_token));
 }
 
 int render_list_tags_of_schedule_group(struct render *render)
@@ -177,7 +165,7 @@ int render_list_tags_of_schedule_group(struct render *render)
     int r;
 
     (void)events_arn_name(request->resource_arn, "scheduler", "schedule-group", name);
-    r = find_group(render, name, &group);
+    r = render_find(render, &schedule_group_kind, name, &group);
     if (r == 0)
         MOVE_LIST(response, tags, group, tags);
     return render_up(r);

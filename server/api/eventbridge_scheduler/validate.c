@@ -1,6 +1,6 @@
 /* Validates requests about schedules and their groups. */
-#include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/cron/schedule.h"
 #include "proto/cron/time_zone_file.h"
@@ -13,28 +13,37 @@
 
 enum { WINDOW_MAX_MINUTES = 1440, SOURCE_CHARS = 256, DETAIL_TYPE_CHARS = 128 };
 
-#define LAST_DATE_MS                                                                               \
-    INT64_C(7258118399000) /* The end of the year 2199, as in cron expressions.                    \
-                            */
+/* The end of the year 2199, as in cron expressions. */
+#define LAST_DATE_MS INT64_C(7258118399000)
 
-void validate_schedule_names(struct check *check, const void *message)
+static void check_group_name(struct check *check, const char *name)
 {
-    const ProtobufCMessage *request = message;
-    const char *group = access_text_in(request, "group_name");
+    if (text_or(name, NULL))
+        check_events_name(check, "GroupName", name);
+}
+
+static void check_group_arn(struct check *check, const char *arn)
+{
     char name[EVENTS_NAME_CHARS + 1];
 
-    if (protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "name"))
-        check_events_name(check, "Name", access_text_in(request, "name"));
-    else if (!events_arn_name(access_text_in(request, "resource_arn"), "scheduler",
-                              "schedule-group", name))
+    if (!events_arn_name(arn, "scheduler", "schedule-group", name))
         check_parameter(
             check,
             "ResourceArn is not a schedule group's ARN. Only schedule groups can have tags.");
-    if (group)
-        check_events_name(check, "GroupName", group);
-    check_length(check, "ClientToken", access_text_in(request, "client_token"),
-                 LIMIT_CLIENT_TOKEN_CHARS);
 }
+
+const struct field_rule schedule_rules[] = {
+    {"name", .text = check_name_member},
+    {"resource_arn", .text = check_group_arn},
+    {"group_name", .text = check_group_name},
+    {"client_token", .max = LIMIT_CLIENT_TOKEN_CHARS},
+    {"name_prefix", .max = EVENTS_NAME_CHARS},
+    {"state", .only = "ListSchedules", .text = check_enabled_state},
+    {"max_results", .min = 1, .max = EVENTS_LIST_PAGE},
+    {"tags", .tags = true},
+    {"tag_keys", .max = LIMIT_TAGS, .text = check_tag_key},
+    {0},
+};
 
 /* ---- schedules */
 
@@ -87,7 +96,7 @@ static void check_bus_target(struct check *check, const Scheduler__Target *targe
     }
     check_length(check, "Source", event->source, SOURCE_CHARS);
     check_length(check, "DetailType", event->detail_type, DETAIL_TYPE_CHARS);
-    if (strncmp(event->source, "aws.", strlen("aws.")) == 0)
+    if (text_starts_with(event->source, "aws."))
         check_parameter(check, "Source cannot begin with aws.");
     if (!document_is_detail(detail))
         check_parameter(check, "The Input of an event bus target must be a JSON object nested "
@@ -122,7 +131,6 @@ void validate_create_schedule(struct check *check, const void *message)
     const Scheduler__CreateScheduleRequest *request = message;
     const char *action = text_or(request->action_after_completion, "NONE");
 
-    validate_schedule_names(check, request);
     check_times(check, request);
     check_window(check, request->flexible_time_window);
     check_enabled_state(check, request->state);
@@ -138,53 +146,4 @@ void validate_update_schedule(struct check *check, const void *message)
         message_copy_as(&scheduler__create_schedule_request__descriptor, message);
 
     validate_create_schedule(check, request);
-}
-
-void validate_list_schedules(struct check *check, const void *message)
-{
-    const Scheduler__ListSchedulesRequest *request = message;
-
-    if (text_or(request->group_name, NULL))
-        check_events_name(check, "GroupName", request->group_name);
-    check_length(check, "NamePrefix", request->name_prefix, EVENTS_NAME_CHARS);
-    check_enabled_state(check, request->state);
-    check_range(check, "MaxResults", request->has_max_results, request->max_results, 1,
-                EVENTS_LIST_PAGE);
-}
-
-/* ---- groups */
-
-void validate_create_schedule_group(struct check *check, const void *message)
-{
-    const Scheduler__CreateScheduleGroupRequest *request = message;
-
-    validate_schedule_names(check, request);
-    check_plain_tags(check, request->n_tags, request->tags);
-}
-
-void validate_list_schedule_groups(struct check *check, const void *message)
-{
-    const Scheduler__ListScheduleGroupsRequest *request = message;
-
-    check_length(check, "NamePrefix", request->name_prefix, EVENTS_NAME_CHARS);
-    check_range(check, "MaxResults", request->has_max_results, request->max_results, 1,
-                EVENTS_LIST_PAGE);
-}
-
-void validate_tag_schedule_group(struct check *check, const void *message)
-{
-    const Scheduler__TagResourceRequest *request = message;
-
-    validate_schedule_names(check, request);
-    check_plain_tags(check, request->n_tags, request->tags);
-}
-
-void validate_untag_schedule_group(struct check *check, const void *message)
-{
-    const Scheduler__UntagResourceRequest *request = message;
-
-    validate_schedule_names(check, request);
-    check_count(check, "TagKeys", request->n_tag_keys, LIMIT_TAGS);
-    for (size_t i = 0; i < request->n_tag_keys && !check->problem; i++)
-        check_tag_key(check, request->tag_keys[i]);
 }

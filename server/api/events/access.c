@@ -19,7 +19,7 @@ static int need_rule(struct access *access, struct access_need **out, State__Eve
     if (!name && events_arn_name(access_member(access, "resource_arn"), "events", "rule", arn_name))
         name = arn_name;
     *out = access_need(access, name ? access_arn(access, "events", "rule/%s", name) : "*");
-    r = table_event_rule(access->txn, name, out_rule);
+    r = table_get(access->txn, &event_rule_table, key_text(name), out_rule);
     access_key(access, *out, "events:creatorAccount", access->settings->account);
     if (r == 0)
         ACCESS_TAGS(access, *out, *out_rule);
@@ -173,7 +173,7 @@ int access_api_destination(struct access *access)
 
     access_need(access, access_arn(access, "events", "api-destination/%s", name));
     if (!arn && access_member(access, "invocation_endpoint"))
-        r = table_api_destination(access->txn, name, &record);
+        r = table_get(access->txn, &api_destination_table, key_text(name), &record);
     if (events_arn_name(record ? record->spec->connection_arn : arn, "events", "connection",
                         connection))
         access_need(access, access_arn(access, "events", "connection/%s", connection));

@@ -2,39 +2,26 @@
  * The operations and commands of EventBridge. operations.c has a row for each.
  *
  * content/ has the event format and pattern matching, targets/ invokes each kind of target, and
- * flow/ is how apply moves events from the bus to targets. Schedules (server/api/eventbridge_scheduler) share
- * the tables, targets/ and flow/. The leader's part is in server/manager/events.
+ * flow/ is how apply moves events from the bus to targets. Schedules
+ * (server/api/eventbridge_scheduler) share the tables, targets/ and flow/. The leader's part is in
+ * server/manager/services/events.
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition events_api;
 
-/* Request validators (validate_check.h). */
-validate_operation validate_put_event_rule;
-validate_operation validate_event_names; /* For requests that contain only names. */
-validate_operation validate_event_listing;
-validate_operation validate_put_targets;
-validate_operation validate_remove_targets;
-validate_operation validate_put_events;
-validate_operation validate_test_event_pattern;
-validate_operation validate_tag_event_rule;
-validate_operation validate_untag_event_rule;
-validate_operation validate_create_connection;
-validate_operation validate_update_connection;
-validate_operation validate_create_api_destination;
-validate_operation validate_update_api_destination;
+/* Request validation rules (kit/rules.h). */
+extern const struct field_rule event_rules[];
 
 /* Check the required name of a rule, target, schedule or similar resource. */
 void check_events_name(struct check *check, const char *member, const char *name);
+/* check_events_name() for the member Name. */
+void check_name_member(struct check *check, const char *name);
 /* Require `state` to be "ENABLED", "DISABLED" or absent. */
 void check_enabled_state(struct check *check, const char *state);
-
-/* Minify each Detail of PutEvents, and empty those that are not JSON objects, so that apply need
- * not parse them. */
-int prepare_put_events(ProtobufCMessage *request, random_source *random_fill,
-                       char secret[TOKEN_SECRET_TEXT]);
 
 /* Renderers fill the response from the tables (render.h). */
 int render_describe_event_rule(struct render *render);
@@ -49,9 +36,6 @@ int render_describe_connection(struct render *render);
 int render_list_connections(struct render *render);
 int render_describe_api_destination(struct render *render);
 int render_list_api_destinations(struct render *render);
-
-/* Build a ChangeRules command from a request. */
-command_builder build_change_rules;
 
 /* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_rules;

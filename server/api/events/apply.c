@@ -2,6 +2,7 @@
  * responses. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "server/api/events/api.h"
 #include "server/api/events/content/envelope.h"
 #include "server/api/events/content/event_json.h"
@@ -24,12 +25,7 @@ static int find_rule(struct apply *a, const char *bus, const char *name, State__
 {
     int r = find_bus(a, bus);
 
-    if (r != 0)
-        return out_up(r);
-    r = table_event_rule(a->txn, name, out);
-    return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, RULE_ABSENT,
-                                text_or(name, ""))
-                 : err_up(r);
+    return out_up(r != 0 ? r : apply_find(a, &event_rule_kind, name, out));
 }
 
 /* ---- rules */
@@ -62,7 +58,7 @@ static int replace_spec(struct apply *a, State__EventRule *rule, Events__PutRule
     if (rule->kinds == 0)
         rule->since_event = bus->last_event;
     rule->kinds = kinds;
-    return err_up(table_put_event_rule(a->txn, rule));
+    return err_up(table_put(a->txn, &event_rule_table, rule));
 }
 
 static int create_rule(struct apply *a, const Events__PutRuleRequest *request,
@@ -97,7 +93,7 @@ static int put_rule(struct apply *a, const Events__PutRuleRequest *request)
         r = apply_settings(a, &settings);
     if (r != 0)
         return out_up(r);
-    r = table_event_rule(a->txn, request->name, &rule);
+    r = table_get(a->txn, &event_rule_table, key_text(request->name), &rule);
     if (r == TABLE_ABSENT)
         r = create_rule(a, request, &rule);
     if (r != 0)
@@ -132,7 +128,7 @@ static int delete_rule(struct apply *a, const Events__DeleteRuleRequest *request
 
     if (r != 0)
         return out_up(r);
-    r = table_event_rule(a->txn, request->name, &rule);
+    r = table_get(a->txn, &event_rule_table, key_text(request->name), &rule);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     if (rule->n_targets > 0)
@@ -141,7 +137,7 @@ static int delete_rule(struct apply *a, const Events__DeleteRuleRequest *request
     r = timer_stop(a, rule->timing);
     if (r == 0)
         r = bus_listen(a, rule->kinds, 0);
-    return err_up(r < 0 ? r : table_del_named(a->txn, TABLE_EVENT_RULE, request->name));
+    return err_up(r < 0 ? r : table_del(a->txn, &event_rule_table, rule));
 }
 
 /* ---- targets */
@@ -199,7 +195,7 @@ static int put_targets(struct apply *a, const Events__PutTargetsRequest *request
         return out_up(r);
     SET(&response, failed_entry_count, 0);
     apply_answer(a, &response.base);
-    r = table_put_event_rule(a->txn, rule);
+    r = table_put(a->txn, &event_rule_table, rule);
     return err_up(r < 0 ? r : backlog_update_for_rule(a, rule));
 }
 
@@ -230,28 +226,22 @@ static int remove_targets(struct apply *a, const Events__RemoveTargetsRequest *r
         return out_up(r);
     SET(&response, failed_entry_count, 0);
     apply_answer(a, &response.base);
-    return err_up(table_put_event_rule(a->txn, rule));
+    return err_up(table_put(a->txn, &event_rule_table, rule));
 }
 
 /* ---- tags */
 
-static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *added,
-                       size_t added_count, char *const *removed, size_t removed_count)
+static int change_tags(struct apply *a, const ProtobufCMessage *request)
 {
     scope(event_rule_record_free) State__EventRule *rule = NULL;
     char name[EVENTS_NAME_CHARS + 1];
-    struct tag_list list;
-    int r = events_arn_name(arn, "events", "rule", name)
-                ? find_rule(a, NULL, name, &rule)
+    int r = events_arn_name(field_text(request, "resource_arn"), "events", "rule", name)
+                ? apply_find(a, &event_rule_kind, name, &rule)
                 : refuse_invalid(a, "The ARN is not a rule's ARN. Only rules can have tags.");
 
-    if (r != 0)
-        return out_up(r);
-    list = (struct tag_list){&rule->tags, &rule->n_tags};
-    for (size_t i = 0; i < removed_count; i++)
-        tags_drop(&list, removed[i]);
-    r = tags_put(a, &list, added, added_count);
-    return r != 0 ? out_up(r) : err_up(table_put_event_rule(a->txn, rule));
+    if (r == 0)
+        r = tags_change(a, &event_rule_kind, &rule->base, request);
+    return r != 0 ? out_up(r) : err_up(table_put(a->txn, &event_rule_table, rule));
 }
 
 /* ---- PutEvents */
@@ -275,7 +265,7 @@ static int put_entry(struct apply *a, const Events__PutEventsEntry *entry, struc
         fail_entry(
             result, "MalformedDetail",
             "Detail is malformed: it must be a JSON object nested fewer than 2,048 levels deep.");
-    else if (strncmp(entry->source, "aws.", strlen("aws.")) == 0)
+    else if (text_starts_with(entry->source, "aws."))
         fail_entry(
             result, "NotAuthorizedForSourceException",
             "Not authorized for the source: sources that start with aws. are reserved for Cais.");
@@ -331,12 +321,9 @@ int apply_change_rules(struct apply *a, const void *message)
     case COMMAND__CHANGE_RULES__REQUEST_PUT_EVENTS:
         return err_up(put_events(a, body->put_events, body->seed));
     case COMMAND__CHANGE_RULES__REQUEST_TAG_RESOURCE:
-        return out_up(change_tags(a, body->tag_resource->resource_arn, body->tag_resource->tags,
-                                  body->tag_resource->n_tags, NULL, 0));
+        return out_up(change_tags(a, &body->tag_resource->base));
     case COMMAND__CHANGE_RULES__REQUEST_UNTAG_RESOURCE:
-        return out_up(change_tags(a, body->untag_resource->resource_arn, NULL, 0,
-                                  body->untag_resource->tag_keys,
-                                  body->untag_resource->n_tag_keys));
+        return out_up(change_tags(a, &body->untag_resource->base));
     default:
         return out_up(apply_change_destinations(a, body));
     }

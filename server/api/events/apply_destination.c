@@ -2,14 +2,11 @@
  * responses. */
 #include "server/api/events/api.h"
 #include "server/api/events/content/envelope.h"
-#include "server/api/events/destinations.h"
-#include "server/api/events/tables_write.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/events/tables.h"
+#include "server/api/kit/tables_write.h"
+#include "server/api/kit/tags.h"
 
 enum { RATE_DEFAULT = 300 };
-
-#define refuse_absent(a, ...)                                                                      \
-    apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, __VA_ARGS__)
 
 static char *id_new(uint64_t seed)
 {
@@ -21,12 +18,12 @@ static char *id_new(uint64_t seed)
     return mem_string(id);
 }
 
-/* Refuse unless a new record with this name can be created. `found` is the result of looking the
- * name up. */
-static int check_new(struct apply *a, enum table table, const char *name, int found)
+/* Refuse unless a new record with this name can be created. */
+static int check_new(struct apply *a, const struct record_table *table, const char *name)
 {
     size_t count;
-    int r = found < 0 ? found : txn_count(a->txn, table, &count);
+    int found = table_has(a->txn, table, key_text(name));
+    int r = found < 0 ? found : txn_count(a->txn, table->id, &count);
 
     if (r < 0)
         return err_up(r);
@@ -90,7 +87,7 @@ static int store_connection(struct apply *a, State__EventConnection *record)
                             "Password, and API_KEY needs ApiKeyAuthParameters with ApiKeyName and "
                             "ApiKeyValue.");
     record->updated_ms = a->now_ms;
-    r = table_put_connection(a->txn, record);
+    r = table_put(a->txn, &event_connection_table, record);
     return err_up(r < 0 ? r : set_connection_response(a, record, CONNECTION_STATE));
 }
 
@@ -98,8 +95,7 @@ static int create_connection(struct apply *a, const Events__CreateConnectionRequ
                              uint64_t seed)
 {
     scope(event_connection_record_free) State__EventConnection *record = NULL;
-    int r = check_new(a, TABLE_CONNECTION, request->name,
-                      table_connection(a->txn, request->name, &record));
+    int r = check_new(a, &event_connection_table, request->name);
 
     if (r != 0)
         return out_up(r);
@@ -108,13 +104,6 @@ static int create_connection(struct apply *a, const Events__CreateConnectionRequ
     record->id = id_new(seed);
     record->created_ms = a->now_ms;
     return out_up(store_connection(a, record));
-}
-
-static int find_connection(struct apply *a, const char *name, State__EventConnection **out)
-{
-    int r = table_connection(a->txn, name, out);
-
-    return r > 0 ? refuse_absent(a, CONNECTION_ABSENT, text_or(name, "")) : err_up(r);
 }
 
 /* Merge the requested credentials. Credentials of a different type replace the old ones. Moves
@@ -147,7 +136,7 @@ static int update_connection(struct apply *a, const Events__UpdateConnectionRequ
 {
     scope(event_connection_record_free) State__EventConnection *record = NULL;
     scope(message_free) ProtobufCMessage *requested = NULL;
-    int r = find_connection(a, request->name, &record);
+    int r = apply_find(a, &event_connection_kind, request->name, &record);
 
     if (r != 0)
         return out_up(r);
@@ -163,11 +152,11 @@ static int update_connection(struct apply *a, const Events__UpdateConnectionRequ
 static int delete_connection(struct apply *a, const char *name)
 {
     scope(event_connection_record_free) State__EventConnection *record = NULL;
-    int r = find_connection(a, name, &record);
+    int r = apply_find(a, &event_connection_kind, name, &record);
 
     if (r == 0)
         r = set_connection_response(a, record, "DELETING");
-    return r != 0 ? out_up(r) : err_up(table_del_named(a->txn, TABLE_CONNECTION, name));
+    return r != 0 ? out_up(r) : err_up(table_del(a->txn, &event_connection_table, record));
 }
 
 /* ---- API destinations */
@@ -181,8 +170,9 @@ static int store_destination(struct apply *a, State__ApiDestination *record)
     int r = table_connection_by_arn(a->txn, record->spec->connection_arn, &connection);
 
     if (r > 0)
-        return refuse_absent(a, "The connection %.200s does not exist.",
-                             text_or(record->spec->connection_arn, ""));
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+                            "The connection %.200s does not exist.",
+                            text_or(record->spec->connection_arn, ""));
     if (r == 0)
         r = apply_settings(a, &settings);
     if (r < 0)
@@ -193,15 +183,14 @@ static int store_destination(struct apply *a, State__ApiDestination *record)
     SET_TIME(&response, creation_time, record->created_ms);
     SET_TIME(&response, last_modified_time, record->updated_ms);
     apply_answer(a, &response.base);
-    return err_up(table_put_api_destination(a->txn, record));
+    return err_up(table_put(a->txn, &api_destination_table, record));
 }
 
 static int create_destination(struct apply *a, const Events__CreateApiDestinationRequest *request,
                               uint64_t seed)
 {
     scope(api_destination_record_free) State__ApiDestination *record = NULL;
-    int r = check_new(a, TABLE_API_DESTINATION, request->name,
-                      table_api_destination(a->txn, request->name, &record));
+    int r = check_new(a, &api_destination_table, request->name);
 
     if (r != 0)
         return out_up(r);
@@ -214,17 +203,10 @@ static int create_destination(struct apply *a, const Events__CreateApiDestinatio
     return out_up(store_destination(a, record));
 }
 
-static int find_destination(struct apply *a, const char *name, State__ApiDestination **out)
-{
-    int r = table_api_destination(a->txn, name, out);
-
-    return r > 0 ? refuse_absent(a, DESTINATION_ABSENT, text_or(name, "")) : err_up(r);
-}
-
 static int update_destination(struct apply *a, const Events__UpdateApiDestinationRequest *request)
 {
     scope(api_destination_record_free) State__ApiDestination *record = NULL;
-    int r = find_destination(a, request->name, &record);
+    int r = apply_find(a, &api_destination_kind, request->name, &record);
 
     if (r != 0)
         return out_up(r);
@@ -240,9 +222,9 @@ static int update_destination(struct apply *a, const Events__UpdateApiDestinatio
 static int delete_destination(struct apply *a, const char *name)
 {
     scope(api_destination_record_free) State__ApiDestination *record = NULL;
-    int r = find_destination(a, name, &record);
+    int r = apply_find(a, &api_destination_kind, name, &record);
 
-    return r != 0 ? out_up(r) : err_up(table_del_named(a->txn, TABLE_API_DESTINATION, name));
+    return r != 0 ? out_up(r) : err_up(table_del(a->txn, &api_destination_table, record));
 }
 
 int apply_change_destinations(struct apply *a, const void *message)

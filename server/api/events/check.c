@@ -25,7 +25,8 @@ static int check_timer(struct totals *totals, const State__Timing *timing, const
     if (!timing || timing->seq == 0)
         return 0;
     totals->timers++;
-    r = table_timer(totals->check->txn, (struct timer_key){timing->due_ms, timing->seq}, &timer);
+    r = table_get(totals->check->txn, &event_timer_table, key_numbers(timing->due_ms, timing->seq),
+                  &timer);
     if (r < 0)
         return err_up(r);
     if (r > 0 || !text_same(timer->group, group) || !text_same(timer->name, name))
@@ -34,74 +35,86 @@ static int check_timer(struct totals *totals, const State__Timing *timing, const
     return 0;
 }
 
-static int each_rule(void *context, const char *name, const void *record)
+static int check_event_rules(struct totals *totals)
 {
-    const State__EventRule *rule = record;
-    struct totals *totals = context;
+    scope(scan_fini) struct scan scan = scan_all(totals->check->txn, &event_rule_table);
+    State__EventRule *rule;
+    int r = 0;
 
-    if (!rule->spec || !text_same(rule->spec->name, name))
-        return check_differs(totals->check, "rule %s: stored under the wrong name", name);
-    for (unsigned kind = 0; kind < EVENT_KINDS; kind++)
-        totals->listeners[kind] += rule->kinds >> kind & 1;
-    return check_timer(totals, rule->timing, "", name);
+    while (r == 0 && scan_next(&scan, &rule)) {
+        scope(text_free) char *name = mem_format("%.*s", (int)scan.key.len, scan.key.at);
+
+        if (!rule->spec || !text_same(rule->spec->name, name))
+            return check_differs(totals->check, "rule %s: stored under the wrong name", name);
+        for (unsigned kind = 0; kind < EVENT_KINDS; kind++)
+            totals->listeners[kind] += rule->kinds >> kind & 1;
+        r = check_timer(totals, rule->timing, "", name);
+    }
+    return r != 0 ? r : err_up(scan.error);
 }
 
-static int each_schedule(void *context, const char *key, const void *record)
+/* Return TABLE_ABSENT unless the group exists or its schedules are being removed. */
+static int check_group(struct txn *txn, const char *name)
 {
-    const State__Schedule *schedule = record;
-    scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
-    struct totals *totals = context;
-    bool is_deleted = false;
-    int r = schedule->spec ? table_schedules_are_deleted(totals->check->txn,
-                                                         schedule->spec->group_name, &is_deleted)
-                           : TABLE_ABSENT;
+    bool is_deleted;
+    int r = table_schedules_are_deleted(txn, name, &is_deleted);
 
-    if (r == 0 && !is_deleted)
-        r = table_schedule_group(totals->check->txn, schedule->spec->group_name, &group);
-    if (r != 0)
-        return r < 0 ? err_up(r)
-                     : check_differs(totals->check, "schedule %s: it has no group", key);
-    return check_timer(totals, schedule->timing, schedule->spec->group_name, schedule->spec->name);
-}
-
-static int each_event(void *context, const State__BusEvent *event)
-{
-    struct totals *totals = context;
-
-    totals->events++;
-    totals->event_bytes += state__bus_event__get_packed_size(event);
-    if (event->seq != totals->bus->last_event - totals->bus->events + totals->events)
-        return check_differs(totals->check, "event %" PRIu64 " of the bus is out of sequence",
-                             event->seq);
-    return 0;
-}
-
-static int each_invocation(void *context, const State__Invocation *invocation)
-{
-    struct totals *totals = context;
-
-    totals->invocations++;
-    totals->invocation_bytes += strlen(invocation->event);
-    return 0;
-}
-
-static int each_backlog(void *context, const State__TargetBacklog *backlog)
-{
-    struct totals *totals = context, backlog_totals = {0};
-    int r = table_invocations(totals->check->txn, backlog->target_seq, each_invocation,
-                              &backlog_totals);
-
-    if (r < 0)
+    if (r < 0 || is_deleted || text_same(name, DEFAULT_GROUP))
         return err_up(r);
-    totals->invocations += backlog_totals.invocations;
-    totals->invocation_bytes += backlog_totals.invocation_bytes;
-    if (!backlog->target || backlog_totals.invocations == 0 ||
-        backlog_totals.invocations != backlog->count ||
-        backlog_totals.invocation_bytes != backlog->bytes)
+    return render_up(table_has(txn, &schedule_group_table, key_text(name)));
+}
+
+static int check_schedules(struct totals *totals)
+{
+    scope(scan_fini) struct scan scan = scan_all(totals->check->txn, &schedule_table);
+    State__Schedule *schedule;
+    int r = 0;
+
+    while (r == 0 && scan_next(&scan, &schedule)) {
+        const Scheduler__CreateScheduleRequest *spec = schedule->spec;
+
+        r = spec ? check_group(scan.txn, spec->group_name) : TABLE_ABSENT;
+        if (r > 0)
+            return check_differs(totals->check, "schedule %.*s: it has no group", (int)scan.key.len,
+                                 scan.key.at);
+        if (r == 0)
+            r = check_timer(totals, schedule->timing, spec->group_name, spec->name);
+    }
+    return r != 0 ? r : err_up(scan.error);
+}
+
+static int check_events(struct totals *totals)
+{
+    scope(scan_fini) struct scan scan = scan_all(totals->check->txn, &bus_event_table);
+    State__BusEvent *event;
+
+    while (scan_next(&scan, &event)) {
+        totals->events++;
+        totals->event_bytes += state__bus_event__get_packed_size(event);
+        if (event->seq != totals->bus->last_event - totals->bus->events + totals->events)
+            return check_differs(totals->check, "event %" PRIu64 " of the bus is out of sequence",
+                                 event->seq);
+    }
+    return err_up(scan.error);
+}
+
+static int check_backlog(struct totals *totals, const State__TargetBacklog *backlog)
+{
+    scope(scan_fini) struct scan scan = scan_invocations(totals->check->txn, backlog->target_seq);
+    State__Invocation *invocation;
+    uint64_t count = 0, bytes = 0;
+
+    for (; scan_next(&scan, &invocation); count++)
+        bytes += strlen(invocation->event);
+    if (scan.error < 0)
+        return err_up(scan.error);
+    totals->invocations += count;
+    totals->invocation_bytes += bytes;
+    if (!backlog->target || count == 0 || count != backlog->count || bytes != backlog->bytes)
         return check_differs(totals->check,
                              "%s: %" PRIu64 " events are queued for a target, but %" PRIu64
                              " are counted",
-                             backlog->source_arn, backlog_totals.invocations, backlog->count);
+                             backlog->source_arn, count, backlog->count);
     return 0;
 }
 
@@ -141,17 +154,23 @@ int check_event_tables(struct tables_check *check)
 {
     static const State__Bus empty_bus = STATE__BUS__INIT;
     scope(bus_record_free) State__Bus *bus = NULL;
+    scope(scan_fini) struct scan backlogs = scan_all(check->txn, &target_backlog_table);
     struct totals totals = {.check = check};
-    int r = table_bus(check->txn, &bus);
+    State__TargetBacklog *backlog;
+    int r = table_get(check->txn, &bus_table, key_text(DEFAULT_BUS), &bus);
 
     totals.bus = bus ? bus : &empty_bus;
     if (r >= 0)
-        r = table_named(check->txn, TABLE_EVENT_RULE, "", "", each_rule, &totals);
+        r = check_event_rules(&totals);
     if (r == 0)
-        r = table_named(check->txn, TABLE_SCHEDULE, "", "", each_schedule, &totals);
+        r = check_schedules(&totals);
     if (r == 0)
-        r = table_bus_events(check->txn, each_event, &totals);
+        r = check_events(&totals);
+    while (r == 0 && scan_next(&backlogs, &backlog))
+        r = check_backlog(&totals, backlog);
     if (r == 0)
-        r = table_target_backlogs(check->txn, 0, each_backlog, &totals);
-    return err_up(r < 0 || check->text ? r : compare_all(&totals));
+        r = backlogs.error;
+    if (r == 0)
+        r = compare_all(&totals);
+    return r < 0 ? err_up(r) : 0;
 }

@@ -42,6 +42,4 @@ const char *source_service(const char *source_arn);
 /* Return the name of the source rule or schedule, borrowed from the ARN. */
 const char *source_name(const char *source_arn);
 
-/* Error messages for resources that do not exist. */
-#define BUS_ABSENT  "Event bus %.64s does not exist: Cais has only the default bus."
-#define RULE_ABSENT "Rule %.64s does not exist on EventBus default."
+#define BUS_ABSENT "Event bus %.64s does not exist: Cais has only the default bus."

@@ -1,6 +1,7 @@
 /* Renders the operations that read rules, their targets and the bus. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/events/api.h"
 #include "server/api/events/content/pattern.h"
@@ -19,12 +20,7 @@ static int find_rule(struct render *render, const char *bus, const char *name,
 {
     int r = find_bus(render, bus);
 
-    if (r != 0)
-        return r;
-    r = table_event_rule(render->txn, name, out);
-    return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, RULE_ABSENT,
-                                 name)
-                 : err_up(r);
+    return render_up(r != 0 ? r : render_find(render, &event_rule_kind, name, out));
 }
 
 /* ---- rules */
@@ -58,26 +54,23 @@ int render_describe_event_rule(struct render *render)
     return 0;
 }
 
-static int add_rule(struct render *render, const void *record)
-{
-    Events__ListRulesResponse *response = render->response;
-    Events__DescribeRuleResponse *rule =
-        (Events__DescribeRuleResponse *)message_new(&events__describe_rule_response__descriptor);
-
-    describe_rule(render, record, rule);
-    ADD(response, rules, rule);
-    return 1;
-}
-
 int render_list_event_rules(struct render *render)
 {
     const Events__ListRulesRequest *request = render->request;
     Events__ListRulesResponse *response = render->response;
-    const struct named_page page = {TABLE_EVENT_RULE, request->name_prefix, request->next_token,
-                                    request->limit, add_rule};
+    scope(named_page_fini) struct named_page page = {0};
+    State__EventRule *rule;
     int r = find_bus(render, request->event_bus_name);
 
-    return render_up(r != 0 ? r : named_page_render(render, &page, &response->next_token));
+    if (r != 0)
+        return r;
+    page = named_page_begin(render, &event_rule_table, key_text(request->name_prefix),
+                            request->next_token, request->limit);
+    while (named_page_next(&page, response->n_rules, &rule)) {
+        ADD(response, rules, (void *)message_new(&events__describe_rule_response__descriptor));
+        describe_rule(render, rule, response->rules[response->n_rules - 1]);
+    }
+    return render_up(page_end(&page.base, &response->next_token));
 }
 
 int render_list_tags_of_event_rule(struct render *render)
@@ -124,30 +117,30 @@ int render_list_targets_by_rule(struct render *render)
     return render_up(r);
 }
 
-static int add_rule_name(struct render *render, const void *record)
+static bool has_target(const State__EventRule *rule, const char *arn)
 {
-    const Events__ListRuleNamesByTargetRequest *request = render->request;
-    Events__ListRuleNamesByTargetResponse *response = render->response;
-    const State__EventRule *rule = record;
-
-    for (size_t i = 0; i < rule->n_targets; i++) {
-        if (!text_same(rule->targets[i]->spec->arn, request->target_arn))
-            continue;
-        ADD(response, rule_names, mem_string(rule->spec->name));
-        return 1;
-    }
-    return 0;
+    for (size_t i = 0; i < rule->n_targets; i++)
+        if (text_same(rule->targets[i]->spec->arn, arn))
+            return true;
+    return false;
 }
 
 int render_list_rule_names_by_target(struct render *render)
 {
     const Events__ListRuleNamesByTargetRequest *request = render->request;
     Events__ListRuleNamesByTargetResponse *response = render->response;
-    const struct named_page page = {TABLE_EVENT_RULE, NULL, request->next_token, request->limit,
-                                    add_rule_name};
+    scope(named_page_fini) struct named_page page = {0};
+    State__EventRule *rule;
     int r = find_bus(render, request->event_bus_name);
 
-    return render_up(r != 0 ? r : named_page_render(render, &page, &response->next_token));
+    if (r != 0)
+        return r;
+    page = named_page_begin(render, &event_rule_table, (struct key){0}, request->next_token,
+                            request->limit);
+    while (named_page_next(&page, response->n_rule_names, &rule))
+        if (has_target(rule, request->target_arn))
+            ADD(response, rule_names, mem_string(rule->spec->name));
+    return render_up(page_end(&page.base, &response->next_token));
 }
 
 /* ---- events and the bus */
@@ -187,7 +180,7 @@ int render_list_event_buses(struct render *render)
     char after[NAMED_KEY_CHARS + 1];
     int r = named_page_position(render, request->next_token, after);
 
-    if (r != 0 || strncmp(DEFAULT_BUS, prefix, strlen(prefix)) != 0)
+    if (r != 0 || !text_starts_with(DEFAULT_BUS, prefix))
         return r;
     ADD(response, event_buses,
         (Events__DescribeEventBusResponse *)message_new(

@@ -4,7 +4,6 @@
 
 #include "proto/codec/message.h"
 #include "server/api/events/api.h"
-#include "server/api/events/destinations.h"
 #include "server/api/events/page.h"
 
 /* ---- connections */
@@ -46,12 +45,10 @@ int render_describe_connection(struct render *render)
     const Events__DescribeConnectionRequest *request = render->request;
     Events__DescribeConnectionResponse *response = render->response;
     scope(event_connection_record_free) State__EventConnection *record = NULL;
-    int r = table_connection(render->txn, request->name, &record);
+    int r = render_find(render, &event_connection_kind, request->name, &record);
 
     if (r != 0)
-        return r < 0 ? err_up(r)
-                     : render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                     CONNECTION_ABSENT, request->name);
+        return render_up(r);
     summarize_connection(render, record, response);
     response->description = steal(record->spec->description);
     response->auth_parameters = steal(record->spec->auth_parameters);
@@ -59,29 +56,23 @@ int render_describe_connection(struct render *render)
     return 0;
 }
 
-static int add_connection(struct render *render, const void *record)
-{
-    const Events__ListConnectionsRequest *request = render->request;
-    Events__ListConnectionsResponse *response = render->response;
-    Events__DescribeConnectionResponse *connection;
-
-    if (!text_same(text_or(request->connection_state, CONNECTION_STATE), CONNECTION_STATE))
-        return 0;
-    connection = (Events__DescribeConnectionResponse *)message_new(
-        &events__describe_connection_response__descriptor);
-    summarize_connection(render, record, connection);
-    ADD(response, connections, connection);
-    return 1;
-}
-
 int render_list_connections(struct render *render)
 {
     const Events__ListConnectionsRequest *request = render->request;
     Events__ListConnectionsResponse *response = render->response;
-    const struct named_page page = {TABLE_CONNECTION, request->name_prefix, request->next_token,
-                                    request->limit, add_connection};
+    scope(named_page_fini) struct named_page page =
+        named_page_begin(render, &event_connection_table, key_text(request->name_prefix),
+                         request->next_token, request->limit);
+    State__EventConnection *record;
 
-    return render_up(named_page_render(render, &page, &response->next_token));
+    while (named_page_next(&page, response->n_connections, &record)) {
+        if (!text_same(text_or(request->connection_state, CONNECTION_STATE), CONNECTION_STATE))
+            continue;
+        ADD(response, connections,
+            (void *)message_new(&events__describe_connection_response__descriptor));
+        summarize_connection(render, record, response->connections[response->n_connections - 1]);
+    }
+    return render_up(page_end(&page.base, &response->next_token));
 }
 
 /* ---- API destinations */
@@ -111,40 +102,32 @@ int render_describe_api_destination(struct render *render)
     const Events__DescribeApiDestinationRequest *request = render->request;
     Events__DescribeApiDestinationResponse *response = render->response;
     scope(api_destination_record_free) State__ApiDestination *record = NULL;
-    int r = table_api_destination(render->txn, request->name, &record);
+    int r = render_find(render, &api_destination_kind, request->name, &record);
 
     if (r != 0)
-        return r < 0 ? err_up(r)
-                     : render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                     DESTINATION_ABSENT, request->name);
+        return render_up(r);
     response->description = steal(record->spec->description);
     return err_up(summarize_destination(render, record, response));
-}
-
-static int add_destination(struct render *render, const void *message)
-{
-    const Events__ListApiDestinationsRequest *request = render->request;
-    Events__ListApiDestinationsResponse *response = render->response;
-    const State__ApiDestination *record = message;
-    const char *connection = record->spec->connection_arn;
-    Events__DescribeApiDestinationResponse *destination;
-    int r;
-
-    if (!text_same(text_or(request->connection_arn, connection), connection))
-        return 0;
-    destination = (Events__DescribeApiDestinationResponse *)message_new(
-        &events__describe_api_destination_response__descriptor);
-    ADD(response, api_destinations, destination);
-    r = summarize_destination(render, record, destination);
-    return r < 0 ? err_up(r) : 1;
 }
 
 int render_list_api_destinations(struct render *render)
 {
     const Events__ListApiDestinationsRequest *request = render->request;
     Events__ListApiDestinationsResponse *response = render->response;
-    const struct named_page page = {TABLE_API_DESTINATION, request->name_prefix,
-                                    request->next_token, request->limit, add_destination};
+    scope(named_page_fini) struct named_page page =
+        named_page_begin(render, &api_destination_table, key_text(request->name_prefix),
+                         request->next_token, request->limit);
+    State__ApiDestination *record;
 
-    return render_up(named_page_render(render, &page, &response->next_token));
+    while (named_page_next(&page, response->n_api_destinations, &record)) {
+        const char *connection = record->spec->connection_arn;
+        Events__DescribeApiDestinationResponse *summary;
+
+        if (!text_same(text_or(request->connection_arn, connection), connection))
+            continue;
+        summary = (void *)message_new(&events__describe_api_destination_response__descriptor);
+        ADD(response, api_destinations, summary);
+        page.base.scan.error = summarize_destination(render, record, summary);
+    }
+    return render_up(page_end(&page.base, &response->next_token));
 }

@@ -3,48 +3,178 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/base/must.h"
 #include "proto/codec/message.h"
-#include "server/api/events/tables_write.h"
 #include "server/api/operation.h"
 #include "server/api/state/deletions.h"
-#include "storage/record.h"
 
-static int get(struct txn *txn, enum table table, const struct key *key,
-               const ProtobufCMessageDescriptor *type, void *out)
+/* ---- keys */
+
+struct key schedules_prefix(const char *group)
 {
-    int r = record_get(txn, table, key, type, out);
-
-    return r > 0 ? TABLE_ABSENT : err_up(r);
+    return key_with_text(key_text(group), " ");
 }
 
-/* ---- records keyed by name */
+struct key schedule_key(const char *group, const char *name)
+{
+    return key_with_text(schedules_prefix(group), name);
+}
+
+static struct key key_of_schedule(const void *record)
+{
+    const State__Schedule *schedule = record;
+
+    return schedule_key(schedule->spec->group_name, schedule->spec->name);
+}
+
+static struct key key_of_rule(const void *record)
+{
+    return key_text(((const State__EventRule *)record)->spec->name);
+}
+
+static struct key key_of_connection(const void *record)
+{
+    return key_text(((const State__EventConnection *)record)->spec->name);
+}
+
+static struct key key_of_destination(const void *record)
+{
+    return key_text(((const State__ApiDestination *)record)->spec->name);
+}
+
+const struct record_table bus_table = {TABLE_BUS, &state__bus__descriptor, .key = {0}};
+const struct record_table event_rule_table = {TABLE_EVENT_RULE, &state__event_rule__descriptor,
+                                              .key_of = key_of_rule};
+const struct record_table event_connection_table = {
+    TABLE_CONNECTION, &state__event_connection__descriptor, .key_of = key_of_connection};
+const struct record_table api_destination_table = {
+    TABLE_API_DESTINATION, &state__api_destination__descriptor, .key_of = key_of_destination};
+const struct record_table schedule_table = {TABLE_SCHEDULE, &state__schedule__descriptor,
+                                            .key_of = key_of_schedule};
+const struct record_table schedule_group_table = {
+    TABLE_SCHEDULE_GROUP, &state__schedule_group__descriptor, .key = {"name"}};
+const struct record_table bus_event_table = {TABLE_BUS_EVENT, &state__bus_event__descriptor,
+                                             .key = {"seq"}};
+const struct record_table target_backlog_table = {
+    TABLE_TARGET_BACKLOG, &state__target_backlog__descriptor, .key = {"target_seq"}};
+const struct record_table event_timer_table = {TABLE_TIMER, &state__timer__descriptor, .key = {0}};
+const struct record_table invocation_table = {TABLE_INVOCATION, &state__invocation__descriptor,
+                                              .key = {0}};
+
+/* ---- lookups by name */
+
+static int find_rule(struct txn *txn, const char *name, void *out)
+{
+    return render_up(table_get(txn, &event_rule_table, key_text(name), out));
+}
+
+static int find_connection(struct txn *txn, const char *name, void *out)
+{
+    return render_up(table_get(txn, &event_connection_table, key_text(name), out));
+}
+
+static int find_destination(struct txn *txn, const char *name, void *out)
+{
+    return render_up(table_get(txn, &api_destination_table, key_text(name), out));
+}
+
+static int find_group(struct txn *txn, const char *name, void *out)
+{
+    State__ScheduleGroup **group = out;
+    int r = table_get(txn, &schedule_group_table, key_text(name), group);
+
+    if (r != TABLE_ABSENT || !text_same(name, DEFAULT_GROUP))
+        return render_up(r);
+    *group = (State__ScheduleGroup *)message_new(&state__schedule_group__descriptor);
+    (*group)->name = mem_string(name);
+    return 0;
+}
+
+const struct api_resource event_rule_kind = {
+    .table = &event_rule_table,
+    .find = find_rule,
+    .not_found = COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+    .not_found_text = "Rule {id} does not exist on EventBus default.",
+};
+
+const struct api_resource event_connection_kind = {
+    .table = &event_connection_table,
+    .find = find_connection,
+    .not_found = COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+    .not_found_text = "Connection {id} does not exist.",
+};
+
+const struct api_resource api_destination_kind = {
+    .table = &api_destination_table,
+    .find = find_destination,
+    .not_found = COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+    .not_found_text = "An api-destination {id} does not exist.",
+};
+
+const struct api_resource schedule_group_kind = {
+    .table = &schedule_group_table,
+    .find = find_group,
+    .not_found = COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+    .not_found_text = "Schedule group {id} does not exist.",
+};
+
+int table_schedules_are_deleted(struct txn *txn, const char *group, bool *out)
+{
+    struct key prefix = schedules_prefix(group);
+
+    return err_up(deletion_is_pending(txn, TABLE_SCHEDULE, &prefix, out));
+}
+
+int table_schedule(struct txn *txn, const char *group, const char *name, State__Schedule **out)
+{
+    bool is_deleted;
+    int r = table_schedules_are_deleted(txn, group, &is_deleted);
+
+    if (r < 0)
+        return err_up(r);
+    return is_deleted ? TABLE_ABSENT
+                      : render_up(table_get(txn, &schedule_table, schedule_key(group, name), out));
+}
+
+/* ---- lookups by ARN */
+
+static bool ends_with_id(const char *arn, const char *id)
+{
+    return strcmp(strrchr(arn, '/') + 1, id) == 0;
+}
+
+int table_connection_by_arn(struct txn *txn, const char *arn, State__EventConnection **out)
+{
+    scope(event_connection_record_free) State__EventConnection *record = NULL;
+    char name[EVENTS_NAME_CHARS + 1];
+    int r = events_arn_name(arn, "events", "connection", name) ? find_connection(txn, name, &record)
+                                                               : TABLE_ABSENT;
+
+    if (r != 0 || !ends_with_id(arn, record->id))
+        return r < 0 ? err_up(r) : TABLE_ABSENT;
+    *out = steal(record);
+    return 0;
+}
+
+int table_api_destination_by_arn(struct txn *txn, const char *arn, State__ApiDestination **out)
+{
+    scope(api_destination_record_free) State__ApiDestination *record = NULL;
+    char name[EVENTS_NAME_CHARS + 1];
+    int r = events_arn_name(arn, "events", "api-destination", name)
+                ? find_destination(txn, name, &record)
+                : TABLE_ABSENT;
+
+    if (r != 0 || !ends_with_id(arn, record->id))
+        return r < 0 ? err_up(r) : TABLE_ABSENT;
+    *out = steal(record);
+    return 0;
+}
+
+/* ---- for server/api/fis */
 
 static void name_key(struct key *key, const char *name)
 {
     key->len = 0;
     key_add_text(key, name);
-}
-
-static int get_named(struct txn *txn, enum table table, const char *name,
-                     const ProtobufCMessageDescriptor *type, void *out)
-{
-    struct key key;
-
-    if (!events_name_is_valid(name))
-        return TABLE_ABSENT;
-    name_key(&key, name);
-    return get(txn, table, &key, type, out);
-}
-
-static int put_named(struct txn *txn, enum table table, const char *name,
-                     const ProtobufCMessage *record)
-{
-    struct key key;
-
-    must(events_name_is_valid(name));
-    name_key(&key, name);
-    return err_up(record_put(txn, table, &key, record));
 }
 
 int table_del_named(struct txn *txn, enum table table, const char *name)
@@ -65,7 +195,7 @@ static int each_name(void *context, struct txn *txn, struct bytes key, struct by
 {
     const struct named_walk *walk = context;
     scope(message_free) ProtobufCMessage *record = NULL;
-    char name[NAMED_KEY_CHARS + 1] = "";
+    char name[(2 * EVENTS_NAME_CHARS + 1) + 1] = "";
     int r = key.len < sizeof name ? record_unpack(value, walk->type, &record) : err_new(-EUCLEAN);
 
     (void)txn;
@@ -83,338 +213,10 @@ int table_named(struct txn *txn, enum table table, const char *prefix, const cha
     bool resumes = *after && strncmp(after, prefix, len) == 0;
     struct key from;
 
-    if (len > NAMED_KEY_CHARS || strlen(after) > NAMED_KEY_CHARS)
+    if (len > (2 * EVENTS_NAME_CHARS + 1) || strlen(after) > (2 * EVENTS_NAME_CHARS + 1))
         return 0;
     name_key(&from, resumes ? after : prefix);
     if (resumes)
         key_add_byte(&from, 0); /* The smallest key greater than `after`. */
     return err_up(record_walk(txn, table, &from, len, each_name, &walk));
-}
-
-int table_bus(struct txn *txn, State__Bus **out)
-{
-    return get_named(txn, TABLE_BUS, DEFAULT_BUS, &state__bus__descriptor, out);
-}
-
-int table_put_bus(struct txn *txn, const State__Bus *record)
-{
-    return err_up(put_named(txn, TABLE_BUS, DEFAULT_BUS, &record->base));
-}
-
-int table_event_rule(struct txn *txn, const char *name, State__EventRule **out)
-{
-    return get_named(txn, TABLE_EVENT_RULE, name, &state__event_rule__descriptor, out);
-}
-
-int table_put_event_rule(struct txn *txn, const State__EventRule *record)
-{
-    return err_up(put_named(txn, TABLE_EVENT_RULE, record->spec->name, &record->base));
-}
-
-int table_connection(struct txn *txn, const char *name, State__EventConnection **out)
-{
-    return get_named(txn, TABLE_CONNECTION, name, &state__event_connection__descriptor, out);
-}
-
-int table_put_connection(struct txn *txn, const State__EventConnection *record)
-{
-    return err_up(put_named(txn, TABLE_CONNECTION, record->spec->name, &record->base));
-}
-
-int table_api_destination(struct txn *txn, const char *name, State__ApiDestination **out)
-{
-    return get_named(txn, TABLE_API_DESTINATION, name, &state__api_destination__descriptor, out);
-}
-
-int table_put_api_destination(struct txn *txn, const State__ApiDestination *record)
-{
-    return err_up(put_named(txn, TABLE_API_DESTINATION, record->spec->name, &record->base));
-}
-
-int table_schedule_group(struct txn *txn, const char *name, State__ScheduleGroup **out)
-{
-    int r = get_named(txn, TABLE_SCHEDULE_GROUP, name, &state__schedule_group__descriptor, out);
-
-    if (r != TABLE_ABSENT || !text_same(name, DEFAULT_GROUP))
-        return r;
-    *out = (State__ScheduleGroup *)message_new(&state__schedule_group__descriptor);
-    (*out)->name = mem_string(name);
-    return 0;
-}
-
-int table_put_schedule_group(struct txn *txn, const State__ScheduleGroup *record)
-{
-    return err_up(put_named(txn, TABLE_SCHEDULE_GROUP, record->name, &record->base));
-}
-
-void schedules_prefix(struct key *key, const char *group)
-{
-    must(events_name_is_valid(group));
-    name_key(key, group);
-    key_add_text(key, SCHEDULE_KEY_SEPARATOR);
-}
-
-static void schedule_key(struct key *key, const char *group, const char *name)
-{
-    must(events_name_is_valid(name));
-    schedules_prefix(key, group);
-    key_add_text(key, name);
-}
-
-static int get_schedule(struct txn *txn, const char *group, const char *name, State__Schedule **out)
-{
-    struct key key;
-
-    if (!events_name_is_valid(group) || !events_name_is_valid(name))
-        return TABLE_ABSENT;
-    schedule_key(&key, group, name);
-    return get(txn, TABLE_SCHEDULE, &key, &state__schedule__descriptor, out);
-}
-
-int table_schedules_are_deleted(struct txn *txn, const char *group, bool *out)
-{
-    struct key prefix;
-
-    *out = false;
-    if (!events_name_is_valid(group))
-        return 0;
-    schedules_prefix(&prefix, group);
-    return err_up(deletion_is_pending(txn, TABLE_SCHEDULE, &prefix, out));
-}
-
-int table_schedule(struct txn *txn, const char *group, const char *name, State__Schedule **out)
-{
-    bool is_deleted;
-    int r = table_schedules_are_deleted(txn, group, &is_deleted);
-
-    if (r < 0)
-        return err_up(r);
-    return is_deleted ? TABLE_ABSENT : render_up(get_schedule(txn, group, name, out));
-}
-
-int table_schedule_of_timer(struct txn *txn, const State__Timer *timer, State__Schedule **out)
-{
-    return render_up(get_schedule(txn, timer->group, timer->name, out));
-}
-
-int table_put_schedule(struct txn *txn, const State__Schedule *record)
-{
-    struct key key;
-
-    schedule_key(&key, record->spec->group_name, record->spec->name);
-    return err_up(record_put(txn, TABLE_SCHEDULE, &key, &record->base));
-}
-
-int table_del_schedule(struct txn *txn, const State__Schedule *record)
-{
-    struct key key;
-
-    schedule_key(&key, record->spec->group_name, record->spec->name);
-    return err_up(record_drop(txn, TABLE_SCHEDULE, &key));
-}
-
-/* ---- events waiting to be matched */
-
-struct event_walk {
-    int (*each)(void *context, const State__BusEvent *event);
-    void *context;
-};
-
-static int each_event(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    const struct event_walk *walk = context;
-    scope(bus_event_record_free) State__BusEvent *record = NULL;
-    int r = record_unpack(value, &state__bus_event__descriptor, &record);
-
-    (void)txn, (void)key;
-    return r < 0 ? err_up(r) : walk->each(walk->context, record);
-}
-
-int table_bus_events(struct txn *txn, int (*each)(void *context, const State__BusEvent *event),
-                     void *context)
-{
-    return err_up(record_walk(txn, TABLE_BUS_EVENT, &(struct key){0}, 0, each_event,
-                              &(struct event_walk){each, context}));
-}
-
-int table_put_bus_event(struct txn *txn, const State__BusEvent *record)
-{
-    struct key key;
-
-    key_seq(&key, record->seq);
-    return err_up(record_put(txn, TABLE_BUS_EVENT, &key, &record->base));
-}
-
-int table_del_bus_event(struct txn *txn, uint64_t seq, size_t *out_bytes)
-{
-    struct bytes value;
-    struct key key;
-    int r;
-
-    key_seq(&key, seq);
-    r = txn_peek(txn, TABLE_BUS_EVENT, key_bytes(&key), &value);
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    *out_bytes = value.len;
-    return err_up(record_drop(txn, TABLE_BUS_EVENT, &key));
-}
-
-/* ---- timers */
-
-int table_timer(struct txn *txn, struct timer_key timer, State__Timer **out)
-{
-    struct key key;
-
-    key_seqs(&key, timer.due_ms, timer.seq);
-    return get(txn, TABLE_TIMER, &key, &state__timer__descriptor, out);
-}
-
-struct timer_walk {
-    int (*each)(void *context, struct timer_key key, const State__Timer *timer);
-    void *context;
-};
-
-static int each_timer(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    const struct timer_walk *walk = context;
-    const uint8_t *at = key.base;
-    scope(timer_record_free) State__Timer *record = NULL;
-    int r = key.len == 2 * sizeof(uint64_t)
-                ? record_unpack(value, &state__timer__descriptor, &record)
-                : err_new(-EUCLEAN);
-
-    (void)txn;
-    if (r < 0)
-        return err_up(r);
-    return walk->each(walk->context,
-                      (struct timer_key){be64_get(at), be64_get(at + sizeof(uint64_t))}, record);
-}
-
-int table_timers(struct txn *txn, uint64_t from_ms,
-                 int (*each)(void *context, struct timer_key key, const State__Timer *timer),
-                 void *context)
-{
-    struct key from;
-
-    key_seq(&from, from_ms);
-    return err_up(
-        record_walk(txn, TABLE_TIMER, &from, 0, each_timer, &(struct timer_walk){each, context}));
-}
-
-int table_put_timer(struct txn *txn, struct timer_key timer, const State__Timer *record)
-{
-    struct key key;
-
-    key_seqs(&key, timer.due_ms, timer.seq);
-    return err_up(record_put(txn, TABLE_TIMER, &key, &record->base));
-}
-
-int table_del_timer(struct txn *txn, struct timer_key timer)
-{
-    struct key key;
-
-    key_seqs(&key, timer.due_ms, timer.seq);
-    return err_up(record_drop(txn, TABLE_TIMER, &key));
-}
-
-/* ---- events waiting for delivery */
-
-int table_target_backlog(struct txn *txn, uint64_t target_seq, State__TargetBacklog **out)
-{
-    struct key key;
-
-    key_seq(&key, target_seq);
-    return get(txn, TABLE_TARGET_BACKLOG, &key, &state__target_backlog__descriptor, out);
-}
-
-struct backlog_walk {
-    int (*each)(void *context, const State__TargetBacklog *backlog);
-    void *context;
-};
-
-static int each_backlog(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    const struct backlog_walk *walk = context;
-    scope(target_backlog_record_free) State__TargetBacklog *record = NULL;
-    int r = record_unpack(value, &state__target_backlog__descriptor, &record);
-
-    (void)txn, (void)key;
-    return r < 0 ? err_up(r) : walk->each(walk->context, record);
-}
-
-int table_target_backlogs(struct txn *txn, uint64_t after_seq,
-                          int (*each)(void *context, const State__TargetBacklog *backlog),
-                          void *context)
-{
-    struct key from;
-
-    key_seq(&from, after_seq + 1);
-    return err_up(record_walk(txn, TABLE_TARGET_BACKLOG, &from, 0, each_backlog,
-                              &(struct backlog_walk){each, context}));
-}
-
-int table_put_target_backlog(struct txn *txn, const State__TargetBacklog *record)
-{
-    struct key key;
-
-    key_seq(&key, record->target_seq);
-    return err_up(record_put(txn, TABLE_TARGET_BACKLOG, &key, &record->base));
-}
-
-int table_del_target_backlog(struct txn *txn, uint64_t target_seq)
-{
-    struct key key;
-
-    key_seq(&key, target_seq);
-    return err_up(record_drop(txn, TABLE_TARGET_BACKLOG, &key));
-}
-
-int table_invocation(struct txn *txn, uint64_t target_seq, uint64_t seq, State__Invocation **out)
-{
-    struct key key;
-
-    key_seqs(&key, target_seq, seq);
-    return get(txn, TABLE_INVOCATION, &key, &state__invocation__descriptor, out);
-}
-
-struct invocation_walk {
-    int (*each)(void *context, const State__Invocation *invocation);
-    void *context;
-};
-
-static int each_invocation(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    const struct invocation_walk *walk = context;
-    scope(invocation_record_free) State__Invocation *record = NULL;
-    int r = record_unpack(value, &state__invocation__descriptor, &record);
-
-    (void)txn, (void)key;
-    return r < 0 ? err_up(r) : walk->each(walk->context, record);
-}
-
-int table_invocations(struct txn *txn, uint64_t target_seq,
-                      int (*each)(void *context, const State__Invocation *invocation),
-                      void *context)
-{
-    struct key from;
-
-    key_seq(&from, target_seq);
-    return err_up(record_walk(txn, TABLE_INVOCATION, &from, from.len, each_invocation,
-                              &(struct invocation_walk){each, context}));
-}
-
-int table_put_invocation(struct txn *txn, uint64_t target_seq, const State__Invocation *record)
-{
-    struct key key;
-
-    key_seqs(&key, target_seq, record->seq);
-    return err_up(record_put(txn, TABLE_INVOCATION, &key, &record->base));
-}
-
-int table_del_invocation(struct txn *txn, uint64_t target_seq, uint64_t seq)
-{
-    struct key key;
-
-    key_seqs(&key, target_seq, seq);
-    return err_up(record_drop(txn, TABLE_INVOCATION, &key));
 }

@@ -1,11 +1,10 @@
 /*
- * Typed reads of the tables of rules, schedules and in-flight events. The conventions are in
- * state/tables.h.
+ * The tables of rules, schedules and in-flight events.
  */
 #pragma once
 
 #include "server/api/events/names.h"
-#include "server/api/render.h"
+#include "server/api/kit/resource.h"
 
 RECORD(Bus, bus);
 RECORD(BusEvent, bus_event);
@@ -18,60 +17,51 @@ RECORD(ApiDestination, api_destination);
 RECORD(Schedule, schedule);
 RECORD(ScheduleGroup, schedule_group);
 
-/* Return TABLE_ABSENT if there has never been a rule or a schedule. */
-int table_bus(struct txn *txn, State__Bus **out);
+/* ---- records keyed by name */
 
-/* ---- lookups by name; an invalid or NULL name also returns TABLE_ABSENT */
+/* Has no record if there has never been a rule or a schedule. */
+extern const struct record_table bus_table;
+extern const struct record_table event_rule_table, event_connection_table, api_destination_table;
+extern const struct record_table schedule_table, schedule_group_table;
 
-int table_event_rule(struct txn *txn, const char *name, State__EventRule **out);
-int table_connection(struct txn *txn, const char *name, State__EventConnection **out);
-int table_api_destination(struct txn *txn, const char *name, State__ApiDestination **out);
-int table_schedule(struct txn *txn, const char *group, const char *name, State__Schedule **out);
+/* These find by name. The schedule group "default" is always found. */
+extern const struct api_resource event_rule_kind, event_connection_kind, api_destination_kind;
+extern const struct api_resource schedule_group_kind;
+
+#define CONNECTION_STATE "AUTHORIZED" /* BASIC and API_KEY need no authorization server. */
+
+/* Find a record by its ARN, which may be NULL. Also return TABLE_ABSENT if the name now belongs to
+ * a different record. */
+int table_connection_by_arn(struct txn *txn, const char *arn, State__EventConnection **out);
+int table_api_destination_by_arn(struct txn *txn, const char *arn, State__ApiDestination **out);
+
+/* A schedule's key is its group, a space, and its name. */
+struct key schedules_prefix(const char *group);
+struct key schedule_key(const char *group, const char *name);
+
 /* Set *out to whether a group's stored schedules were deleted with it and are waiting for removal
- * (state/deletions.h). table_schedule() does not find such schedules, but walks and their timers
- * do. */
+ * (state/deletions.h). */
 int table_schedules_are_deleted(struct txn *txn, const char *group, bool *out);
-int table_schedule_of_timer(struct txn *txn, const State__Timer *timer, State__Schedule **out);
-/* The group "default" is always found. */
-int table_schedule_group(struct txn *txn, const char *name, State__ScheduleGroup **out);
+/* Like table_get(), but such schedules are absent. */
+int table_schedule(struct txn *txn, const char *group, const char *name, State__Schedule **out);
 
-/* A schedule's key is its group, this separator, and its name. */
-#define SCHEDULE_KEY_SEPARATOR " "
+/* ---- in-flight events */
 
-enum { NAMED_KEY_CHARS = 2 * EVENTS_NAME_CHARS + 1 };
+extern const struct record_table bus_event_table, target_backlog_table;
+extern const struct record_table event_timer_table; /* Keyed by the due time and a seq. */
+extern const struct record_table invocation_table;  /* Keyed by the target's seq and its own. */
 
-/* Walk callback that receives a record of the table's type and its key. It returns the same values
- * as other walk callbacks. */
+/* Scan a target's invocations, oldest first. */
+static inline struct scan scan_invocations(struct txn *txn, uint64_t target_seq)
+{
+    return scan_prefix(txn, &invocation_table, key_number(target_seq));
+}
+
+/* ---- for server/api/fis */
+
 typedef int each_named(void *context, const char *key, const void *record);
 
 /* Walk a table keyed by name, over the keys that start with `prefix` and sort after `after`. */
 int table_named(struct txn *txn, enum table table, const char *prefix, const char *after,
                 each_named *each, void *context);
-
-/* ---- in-flight events */
-
-/* Walk the bus's events, oldest first. */
-int table_bus_events(struct txn *txn, int (*each)(void *context, const State__BusEvent *event),
-                     void *context);
-
-struct timer_key {
-    uint64_t due_ms;
-    uint64_t seq;
-};
-
-int table_timer(struct txn *txn, struct timer_key key, State__Timer **out);
-/* Walk the timers due at `from_ms` or later, earliest first. */
-int table_timers(struct txn *txn, uint64_t from_ms,
-                 int (*each)(void *context, struct timer_key key, const State__Timer *timer),
-                 void *context);
-
-int table_target_backlog(struct txn *txn, uint64_t target_seq, State__TargetBacklog **out);
-int table_target_backlogs(struct txn *txn, uint64_t after_seq,
-                          int (*each)(void *context, const State__TargetBacklog *backlog),
-                          void *context);
-
-int table_invocation(struct txn *txn, uint64_t target_seq, uint64_t seq, State__Invocation **out);
-/* Walk a target's invocations, oldest first. */
-int table_invocations(struct txn *txn, uint64_t target_seq,
-                      int (*each)(void *context, const State__Invocation *invocation),
-                      void *context);
+int table_del_named(struct txn *txn, enum table table, const char *name);

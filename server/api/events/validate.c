@@ -1,16 +1,18 @@
-/* Validates requests about rules, their targets and events. */
+/* Validates EventBridge requests. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/json.h"
-#include "proto/codec/message.h"
 #include "proto/cron/schedule.h"
 #include "proto/limits/ecs.h"
 #include "server/api/events/api.h"
 #include "server/api/events/content/pattern.h"
 #include "server/api/events/names.h"
 #include "server/api/events/targets/target.h"
+#include "server/api/kit/fields.h"
+#include "server/api/sns/attributes.h"
 
-enum { IDS_MAX = 100 };
+enum { IDS_MAX = 100, PARAMETERS_MAX = 100, PARAMETER_CHARS = 512, RATE_MAX = 100000 };
 
 #define LAST_TIME_MS INT64_C(253402300799999) /* The end of the year 9999. */
 
@@ -24,6 +26,11 @@ void check_events_name(struct check *check, const char *member, const char *name
             member, text_or(name, ""), EVENTS_NAME_CHARS);
 }
 
+void check_name_member(struct check *check, const char *name)
+{
+    check_events_name(check, "Name", name);
+}
+
 void check_enabled_state(struct check *check, const char *state)
 {
     if (text_or(state, NULL) && !text_same(state, STATE_ENABLED) &&
@@ -34,39 +41,14 @@ void check_enabled_state(struct check *check, const char *state)
                         state);
 }
 
-static const ProtobufCFieldDescriptor *field_of(const ProtobufCMessage *request, const char *name)
+static void check_rule_member(struct check *check, const char *name)
 {
-    return protobuf_c_message_descriptor_get_field_by_name(request->descriptor, name);
+    check_events_name(check, "Rule", name);
 }
 
-void validate_event_names(struct check *check, const void *message)
+static void check_id_member(struct check *check, const char *name)
 {
-    const ProtobufCMessage *request = message;
-
-    if (field_of(request, "name"))
-        check_events_name(check, "Name", access_text_in(request, "name"));
-    if (field_of(request, "rule"))
-        check_events_name(check, "Rule", access_text_in(request, "rule"));
-    if (field_of(request, "resource_arn") && !access_text_in(request, "resource_arn"))
-        check_parameter(check, "ResourceARN is required.");
-    check_length(check, "ResourceARN", access_text_in(request, "resource_arn"), EVENTS_ARN_CHARS);
-    check_length(check, "EventBusName", access_text_in(request, "event_bus_name"),
-                 EVENTS_ARN_CHARS);
-}
-
-void validate_event_listing(struct check *check, const void *message)
-{
-    const ProtobufCMessage *request = message;
-    const ProtobufCFieldDescriptor *limit = field_of(request, "limit");
-
-    if (field_of(request, "rule"))
-        validate_event_names(check, request);
-    if (field_of(request, "target_arn") && !access_text_in(request, "target_arn"))
-        check_parameter(check, "TargetArn is required.");
-    check_length(check, "NamePrefix", access_text_in(request, "name_prefix"), EVENTS_NAME_CHARS);
-    if (limit)
-        check_range(check, "Limit", message_has(request, limit),
-                    message_const_member(request, int32_t, limit->offset), 1, EVENTS_LIST_PAGE);
+    check_events_name(check, "Id", name);
 }
 
 /* ---- rules */
@@ -96,7 +78,7 @@ static void check_rule_schedule(struct check *check, const char *text)
 
     check_length(check, "ScheduleExpression", text, EVENTS_EXPRESSION_CHARS);
     if (schedule_parse(text, &schedule, &error)) {
-        bool is_one = strncmp(text, "rate(1 ", strlen("rate(1 ")) == 0;
+        bool is_one = text_starts_with(text, "rate(1 ");
 
         if (schedule.kind == SCHEDULE_AT)
             error = "a rule must use rate(...) or cron(...); at(...) is for `aws scheduler`";
@@ -108,13 +90,12 @@ static void check_rule_schedule(struct check *check, const char *text)
     check_parameter(check, "Parameter ScheduleExpression is not valid: %s.", error);
 }
 
-void validate_put_event_rule(struct check *check, const void *message)
+static void check_trigger(struct check *check, const void *message)
 {
     const Events__PutRuleRequest *request = message;
     const char *pattern = text_or(request->event_pattern, NULL);
     const char *expression = text_or(request->schedule_expression, NULL);
 
-    validate_event_names(check, request);
     if (!pattern && !expression)
         check_parameter(check,
                         "Parameter(s) EventPattern or ScheduleExpression must be specified.");
@@ -122,28 +103,6 @@ void validate_put_event_rule(struct check *check, const void *message)
         check_pattern(check, pattern);
     if (expression)
         check_rule_schedule(check, expression);
-    check_enabled_state(check, request->state);
-    check_length(check, "Description", request->description, EVENTS_DESCRIPTION_CHARS);
-    check_role_arn(check, request->role_arn);
-    check_plain_tags(check, request->n_tags, request->tags);
-}
-
-void validate_tag_event_rule(struct check *check, const void *message)
-{
-    const Events__TagResourceRequest *request = message;
-
-    validate_event_names(check, request);
-    check_plain_tags(check, request->n_tags, request->tags);
-}
-
-void validate_untag_event_rule(struct check *check, const void *message)
-{
-    const Events__UntagResourceRequest *request = message;
-
-    validate_event_names(check, request);
-    check_count(check, "TagKeys", request->n_tag_keys, LIMIT_TAGS);
-    for (size_t i = 0; i < request->n_tag_keys && !check->problem; i++)
-        check_tag_key(check, request->tag_keys[i]);
 }
 
 /* ---- targets */
@@ -173,14 +132,10 @@ static void check_rule_target(struct check *check, const Events__Target *target)
                         target->id);
 }
 
-void validate_put_targets(struct check *check, const void *message)
+static void check_targets(struct check *check, const void *message)
 {
     const Events__PutTargetsRequest *request = message;
 
-    validate_event_names(check, request);
-    if (request->n_targets == 0)
-        check_parameter(check, "Targets cannot be empty.");
-    check_count(check, "Targets", request->n_targets, IDS_MAX);
     for (size_t i = 0; i < request->n_targets && !check->problem; i++) {
         check_rule_target(check, request->targets[i]);
         for (size_t j = 0; j < i; j++)
@@ -188,18 +143,6 @@ void validate_put_targets(struct check *check, const void *message)
                 check_parameter(check, "Two targets have the Id " QUOTED ".",
                                 request->targets[j]->id);
     }
-}
-
-void validate_remove_targets(struct check *check, const void *message)
-{
-    const Events__RemoveTargetsRequest *request = message;
-
-    validate_event_names(check, request);
-    if (request->n_ids == 0)
-        check_parameter(check, "Ids cannot be empty.");
-    check_count(check, "Ids", request->n_ids, IDS_MAX);
-    for (size_t i = 0; i < request->n_ids && !check->problem; i++)
-        check_events_name(check, "Id", request->ids[i]);
 }
 
 /* ---- events */
@@ -217,14 +160,11 @@ static size_t entry_bytes(const Events__PutEventsEntry *entry)
     return strings.len + entry->n_resources + strlen(text_or(entry->detail, ""));
 }
 
-void validate_put_events(struct check *check, const void *message)
+static void check_entries(struct check *check, const void *message)
 {
     const Events__PutEventsRequest *request = message;
     size_t bytes = 0;
 
-    if (request->n_entries == 0)
-        check_parameter(check, "Entries cannot be empty.");
-    check_count(check, "Entries", request->n_entries, EVENTS_PUT_ENTRIES);
     for (size_t i = 0; i < request->n_entries && !check->problem; i++) {
         const Events__PutEventsEntry *entry = request->entries[i];
 
@@ -241,14 +181,125 @@ void validate_put_events(struct check *check, const void *message)
                         EVENTS_EVENT_BYTES);
 }
 
-void validate_test_event_pattern(struct check *check, const void *message)
+static void check_event(struct check *check, const char *text)
 {
-    const Events__TestEventPatternRequest *request = message;
-    scope(document_free) json_t *event = NULL;
+    scope(document_free) json_t *event = document_parse(text);
 
-    check_pattern(check, request->event_pattern);
-    check_length(check, "Event", request->event, EVENTS_EVENT_BYTES);
-    event = check->problem ? NULL : document_parse(request->event);
     if (!json_is_object(event))
         check_parameter(check, "Parameter Event is not valid: it must be a JSON object.");
 }
+
+/* ---- connections */
+
+static void check_http_parameters(struct check *check, const Events__ConnectionHttpParameters *http)
+{
+    check_count(check, "HeaderParameters", http->n_header_parameters, PARAMETERS_MAX);
+    check_count(check, "QueryStringParameters", http->n_query_string_parameters, PARAMETERS_MAX);
+    for (size_t i = 0; i < http->n_header_parameters; i++)
+        check_http_header(check, http->header_parameters[i]->key,
+                          http->header_parameters[i]->value);
+    for (size_t i = 0; i < http->n_query_string_parameters; i++) {
+        const Events__ConnectionParameter *parameter = http->query_string_parameters[i];
+
+        check_length(check, "QueryStringParameters", parameter->key, PARAMETER_CHARS);
+        check_length(check, "QueryStringParameters", parameter->value, PARAMETER_CHARS);
+    }
+}
+
+/* Apply checks that the type matches its parameters, because only apply sees the stored values. */
+static void check_auth(struct check *check, const void *message)
+{
+    const Events__AuthParameters *auth = message;
+    const Events__BasicAuthParameters *basic = auth->basic_auth_parameters;
+    const Events__ApiKeyAuthParameters *key = auth->api_key_auth_parameters;
+
+    if (basic && key)
+        check_parameter(
+            check,
+            "A connection can have BasicAuthParameters or ApiKeyAuthParameters, but not both.");
+    if (basic) {
+        check_length(check, "Username", basic->username, PARAMETER_CHARS);
+        check_length(check, "Password", basic->password, PARAMETER_CHARS);
+        if (strchr(text_or(basic->username, ""), ':'))
+            check_parameter(check, "Username cannot contain a colon.");
+    }
+    if (key)
+        check_http_header(check, text_or(key->api_key_name, "ApiKeyValue"), key->api_key_value);
+    if (auth->invocation_http_parameters)
+        check_http_parameters(check, auth->invocation_http_parameters);
+}
+
+/* ---- API destinations */
+
+static void check_endpoint(struct check *check, const char *url)
+{
+    scope(text_free) char *error =
+        strchr(url, '#') ? mem_string("Endpoint cannot contain a #")
+                         : endpoint_problem(text_starts_with(url, "http:") ? "http" : "https", url);
+
+    if (error)
+        check_parameter(
+            check, "InvocationEndpoint must be a URL such as https://example.com/hook: %s.", error);
+}
+
+/* An update may omit the connection, the endpoint and the method. */
+static void check_destination(struct check *check, const void *message)
+{
+    const ProtobufCMessage *request = message;
+    bool is_new = request->descriptor == &events__create_api_destination_request__descriptor;
+    const char *arn = field_text(request, "connection_arn");
+    const char *endpoint = field_text(request, "invocation_endpoint");
+    const char *method = field_text(request, "http_method");
+    char connection[EVENTS_NAME_CHARS + 1];
+
+    check_length(check, "ConnectionArn", arn, EVENTS_ARN_CHARS);
+    if ((is_new || arn) && !events_arn_name(arn, "events", "connection", connection))
+        check_parameter(check, "ConnectionArn must be an ARN returned by create-connection.");
+    if (is_new || endpoint)
+        check_endpoint(check, text_or(endpoint, ""));
+    if ((is_new || method) &&
+        !text_in_list(text_or(method, ""),
+                      CHOICES("POST", "GET", "HEAD", "OPTIONS", "PUT", "PATCH", "DELETE")))
+        check_parameter(check,
+                        "HttpMethod must be POST, GET, HEAD, OPTIONS, PUT, PATCH or DELETE.");
+}
+
+/* ---- the rows */
+
+const struct field_rule event_rules[] = {
+    {"name", .except = "DescribeEventBus", .text = check_name_member},
+    {"rule", .text = check_rule_member},
+    {"resource_arn", .required = true, .error = "ResourceARN is required."},
+    {"resource_arn", .max = EVENTS_ARN_CHARS},
+    {"event_bus_name", .except = "ListRules ListRuleNamesByTarget", .max = EVENTS_ARN_CHARS},
+    {"target_arn", .required = true, .error = "TargetArn is required."},
+    {"name_prefix", .max = EVENTS_NAME_CHARS},
+    {"limit", .min = 1, .max = EVENTS_LIST_PAGE},
+
+    {.only = "PutRule", .check = check_trigger},
+    {"state", .text = check_enabled_state},
+    {"description", .max = EVENTS_DESCRIPTION_CHARS},
+    {"role_arn", .text = check_role_arn},
+    {"tags", .tags = true},
+    {"tag_keys", .max = LIMIT_TAGS, .text = check_tag_key},
+
+    {"targets", .required = true, .error = "Targets cannot be empty."},
+    {"targets", .max = IDS_MAX},
+    {.only = "PutTargets", .check = check_targets},
+    {"ids", .required = true, .error = "Ids cannot be empty."},
+    {"ids", .max = IDS_MAX, .text = check_id_member},
+
+    {"entries", .required = true, .error = "Entries cannot be empty."},
+    {"entries", .max = EVENTS_PUT_ENTRIES},
+    {.only = "PutEvents", .check = check_entries},
+    {"event_pattern", .only = "TestEventPattern", .text = check_pattern},
+    {"event", .max = EVENTS_EVENT_BYTES, .text = check_event},
+
+    {"authorization_type", .choices = CHOICES("", "BASIC", "API_KEY"),
+     .error =
+         "Cais does not support the AuthorizationType \"{value}\": it must be BASIC or API_KEY."},
+    {"auth_parameters", .check = check_auth},
+    {.only = "CreateApiDestination UpdateApiDestination", .check = check_destination},
+    {"invocation_rate_limit_per_second", .min = 1, .max = RATE_MAX},
+    {0},
+};

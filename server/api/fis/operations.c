@@ -117,5 +117,7 @@ const struct api_definition fis_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(commands, command_count),
     API_ROWS(records, record_count),
+    .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+    .bad_token = "NextToken is not valid for this listing.",
     .readable = true,
 };

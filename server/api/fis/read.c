@@ -31,9 +31,8 @@ int render_get_template(struct render *render)
     return 0;
 }
 
-static int add_template(struct render *render, const void *record)
+static void add_template(struct render *render, const Fis__ExperimentTemplate *template)
 {
-    const Fis__ExperimentTemplate *template = ((const Experiment__Template *)record)->shown;
     Fis__ListExperimentTemplatesResponse *response = render->response;
     Fis__ExperimentTemplate *summary = (void *)message_new(&fis__experiment_template__descriptor);
 
@@ -44,17 +43,20 @@ static int add_template(struct render *render, const void *record)
     SET_TIME(summary, last_update_time, template->last_update_time);
     COPY_TAGS(summary, template);
     ADD(response, experiment_templates, summary);
-    return 1;
 }
 
 int render_list_templates(struct render *render)
 {
     const Fis__ListExperimentTemplatesRequest *request = render->request;
     Fis__ListExperimentTemplatesResponse *response = render->response;
-    const struct named_page page = {TABLE_EXPERIMENT_TEMPLATE, NULL, request->next_token,
-                                    request->max_results, add_template};
+    scope(named_page_fini) struct named_page page =
+        named_page_begin(render, &experiment_template_table, (struct key){0}, request->next_token,
+                         request->max_results);
+    Experiment__Template *record;
 
-    return render_up(named_page_render(render, &page, &response->next_token));
+    while (named_page_next(&page, response->n_experiment_templates, &record))
+        add_template(render, record->shown);
+    return render_up(page_end(&page.base, &response->next_token));
 }
 
 /* ---- experiments */
@@ -80,17 +82,11 @@ int render_get_experiment(struct render *render)
     return 0;
 }
 
-static int add_experiment(struct render *render, const void *record)
+static void add_experiment(struct render *render, const Fis__Experiment *experiment)
 {
-    const Fis__Experiment *experiment = ((const Experiment__Experiment *)record)->shown;
-    const Fis__ListExperimentsRequest *request = render->request;
     Fis__ListExperimentsResponse *response = render->response;
-    Fis__Experiment *summary;
+    Fis__Experiment *summary = (void *)message_new(&fis__experiment__descriptor);
 
-    if (text_or(request->experiment_template_id, NULL) &&
-        !text_same(request->experiment_template_id, experiment->experiment_template_id))
-        return 0;
-    summary = (void *)message_new(&fis__experiment__descriptor);
     summary->id = mem_string(experiment->id);
     summary->arn = fis_arn(render->settings, "experiment", experiment->id);
     summary->experiment_template_id = mem_string(experiment->experiment_template_id);
@@ -99,17 +95,21 @@ static int add_experiment(struct render *render, const void *record)
     SET_TIME(summary, creation_time, experiment->creation_time);
     COPY_TAGS(summary, experiment);
     ADD(response, experiments, summary);
-    return 1;
 }
 
 int render_list_experiments(struct render *render)
 {
     const Fis__ListExperimentsRequest *request = render->request;
     Fis__ListExperimentsResponse *response = render->response;
-    const struct named_page page = {TABLE_EXPERIMENT, NULL, request->next_token,
-                                    request->max_results, add_experiment};
+    scope(named_page_fini) struct named_page page = named_page_begin(
+        render, &experiment_table, (struct key){0}, request->next_token, request->max_results);
+    const char *template_id = text_or(request->experiment_template_id, NULL);
+    Experiment__Experiment *record;
 
-    return render_up(named_page_render(render, &page, &response->next_token));
+    while (named_page_next(&page, response->n_experiments, &record))
+        if (!template_id || text_same(template_id, record->shown->experiment_template_id))
+            add_experiment(render, record->shown);
+    return render_up(page_end(&page.base, &response->next_token));
 }
 
 int render_list_resolved_targets(struct render *render)

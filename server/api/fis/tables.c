@@ -8,6 +8,11 @@
 #include "server/api/operation.h"
 #include "storage/record.h"
 
+const struct record_table experiment_template_table = {
+    TABLE_EXPERIMENT_TEMPLATE, &experiment__template__descriptor, .key = {0}};
+const struct record_table experiment_table = {TABLE_EXPERIMENT, &experiment__experiment__descriptor,
+                                              .key = {0}};
+
 static int get(struct txn *txn, enum table table, const char *id, void *out)
 {
     struct key key = {0};

@@ -21,6 +21,8 @@ FIS_RECORD(Experiment__Targets, experiment__targets, targets_record);
 FIS_RECORD(Experiment__Run, experiment__run, run_record);
 FIS_RECORD(Fis__SafetyLeverState, fis__safety_lever_state, lever_record);
 
+extern const struct record_table experiment_template_table, experiment_table;
+
 /* These also return TABLE_ABSENT for an invalid or NULL id. */
 int table_template(struct txn *txn, const char *id, Experiment__Template **out);
 int table_experiment(struct txn *txn, const char *id, Experiment__Experiment **out);

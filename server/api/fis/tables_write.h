@@ -3,8 +3,9 @@
  */
 #pragma once
 
-#include "server/api/events/tables_write.h"
+#include "server/api/events/tables.h"
 #include "server/api/fis/tables.h"
+#include "server/api/kit/tables_write.h"
 
 /* Add or overwrite a record. table_del_named() removes one. */
 int table_put_template(struct txn *txn, const Experiment__Template *record);

@@ -22,7 +22,7 @@ static int route_event(struct apply *a, const Command__MatchedEvent *matched)
 {
     for (size_t i = 0; i < matched->n_rules; i++) {
         scope(event_rule_record_free) State__EventRule *rule = NULL;
-        int r = table_event_rule(a->txn, matched->rules[i], &rule);
+        int r = table_get(a->txn, &event_rule_table, key_text(matched->rules[i]), &rule);
 
         if (r == 0)
             r = backlog_add_for_rule(a, rule, matched->event, matched->order);
@@ -150,7 +150,8 @@ static int handle_failure(struct attempt_batch *attempt_batch, State__Invocation
         wait_ms = attempt->retry_after_ms;
     invocation->retry_ms = wait_ms < end_ms - now_ms ? now_ms + wait_ms : end_ms;
     attempt_batch->bus->retried++;
-    return err_up(table_put_invocation(attempt_batch->a->txn, attempt->target_seq, invocation));
+    return err_up(table_put_at(attempt_batch->a->txn, &invocation_table,
+                               key_numbers(attempt->target_seq, invocation->seq), invocation));
 }
 
 /* Find an attempt's invocation. Apply sends only a target's oldest invocation, so that none
@@ -160,7 +161,8 @@ static int find_invocation(struct txn *txn, const Command__Attempt *attempt,
 {
     int r = attempt->outcome == COMMAND__ATTEMPT_OUTCOME__ATTEMPT_SEND
                 ? backlog_oldest(txn, attempt->target_seq, out)
-                : table_invocation(txn, attempt->target_seq, attempt->seq, out);
+                : table_get(txn, &invocation_table, key_numbers(attempt->target_seq, attempt->seq),
+                            out);
 
     if (r < 0)
         return err_up(r);
@@ -209,7 +211,8 @@ static int switch_backlog(struct attempt_batch *attempt_batch, uint64_t target_s
     attempt_batch->dead_letter_checked = false;
     r = flush_backlog(attempt_batch);
     if (r == 0)
-        r = table_target_backlog(attempt_batch->a->txn, target_seq, &attempt_batch->backlog);
+        r = table_get(attempt_batch->a->txn, &target_backlog_table, key_number(target_seq),
+                      &attempt_batch->backlog);
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -14,8 +14,8 @@ int backlog_store(struct apply *a, State__TargetBacklog *backlog)
     if (r < 0)
         return err_up(r);
     backlog->version = ++bus->backlogs_version;
-    return err_up(backlog->count > 0 ? table_put_target_backlog(a->txn, backlog)
-                                     : table_del_target_backlog(a->txn, backlog->target_seq));
+    return err_up(backlog->count > 0 ? table_put(a->txn, &target_backlog_table, backlog)
+                                     : table_del(a->txn, &target_backlog_table, backlog));
 }
 
 int backlog_remove(struct apply *a, State__TargetBacklog *backlog,
@@ -31,15 +31,16 @@ int backlog_remove(struct apply *a, State__TargetBacklog *backlog,
     backlog->bytes -= bytes;
     bus->invocations--;
     bus->invocation_bytes -= bytes;
-    return err_up(table_del_invocation(a->txn, backlog->target_seq, invocation->seq));
+    return err_up(
+        table_del_at(a->txn, &invocation_table, key_numbers(backlog->target_seq, invocation->seq)));
 }
 
 int backlog_drop(struct apply *a, uint64_t target_seq)
 {
     scope(target_backlog_record_free) State__TargetBacklog *backlog = NULL;
-    struct key invocations;
+    struct key invocations = key_number(target_seq);
     State__Bus *bus;
-    int r = table_target_backlog(a->txn, target_seq, &backlog);
+    int r = table_get(a->txn, &target_backlog_table, key_number(target_seq), &backlog);
 
     if (r == 0)
         r = bus_hold(a, &bus);
@@ -48,20 +49,17 @@ int backlog_drop(struct apply *a, uint64_t target_seq)
     bus->invocations -= backlog->count;
     bus->invocation_bytes -= backlog->bytes;
     backlog->count = 0;
-    key_seq(&invocations, target_seq);
     r = deletion_begin(a, TABLE_INVOCATION, &invocations);
     return err_up(r < 0 ? r : backlog_store(a, backlog));
 }
 
-static int copy_first(void *context, const State__Invocation *invocation)
-{
-    *(State__Invocation **)context = (State__Invocation *)message_copy(&invocation->base);
-    return WALK_STOP;
-}
-
 int backlog_oldest(struct txn *txn, uint64_t target_seq, State__Invocation **out)
 {
-    return err_up(table_invocations(txn, target_seq, copy_first, out));
+    scope(scan_fini) struct scan scan = scan_invocations(txn, target_seq);
+
+    if (scan_next(&scan, out))
+        *out = scan_take(&scan);
+    return err_up(scan.error);
 }
 
 /* ---- adding */
@@ -100,7 +98,8 @@ static int append(struct apply *a, State__TargetBacklog *backlog, const char *ev
     backlog->bytes += bytes;
     bus->invocations++;
     bus->invocation_bytes += bytes;
-    r = table_put_invocation(a->txn, backlog->target_seq, &invocation);
+    r = table_put_at(a->txn, &invocation_table, key_numbers(backlog->target_seq, invocation.seq),
+                     &invocation);
     return err_up(r < 0 ? r : backlog_store(a, backlog));
 }
 
@@ -120,7 +119,8 @@ static int invalidate_sends(struct apply *a, const State__TargetBacklog *former)
     if (r < 0 || !oldest)
         return err_up(r);
     oldest->attempts++;
-    return err_up(table_put_invocation(a->txn, former->target_seq, oldest));
+    return err_up(table_put_at(a->txn, &invocation_table,
+                               key_numbers(former->target_seq, oldest->seq), oldest));
 }
 
 /* `backlog` describes the current target, and gets its counts here. Append `event` if it is not
@@ -128,7 +128,7 @@ static int invalidate_sends(struct apply *a, const State__TargetBacklog *former)
 static int update(struct apply *a, State__TargetBacklog *backlog, const char *event, uint64_t order)
 {
     scope(target_backlog_record_free) State__TargetBacklog *stored = NULL;
-    int r = table_target_backlog(a->txn, backlog->target_seq, &stored);
+    int r = table_get(a->txn, &target_backlog_table, key_number(backlog->target_seq), &stored);
 
     if (r < 0)
         return err_up(r);

@@ -21,7 +21,7 @@ int backlog_update_for_schedule(struct apply *a, const State__Schedule *schedule
 /* Drop the backlog of a removed target. */
 int backlog_drop(struct apply *a, uint64_t target_seq);
 
-/* Read a target's oldest invocation. *out stays NULL if there is none. The caller frees *out. */
+/* Read a target's oldest invocation. *out is NULL if there is none. The caller frees *out. */
 int backlog_oldest(struct txn *txn, uint64_t target_seq, State__Invocation **out);
 
 /* Remove an invocation and update the counts of its backlog, which the caller must store. */

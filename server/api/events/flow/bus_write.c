@@ -30,7 +30,7 @@ static struct held_bus *load(struct apply *a)
     if (a->bus)
         return a->bus;
     a->bus = mem_new(struct held_bus);
-    r = table_bus(a->txn, &a->bus->record);
+    r = table_get(a->txn, &bus_table, key_text(DEFAULT_BUS), &a->bus->record);
     a->bus->failure = r < 0 ? err_up(r) : 0;
     return a->bus;
 }
@@ -93,7 +93,7 @@ static int add(struct apply *a, State__BusEvent *event)
     bus->last_event++;
     bus->events++;
     bus->event_bytes += bytes;
-    return err_up(table_put_bus_event(a->txn, event));
+    return err_up(table_put(a->txn, &bus_event_table, event));
 }
 
 int bus_put(struct apply *a, const Events__PutEventsEntry *entry, const char *id)
@@ -105,6 +105,18 @@ int bus_put(struct apply *a, const Events__PutEventsEntry *entry, const char *id
     event.entry = (Events__PutEventsEntry *)(uintptr_t)entry;
     event.id = (char *)(uintptr_t)id;
     return out_up(add(a, &event));
+}
+
+static int remove_event(struct txn *txn, State__Bus *bus, struct key key)
+{
+    struct bytes value;
+    int r = txn_peek(txn, TABLE_BUS_EVENT, key_bytes(&key), &value);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    bus->events--;
+    bus->event_bytes -= value.len;
+    return err_up(table_del_at(txn, &bus_event_table, key));
 }
 
 int bus_remove_oldest(struct apply *a, uint64_t first, uint64_t last)
@@ -119,13 +131,8 @@ int bus_remove_oldest(struct apply *a, uint64_t first, uint64_t last)
         last > bus->last_event)
         return TABLE_ABSENT;
     held->is_changed = true;
-    for (uint64_t seq = first; seq <= last && r == 0; seq++) {
-        size_t bytes = 0;
-
-        r = table_del_bus_event(a->txn, seq, &bytes);
-        bus->events--;
-        bus->event_bytes -= bytes;
-    }
+    for (uint64_t seq = first; seq <= last && r == 0; seq++)
+        r = remove_event(a->txn, bus, key_number(seq));
     return err_up(r);
 }
 
@@ -214,5 +221,5 @@ int bus_write(struct apply *a)
     }
     if (r < 0 || !held || !held->is_changed)
         return r < 0 ? err_up(r) : 0;
-    return err_up(table_put_bus(a->txn, held->record));
+    return err_up(table_put_at(a->txn, &bus_table, key_text(DEFAULT_BUS), held->record));
 }

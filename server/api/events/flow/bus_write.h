@@ -8,7 +8,8 @@
  */
 #pragma once
 
-#include "server/api/events/tables_write.h"
+#include "server/api/events/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/apply_internal.h"
 
 /* Get the shared record for modification. It is written when the command ends, and is borrowed

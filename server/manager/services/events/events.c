@@ -216,7 +216,7 @@ static int scan_tables(struct events *events, uint64_t *next_ms)
     int r = read_stale(events->controller.host.env, &txn);
 
     if (r == 0)
-        r = table_bus(txn, &bus);
+        r = table_get(txn, &bus_table, key_text(DEFAULT_BUS), &bus);
     if (r == 0 && !events->settings)
         r = table_settings(txn, &events->settings);
     events->controller.wants_changes = r == 0;

@@ -114,7 +114,6 @@ struct pass {
     const State__Settings *settings;
     uint64_t wall_ms;
     struct list *jobs;
-    uint64_t until_seq;   /* End of the range that is being walked. */
     uint64_t starved_seq; /* The first target that found no capacity; 0 if none. */
 };
 
@@ -223,9 +222,9 @@ static int attempt(struct window *window, const State__Invocation *invocation)
                                                     : WALK_STOP;
 }
 
-static int each_invocation(void *context, const State__Invocation *invocation)
+/* Return WALK_STOP at the end of the window. */
+static int consider(struct window *window, const State__Invocation *invocation)
 {
-    struct window *window = context;
     const char *known = seqmap_get(&window->pass->invoker->marks, invocation->seq);
 
     if (window->events++ == WINDOW_EVENTS || window->bytes > WINDOW_BYTES)
@@ -246,6 +245,18 @@ static int each_invocation(void *context, const State__Invocation *invocation)
     return attempt(window, invocation);
 }
 
+static int scan_window(struct window *window)
+{
+    scope(scan_fini) struct scan scan =
+        scan_invocations(window->pass->txn, window->backlog->target_seq);
+    State__Invocation *invocation;
+    int r = WALK_CONTINUE;
+
+    while (r == WALK_CONTINUE && scan_next(&scan, &invocation))
+        r = consider(window, invocation);
+    return err_up(r < 0 ? r : scan.error);
+}
+
 static int scan_backlog(struct pass *pass, struct lane *lane, const State__TargetBacklog *backlog)
 {
     struct window window = {pass, lane, backlog, .kind = target_kind_of(backlog->target->arn)};
@@ -255,7 +266,7 @@ static int scan_backlog(struct pass *pass, struct lane *lane, const State__Targe
     lane->scan_ms = UINT64_MAX;
     window.is_starved = !has_capacity(&window, true);
     if (!window.is_starved && lane->jobs < INVOKER_TARGET_JOBS)
-        r = table_invocations(pass->txn, backlog->target_seq, each_invocation, &window);
+        r = scan_window(&window);
     emit_job(&window);
     if (window.is_read)
         invoking_fini(&window.invoking);
@@ -270,25 +281,28 @@ static int scan_backlog(struct pass *pass, struct lane *lane, const State__Targe
 
 /* ---- all targets */
 
-static int each_backlog(void *context, const State__TargetBacklog *backlog)
+/* Visit the targets whose seq is above `after_seq` and at most `until_seq`. */
+static int scan_targets(struct pass *pass, uint64_t after_seq, uint64_t until_seq)
 {
-    struct pass *pass = context;
+    scope(scan_fini) struct scan scan = scan_all(pass->txn, &target_backlog_table);
     struct invoker *invoker = pass->invoker;
-    struct lane *lane = seqmap_get(&invoker->lanes, backlog->target_seq);
-    int r = 0;
+    State__TargetBacklog *backlog;
 
-    if (backlog->target_seq > pass->until_seq)
-        return WALK_STOP;
-    if (!lane) {
-        lane = mem_new(struct lane);
-        lane->target_seq = backlog->target_seq;
-        seqmap_add(&invoker->lanes, lane->target_seq, lane);
+    scan.key = key_number(after_seq);
+    while (scan_next(&scan, &backlog) && backlog->target_seq <= until_seq) {
+        struct lane *lane = seqmap_get(&invoker->lanes, backlog->target_seq);
+
+        if (!lane) {
+            lane = mem_new(struct lane);
+            lane->target_seq = backlog->target_seq;
+            seqmap_add(&invoker->lanes, lane->target_seq, lane);
+        }
+        lane->pass = invoker->pass;
+        if (lane->version != backlog->version || lane->scan_ms <= pass->wall_ms)
+            scan.error = scan_backlog(pass, lane, backlog);
+        lower_deadline(&invoker->scan_ms, lane->scan_ms);
     }
-    lane->pass = invoker->pass;
-    if (lane->version != backlog->version || lane->scan_ms <= pass->wall_ms)
-        r = scan_backlog(pass, lane, backlog);
-    lower_deadline(&invoker->scan_ms, lane->scan_ms);
-    return err_up(r);
+    return err_up(scan.error);
 }
 
 static void drop_idle_lanes(struct invoker *invoker)
@@ -308,17 +322,16 @@ static void drop_idle_lanes(struct invoker *invoker)
 int invoker_scan(struct invoker *invoker, struct txn *txn, const State__Settings *settings,
                  const State__Bus *bus, uint64_t wall_ms, struct list *jobs)
 {
-    struct pass pass = {invoker, txn, settings, wall_ms, jobs, .until_seq = UINT64_MAX};
+    struct pass pass = {invoker, txn, settings, wall_ms, jobs, .starved_seq = 0};
     int r;
 
     if (invoker->version == bus->backlogs_version && wall_ms < invoker->scan_ms)
         return 0;
     invoker->scan_ms = UINT64_MAX;
     invoker->pass++;
-    r = table_target_backlogs(txn, invoker->resume_seq, each_backlog, &pass);
-    pass.until_seq = invoker->resume_seq;
+    r = scan_targets(&pass, invoker->resume_seq, UINT64_MAX);
     if (r == 0)
-        r = table_target_backlogs(txn, 0, each_backlog, &pass);
+        r = scan_targets(&pass, 0, invoker->resume_seq);
     invoker->resume_seq = pass.starved_seq > 0 ? pass.starved_seq - 1 : 0;
     invoker->version = bus->backlogs_version;
     if (r < 0)

@@ -5,7 +5,7 @@
 
 #include "proto/codec/message.h"
 #include "server/api/events/content/document.h"
-#include "server/api/events/destinations.h"
+#include "server/api/events/tables.h"
 #include "server/api/events/targets/input.h"
 #include "server/api/events/targets/run_task.h"
 #include "server/api/logs/names.h"

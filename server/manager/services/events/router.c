@@ -53,32 +53,26 @@ void router_free(struct router *router)
     free(router);
 }
 
-static int add_listener(void *context, const char *name, const void *record)
-{
-    const State__EventRule *rule = record;
-    struct router *router = context;
-
-    if (rule->kinds == 0)
-        return WALK_CONTINUE;
-    router->listeners =
-        message_array_grow(router->listeners, router->count, sizeof *router->listeners);
-    router->listeners[router->count++] =
-        (struct listener){mem_string(name), document_parse(rule->spec->event_pattern), rule->kinds,
-                          rule->since_event};
-    return WALK_CONTINUE;
-}
-
 static int read_listeners(struct router *router, struct txn *txn, const State__Bus *bus)
 {
-    int r;
+    scope(scan_fini) struct scan scan = scan_all(txn, &event_rule_table);
+    State__EventRule *rule;
 
     if (router->version == bus->rules_version)
         return 0;
     clear_listeners(router);
-    r = table_named(txn, TABLE_EVENT_RULE, "", "", add_listener, router);
-    if (r == 0)
+    while (scan_next(&scan, &rule)) {
+        if (rule->kinds == 0)
+            continue;
+        router->listeners =
+            message_array_grow(router->listeners, router->count, sizeof *router->listeners);
+        router->listeners[router->count++] = (struct listener){
+            mem_string(rule->spec->name), document_parse(rule->spec->event_pattern), rule->kinds,
+            rule->since_event};
+    }
+    if (scan.error == 0)
         router->version = bus->rules_version;
-    return err_up(r);
+    return err_up(scan.error);
 }
 
 /* ---- a batch */
@@ -115,9 +109,9 @@ static void match(struct batch *batch, const State__BusEvent *event, Command__Ma
     }
 }
 
-static int add_event(void *context, const State__BusEvent *event)
+/* Return WALK_STOP once the batch is full. */
+static int add_event(struct batch *batch, const State__BusEvent *event)
 {
-    struct batch *batch = context;
     scope(message_free) ProtobufCMessage *message =
         message_new(&command__matched_event__descriptor);
     Command__MatchedEvent *matched = (Command__MatchedEvent *)message;
@@ -147,6 +141,17 @@ static int add_event(void *context, const State__BusEvent *event)
                : WALK_STOP;
 }
 
+static int fill_batch(struct batch *batch)
+{
+    scope(scan_fini) struct scan scan = scan_all(batch->render.txn, &bus_event_table);
+    State__BusEvent *event;
+    int r = WALK_CONTINUE;
+
+    while (r == WALK_CONTINUE && scan_next(&scan, &event))
+        r = add_event(batch, event);
+    return err_up(r < 0 ? r : scan.error);
+}
+
 int router_match(struct router *router, struct txn *txn, const State__Settings *settings,
                  const State__Bus *bus, Command__RouteEvents **out)
 {
@@ -160,7 +165,7 @@ int router_match(struct router *router, struct txn *txn, const State__Settings *
     batch.route = (Command__RouteEvents *)route;
     r = read_listeners(router, txn, bus);
     if (r == 0)
-        r = table_bus_events(txn, add_event, &batch);
+        r = fill_batch(&batch);
     task_definition_record_free(batch.render.definition);
     if (r == 0 && batch.events > 0)
         *out = (Command__RouteEvents *)steal(route);

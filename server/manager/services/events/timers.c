@@ -106,7 +106,6 @@ struct timer_scan {
     uint64_t wall_ms;
     struct rng *rng;
     struct timers_due due;
-    bool only_new;
     char *zone_name; /* Cached, because most timers have the same zone as the previous one. */
     struct time_zone *zone;
 };
@@ -155,7 +154,7 @@ static int decide_rule(struct timer_scan *timer_scan, const State__Timer *timer,
 {
     scope(event_rule_record_free) State__EventRule *rule = NULL;
     scope(text_free) char *arn = event_rule_arn(timer_scan->settings, timer->name);
-    int r = table_event_rule(timer_scan->txn, timer->name, &rule);
+    int r = table_get(timer_scan->txn, &event_rule_table, key_text(timer->name), &rule);
 
     if (r != 0 || !rule->timing)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
@@ -172,7 +171,8 @@ static int decide_schedule(struct timer_scan *timer_scan, const State__Timer *ti
     scope(schedule_record_free) State__Schedule *schedule = NULL;
     scope(text_free) char *arn = schedule_arn(timer_scan->settings, timer->group, timer->name);
     const Scheduler__CreateScheduleRequest *spec;
-    int r = table_schedule_of_timer(timer_scan->txn, timer, &schedule);
+    int r = table_get(timer_scan->txn, &schedule_table, schedule_key(timer->group, timer->name),
+                      &schedule);
 
     if (r != 0 || !schedule->timing)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
@@ -188,27 +188,34 @@ static int decide_schedule(struct timer_scan *timer_scan, const State__Timer *ti
     return 0;
 }
 
-static int each_timer(void *context, struct timer_key key, const State__Timer *timer)
+/* Add a run for each due timer of the scan, until the batch is full. */
+static int add_due(struct timer_scan *timer_scan, struct scan *scan)
 {
-    struct timer_scan *timer_scan = context;
-    Command__TimerRun *run;
+    struct timers_due *due = &timer_scan->due;
+    State__Timer *timer;
 
-    if (timer_scan->only_new && key.due_ms > 0)
-        return WALK_STOP;
-    if (key.due_ms > timer_scan->wall_ms) {
-        timer_scan->due.next_ms = key.due_ms;
-        return WALK_STOP;
+    while (scan_next(scan, &timer)) {
+        uint64_t due_ms = be64_get(scan->key.at);
+        Command__TimerRun *run;
+
+        if (scan->key.len != 2 * sizeof(uint64_t))
+            return err_new(-EUCLEAN);
+        if (due_ms > timer_scan->wall_ms) {
+            due->next_ms = due_ms;
+            break;
+        }
+        if (!due->runs)
+            due->runs = (Command__RunTimers *)message_new(&command__run_timers__descriptor);
+        if (due->runs->n_runs == BATCH_RUNS)
+            break;
+        run = (Command__TimerRun *)message_new(&command__timer_run__descriptor);
+        run->seq = be64_get(scan->key.at + sizeof due_ms);
+        run->due_ms = due_ms;
+        ADD(due->runs, runs, run);
+        scan->error = *timer->group ? decide_schedule(timer_scan, timer, run)
+                                    : decide_rule(timer_scan, timer, run);
     }
-    if (!timer_scan->due.runs)
-        timer_scan->due.runs = (Command__RunTimers *)message_new(&command__run_timers__descriptor);
-    if (timer_scan->due.runs->n_runs == BATCH_RUNS)
-        return WALK_STOP;
-    run = (Command__TimerRun *)message_new(&command__timer_run__descriptor);
-    run->seq = key.seq;
-    run->due_ms = key.due_ms;
-    ADD(timer_scan->due.runs, runs, run);
-    return err_up(*timer->group ? decide_schedule(timer_scan, timer, run)
-                                : decide_rule(timer_scan, timer, run));
+    return err_up(scan->error);
 }
 
 /* Due timers go before new ones, of which there may be thousands. */
@@ -216,11 +223,14 @@ int timers_scan(struct txn *txn, const State__Settings *settings, uint64_t wall_
                 struct timers_due *out)
 {
     struct timer_scan timer_scan = {txn, settings, wall_ms, rng, .due = {.next_ms = UINT64_MAX}};
-    int r = table_timers(txn, 1, each_timer, &timer_scan);
+    scope(scan_fini) struct scan planned = scan_all(txn, &event_timer_table);
+    scope(scan_fini) struct scan added = scan_prefix(txn, &event_timer_table, key_number(0));
+    int r;
 
-    timer_scan.only_new = true;
+    planned.key = key_numbers(0, UINT64_MAX); /* New timers have the due time 0. */
+    r = add_due(&timer_scan, &planned);
     if (r == 0)
-        r = table_timers(txn, 0, each_timer, &timer_scan);
+        r = add_due(&timer_scan, &added);
     time_zone_free(timer_scan.zone);
     free(timer_scan.zone_name);
     if (r < 0)
