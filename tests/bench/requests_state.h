@@ -6,8 +6,9 @@
  */
 #pragma once
 
-#include "server/api/codedeploy/tables_write.h"
+#include "server/api/codedeploy/tables.h"
 #include "server/api/events/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/operator/tables_write.h"
 #include "tests/bench/requests_world.h"
 #include "tests/bench/size.h"
@@ -133,12 +134,13 @@ static inline void add_deployment_group(unsigned number)
     scope(code_application_record_free) State__CodeApplication *application = NULL;
     scope(deployment_group_record_free) State__DeploymentGroup *group = NULL;
 
-    ck_assert_int_eq(table_code_application(txn, "shop", &application), 0);
-    ck_assert_int_eq(table_deployment_group(txn, application->id, "one", &group), 0);
+    ck_assert_int_eq(table_get(txn, &code_application_table, key_text("shop"), &application), 0);
+    ck_assert_int_eq(
+        table_get(txn, &deployment_group_table, key_texts(application->id, "one"), &group), 0);
     message_set_text(&group->id, mem_format("%036u", number));
     message_set_text(&group->spec->deployment_group_name, mem_format("g%u", number));
     message_set_text(&group->spec->ecs_services[0]->service_name, mem_format("gone%u", number));
-    ck_assert_int_eq(table_put_deployment_group(txn, group), 0);
+    ck_assert_int_eq(table_put(txn, &deployment_group_table, group), 0);
 }
 
 /* The first RULE_PARENTS alarms reference the alarm "hot" in their rules, and change state with

@@ -222,6 +222,32 @@ TEST(pages_of_names_follow_each_other)
     json_decref(json);
 }
 
+TEST(pages_of_groups_follow_each_other)
+{
+    scope(text_free) char *token = NULL;
+    json_t *json;
+
+    make_deployment_group("");
+    for (int i = 0; i < 100; i++) {
+        ecs_do("CreateService",
+               "{'serviceName':'s%d','taskDefinition':'web','desiredCount':0,"
+               "'deploymentController':{'type':'CODE_DEPLOY'}," BALANCER "}",
+               i, groups[0]);
+        code_do("CreateDeploymentGroup",
+                "{'applicationName':'shop','deploymentGroupName':'g%02d','serviceRoleArn':'r',"
+                "'ecsServices':[{'clusterName':'default','serviceName':'s%d'}]," PAIR "}",
+                i, i, listener);
+    }
+    json = code_ok("ListDeploymentGroups", "{'applicationName':'shop'}");
+    ck_assert_uint_eq(count_at(json, "deploymentGroups"), 100);
+    token = mem_string(text_at(json, "nextToken"));
+    json_decref(json);
+    json = code_ok("ListDeploymentGroups", "{'applicationName':'shop','nextToken':'%s'}", token);
+    ck_assert_uint_eq(count_at(json, "deploymentGroups"), 1);
+    ck_assert_str_eq(text_at(json, "deploymentGroups.0"), "web");
+    json_decref(json);
+}
+
 TEST(a_group_is_shown_as_it_was_made_and_changed)
 {
     json_t *json;

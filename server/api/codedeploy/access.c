@@ -23,10 +23,10 @@ static int need_named(struct access *access, const char *application, const char
         access, group
                     ? access_arn(access, "codedeploy", "deploymentgroup:%s/%s", application, group)
                     : access_arn(access, "codedeploy", "application:%s", application));
-    int r = table_code_application(access->txn, application, &owner);
+    int r = table_get(access->txn, &code_application_table, key_text(application), &owner);
 
     if (r == 0 && group)
-        r = table_deployment_group(access->txn, owner->id, group, &record);
+        r = table_get(access->txn, &deployment_group_table, key_texts(owner->id, group), &record);
     if (r == 0 && group)
         ACCESS_TAGS(access, need, record->spec);
     else if (r == 0)
@@ -37,7 +37,7 @@ static int need_named(struct access *access, const char *application, const char
 static int need_of_deployment(struct access *access, const char *id)
 {
     scope(code_deployment_record_free) State__CodeDeployment *record = NULL;
-    int r = table_code_deployment(access->txn, id, &record);
+    int r = table_get(access->txn, &code_deployment_table, key_text(id), &record);
 
     if (r == 0 && record->group && record->group->application_name &&
         record->group->deployment_group_name)

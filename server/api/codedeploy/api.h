@@ -7,37 +7,13 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition code_deploy_api;
 
-/* Request validators (validate_check.h). */
-validate_operation validate_create_application;
-validate_operation validate_update_application;
-validate_operation validate_code_application; /* For requests that only name an application. */
-validate_operation validate_list_code_names;  /* For requests that only have a page token. */
-validate_operation validate_batch_get_applications;
-validate_operation validate_create_deployment_group;
-validate_operation validate_update_deployment_group;
-validate_operation validate_get_deployment_group;
-validate_operation validate_delete_deployment_group;
-validate_operation validate_batch_get_deployment_groups;
-validate_operation validate_create_deployment;
-validate_operation validate_stop_deployment;
-validate_operation validate_continue_deployment;
-validate_operation validate_get_deployment;
-validate_operation validate_batch_get_deployments;
-validate_operation validate_list_deployments;
-validate_operation validate_get_deployment_config;
-validate_operation validate_get_deployment_target;
-validate_operation validate_list_deployment_targets;
-validate_operation validate_batch_get_deployment_targets;
-validate_operation validate_tag_code_resource;
-validate_operation validate_untag_code_resource;
-validate_operation validate_list_tags_of_code_resource;
-
-/* Build the command, adding ids and, for a deployment, the AppSpec parsed by app_spec_read(). */
-command_builder build_change_code_deploy;
+/* Request validation rules (kit/rules.h). */
+extern const struct field_rule code_deploy_rules[];
 
 /* Renderers: fill the response from the tables (render.h). */
 int render_get_application(struct render *render);
@@ -55,6 +31,14 @@ int render_get_deployment_target(struct render *render);
 int render_list_deployment_targets(struct render *render);
 int render_batch_get_deployment_targets(struct render *render);
 int render_list_tags_of_code_resource(struct render *render);
+
+/* For renderers: load a group that the caller frees, or refuse with CodeDeploy's error. */
+int need_group(struct render *render, const State__CodeApplication *application, const char *name,
+               State__DeploymentGroup **out);
+/* Add the group's last attempted deployment, its last successful one, and the revision that the
+ * latter deployed. */
+int last_deployments(struct render *render, const State__DeploymentGroup *group,
+                     Codedeploy__DeploymentGroupInfo *info);
 
 /* IAM permissions that the operations require (access.h). */
 access_collector access_code_deploy;

@@ -10,29 +10,19 @@
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
 #include "server/api/ecs/service/service.h"
-#include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
 
 enum { UUID_CHARS = 36 };
 
 /* ---- lookups */
 
-int find_code_application(struct apply *a, const char *name, State__CodeApplication **out)
-{
-    int r = table_code_application(a->txn, name, out);
-
-    return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_APPLICATION_NOT_FOUND,
-                                "No application found for name: %.100s", name ? name : "")
-                 : err_up(r);
-}
-
 int find_deployment_group(struct apply *a, const State__CodeApplication *application,
                           const char *name, State__DeploymentGroup **out)
 {
-    int r = table_deployment_group(a->txn, application->id, name, out);
+    int r = table_get(a->txn, &deployment_group_table, key_texts(application->id, name), out);
 
     return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_GROUP_NOT_FOUND,
-                                "No Deployment Group found for name: %.100s", name ? name : "")
+                                CODE_GROUP_ABSENT, name ? name : "")
                  : err_up(r);
 }
 
@@ -40,8 +30,7 @@ int find_deployment_group(struct apply *a, const State__CodeApplication *applica
 
 static int check_name_unused(struct apply *a, const char *name)
 {
-    scope(code_application_record_free) State__CodeApplication *other = NULL;
-    int r = table_code_application(a->txn, name, &other);
+    int r = table_has(a->txn, &code_application_table, key_text(name));
 
     return r == 0  ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_APPLICATION_EXISTS,
                                   "The application %.100s already exists.", name)
@@ -71,41 +60,38 @@ static int create_application(struct apply *a, const Command__ChangeCodeDeploy *
     record.n_tags = request->n_tags;
     response.application_id = body->id;
     apply_answer(a, &response.base);
-    return err_up(table_put_code_application(a->txn, &record));
+    return err_up(table_put(a->txn, &code_application_table, &record));
 }
 
 static int update_application(struct apply *a, const Codedeploy__UpdateApplicationRequest *request)
 {
-    Codedeploy__UpdateApplicationResponse response = CODEDEPLOY__UPDATE_APPLICATION_RESPONSE__INIT;
     scope(code_application_record_free) State__CodeApplication *record = NULL;
-    int r = find_code_application(a, request->application_name, &record);
+    int r = apply_find(a, &code_application_kind, request->application_name, &record);
 
     if (r != 0)
         return out_up(r);
-    apply_answer(a, &response.base);
     if (!code_name_is_valid(request->new_application_name) ||
         strcmp(request->new_application_name, record->name) == 0)
         return 0;
     r = check_name_unused(a, request->new_application_name);
     if (r != 0)
         return out_up(r);
-    r = table_del_code_application(a->txn, record);
+    r = table_del(a->txn, &code_application_table, record);
     text_set(&record->name, request->new_application_name);
-    return r < 0 ? err_up(r) : err_up(table_put_code_application(a->txn, record));
+    return r < 0 ? err_up(r) : err_up(table_put(a->txn, &code_application_table, record));
 }
 
 /* As in CodeDeploy, deleting a nonexistent application succeeds. Running deployments continue. */
 static int delete_application(struct apply *a, const Codedeploy__DeleteApplicationRequest *request)
 {
-    Codedeploy__DeleteApplicationResponse response = CODEDEPLOY__DELETE_APPLICATION_RESPONSE__INIT;
     scope(code_application_record_free) State__CodeApplication *record = NULL;
-    int r = table_code_application(a->txn, request->application_name, &record);
+    int r =
+        table_get(a->txn, &code_application_table, key_text(request->application_name), &record);
 
-    apply_answer(a, &response.base);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    r = table_del_deployment_groups(a->txn, record->id);
-    return r < 0 ? err_up(r) : err_up(table_del_code_application(a->txn, record));
+    r = table_del_prefix(a->txn, &deployment_group_table, key_under(record->id));
+    return r < 0 ? err_up(r) : err_up(table_del(a->txn, &code_application_table, record));
 }
 
 /* ---- deployment groups */
@@ -131,12 +117,6 @@ int find_group_service(struct apply *a, const Codedeploy__CreateDeploymentGroupR
     return out_up(r);
 }
 
-struct service_search {
-    const Codedeploy__ECSService *service;
-    const char *group_id;
-    bool found;
-};
-
 /* Return the last component of a name or ARN. */
 static const char *short_name(const char *text)
 {
@@ -145,23 +125,29 @@ static const char *short_name(const char *text)
     return slash ? slash + 1 : text;
 }
 
-static int compare_service(void *context, const State__DeploymentGroup *record)
+/* Refuse a group whose service belongs to another group. */
+static int check_service_unused(struct apply *a, const State__DeploymentGroup *group)
 {
-    struct service_search *service_search = context;
-    const Codedeploy__ECSService *other = record->spec->ecs_services[0];
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &deployment_group_table);
+    const Codedeploy__ECSService *service = group->spec->ecs_services[0];
+    State__DeploymentGroup *other;
 
-    service_search->found |= strcmp(record->id, service_search->group_id) != 0 &&
-                             strcmp(short_name(other->service_name),
-                                    short_name(service_search->service->service_name)) == 0 &&
-                             strcmp(short_name(other->cluster_name),
-                                    short_name(service_search->service->cluster_name)) == 0;
-    return service_search->found;
+    while (scan_next(&scan, &other)) {
+        const Codedeploy__ECSService *taken = other->spec->ecs_services[0];
+
+        if (strcmp(other->id, group->id) != 0 &&
+            strcmp(short_name(taken->service_name), short_name(service->service_name)) == 0 &&
+            strcmp(short_name(taken->cluster_name), short_name(service->cluster_name)) == 0)
+            return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVICE_MAPPING_LIMIT,
+                                "The service %.255s already belongs to another deployment group.",
+                                service->service_name);
+    }
+    return err_up(scan.error);
 }
 
 /* Refuse a group that cannot deploy its service. */
 static int check_group(struct apply *a, const State__DeploymentGroup *group)
 {
-    struct service_search service_search = {.group_id = group->id};
     struct check check = {0};
     struct loaded *service;
     int r;
@@ -172,22 +158,14 @@ static int check_group(struct apply *a, const State__DeploymentGroup *group)
         problem_free(check.problem);
         return APPLY_REFUSED;
     }
-    service_search.service = group->spec->ecs_services[0];
     r = find_group_service(a, group->spec, &service);
-    if (r == 0)
-        r = table_deployment_groups(a->txn, "", "", compare_service, &service_search);
-    if (r == 0 && service_search.found)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVICE_MAPPING_LIMIT,
-                            "The service %.255s already belongs to another deployment group.",
-                            service_search.service->service_name);
-    return out_up(r);
+    return out_up(r != 0 ? r : check_service_unused(a, group));
 }
 
 static int check_group_name_unused(struct apply *a, const State__CodeApplication *application,
                                    const char *name)
 {
-    scope(deployment_group_record_free) State__DeploymentGroup *other = NULL;
-    int r = table_deployment_group(a->txn, application->id, name, &other);
+    int r = table_has(a->txn, &deployment_group_table, key_texts(application->id, name));
 
     if (r < 0)
         return err_up(r);
@@ -207,7 +185,7 @@ static int create_group(struct apply *a, const Command__ChangeCodeDeploy *body)
         CODEDEPLOY__CREATE_DEPLOYMENT_GROUP_RESPONSE__INIT;
     scope(code_application_record_free) State__CodeApplication *application = NULL;
     scope(deployment_group_record_free) State__DeploymentGroup *record = NULL;
-    int r = find_code_application(a, request->application_name, &application);
+    int r = apply_find(a, &code_application_kind, request->application_name, &application);
 
     if (r == 0)
         r = check_group_name_unused(a, application, request->deployment_group_name);
@@ -227,7 +205,7 @@ static int create_group(struct apply *a, const Command__ChangeCodeDeploy *body)
         return out_up(r);
     response.deployment_group_id = record->id;
     apply_answer(a, &response.base);
-    return err_up(table_put_deployment_group(a->txn, record));
+    return err_up(table_put(a->txn, &deployment_group_table, record));
 }
 
 /* Replace the group's member with a copy of the request's, if the request has one. */
@@ -272,11 +250,9 @@ static void merge_update(Codedeploy__CreateDeploymentGroupRequest *spec,
 
 static int update_group(struct apply *a, const Codedeploy__UpdateDeploymentGroupRequest *request)
 {
-    Codedeploy__UpdateDeploymentGroupResponse response =
-        CODEDEPLOY__UPDATE_DEPLOYMENT_GROUP_RESPONSE__INIT;
     scope(code_application_record_free) State__CodeApplication *application = NULL;
     scope(deployment_group_record_free) State__DeploymentGroup *record = NULL, *before = NULL;
-    int r = find_code_application(a, request->application_name, &application);
+    int r = apply_find(a, &code_application_kind, request->application_name, &application);
 
     if (r == 0)
         r = find_deployment_group(a, application, request->current_deployment_group_name, &record);
@@ -291,106 +267,48 @@ static int update_group(struct apply *a, const Codedeploy__UpdateDeploymentGroup
         r = check_group(a, record);
     if (r != 0)
         return out_up(r);
-    apply_answer(a, &response.base);
-    r = table_del_deployment_group(a->txn, before);
-    return r < 0 ? err_up(r) : err_up(table_put_deployment_group(a->txn, record));
+    r = table_del(a->txn, &deployment_group_table, before);
+    return r < 0 ? err_up(r) : err_up(table_put(a->txn, &deployment_group_table, record));
 }
 
 /* As with an application, deleting a nonexistent group succeeds. */
 static int delete_group(struct apply *a, const Codedeploy__DeleteDeploymentGroupRequest *request)
 {
-    Codedeploy__DeleteDeploymentGroupResponse response =
-        CODEDEPLOY__DELETE_DEPLOYMENT_GROUP_RESPONSE__INIT;
     scope(code_application_record_free) State__CodeApplication *application = NULL;
     scope(deployment_group_record_free) State__DeploymentGroup *record = NULL;
-    int r = table_code_application(a->txn, request->application_name, &application);
+    int r = table_get(a->txn, &code_application_table, key_text(request->application_name),
+                      &application);
 
-    apply_answer(a, &response.base);
     if (r == 0)
-        r = table_deployment_group(a->txn, application->id, request->deployment_group_name,
-                                   &record);
+        r = table_get(a->txn, &deployment_group_table,
+                      key_texts(application->id, request->deployment_group_name), &record);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    return err_up(table_del_deployment_group(a->txn, record));
+    return err_up(table_del(a->txn, &deployment_group_table, record));
 }
 
 /* ---- tags */
 
-/* The resource that an ARN names: an application, or one of its groups. */
-struct tagged {
-    State__CodeApplication *application;
-    State__DeploymentGroup *group; /* NULL if the ARN names the application itself. */
-};
-
-static void tagged_fini(struct tagged *tagged)
+/* The ARN names an application, or one of its groups. */
+static int change_tags(struct apply *a, const ProtobufCMessage *request)
 {
-    code_application_record_free(tagged->application);
-    deployment_group_record_free(tagged->group);
-}
-
-static inline void tagged_fini_scoped(struct tagged *tagged)
-{
-    tagged_fini(tagged);
-}
-
-static int find_tagged(struct apply *a, const char *arn, struct tagged *out)
-{
-    struct code_arn parsed;
+    scope(code_application_record_free) State__CodeApplication *application = NULL;
+    scope(deployment_group_record_free) State__DeploymentGroup *group = NULL;
+    struct code_arn arn;
     int r;
 
-    if (!code_arn_parse(arn, &parsed))
+    if (!code_arn_parse(field_text(request, "resource_arn"), &arn))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "The ARN is not valid.");
-    r = find_code_application(a, parsed.application, &out->application);
-    if (r == 0 && parsed.group[0])
-        r = find_deployment_group(a, out->application, parsed.group, &out->group);
-    return out_up(r);
-}
-
-static struct tag_list tags_of(const struct tagged *tagged)
-{
-    if (tagged->group)
-        return (struct tag_list){&tagged->group->spec->tags, &tagged->group->spec->n_tags};
-    return (struct tag_list){&tagged->application->tags, &tagged->application->n_tags};
-}
-
-static int put_tagged(struct apply *a, const struct tagged *tagged)
-{
-    return err_up(tagged->group ? table_put_deployment_group(a->txn, tagged->group)
-                                : table_put_code_application(a->txn, tagged->application));
-}
-
-static int tag(struct apply *a, const Codedeploy__TagResourceRequest *request)
-{
-    Codedeploy__TagResourceResponse response = CODEDEPLOY__TAG_RESOURCE_RESPONSE__INIT;
-    scope(tagged_fini) struct tagged tagged = {0};
-    int r = find_tagged(a, request->resource_arn, &tagged);
-
-    if (r == 0) {
-        const struct tag_list tags = tags_of(&tagged);
-
-        r = tags_put(a, &tags, request->tags, request->n_tags);
-    }
+    r = apply_find(a, &code_application_kind, arn.application, &application);
+    if (r == 0 && arn.group[0])
+        r = find_deployment_group(a, application, arn.group, &group);
+    if (r == 0)
+        r = tags_change(a, &code_application_kind, group ? &group->spec->base : &application->base,
+                        request);
     if (r != 0)
         return out_up(r);
-    apply_answer(a, &response.base);
-    return err_up(put_tagged(a, &tagged));
-}
-
-static int untag(struct apply *a, const Codedeploy__UntagResourceRequest *request)
-{
-    Codedeploy__UntagResourceResponse response = CODEDEPLOY__UNTAG_RESOURCE_RESPONSE__INIT;
-    scope(tagged_fini) struct tagged tagged = {0};
-    int r = find_tagged(a, request->resource_arn, &tagged);
-
-    if (r != 0)
-        return out_up(r);
-    for (size_t i = 0; i < request->n_tag_keys; i++) {
-        const struct tag_list tags = tags_of(&tagged);
-
-        tags_drop(&tags, request->tag_keys[i]);
-    }
-    apply_answer(a, &response.base);
-    return err_up(put_tagged(a, &tagged));
+    return err_up(group ? table_put(a->txn, &deployment_group_table, group)
+                        : table_put(a->txn, &code_application_table, application));
 }
 
 /* ---- the command */
@@ -419,9 +337,9 @@ int apply_change_code_deploy(struct apply *a, const void *message)
     case COMMAND__CHANGE_CODE_DEPLOY__REQUEST_CONTINUE_DEPLOYMENT:
         return out_up(continue_code_deployment(a, body->continue_deployment));
     case COMMAND__CHANGE_CODE_DEPLOY__REQUEST_TAG_RESOURCE:
-        return out_up(tag(a, body->tag_resource));
+        return out_up(change_tags(a, &body->tag_resource->base));
     case COMMAND__CHANGE_CODE_DEPLOY__REQUEST_UNTAG_RESOURCE:
-        return out_up(untag(a, body->untag_resource));
+        return out_up(change_tags(a, &body->untag_resource->base));
     default:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
                             "The command has an unknown request type.");

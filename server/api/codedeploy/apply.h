@@ -3,11 +3,11 @@
  */
 #pragma once
 
-#include "server/api/codedeploy/tables_write.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/codedeploy/tables.h"
+#include "server/api/kit/tables_write.h"
+#include "server/api/kit/tags.h"
 
-/* Load a record that the caller frees, or refuse with CodeDeploy's error. */
-int find_code_application(struct apply *a, const char *name, State__CodeApplication **out);
+/* Load a group that the caller frees, or refuse with CodeDeploy's error. */
 int find_deployment_group(struct apply *a, const State__CodeApplication *application,
                           const char *name, State__DeploymentGroup **out);
 /* Load the ACTIVE service that the group deploys. */

@@ -221,7 +221,7 @@ static int store_deployment(struct apply *a, const State__Service *service,
     record.group = spec;
     record.revision = request->revision;
     record.description = request->description ? request->description : record.description;
-    return err_up(table_put_code_deployment(a->txn, &record));
+    return err_up(table_put(a->txn, &code_deployment_table, &record));
 }
 
 static int check_body(struct apply *a, const Command__ChangeCodeDeploy *body,
@@ -249,7 +249,7 @@ int create_code_deployment(struct apply *a, const Command__ChangeCodeDeploy *bod
     scope(deployment_group_record_free) State__DeploymentGroup *group = NULL;
     scope(message_free) ProtobufCMessage *spec = NULL;
     struct loaded *service;
-    int r = find_code_application(a, request->application_name, &application);
+    int r = apply_find(a, &code_application_kind, request->application_name, &application);
 
     if (r == 0)
         r = find_deployment_group(a, application, request->deployment_group_name, &group);
@@ -278,11 +278,11 @@ static int find_active(struct apply *a, const char *id, State__CodeDeployment **
                        struct loaded **out_service)
 {
     struct loaded *rollout;
-    int r = table_code_deployment(a->txn, id, out);
+    int r = table_get(a->txn, &code_deployment_table, key_text(id), out);
 
     if (r > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_NOT_FOUND,
-                            "The deployment %.32s could not be found", id ? id : "");
+                            CODE_DEPLOYMENT_ABSENT, id ? id : "");
     if (r == 0)
         r = load_service_deployment(a, (*out)->service_seq, (*out)->deployment_seq, &rollout);
     if (r == 0)
@@ -316,7 +316,7 @@ int stop_code_deployment(struct apply *a, const Codedeploy__StopDeploymentReques
             ? request->auto_rollback_enabled
             : rollback_is_wanted(record->group->auto_rollback_configuration, ROLLBACK_AFTER_STOP);
     record->stopped_ms = a->now_ms;
-    r = table_put_code_deployment(a->txn, record);
+    r = table_put(a->txn, &code_deployment_table, record);
     if (r == 0)
         r = roll_back ? rollout_fail(a, service, &failure)
                       : shift_halt(a, service, "CodeDeploy: stopped by a user.");
@@ -330,8 +330,6 @@ int stop_code_deployment(struct apply *a, const Codedeploy__StopDeploymentReques
 
 int continue_code_deployment(struct apply *a, const Codedeploy__ContinueDeploymentRequest *request)
 {
-    Codedeploy__ContinueDeploymentResponse response =
-        CODEDEPLOY__CONTINUE_DEPLOYMENT_RESPONSE__INIT;
     scope(code_deployment_record_free) State__CodeDeployment *record = NULL;
     bool is_termination_wait = request->deployment_wait_type &&
                                strcmp(request->deployment_wait_type, "TERMINATION_WAIT") == 0;
@@ -347,6 +345,5 @@ int continue_code_deployment(struct apply *a, const Codedeploy__ContinueDeployme
     if (!done)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_NOT_READY,
                             "The deployment %s is not in that wait state.", record->id);
-    apply_answer(a, &response.base);
     return 0;
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/codedeploy/configurations.h"
 #include "server/api/elbv2/names.h"
@@ -13,13 +14,6 @@ enum { WAIT_MINUTES_MAX = 2880 };
 #define INVALID(NAME) COMMAND__ERROR_CODE__ERROR_INVALID_##NAME
 
 /* ---- validation */
-
-static bool is_one_of(const char *text, const char *const *known)
-{
-    while (*known && strcmp(text, *known) != 0)
-        known++;
-    return *known;
-}
 
 static void check_configuration(struct check *check, const char *name)
 {
@@ -38,7 +32,7 @@ static void check_rollback(struct check *check,
                                          "DEPLOYMENT_STOP_ON_ALARM", NULL};
 
     for (size_t i = 0; configuration && i < configuration->n_events; i++)
-        if (!is_one_of(configuration->events[i], events))
+        if (!text_in_list(configuration->events[i], events))
             check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                          "autoRollbackConfiguration has the invalid event '" QUOTED "'.",
                          configuration->events[i]);
@@ -82,7 +76,7 @@ static void check_blue_green(struct check *check,
                    termination->has_termination_wait_time_in_minutes,
                    termination->termination_wait_time_in_minutes);
     if (ready && ready->action_on_timeout && *ready->action_on_timeout &&
-        !is_one_of(ready->action_on_timeout, actions))
+        !text_in_list(ready->action_on_timeout, actions))
         check_refuse(check, INVALID(BLUE_GREEN),
                      "actionOnTimeout has the invalid value '" QUOTED "'.",
                      ready->action_on_timeout);
@@ -158,7 +152,7 @@ void deployment_group_check(struct check *check,
     check_configuration(check, spec->deployment_config_name);
     check_rollback(check, spec->auto_rollback_configuration);
     if (spec->outdated_instances_strategy && *spec->outdated_instances_strategy &&
-        !is_one_of(spec->outdated_instances_strategy, strategies))
+        !text_in_list(spec->outdated_instances_strategy, strategies))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                      "outdatedInstancesStrategy has the invalid value '" QUOTED "'.",
                      spec->outdated_instances_strategy);

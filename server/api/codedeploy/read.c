@@ -1,74 +1,25 @@
 /* Handles read operations on CodeDeploy's applications, deployment groups, configurations and tags.
  * Apply builds the responses of write operations. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/configurations.h"
 #include "server/api/codedeploy/names.h"
-#include "server/api/codedeploy/read.h"
-#include "server/api/page.h"
+#include "server/api/codedeploy/tables.h"
+#include "server/api/kit/paging.h"
+#include "server/api/text.h"
 
 /* ---- lookups */
-
-int need_application(struct render *render, const char *name, State__CodeApplication **out)
-{
-    int r = table_code_application(render->txn, name, out);
-
-    return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_APPLICATION_NOT_FOUND,
-                                 "No application found for name: %.100s", name)
-                 : err_up(r);
-}
 
 int need_group(struct render *render, const State__CodeApplication *application, const char *name,
                State__DeploymentGroup **out)
 {
-    int r = table_deployment_group(render->txn, application->id, name, out);
+    int r = table_get(render->txn, &deployment_group_table, key_texts(application->id, name), out);
 
     return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_GROUP_NOT_FOUND,
-                                 "No Deployment Group found for name: %.100s", name)
+                                 CODE_GROUP_ABSENT, name)
                  : err_up(r);
-}
-
-/* ---- pages of names */
-
-struct names {
-    const char *listing;
-    char ***names;
-    size_t *count;
-    bool more;
-};
-
-/* Decode a token into the name after which the list continues. The caller frees *out. */
-static int page_after(struct render *render, const char *listing, const char *token, char **out)
-{
-    uint8_t after[PAGE_POSITION_MAX];
-    size_t len = 0;
-
-    if (token && *token && page_position(listing, token, after, &len) != 0)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION, "Invalid token.");
-    *out = mem_format("%.*s", (int)len, (const char *)after);
-    return 0;
-}
-
-static int add_name(struct names *names, const char *name)
-{
-    if (*names->count == LIMIT_PAGE) {
-        names->more = true;
-        return WALK_STOP;
-    }
-    *names->names = mem_resize(*names->names, *names->count + 1, sizeof **names->names);
-    (*names->names)[(*names->count)++] = mem_string(name);
-    return WALK_CONTINUE;
-}
-
-static char *next_token(const struct names *names)
-{
-    const char *last = names->more ? (*names->names)[*names->count - 1] : NULL;
-
-    return last ? page_token(names->listing, (struct bytes){last, strlen(last)}) : NULL;
 }
 
 /* ---- applications */
@@ -91,7 +42,7 @@ int render_get_application(struct render *render)
     const Codedeploy__GetApplicationRequest *request = render->request;
     Codedeploy__GetApplicationResponse *response = render->response;
     scope(code_application_record_free) State__CodeApplication *record = NULL;
-    int r = need_application(render, request->application_name, &record);
+    int r = render_find(render, &code_application_kind, request->application_name, &record);
 
     if (r == 0)
         response->application = info_of(record);
@@ -107,32 +58,25 @@ int render_batch_get_applications(struct render *render)
     for (size_t i = 0; i < request->n_application_names && r == 0; i++) {
         scope(code_application_record_free) State__CodeApplication *record = NULL;
 
-        r = need_application(render, request->application_names[i], &record);
+        r = render_find(render, &code_application_kind, request->application_names[i], &record);
         if (r == 0)
             ADD(response, applications_info, info_of(record));
     }
     return render_up(r);
 }
 
-static int each_application(void *context, const State__CodeApplication *record)
-{
-    return add_name(context, record->name);
-}
-
 int render_list_applications(struct render *render)
 {
     const Codedeploy__ListApplicationsRequest *request = render->request;
     Codedeploy__ListApplicationsResponse *response = render->response;
-    struct names names = {"ListApplications", &response->applications, &response->n_applications,
-                          false};
-    scope(text_free) char *after = NULL;
-    int r = page_after(render, names.listing, request->next_token, &after);
+    scope(page_fini) struct page page =
+        page_begin(render, scan_all(render->txn, &code_application_table),
+                   text_or(request->next_token, NULL), LIMIT_PAGE);
+    State__CodeApplication *record;
 
-    if (r == 0)
-        r = table_code_applications(render->txn, after, each_application, &names);
-    if (r == 0)
-        response->next_token = next_token(&names);
-    return render_up(r);
+    while (page_next(&page, &record))
+        ADD(response, applications, mem_string(record->name));
+    return render_up(page_end(&page, &response->next_token));
 }
 
 /* ---- deployment groups */
@@ -186,7 +130,7 @@ int render_get_deployment_group(struct render *render)
     const Codedeploy__GetDeploymentGroupRequest *request = render->request;
     Codedeploy__GetDeploymentGroupResponse *response = render->response;
     scope(code_application_record_free) State__CodeApplication *application = NULL;
-    int r = need_application(render, request->application_name, &application);
+    int r = render_find(render, &code_application_kind, request->application_name, &application);
 
     if (r == 0)
         r = add_group(render, application, request->deployment_group_name,
@@ -200,7 +144,7 @@ int render_batch_get_deployment_groups(struct render *render)
     const Codedeploy__BatchGetDeploymentGroupsRequest *request = render->request;
     Codedeploy__BatchGetDeploymentGroupsResponse *response = render->response;
     scope(code_application_record_free) State__CodeApplication *application = NULL;
-    int r = need_application(render, request->application_name, &application);
+    int r = render_find(render, &code_application_kind, request->application_name, &application);
 
     for (size_t i = 0; i < request->n_deployment_group_names && r == 0; i++) {
         Codedeploy__DeploymentGroupInfo *info = NULL;
@@ -218,30 +162,30 @@ int render_batch_get_deployment_groups(struct render *render)
     return render_up(r);
 }
 
-static int each_group(void *context, const State__DeploymentGroup *record)
-{
-    return add_name(context, record->spec->deployment_group_name);
-}
-
+/* A token holds only a group's name, and not its whole key. */
 int render_list_deployment_groups(struct render *render)
 {
     const Codedeploy__ListDeploymentGroupsRequest *request = render->request;
     Codedeploy__ListDeploymentGroupsResponse *response = render->response;
-    struct names names = {"ListDeploymentGroups", &response->deployment_groups,
-                          &response->n_deployment_groups, false};
     scope(code_application_record_free) State__CodeApplication *application = NULL;
+    scope(page_fini) struct page page = {0};
     scope(text_free) char *after = NULL;
-    int r = need_application(render, request->application_name, &application);
+    State__DeploymentGroup *group;
+    int r = render_find(render, &code_application_kind, request->application_name, &application);
 
-    if (r == 0)
-        r = page_after(render, names.listing, request->next_token, &after);
-    if (r == 0)
-        r = table_deployment_groups(render->txn, application->id, after, each_group, &names);
     if (r != 0)
         return render_up(r);
+    page = page_begin(render,
+                      scan_prefix(render->txn, &deployment_group_table, key_under(application->id)),
+                      text_or(request->next_token, NULL), LIMIT_PAGE);
+    after = mem_format("%.*s", (int)page.scan.key.len, page.scan.key.at);
+    page.scan.key = key_texts(application->id, after);
+    while (page_next(&page, &group)) {
+        ADD(response, deployment_groups, mem_string(group->spec->deployment_group_name));
+        page.last = key_text(group->spec->deployment_group_name);
+    }
     response->application_name = mem_string(application->name);
-    response->next_token = next_token(&names);
-    return 0;
+    return render_up(page_end(&page, &response->next_token));
 }
 
 /* ---- deployment configurations */
@@ -306,11 +250,13 @@ int render_list_tags_of_code_resource(struct render *render)
     scope(deployment_group_record_free) State__DeploymentGroup *group = NULL;
     struct code_arn arn;
     int r = code_arn_parse(request->resource_arn, &arn)
-                ? table_code_application(render->txn, arn.application, &application)
+                ? table_get(render->txn, &code_application_table, key_text(arn.application),
+                            &application)
                 : TABLE_ABSENT;
 
     if (r == 0 && arn.group[0])
-        r = table_deployment_group(render->txn, application->id, arn.group, &group);
+        r = table_get(render->txn, &deployment_group_table, key_texts(application->id, arn.group),
+                      &group);
     if (r != 0)
         return r < 0 ? err_up(r)
                      : render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,

@@ -3,12 +3,14 @@
 #include <string.h>
 
 #include "proto/base/endian.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/names.h"
 #include "server/api/codedeploy/progress.h"
-#include "server/api/codedeploy/read.h"
+#include "server/api/codedeploy/tables.h"
+#include "server/api/kit/paging.h"
 #include "server/api/page.h"
 
 /* ---- one deployment */
@@ -18,7 +20,7 @@
 static int load(struct txn *txn, const char *id, State__CodeDeployment **out,
                 State__ServiceDeployment **out_rollout)
 {
-    int r = table_code_deployment(txn, id, out);
+    int r = table_get(txn, &code_deployment_table, key_text(id), out);
 
     if (r == 0)
         r = table_service_deployment(txn, (*out)->service_seq, (*out)->deployment_seq, out_rollout);
@@ -131,7 +133,7 @@ int render_get_deployment(struct render *render)
 
     if (r > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_NOT_FOUND,
-                             "The deployment %.32s could not be found", request->deployment_id);
+                             CODE_DEPLOYMENT_ABSENT, request->deployment_id);
     if (r == 0)
         response->deployment_info = info_of(record, rollout);
     return err_up(r);
@@ -178,10 +180,8 @@ static bool has_status(const struct render *render, const char *status)
 {
     const Codedeploy__ListDeploymentsRequest *request = render->request;
 
-    for (size_t i = 0; i < request->n_include_only_statuses; i++)
-        if (strcmp(request->include_only_statuses[i], status) == 0)
-            return true;
-    return request->n_include_only_statuses == 0;
+    return request->n_include_only_statuses == 0 ||
+           text_in_array(status, request->include_only_statuses, request->n_include_only_statuses);
 }
 
 static bool is_in_time_range(const struct render *render, uint64_t created_ms)
@@ -193,10 +193,9 @@ static bool is_in_time_range(const struct render *render, uint64_t created_ms)
                       (!range->has_end || (int64_t)created_ms <= range->end));
 }
 
-static int each_deployment(void *context, const State__CodeDeployment *record)
+static int add_if_matching(struct sort_keys *sort_keys, const State__CodeDeployment *record)
 {
     scope(service_deployment_record_free) State__ServiceDeployment *rollout = NULL;
-    struct sort_keys *sort_keys = context;
     struct sort_key *sort_key;
     int r;
 
@@ -204,16 +203,16 @@ static int each_deployment(void *context, const State__CodeDeployment *record)
          strcmp(record->application_id, sort_keys->application_id) != 0) ||
         (sort_keys->group_id && strcmp(record->group_id, sort_keys->group_id) != 0) ||
         !is_in_time_range(sort_keys->render, record->created_ms))
-        return WALK_CONTINUE;
+        return 0;
     r = table_service_deployment(sort_keys->render->txn, record->service_seq,
                                  record->deployment_seq, &rollout);
     if (r != 0 || !has_status(sort_keys->render, code_progress_of(record, rollout).status))
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
+        return r < 0 ? err_up(r) : 0;
     sort_keys->all = mem_resize(sort_keys->all, sort_keys->count + 1, sizeof *sort_keys->all);
     sort_key = &sort_keys->all[sort_keys->count++];
     be64_put(sort_key->at, record->created_ms);
     memcpy(sort_key->at + 8, record->id, CODE_DEPLOYMENT_ID_CHARS);
-    return WALK_CONTINUE;
+    return 0;
 }
 
 static void fill_page(struct sort_keys *sort_keys, const struct sort_key *after)
@@ -243,7 +242,9 @@ int render_list_deployments(struct render *render)
     const Codedeploy__ListDeploymentsRequest *request = render->request;
     scope(code_application_record_free) State__CodeApplication *application = NULL;
     scope(deployment_group_record_free) State__DeploymentGroup *group = NULL;
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &code_deployment_table);
     struct sort_keys sort_keys = {.render = render};
+    State__CodeDeployment *record;
     uint8_t after[PAGE_POSITION_MAX];
     bool has_token = request->next_token && *request->next_token;
     size_t len = 0;
@@ -251,29 +252,24 @@ int render_list_deployments(struct render *render)
 
     if (has_token && (page_position("ListDeployments", request->next_token, after, &len) != 0 ||
                       len != sizeof(struct sort_key)))
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION, "Invalid token.");
+        return page_refuse(render);
     if (request->application_name)
-        r = need_application(render, request->application_name, &application);
+        r = render_find(render, &code_application_kind, request->application_name, &application);
     if (r == 0 && request->deployment_group_name)
         r = need_group(render, application, request->deployment_group_name, &group);
     if (r != 0)
         return render_up(r);
     sort_keys.application_id = application ? application->id : NULL;
     sort_keys.group_id = group ? group->id : NULL;
-    r = table_code_deployments(render->txn, each_deployment, &sort_keys);
-    if (r == 0 && sort_keys.count > 0)
+    while (scan_next(&scan, &record))
+        scan.error = add_if_matching(&sort_keys, record);
+    if (scan.error == 0 && sort_keys.count > 0)
         fill_page(&sort_keys, has_token ? (const struct sort_key *)after : NULL);
     free(sort_keys.all);
-    return err_up(r);
+    return err_up(scan.error);
 }
 
 /* ---- a group's latest deployments */
-
-struct last {
-    struct render *render;
-    const State__DeploymentGroup *group;
-    Codedeploy__DeploymentGroupInfo *info;
-};
 
 /* Store the deployment in *out unless that already holds a newer one. Return whether it was
  * stored. */
@@ -294,36 +290,36 @@ static bool keep_if_newer(Codedeploy__LastDeploymentInfo **out, const State__Cod
     return true;
 }
 
-static int each_of_group(void *context, const State__CodeDeployment *record)
+static int add_if_last(struct txn *txn, const State__CodeDeployment *record,
+                       Codedeploy__DeploymentGroupInfo *info)
 {
     scope(service_deployment_record_free) State__ServiceDeployment *rollout = NULL;
-    struct last *last = context;
     struct code_progress progress;
-    int r;
+    int r = table_service_deployment(txn, record->service_seq, record->deployment_seq, &rollout);
 
-    if (strcmp(record->group_id, last->group->id) != 0)
-        return WALK_CONTINUE;
-    r = table_service_deployment(last->render->txn, record->service_seq, record->deployment_seq,
-                                 &rollout);
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
+        return r < 0 ? err_up(r) : 0;
     progress = code_progress_of(record, rollout);
-    keep_if_newer(&last->info->last_attempted_deployment, record, &progress);
+    keep_if_newer(&info->last_attempted_deployment, record, &progress);
     if (!is_status(&progress, "Succeeded") ||
-        !keep_if_newer(&last->info->last_successful_deployment, record, &progress))
-        return WALK_CONTINUE;
-    if (last->info->target_revision)
-        message_free(&last->info->target_revision->base);
-    last->info->target_revision =
+        !keep_if_newer(&info->last_successful_deployment, record, &progress))
+        return 0;
+    if (info->target_revision)
+        message_free(&info->target_revision->base);
+    info->target_revision =
         record->revision ? (Codedeploy__RevisionLocation *)message_copy(&record->revision->base)
                          : NULL;
-    return WALK_CONTINUE;
+    return 0;
 }
 
 int last_deployments(struct render *render, const State__DeploymentGroup *group,
                      Codedeploy__DeploymentGroupInfo *info)
 {
-    struct last last = {render, group, info};
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &code_deployment_table);
+    State__CodeDeployment *record;
 
-    return err_up(table_code_deployments(render->txn, each_of_group, &last));
+    while (scan_next(&scan, &record))
+        if (strcmp(record->group_id, group->id) == 0)
+            scan.error = add_if_last(render->txn, record, info);
+    return err_up(scan.error);
 }

@@ -37,7 +37,7 @@ static inline void subject_fini_scoped(struct subject *subject)
 
 static int subject_load(struct render *render, const char *id, struct subject *out)
 {
-    int r = table_code_deployment(render->txn, id, &out->deployment);
+    int r = table_get(render->txn, &code_deployment_table, key_text(id), &out->deployment);
 
     if (r == 0)
         r = table_service_deployment(render->txn, out->deployment->service_seq,
@@ -48,7 +48,7 @@ static int subject_load(struct render *render, const char *id, struct subject *o
         r = table_cluster(render->txn, out->service->cluster_seq, &out->cluster);
     if (r > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_NOT_FOUND,
-                             "The deployment %.32s could not be found", id);
+                             CODE_DEPLOYMENT_ABSENT, id);
     if (r == 0)
         out->target_id = mem_format("%s:%s", out->cluster->name, out->service->name);
     return err_up(r);

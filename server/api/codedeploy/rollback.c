@@ -20,7 +20,6 @@
 static int choose_id(struct apply *a, uint64_t service_seq, char out[CODE_DEPLOYMENT_ID_CHARS + 1])
 {
     for (uint64_t number = ROLLBACK_ID_BASE;; number++) {
-        scope(code_deployment_record_free) State__CodeDeployment *other = NULL;
         scope(text_free) char *digits = service_uuid(a, service_seq, number);
         size_t len = 2;
         int r;
@@ -30,7 +29,7 @@ static int choose_id(struct apply *a, uint64_t service_seq, char out[CODE_DEPLOY
             if (*at != '-')
                 out[len++] = (char)toupper((unsigned char)*at);
         out[len] = '\0';
-        r = table_code_deployment(a->txn, out, &other);
+        r = table_has(a->txn, &code_deployment_table, key_text(out));
         if (r != 0)
             return r > 0 ? 0 : err_up(r);
     }
@@ -47,7 +46,8 @@ static int find_revision_before(struct apply *a, const State__ServiceDeployment 
         load_service_deployment(a, record->service_seq, record->rollback->deployment_seq, &rollout);
 
     if (r == 0)
-        r = table_code_deployment(a->txn, rollout->service_deployment->code_deployment_id, &before);
+        r = table_get(a->txn, &code_deployment_table,
+                      key_text(rollout->service_deployment->code_deployment_id), &before);
     if (r == 0 && before->revision)
         *out = (Codedeploy__RevisionLocation *)message_copy(&before->revision->base);
     return r < 0 ? err_up(r) : 0;
@@ -76,14 +76,15 @@ static int add_rollback(struct apply *a, State__CodeDeployment *failed,
     rollback->revision = NULL;
     r = find_revision_before(a, record, &rollback->revision);
     if (r == 0)
-        r = table_put_code_deployment(a->txn, rollback);
-    return r < 0 ? err_up(r) : err_up(table_put_code_deployment(a->txn, failed));
+        r = table_put(a->txn, &code_deployment_table, rollback);
+    return r < 0 ? err_up(r) : err_up(table_put(a->txn, &code_deployment_table, failed));
 }
 
 int code_deployment_roll_back(struct apply *a, const State__ServiceDeployment *record)
 {
     scope(code_deployment_record_free) State__CodeDeployment *failed = NULL;
-    int r = table_code_deployment(a->txn, record->code_deployment_id, &failed);
+    int r =
+        table_get(a->txn, &code_deployment_table, key_text(record->code_deployment_id), &failed);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
@@ -97,12 +98,13 @@ int code_deployment_roll_back(struct apply *a, const State__ServiceDeployment *r
 int code_deployment_delete(struct apply *a, const State__ServiceDeployment *record)
 {
     scope(code_deployment_record_free) State__CodeDeployment *deployment = NULL;
-    int r = table_code_deployment(a->txn, record->code_deployment_id, &deployment);
+    int r = table_get(a->txn, &code_deployment_table, key_text(record->code_deployment_id),
+                      &deployment);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    r = table_del_code_deployment(a->txn, deployment->id);
+    r = table_del_at(a->txn, &code_deployment_table, key_text(deployment->id));
     if (r == 0 && deployment->rollback_id[0])
-        r = table_del_code_deployment(a->txn, deployment->rollback_id);
+        r = table_del_at(a->txn, &code_deployment_table, key_text(deployment->rollback_id));
     return err_up(r);
 }

@@ -4,14 +4,14 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/text.h"
+#include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/limits/code_deploy.h"
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/app_spec.h"
-#include "server/api/codedeploy/configurations.h"
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
-#include "server/api/elbv2/words.h"
 
 #define INVALID(NAME) COMMAND__ERROR_CODE__ERROR_INVALID_##NAME
 
@@ -47,11 +47,20 @@ static void check_deployment_id(struct check *check, const char *id)
                      id ? id : "");
 }
 
-static void check_batch(struct check *check, const char *member, size_t count)
+/* Each BatchGet request has one list. */
+static void check_batch(struct check *check, const void *message)
 {
-    if (count > LIMIT_CODE_BATCH)
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                     "%s can have at most %u items.", member, LIMIT_CODE_BATCH);
+    const ProtobufCMessage *request = message;
+    const ProtobufCFieldDescriptor *list = request->descriptor->fields;
+    scope(buffer_fini) struct buffer name = {0};
+
+    while (list->label != PROTOBUF_C_LABEL_REPEATED)
+        list++;
+    if (message_const_member(request, size_t, list->quantifier_offset) <= LIMIT_CODE_BATCH)
+        return;
+    json_name_append(request->descriptor, list->name, &name);
+    check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED, "%s can have at most %u items.",
+                 buffer_text(&name), LIMIT_CODE_BATCH);
 }
 
 static void check_arn(struct check *check, const char *arn)
@@ -64,98 +73,25 @@ static void check_arn(struct check *check, const char *arn)
                      arn ? arn : "");
 }
 
-/* ---- applications */
+/* ---- applications and deployment groups */
 
-void validate_create_application(struct check *check, const void *message)
+static void check_platform(struct check *check, const char *platform)
 {
-    const Codedeploy__CreateApplicationRequest *request = message;
-
-    check_application(check, request->application_name);
-    if (!text_is(request->compute_platform, "ECS"))
+    if (!text_equals(platform, "ECS"))
         check_valid(check, "computePlatform " QUOTED " is not supported by Cais: it must be ECS.",
-                    request->compute_platform ? request->compute_platform : "Server");
-    check_plain_tags(check, request->n_tags, request->tags);
+                    platform ? platform : "Server");
 }
 
-void validate_update_application(struct check *check, const void *message)
+/* After an update, it is apply that validates the resulting group. */
+static void check_new_group(struct check *check, const void *request)
 {
-    const Codedeploy__UpdateApplicationRequest *request = message;
-
-    check_application(check, request->application_name);
-    check_application(check, request->new_application_name);
-}
-
-void validate_code_application(struct check *check, const void *message)
-{
-    const ProtobufCMessage *request = message;
-    const ProtobufCFieldDescriptor *field =
-        protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "application_name");
-
-    check_application(check, message_const_member(request, char *, field->offset));
-}
-
-void validate_list_code_names(struct check *check, const void *message)
-{
-    (void)check;
-    (void)message;
-}
-
-void validate_batch_get_applications(struct check *check, const void *message)
-{
-    const Codedeploy__BatchGetApplicationsRequest *request = message;
-
-    check_batch(check, "applicationNames", request->n_application_names);
-    for (size_t i = 0; i < request->n_application_names; i++)
-        check_application(check, request->application_names[i]);
-}
-
-/* ---- deployment groups */
-
-void validate_create_deployment_group(struct check *check, const void *message)
-{
-    const Codedeploy__CreateDeploymentGroupRequest *request = message;
-
-    check_application(check, request->application_name);
-    check_group_name(check, request->deployment_group_name);
     deployment_group_check(check, request);
-    check_plain_tags(check, request->n_tags, request->tags);
 }
 
-/* Apply validates the group that results from the update. */
-void validate_update_deployment_group(struct check *check, const void *message)
+static void check_new_group_name(struct check *check, const char *name)
 {
-    const Codedeploy__UpdateDeploymentGroupRequest *request = message;
-
-    check_application(check, request->application_name);
-    check_group_name(check, request->current_deployment_group_name);
-    if (request->new_deployment_group_name)
-        check_group_name(check, request->new_deployment_group_name);
-}
-
-void validate_get_deployment_group(struct check *check, const void *message)
-{
-    const Codedeploy__GetDeploymentGroupRequest *request = message;
-
-    check_application(check, request->application_name);
-    check_group_name(check, request->deployment_group_name);
-}
-
-void validate_delete_deployment_group(struct check *check, const void *message)
-{
-    const Codedeploy__DeleteDeploymentGroupRequest *request = message;
-
-    check_application(check, request->application_name);
-    check_group_name(check, request->deployment_group_name);
-}
-
-void validate_batch_get_deployment_groups(struct check *check, const void *message)
-{
-    const Codedeploy__BatchGetDeploymentGroupsRequest *request = message;
-
-    check_application(check, request->application_name);
-    check_batch(check, "deploymentGroupNames", request->n_deployment_group_names);
-    for (size_t i = 0; i < request->n_deployment_group_names; i++)
-        check_group_name(check, request->deployment_group_names[i]);
+    if (name)
+        check_group_name(check, name);
 }
 
 /* ---- CreateDeployment */
@@ -195,8 +131,10 @@ static void check_app_spec(struct check *check, const char *text)
     command__app_spec__free_unpacked(spec, NULL);
 }
 
-static void check_revision(struct check *check, const Codedeploy__RevisionLocation *revision)
+static void check_revision(struct check *check, const void *message)
 {
+    const Codedeploy__CreateDeploymentRequest *request = message;
+    const Codedeploy__RevisionLocation *revision = request->revision;
     const Codedeploy__AppSpecContent *text = revision ? revision->app_spec_content : NULL;
 
     if (revision && revision->revision_type && *revision->revision_type &&
@@ -215,52 +153,11 @@ static void check_revision(struct check *check, const Codedeploy__RevisionLocati
     check_app_spec(check, text->content);
 }
 
-void validate_create_deployment(struct check *check, const void *message)
+/* ---- reads */
+
+/* Both names are optional, but a group needs its application. */
+static void check_deployments_filter(struct check *check, const void *message)
 {
-    const Codedeploy__CreateDeploymentRequest *request = message;
-
-    check_application(check, request->application_name);
-    check_group_name(check, request->deployment_group_name);
-    check_length(check, "description", request->description, LIMIT_CODE_DESCRIPTION_CHARS);
-    check_revision(check, request->revision);
-}
-
-/* ---- existing deployments */
-
-void validate_stop_deployment(struct check *check, const void *message)
-{
-    check_deployment_id(check, ((const Codedeploy__StopDeploymentRequest *)message)->deployment_id);
-}
-
-void validate_continue_deployment(struct check *check, const void *message)
-{
-    const Codedeploy__ContinueDeploymentRequest *request = message;
-
-    check_deployment_id(check, request->deployment_id);
-    if (request->deployment_wait_type && !text_is(request->deployment_wait_type, "READY_WAIT") &&
-        !text_is(request->deployment_wait_type, "TERMINATION_WAIT"))
-        check_valid(check, "deploymentWaitType has the invalid value '" QUOTED "'.",
-                    request->deployment_wait_type);
-}
-
-void validate_get_deployment(struct check *check, const void *message)
-{
-    check_deployment_id(check, ((const Codedeploy__GetDeploymentRequest *)message)->deployment_id);
-}
-
-void validate_batch_get_deployments(struct check *check, const void *message)
-{
-    const Codedeploy__BatchGetDeploymentsRequest *request = message;
-
-    check_batch(check, "deploymentIds", request->n_deployment_ids);
-    for (size_t i = 0; i < request->n_deployment_ids; i++)
-        check_deployment_id(check, request->deployment_ids[i]);
-}
-
-void validate_list_deployments(struct check *check, const void *message)
-{
-    static const char *const statuses[] = {"Created",   "Queued", "InProgress", "Baking",
-                                           "Succeeded", "Failed", "Stopped",    "Ready"};
     const Codedeploy__ListDeploymentsRequest *request = message;
 
     if (request->application_name)
@@ -269,68 +166,50 @@ void validate_list_deployments(struct check *check, const void *message)
         check_group_name(check, request->deployment_group_name);
     if (request->deployment_group_name && !request->application_name)
         check_application(check, NULL);
-    for (size_t i = 0; i < request->n_include_only_statuses; i++) {
-        size_t at = 0;
-
-        while (at < sizeof statuses / sizeof *statuses &&
-               strcmp(request->include_only_statuses[i], statuses[at]) != 0)
-            at++;
-        if (at == sizeof statuses / sizeof *statuses)
-            check_valid(check, "includeOnlyStatuses has the invalid value '" QUOTED "'.",
-                        request->include_only_statuses[i]);
-    }
 }
 
-void validate_get_deployment_config(struct check *check, const void *message)
+static void check_configuration_name(struct check *check, const char *name)
 {
-    const Codedeploy__GetDeploymentConfigRequest *request = message;
-
-    if (!request->deployment_config_name || !*request->deployment_config_name)
+    if (!name || !*name)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_CONFIG_NOT_FOUND,
                      "deploymentConfigName is missing.");
 }
 
-void validate_get_deployment_target(struct check *check, const void *message)
+static void check_target_id(struct check *check, const char *id)
 {
-    const Codedeploy__GetDeploymentTargetRequest *request = message;
-
-    check_deployment_id(check, request->deployment_id);
-    if (!request->target_id || !*request->target_id)
+    if (!id || !*id)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_TARGET_NOT_FOUND, "targetId is missing.");
 }
 
-void validate_list_deployment_targets(struct check *check, const void *message)
-{
-    check_deployment_id(check,
-                        ((const Codedeploy__ListDeploymentTargetsRequest *)message)->deployment_id);
-}
+const struct field_rule code_deploy_rules[] = {
+    {"application_name", .except = "ListDeployments", .text = check_application},
+    {"new_application_name", .text = check_application},
+    {"compute_platform", .text = check_platform},
+    {"deployment_group_name", .except = "ListDeployments", .text = check_group_name},
+    {"current_deployment_group_name", .text = check_group_name},
+    {"new_deployment_group_name", .text = check_new_group_name},
+    {.only = "CreateDeploymentGroup", .check = check_new_group},
+    {"resource_arn", .text = check_arn},
+    {"tags", .tags = true},
 
-void validate_batch_get_deployment_targets(struct check *check, const void *message)
-{
-    const Codedeploy__BatchGetDeploymentTargetsRequest *request = message;
+    {"description", .max = LIMIT_CODE_DESCRIPTION_CHARS},
+    {.only = "CreateDeployment", .check = check_revision},
+    {"deployment_id", .text = check_deployment_id},
+    {"deployment_wait_type", .choices = CHOICES("READY_WAIT", "TERMINATION_WAIT"),
+     .error = "deploymentWaitType has the invalid value '{value}'."},
+    {.only = "ListDeployments", .check = check_deployments_filter},
+    {"include_only_statuses",
+     .choices = CHOICES("Created", "Queued", "InProgress", "Baking", "Succeeded", "Failed",
+                        "Stopped", "Ready"),
+     .error = "includeOnlyStatuses has the invalid value '{value}'."},
+    {"deployment_config_name", .only = "GetDeploymentConfig", .text = check_configuration_name},
+    {"target_id", .text = check_target_id},
 
-    check_deployment_id(check, request->deployment_id);
-    if (request->n_target_ids > LIMIT_CODE_BATCH)
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                     "targetIds can have at most %u items.", LIMIT_CODE_BATCH);
-}
-
-/* ---- tags */
-
-void validate_tag_code_resource(struct check *check, const void *message)
-{
-    const Codedeploy__TagResourceRequest *request = message;
-
-    check_arn(check, request->resource_arn);
-    check_plain_tags(check, request->n_tags, request->tags);
-}
-
-void validate_untag_code_resource(struct check *check, const void *message)
-{
-    check_arn(check, ((const Codedeploy__UntagResourceRequest *)message)->resource_arn);
-}
-
-void validate_list_tags_of_code_resource(struct check *check, const void *message)
-{
-    check_arn(check, ((const Codedeploy__ListTagsForResourceRequest *)message)->resource_arn);
-}
+    {.only = "BatchGetApplications BatchGetDeploymentGroups BatchGetDeployments "
+             "BatchGetDeploymentTargets",
+     .check = check_batch},
+    {"application_names", .text = check_application},
+    {"deployment_group_names", .text = check_group_name},
+    {"deployment_ids", .text = check_deployment_id},
+    {0},
+};
