@@ -39,20 +39,17 @@ static void tear_down(void)
     fis_world_close();
 }
 
-static int save_injection(void *context, const Impair__Injection *found)
-{
-    (void)context;
-    injection = (Impair__Injection *)message_copy(&found->base);
-    return 1;
-}
-
 static const Impair__Injection *load_injection(void)
 {
     scope(txn_abort) struct txn *txn = NULL;
+    struct scan scan;
 
     injection_free(steal(injection));
     ck_assert_int_eq(env_read(world.env, &txn), 0);
-    ck_assert_int_eq(table_injections(txn, save_injection, NULL), 0);
+    scan = scan_all(txn, &injection_table);
+    if (scan_next(&scan, &injection))
+        injection = scan_take(&scan);
+    ck_assert_int_eq(scan.error, 0);
     return injection;
 }
 

@@ -1,10 +1,8 @@
 #include "server/api/events/tables.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "server/api/operation.h"
 #include "server/api/state/deletions.h"
 
 /* ---- keys */
@@ -167,56 +165,4 @@ int table_api_destination_by_arn(struct txn *txn, const char *arn, State__ApiDes
         return r < 0 ? err_up(r) : TABLE_ABSENT;
     *out = steal(record);
     return 0;
-}
-
-/* ---- for server/api/fis */
-
-static void name_key(struct key *key, const char *name)
-{
-    key->len = 0;
-    key_add_text(key, name);
-}
-
-int table_del_named(struct txn *txn, enum table table, const char *name)
-{
-    struct key key;
-
-    name_key(&key, name);
-    return err_up(record_drop(txn, table, &key));
-}
-
-struct named_walk {
-    const ProtobufCMessageDescriptor *type;
-    each_named *each;
-    void *context;
-};
-
-static int each_name(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    const struct named_walk *walk = context;
-    scope(message_free) ProtobufCMessage *record = NULL;
-    char name[(2 * EVENTS_NAME_CHARS + 1) + 1] = "";
-    int r = key.len < sizeof name ? record_unpack(value, walk->type, &record) : err_new(-EUCLEAN);
-
-    (void)txn;
-    if (r < 0)
-        return err_up(r);
-    memcpy(name, key.base, key.len);
-    return walk->each(walk->context, name, record);
-}
-
-int table_named(struct txn *txn, enum table table, const char *prefix, const char *after,
-                each_named *each, void *context)
-{
-    struct named_walk walk = {record_type(table), each, context};
-    size_t len = strlen(prefix);
-    bool resumes = *after && strncmp(after, prefix, len) == 0;
-    struct key from;
-
-    if (len > (2 * EVENTS_NAME_CHARS + 1) || strlen(after) > (2 * EVENTS_NAME_CHARS + 1))
-        return 0;
-    name_key(&from, resumes ? after : prefix);
-    if (resumes)
-        key_add_byte(&from, 0); /* The smallest key greater than `after`. */
-    return err_up(record_walk(txn, table, &from, len, each_name, &walk));
 }

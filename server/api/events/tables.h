@@ -56,12 +56,3 @@ static inline struct scan scan_invocations(struct txn *txn, uint64_t target_seq)
 {
     return scan_prefix(txn, &invocation_table, key_number(target_seq));
 }
-
-/* ---- for server/api/fis */
-
-typedef int each_named(void *context, const char *key, const void *record);
-
-/* Walk a table keyed by name, over the keys that start with `prefix` and sort after `after`. */
-int table_named(struct txn *txn, enum table table, const char *prefix, const char *after,
-                each_named *each, void *context);
-int table_del_named(struct txn *txn, enum table table, const char *name);

@@ -51,7 +51,7 @@ int access_update_template(struct access *access)
     int r = access_template(access);
 
     if (r == 0 && !role)
-        r = table_template(access->txn, request->id, &template);
+        r = table_get(access->txn, &experiment_template_table, key_text(request->id), &template);
     if (r < 0)
         return err_up(r);
     if (template)

@@ -47,6 +47,10 @@ int experiment_start(struct apply *a, const Command__ChangeExperiments *body);
 int experiment_stop(struct apply *a, const char *id);
 int lever_update(struct apply *a, const Fis__UpdateSafetyLeverStateRequest *request);
 
+/* Record that a request set this worker's status, even to the same value. An action that drains
+ * workers reactivates them when it ends, but only if nobody else has set their status since. */
+int experiments_on_worker_status(struct apply *a, uint64_t worker_seq);
+
 /* Collect the permissions that an operation needs (access.h). */
 access_collector access_create_template;
 access_collector access_update_template;

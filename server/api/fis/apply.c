@@ -23,7 +23,7 @@ static int set_template_response(struct apply *a, const Experiment__Template *re
 
 static int find_template(struct apply *a, const char *id, Experiment__Template **out)
 {
-    int r = table_template(a->txn, id, out);
+    int r = table_get(a->txn, &experiment_template_table, key_text(id), out);
 
     return r > 0 ? refuse(a, RESOURCE_NOT_FOUND, TEMPLATE_ABSENT, text_or(id, "")) : err_up(r);
 }
@@ -55,7 +55,7 @@ static int store_template(struct apply *a, Experiment__Template *record)
     check_template(&check, record->shown);
     r = refuse_checked(a, &check);
     if (r == 0)
-        r = table_put_template(a->txn, record);
+        r = table_put(a->txn, &experiment_template_table, record);
     return r != 0 ? out_up(r) : err_up(set_template_response(a, record));
 }
 
@@ -66,7 +66,7 @@ static int create_template(struct apply *a, const Command__ChangeExperiments *bo
     scope(template_record_free) Experiment__Template *record = NULL;
     char id[FIS_ID_CHARS + 1];
     size_t count;
-    int r = creation_find_repeated(a, TABLE_EXPERIMENT_TEMPLATE, request->client_token,
+    int r = creation_find_repeated(a, &experiment_template_table, request->client_token,
                                    body->digest, &repeated);
 
     if (r == 0)
@@ -146,7 +146,7 @@ static int delete_template(struct apply *a, const char *id)
     int r = find_template(a, id, &record);
 
     if (r == 0)
-        r = table_del_named(a->txn, TABLE_EXPERIMENT_TEMPLATE, id);
+        r = table_del(a->txn, &experiment_template_table, record);
     return r != 0 ? out_up(r) : err_up(set_template_response(a, record));
 }
 
@@ -186,8 +186,8 @@ static int change_tags(struct apply *a, const char *arn, Ecs__MapEntry *const *a
     r = refuse_checked(a, &check);
     if (r != 0)
         return out_up(r);
-    return err_up(tagged.template ? table_put_template(a->txn, tagged.template)
-                                  : table_put_experiment(a->txn, tagged.experiment));
+    return err_up(tagged.template ? table_put(a->txn, &experiment_template_table, tagged.template)
+                                  : table_put(a->txn, &experiment_table, tagged.experiment));
 }
 
 int apply_change_experiments(struct apply *a, const void *message)

@@ -1,6 +1,4 @@
 /* Applies StartExperiment, StopExperiment and changes to the safety lever. */
-#include <stdio.h>
-
 #include "server/api/fis/api.h"
 #include "server/api/fis/creation.h"
 #include "server/api/fis/run/rights.h"
@@ -67,7 +65,8 @@ static int create_run(struct apply *a, const Command__ChangeExperiments *body, s
     const Fis__StartExperimentRequest *request = body->start_experiment;
     scope(template_record_free) Experiment__Template *template = NULL;
     char id[FIS_ID_CHARS + 1];
-    int r = table_template(a->txn, request->experiment_template_id, &template);
+    int r = table_get(a->txn, &experiment_template_table, key_text(request->experiment_template_id),
+                      &template);
 
     if (r != 0)
         return r < 0 ? err_up(r)
@@ -109,23 +108,19 @@ static int check_start(const struct run *run)
     return 0;
 }
 
-static int find_first_ended(void *context, const char *id, const void *record)
-{
-    if (!status_is_final(((const Experiment__Experiment *)record)->shown->state->status))
-        return WALK_CONTINUE;
-    snprintf(context, FIS_ID_CHARS + 1, "%s", id);
-    return WALK_STOP;
-}
-
 static int evict_oldest(struct apply *a)
 {
-    char oldest[FIS_ID_CHARS + 1] = "";
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &experiment_table);
+    Experiment__Experiment *record;
     size_t count;
     int r = txn_count(a->txn, TABLE_EXPERIMENT, &count);
 
-    if (r == 0 && count >= FIS_RETAINED)
-        r = table_named(a->txn, TABLE_EXPERIMENT, "", "", find_first_ended, oldest);
-    return err_up(r == 0 && *oldest ? table_del_experiment(a->txn, oldest) : r);
+    if (r < 0 || count < FIS_RETAINED)
+        return err_up(r);
+    while (scan_next(&scan, &record))
+        if (status_is_final(record->shown->state->status))
+            return err_up(experiment_delete(a->txn, record->shown->id));
+    return err_up(scan.error);
 }
 
 static int cancel_if_engaged(struct run *run)
@@ -151,7 +146,7 @@ int experiment_start(struct apply *a, const Command__ChangeExperiments *body)
     validate_start_experiment(&check, body->start_experiment);
     r = refuse_checked(a, &check);
     if (r == 0)
-        r = creation_find_repeated(a, TABLE_EXPERIMENT, body->start_experiment->client_token,
+        r = creation_find_repeated(a, &experiment_table, body->start_experiment->client_token,
                                    body->digest, &repeated);
     if (r == 0 && repeated)
         return err_up(set_experiment_response(a, (const Experiment__Experiment *)repeated));
@@ -215,7 +210,7 @@ int lever_update(struct apply *a, const Fis__UpdateSafetyLeverStateRequest *requ
     if (r == 0)
         r = apply_settings(a, &settings);
     if (r == 0)
-        r = table_put_safety_lever(a->txn, request->state);
+        r = table_put_at(a->txn, &safety_lever_table, key_text(LEVER_ID), request->state);
     if (r == 0 && text_same(request->state->status, LEVER_ENGAGED))
         r = runs_each(a, stop_for_lever, request->state->reason);
     if (r != 0)

@@ -1,5 +1,7 @@
 #include "server/api/fis/creation.h"
 
+#include "server/api/kit/fields.h"
+
 int refuse_checked(struct apply *a, struct check *check)
 {
     scope(message_free) ProtobufCMessage *problem = (ProtobufCMessage *)check->problem;
@@ -7,38 +9,23 @@ int refuse_checked(struct apply *a, struct check *check)
     return problem ? refuse(a, INVALID_PARAMETER, "%s", steal(check->problem)->text) : 0;
 }
 
-struct token_search {
-    const char *token;
-    ProtobufCBinaryData digest;
-    ProtobufCMessage *found;
-    bool differs;
-};
-
-static int compare_token(void *context, const char *id, const void *record)
-{
-    const Experiment__Template *template = record;
-    const Experiment__Experiment *experiment = record;
-    bool is_template = fis_id_is_valid(id, TEMPLATE_PREFIX);
-    struct token_search *search = context;
-
-    if (!text_same(search->token, is_template ? template->client_token : experiment->client_token))
-        return WALK_CONTINUE;
-    search->differs =
-        !digest_equal(search->digest, is_template ? template->digest : experiment->digest);
-    search->found = search->differs ? NULL : message_copy(record);
-    return WALK_STOP;
-}
-
-int creation_find_repeated(struct apply *a, enum table table, const char *token,
+int creation_find_repeated(struct apply *a, const struct record_table *table, const char *token,
                            ProtobufCBinaryData digest, ProtobufCMessage **out)
 {
-    struct token_search search = {.token = token, .digest = digest};
-    int r = text_or(token, NULL) ? table_named(a->txn, table, "", "", compare_token, &search) : 0;
+    scope(scan_fini) struct scan scan = scan_all(a->txn, table);
+    ProtobufCMessage *record;
 
-    if (search.differs)
-        return refuse(a, CONFLICT, "This clientToken was used for another request.");
-    *out = search.found;
-    return err_up(r);
+    while (text_or(token, NULL) && scan_next(&scan, &record)) {
+        if (!text_same(token, field_text(record, "client_token")))
+            continue;
+        if (!digest_equal(digest, table == &experiment_table
+                                      ? ((Experiment__Experiment *)record)->digest
+                                      : ((Experiment__Template *)record)->digest))
+            return refuse(a, CONFLICT, "This clientToken was used for another request.");
+        *out = scan_take(&scan);
+        break;
+    }
+    return err_up(scan.error);
 }
 
 ProtobufCBinaryData digest_copy(ProtobufCBinaryData digest)

@@ -3,7 +3,8 @@
  */
 #pragma once
 
-#include "server/api/fis/tables_write.h"
+#include "server/api/fis/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/validate_check.h"
 
@@ -15,7 +16,7 @@ int refuse_checked(struct apply *a, struct check *check);
 /* Find the record that an earlier request with this client token created, and refuse if that
  * request had different parameters. `token` may be NULL. *out stays NULL if there is no such
  * record. The caller frees *out. */
-int creation_find_repeated(struct apply *a, enum table table, const char *token,
+int creation_find_repeated(struct apply *a, const struct record_table *table, const char *token,
                            ProtobufCBinaryData digest, ProtobufCMessage **out);
 
 /* The caller frees the copy's data. */

@@ -1,5 +1,7 @@
 #include "server/api/fis/api.h"
 #include "server/api/fis/machines/inject.h"
+#include "server/api/fis/machines/injections.h"
+#include "server/api/fis/tables.h"
 
 /* In the Raft log an empty list looks the same as an absent one, so record the difference in a
  * flag. */
@@ -98,15 +100,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_REPORT_IMPAIRMENT, apply_report_impairment},
 };
 
-static const struct record_row records[] = {
-    {TABLE_EXPERIMENT_TEMPLATE, &experiment__template__descriptor},
-    {TABLE_EXPERIMENT, &experiment__experiment__descriptor},
-    {TABLE_EXPERIMENT_TARGETS, &experiment__targets__descriptor},
-    {TABLE_EXPERIMENT_RUN, &experiment__run__descriptor},
-    {TABLE_SAFETY_LEVER, &fis__safety_lever_state__descriptor},
-    {TABLE_INJECTION, &impair__injection__descriptor},
-};
-
 const struct api_definition fis_api = {
     .service = "fis",
     .protocol = API_REST,
@@ -116,7 +109,8 @@ const struct api_definition fis_api = {
     API_ROWS(errors, error_count),
     API_ROWS(statuses, status_count),
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&experiment_template_table, &experiment_table, &experiment_targets_table,
+               &experiment_run_table, &safety_lever_table, &injection_table),
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
     .bad_token = "NextToken is not valid for this listing.",
     .readable = true,

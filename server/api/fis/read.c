@@ -21,7 +21,7 @@ int render_get_template(struct render *render)
     const Fis__GetExperimentTemplateRequest *request = render->request;
     Fis__GetExperimentTemplateResponse *response = render->response;
     scope(template_record_free) Experiment__Template *record = NULL;
-    int r = table_template(render->txn, request->id, &record);
+    int r = table_get(render->txn, &experiment_template_table, key_text(request->id), &record);
 
     if (r != 0)
         return r < 0 ? err_up(r) : refuse_absent(render, TEMPLATE_ABSENT, request->id);
@@ -63,7 +63,7 @@ int render_list_templates(struct render *render)
 
 static int find_experiment(struct render *render, const char *id, Experiment__Experiment **out)
 {
-    int r = table_experiment(render->txn, id, out);
+    int r = table_get(render->txn, &experiment_table, key_text(id), out);
 
     return r > 0 ? refuse_absent(render, EXPERIMENT_ABSENT, id) : err_up(r);
 }
@@ -128,7 +128,8 @@ int render_list_resolved_targets(struct render *render)
     if (page_seq(request->experiment_id, text_or(request->next_token, NULL), &at) != 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "nextToken is not valid for this listing.");
-    r = table_experiment_targets(render->txn, request->experiment_id, &targets);
+    r = table_get(render->txn, &experiment_targets_table, key_text(request->experiment_id),
+                  &targets);
     for (; r == 0 && at < targets->n_resolved && !response->next_token; at++) {
         if (name && !text_same(name, targets->resolved[at]->target_name))
             continue;

@@ -1,12 +1,12 @@
 /*
- * Typed reads of the tables of templates and experiments. The conventions are in state/tables.h.
- * table_named() walks the records, oldest first.
+ * The tables of templates and experiments. Records are keyed by id, so scans give the oldest first.
  */
 #pragma once
 
 #include "proto/experiment.pb-c.h"
-#include "server/api/events/tables.h"
 #include "server/api/fis/names.h"
+#include "server/api/kit/table.h"
+#include "server/api/render.h"
 
 #define FIS_RECORD(Type, type, name)                                                               \
     static inline void name##_free(Type *record)                                                   \
@@ -21,13 +21,8 @@ FIS_RECORD(Experiment__Targets, experiment__targets, targets_record);
 FIS_RECORD(Experiment__Run, experiment__run, run_record);
 FIS_RECORD(Fis__SafetyLeverState, fis__safety_lever_state, lever_record);
 
-extern const struct record_table experiment_template_table, experiment_table;
-
-/* These also return TABLE_ABSENT for an invalid or NULL id. */
-int table_template(struct txn *txn, const char *id, Experiment__Template **out);
-int table_experiment(struct txn *txn, const char *id, Experiment__Experiment **out);
-int table_experiment_targets(struct txn *txn, const char *id, Experiment__Targets **out);
-int table_experiment_run(struct txn *txn, const char *id, Experiment__Run **out);
+extern const struct record_table experiment_template_table, experiment_table, experiment_run_table;
+extern const struct record_table experiment_targets_table, safety_lever_table;
 
 /* The lever is always found. */
 int table_safety_lever(struct txn *txn, Fis__SafetyLeverState **out);

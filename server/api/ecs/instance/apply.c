@@ -9,7 +9,7 @@
 #include "server/api/ecs/instance/search.h"
 #include "server/api/ecs/instance/status.h"
 #include "server/api/elbv2/task_targets.h"
-#include "server/api/fis/run/drains.h"
+#include "server/api/fis/api.h"
 
 #define DRAINING STATE__WORKER_STATUS__WORKER_DRAINING
 #define INACTIVE STATE__WORKER_STATUS__WORKER_INACTIVE

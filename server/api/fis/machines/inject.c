@@ -1,50 +1,33 @@
 #include "server/api/fis/machines/inject.h"
 
 #include "server/api/fis/machines/injections.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/apply_internal.h"
-#include "storage/record.h"
 
 enum { SEQ_SHIFT = 8 }; /* A command starts fewer than 256 actions. */
-
-static int put(struct txn *txn, const Impair__Injection *injection)
-{
-    struct key key;
-
-    key_seq(&key, injection->seq);
-    return err_up(record_put(txn, TABLE_INJECTION, &key, &injection->base));
-}
-
-static int bump_seq(void *context, const Impair__Injection *other)
-{
-    Impair__Injection *injection = context;
-
-    if (injection->seq <= other->seq)
-        injection->seq = other->seq + 1;
-    return 0;
-}
 
 /* The seq is derived from the Raft log index, so machines never confuse a new injection with a past
  * one. */
 int injection_add(struct apply *a, Impair__Injection *injection)
 {
-    int r;
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &injection_table);
+    Impair__Injection *newest;
 
     injection->seq = a->index << SEQ_SHIFT;
     injection->began_ms = a->now_ms;
-    r = table_injections(a->txn, bump_seq, injection);
-    return err_up(r < 0 ? r : put(a->txn, injection));
+    scan.reverse = true;
+    if (scan_next(&scan, &newest) && injection->seq <= newest->seq)
+        injection->seq = newest->seq + 1;
+    return err_up(scan.error < 0 ? scan.error : table_put(a->txn, &injection_table, injection));
 }
 
 int injection_end(struct apply *a, uint64_t seq)
 {
-    scope(injection_free) Impair__Injection *injection = NULL;
-    struct key key;
-    int r = table_injection(a->txn, seq, &injection);
+    int r = table_has(a->txn, &injection_table, key_number(seq));
 
-    if (r != 0)
-        return r < 0 ? err_up(r) : 0;
-    key_seq(&key, seq);
-    return err_up(record_drop(a->txn, TABLE_INJECTION, &key));
+    if (r == 0)
+        r = table_del_at(a->txn, &injection_table, key_number(seq));
+    return r < 0 ? err_up(r) : 0;
 }
 
 /* ---- reports */
@@ -65,7 +48,7 @@ static int record_outcome(struct apply *a, const Impair__Report *report,
                           const Impair__Outcome *outcome)
 {
     scope(injection_free) Impair__Injection *injection = NULL;
-    int r = table_injection(a->txn, outcome->injection_seq, &injection);
+    int r = table_get(a->txn, &injection_table, key_number(outcome->injection_seq), &injection);
     Impair__Part *part = r == 0 ? injection_part_changed(injection, report, outcome) : NULL;
 
     if (!part)
@@ -73,7 +56,7 @@ static int record_outcome(struct apply *a, const Impair__Report *report,
     part->progress = *outcome->problem ? IMPAIR__PROGRESS__FAILED : IMPAIR__PROGRESS__BEGUN;
     text_set(&part->problem, outcome->problem);
     text_cut(part->problem, TEXT_REASON_BYTES);
-    return err_up(put(a->txn, injection));
+    return err_up(table_put(a->txn, &injection_table, injection));
 }
 
 int apply_report_impairment(struct apply *a, const void *message)

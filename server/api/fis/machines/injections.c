@@ -2,47 +2,10 @@
 
 #include <string.h>
 
-#include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "server/api/state/tables.h"
-#include "storage/record.h"
 
-/* ---- the table */
-
-int table_injection(struct txn *txn, uint64_t seq, Impair__Injection **out)
-{
-    struct key key;
-    int r;
-
-    key_seq(&key, seq);
-    r = record_get(txn, TABLE_INJECTION, &key, &impair__injection__descriptor, out);
-    return r > 0 ? TABLE_ABSENT : err_up(r);
-}
-
-struct walk {
-    int (*each)(void *context, const Impair__Injection *injection);
-    void *context;
-};
-
-static int each_record(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    const struct walk *walk = context;
-    scope(injection_free) Impair__Injection *injection = NULL;
-    int r = record_unpack(value, &impair__injection__descriptor, &injection);
-
-    (void)txn, (void)key;
-    return r < 0 ? err_up(r) : walk->each(walk->context, injection);
-}
-
-int table_injections(struct txn *txn,
-                     int (*each)(void *context, const Impair__Injection *injection), void *context)
-{
-    struct walk walk = {each, context};
-
-    return err_up(record_walk(txn, TABLE_INJECTION, &(struct key){0}, 0, each_record, &walk));
-}
-
-/* ---- progress */
+const struct record_table injection_table = {TABLE_INJECTION, &impair__injection__descriptor,
+                                             .key = {"seq"}};
 
 /* Return the first part with this progress. Managers' parts come first. */
 static const Impair__Part *first_with(const Impair__Injection *injection, Impair__Progress progress)

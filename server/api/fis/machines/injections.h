@@ -12,7 +12,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/impair.pb-c.h"
-#include "storage/env/env.h"
+#include "server/api/kit/table.h"
 
 enum { INJECTION_BEGIN_MS = 15000 }; /* A part that has not started by then has failed. */
 
@@ -23,13 +23,7 @@ static inline void injection_free(Impair__Injection *injection)
 
 SCOPED(Impair__Injection *, injection_free);
 
-/* Read an injection, or return TABLE_ABSENT. The caller frees *out. */
-int table_injection(struct txn *txn, uint64_t seq, Impair__Injection **out);
-
-/* Walk the injections, oldest first. `each` borrows the record, and returns the same values as
- * other walk callbacks. */
-int table_injections(struct txn *txn,
-                     int (*each)(void *context, const Impair__Injection *injection), void *context);
+extern const struct record_table injection_table; /* Scans give the oldest first. */
 
 /* Return whether all parts have started and the duration is over. If a part has failed, set
  * *out_error to a message that the caller frees. */

@@ -5,7 +5,7 @@
 #include "server/api/fis/run/experiment_log.h"
 #include "server/api/fis/run/rights.h"
 #include "server/api/fis/run/stop_conditions.h"
-#include "server/api/fis/tables_write.h"
+#include "server/api/kit/tables_write.h"
 
 #define DAY_MS UINT64_C(86400000)
 
@@ -49,7 +49,8 @@ static int begin(struct run *run)
     r = stop_conditions_log(run);
     if (r == 0 && plan->targets) {
         experiment_log_targets(run, plan->targets);
-        r = table_put_experiment_targets(run->a->txn, run->shown->id, plan->targets);
+        r = table_put_at(run->a->txn, &experiment_targets_table, key_text(run->shown->id),
+                         plan->targets);
     }
     if (r < 0)
         return err_up(r);
@@ -240,7 +241,7 @@ int experiment_advance(struct apply *a, const Command__AdvanceExperiment *comman
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     if (experiment_has_expired(run.shown, a->now_ms))
-        return err_up(table_del_experiment(a->txn, command->id));
+        return err_up(experiment_delete(a->txn, command->id));
     if (!run.state)
         return 0;
     experiment_log_trim(&run, command->delivered);

@@ -13,7 +13,6 @@ struct ids {
 };
 
 struct impact {
-    const char *id;
     struct ids tasks, workers, managers;
 };
 
@@ -61,21 +60,19 @@ static void impact_add(struct impact *impact, const Experiment__Run *run)
     }
 }
 
-static int add_other(void *context, const char *id, const void *record)
-{
-    if (strcmp(id, ((const struct impact *)context)->id) != 0)
-        impact_add(context, record);
-    return WALK_CONTINUE;
-}
-
 static int impact_read(const struct run *run, struct impact *out)
 {
-    out->id = run->shown->id;
+    scope(scan_fini) struct scan scan = scan_all(run->a->txn, &experiment_run_table);
+    Experiment__Run *other;
+
     impact_add(out, run->state);
     out->tasks.own = out->tasks.count;
     out->workers.own = out->workers.count;
     out->managers.own = out->managers.count;
-    return err_up(table_named(run->a->txn, TABLE_EXPERIMENT_RUN, "", "", add_other, out));
+    while (scan_next(&scan, &other))
+        if (strcmp(other->id, run->shown->id) != 0)
+            impact_add(out, other);
+    return err_up(scan.error);
 }
 
 static void aims_fini_scoped(struct impact *impact)

@@ -4,7 +4,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/ecs/instance/status.h"
-#include "server/api/fis/run/drains.h"
+#include "server/api/fis/api.h"
 #include "server/api/fis/run/experiment_log.h"
 
 #define ACTIVE   STATE__WORKER_STATUS__WORKER_ACTIVE

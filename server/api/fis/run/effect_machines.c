@@ -181,7 +181,7 @@ static int check_injection(struct txn *txn, const Experiment__Step *step, uint64
                            struct progress *out)
 {
     scope(injection_free) Impair__Injection *injection = NULL;
-    int r = table_injection(txn, step->injection_seq, &injection);
+    int r = table_get(txn, &injection_table, key_number(step->injection_seq), &injection);
 
     if (r == 0)
         out->is_done = injection_is_done(injection, now_ms, &out->problem);

@@ -4,17 +4,17 @@
 
 #include "server/api/fis/run/effect.h"
 #include "server/api/fis/run/experiment_log.h"
-#include "server/api/fis/tables_write.h"
+#include "server/api/kit/tables_write.h"
 
 int run_load(struct apply *a, const char *id, struct run *out)
 {
-    int r = table_experiment(a->txn, id, &out->record);
+    int r = table_get(a->txn, &experiment_table, key_text(id), &out->record);
 
     if (r != 0)
         return out_up(r);
     out->a = a;
     out->shown = out->record->shown;
-    r = table_experiment_run(a->txn, id, &out->state);
+    r = table_get(a->txn, &experiment_run_table, key_text(id), &out->state);
     out->is_stored = r == 0;
     return r < 0 ? err_up(r) : 0;
 }
@@ -22,13 +22,29 @@ int run_load(struct apply *a, const char *id, struct run *out)
 int run_save(struct run *run)
 {
     struct txn *txn = run->a->txn;
-    int r = table_put_experiment(txn, run->record);
+    int r = table_put(txn, &experiment_table, run->record);
 
     if (r < 0 || !run->state)
         return err_up(r);
     if (!run->state->has_ended || run->state->n_lines > 0)
-        return err_up(table_put_experiment_run(txn, run->state));
-    return run->is_stored ? err_up(table_del_named(txn, TABLE_EXPERIMENT_RUN, run->state->id)) : 0;
+        return err_up(table_put(txn, &experiment_run_table, run->state));
+    return run->is_stored ? err_up(table_del(txn, &experiment_run_table, run->state)) : 0;
+}
+
+int experiment_delete(struct txn *txn, const char *id)
+{
+    const struct record_table *tables[] = {&experiment_table, &experiment_targets_table,
+                                           &experiment_run_table};
+
+    for (size_t i = 0; i < sizeof tables / sizeof(const struct record_table *); i++) {
+        int r = table_has(txn, tables[i], key_text(id));
+
+        if (r == 0)
+            r = table_del_at(txn, tables[i], key_text(id));
+        if (r < 0)
+            return err_up(r);
+    }
+    return 0;
 }
 
 void run_fini(struct run *run)

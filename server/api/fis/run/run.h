@@ -29,6 +29,9 @@ static inline void run_fini_scoped(struct run *run)
     run_fini(run);
 }
 
+/* Remove an experiment from all tables that contain it. */
+int experiment_delete(struct txn *txn, const char *id);
+
 /* Call `each` for every experiment that has not ended. `each` must save its own changes. */
 int runs_each(struct apply *a, int (*each)(struct run *run, const void *context),
               const void *context);

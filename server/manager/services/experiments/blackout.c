@@ -96,9 +96,9 @@ static const char *refusal_reason(const struct blackout *blackout,
     return "";
 }
 
-static int check_injection(void *context, const Impair__Injection *injection)
+static void check_injection(struct injection_scan *injection_scan,
+                            const Impair__Injection *injection)
 {
-    struct injection_scan *injection_scan = context;
     const struct blackout *blackout = injection_scan->blackout;
 
     for (size_t i = 0; i < injection->n_parts; i++) {
@@ -115,7 +115,6 @@ static int check_injection(void *context, const Impair__Injection *injection)
         else if (injection->seq > blackout->seq && injection_may_proceed(injection))
             start_blackout(injection_scan, injection);
     }
-    return 0;
 }
 
 /* Return whether to scan again. After an early resume, all actions that target this manager fail
@@ -123,11 +122,17 @@ static int check_injection(void *context, const Impair__Injection *injection)
 static bool scan_tables(struct blackout *blackout)
 {
     scope(txn_abort) struct txn *txn = NULL;
+    scope(scan_fini) struct scan scan = {0};
     struct injection_scan injection_scan = {.blackout = blackout};
+    Impair__Injection *injection;
 
     core_status(blackout->config.core, &injection_scan.status);
-    if (read_stale(blackout->config.env, &txn) < 0 ||
-        table_injections(txn, check_injection, &injection_scan) < 0 || injection_scan.needs_rescan)
+    if (read_stale(blackout->config.env, &txn) < 0)
+        return true;
+    scan = scan_all(txn, &injection_table);
+    while (scan_next(&scan, &injection))
+        check_injection(&injection_scan, injection);
+    if (scan.error < 0 || injection_scan.needs_rescan)
         return true;
     blackout->resumed_early = false;
     return false;
@@ -195,9 +200,10 @@ static void answer(struct blackout *blackout, uint64_t sender, const Impair__Vig
     vigil.injection_seq = request->injection_seq;
     vigil.is_answer = true;
     vigil.has_leader = status.leader && status.leader != sender;
-    vigil.is_over = status.applied_index >= request->index &&
-                    read_stale(blackout->config.env, &txn) == 0 &&
-                    table_injection(txn, request->injection_seq, &injection) == TABLE_ABSENT;
+    vigil.is_over =
+        status.applied_index >= request->index && read_stale(blackout->config.env, &txn) == 0 &&
+        table_get(txn, &injection_table, key_number(request->injection_seq), &injection) ==
+            TABLE_ABSENT;
     send_vigil(blackout, sender, &vigil);
 }
 

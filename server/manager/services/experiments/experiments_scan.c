@@ -83,15 +83,13 @@ static int plan_first(struct due_search *due_search, const Fis__Experiment *expe
                                   experiment, seed, out));
 }
 
-static int check_run(void *context, const char *id, const void *stored)
+static int check_run(struct due_search *due_search, const Experiment__Run *run)
 {
-    const Experiment__Run *run = stored;
-    struct due_search *due_search = context;
     scope(experiment_record_free) Experiment__Experiment *record = NULL;
     Command__AdvanceExperiment *command;
     Experiment__Plan *plan = NULL;
     bool is_due = false, is_lost = false;
-    int r = table_experiment(due_search->txn, id, &record);
+    int r = table_get(due_search->txn, &experiment_table, key_text(run->id), &record);
 
     due_search->due->is_busy = true;
     if (r == 0 && run->n_lines > 0)
@@ -101,22 +99,22 @@ static int check_run(void *context, const char *id, const void *stored)
     else if (r == 0 && record->shown->state->status == STATUS(running))
         r = experiment_is_due(due_search->txn, record->shown, run, due_search->wall_ms, &is_due);
     if (r != 0 || !(plan || is_due || is_lost))
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
-    command = command_new(due_search, id);
+        return r < 0 ? err_up(r) : 0;
+    command = command_new(due_search, run->id);
     command->plan = plan;
     command->delivered = is_lost ? run->delivered + run->n_lines : 0;
     ADD(due_search->due, commands, command);
-    return WALK_CONTINUE;
+    return 0;
 }
 
-static int check_oldest(void *context, const char *id, const void *record)
+static int check_oldest(struct due_search *due_search)
 {
-    struct due_search *due_search = context;
+    scope(scan_fini) struct scan scan = scan_all(due_search->txn, &experiment_table);
+    Experiment__Experiment *record;
 
-    if (experiment_has_expired(((const Experiment__Experiment *)record)->shown,
-                               due_search->wall_ms))
-        ADD(due_search->due, commands, command_new(due_search, id));
-    return WALK_STOP;
+    if (scan_next(&scan, &record) && experiment_has_expired(record->shown, due_search->wall_ms))
+        ADD(due_search->due, commands, command_new(due_search, record->shown->id));
+    return err_up(scan.error);
 }
 
 int experiments_scan(struct txn *txn, const struct plan_inputs *world, uint64_t wall_ms,
@@ -124,13 +122,17 @@ int experiments_scan(struct txn *txn, const struct plan_inputs *world, uint64_t 
 {
     scope(settings_record_free) State__Settings *settings = NULL;
     struct due_search due_search = {.txn = txn, .world = world, .wall_ms = wall_ms, .due = out};
+    scope(scan_fini) struct scan runs = scan_all(txn, &experiment_run_table);
+    Experiment__Run *run;
     int r = table_settings(txn, &settings);
 
     due_search.settings = settings;
+    while (r == 0 && scan_next(&runs, &run))
+        r = check_run(&due_search, run);
     if (r == 0)
-        r = table_named(txn, TABLE_EXPERIMENT_RUN, "", "", check_run, &due_search);
+        r = runs.error;
     if (r == 0 && !out->is_busy)
-        r = table_named(txn, TABLE_EXPERIMENT, "", "", check_oldest, &due_search);
+        r = check_oldest(&due_search);
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -39,41 +39,42 @@ struct impair_calls {
 
 /* ---- the table */
 
-struct table_copy {
-    struct impair_calls *calls;
-    size_t at;
-    bool differs;
-};
-
-static int copy_injection(void *context, const Impair__Injection *injection)
-{
-    struct table_copy *table_copy = context;
-    struct impair_calls *calls = table_copy->calls;
-    size_t at = table_copy->at++;
-
-    if (at < calls->count && message_equals(&calls->injections[at]->base, &injection->base))
-        return 0;
-    if (at < calls->count)
-        injection_free(calls->injections[at]);
-    else
-        calls->injections =
-            mem_resize(calls->injections, ++calls->count, sizeof(Impair__Injection *));
-    calls->injections[at] = (Impair__Injection *)message_copy(&injection->base);
-    table_copy->differs = true;
-    return 0;
-}
-
 static void truncate_injections(struct impair_calls *calls, size_t at)
 {
     while (calls->count > at)
         injection_free(calls->injections[--calls->count]);
 }
 
+/* Update the copy of the table, and set *out_differs to whether it changed. */
+static int copy_injections(struct impair_calls *calls, struct txn *txn, bool *out_differs)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &injection_table);
+    Impair__Injection *injection;
+    bool differs = false;
+    size_t at = 0;
+
+    for (; scan_next(&scan, &injection); at++) {
+        if (at < calls->count && message_equals(&calls->injections[at]->base, &injection->base))
+            continue;
+        if (at < calls->count)
+            injection_free(calls->injections[at]);
+        else
+            calls->injections =
+                mem_resize(calls->injections, ++calls->count, sizeof(Impair__Injection *));
+        calls->injections[at] = scan_take(&scan);
+        differs = true;
+    }
+    if (scan.error < 0)
+        return err_up(scan.error);
+    *out_differs = differs || at < calls->count;
+    truncate_injections(calls, at);
+    return 0;
+}
+
 /* Return NULL, or the reason why this manager cannot respond now. */
 static const char *refresh(struct impair_calls *calls, bool *out_differs)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    struct table_copy table_copy = {.calls = calls};
     struct core_status status;
 
     core_status(calls->core, &status);
@@ -82,10 +83,8 @@ static const char *refresh(struct impair_calls *calls, bool *out_differs)
         return "this manager knows no leader";
     if (status.applied_index == calls->index)
         return NULL;
-    if (read_stale(calls->env, &txn) < 0 || table_injections(txn, copy_injection, &table_copy) < 0)
+    if (read_stale(calls->env, &txn) < 0 || copy_injections(calls, txn, out_differs) < 0)
         return "the injections cannot be read";
-    *out_differs = table_copy.differs || table_copy.at < calls->count;
-    truncate_injections(calls, table_copy.at);
     calls->index = status.applied_index;
     return NULL;
 }
