@@ -1,7 +1,7 @@
 /* Tests that a resource with many records disappears at once, while each command removes only a
  * bounded number of the records. The tables are checked after every command, and they alone track
  * the remaining work. */
-#include "server/api/ecr/tables_write.h"
+#include "server/api/ecr/tables.h"
 #include "server/api/events/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/manager/services/events/timers.h"
@@ -51,7 +51,8 @@ static void create_repository(const char *name, int records)
     for (int i = 2; i < records; i++) {
         scope(text_free) char *reference = mem_format("t%d", i);
 
-        ck_assert_int_eq(table_put_repository_image(w.txn, name, reference, &tag), 0);
+        ck_assert_int_eq(
+            table_put_at(w.txn, &repository_image_table, key_texts(name, reference), &tag), 0);
     }
 }
 

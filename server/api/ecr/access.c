@@ -12,7 +12,7 @@ int access_repository_action(struct access *access, const char *action, const ch
     scope(repository_record_free) State__Repository *record = NULL;
     struct access_need *need =
         access_action(access, action, access_arn(access, "ecr", "repository/%s", name));
-    int r = table_repository(access->txn, name, &record);
+    int r = table_get(access->txn, &repository_table, key_text(name), &record);
 
     if (r == 0)
         ACCESS_TAGS(access, need, record);

@@ -3,22 +3,14 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition registry_api;
 
-/* Request validators (validate_check.h). */
-validate_operation validate_get_authorization_token;
-validate_operation validate_create_repository;
-validate_operation validate_delete_repository;
-validate_operation validate_describe_repositories;
-validate_operation validate_put_image_tag_mutability;
-validate_operation validate_tag_repository;
-validate_operation validate_untag_repository;
-validate_operation validate_list_tags_of_repository;
-validate_operation validate_record_image;
-validate_operation validate_list_images;
-validate_operation validate_describe_images;
+/* Request validation rules (kit/rules.h). */
+extern const struct field_rule repository_rules[];
+validate_operation validate_record_image; /* RecordImage is an operation of the operator. */
 
 /* Renderers: fill the response from the tables (render.h). */
 int render_get_authorization_token(struct render *render);

@@ -2,11 +2,14 @@
  * responses. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/limits/registry.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecr/describe.h"
 #include "server/api/ecr/names.h"
-#include "server/api/ecr/tables_write.h"
+#include "server/api/ecr/tables.h"
+#include "server/api/kit/resource.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
 #include "server/api/state/deletions.h"
 #include "server/api/state/quota.h"
@@ -23,8 +26,9 @@ static int find(struct apply *a, const char *registry_id, const char *name, Stat
     int r = apply_settings(a, &settings);
 
     if (r == 0)
-        r = registry_is_own(settings, registry_id) ? table_repository(a->txn, name, out)
-                                                   : TABLE_ABSENT;
+        r = registry_is_own(settings, registry_id)
+                ? table_get(a->txn, &repository_table, key_text(name), out)
+                : TABLE_ABSENT;
     if (r > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_REPOSITORY_NOT_FOUND, REPOSITORY_ABSENT,
                             name ? name : "", registry_id ? registry_id : settings->account);
@@ -36,7 +40,7 @@ static int find(struct apply *a, const char *registry_id, const char *name, Stat
 static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
 {
     Ecr__CreateRepositoryResponse response = ECR__CREATE_REPOSITORY_RESPONSE__INIT;
-    scope(repository_record_free) State__Repository *existing = NULL, *record = NULL;
+    scope(repository_record_free) State__Repository *record = NULL;
     const State__Settings *settings;
     const char *name = request->repository_name;
     int r = apply_settings(a, &settings);
@@ -49,7 +53,7 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "There is no registry '%.12s' in this cluster: its registry is %s.",
                             request->registry_id, settings->account);
-    r = table_repository(a->txn, name, &existing);
+    r = table_has(a->txn, &repository_table, key_text(name));
     if (r < 0)
         return err_up(r);
     if (r == 0)
@@ -72,15 +76,7 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
     response.repository = repository_describe(settings, record);
     apply_answer(a, &response.base);
     ecr__repository__free_unpacked(response.repository, NULL);
-    return err_up(table_put_repository(a->txn, record));
-}
-
-static int set_found(void *context, const char *reference, const State__RepositoryImage *record)
-{
-    (void)reference;
-    (void)record;
-    *(bool *)context = true;
-    return WALK_STOP;
+    return err_up(table_put(a->txn, &repository_table, record));
 }
 
 static int delete_repository(struct apply *a, const Ecr__DeleteRepositoryRequest *request)
@@ -88,27 +84,27 @@ static int delete_repository(struct apply *a, const Ecr__DeleteRepositoryRequest
     Ecr__DeleteRepositoryResponse response = ECR__DELETE_REPOSITORY_RESPONSE__INIT;
     scope(repository_record_free) State__Repository *record = NULL;
     const State__Settings *settings;
-    bool has_images = false;
-    struct key images;
+    scope(scan_fini) struct scan images = {0};
+    State__RepositoryImage *image;
     int r = find(a, request->registry_id, request->repository_name, &record);
 
-    if (r == 0)
-        r = table_repository_images(a->txn, record->name, "", set_found, &has_images);
     if (r == 0)
         r = apply_settings(a, &settings);
     if (r != 0)
         return out_up(r);
-    if (has_images && !request->force)
+    images = scan_images(a->txn, record->name);
+    if (scan_next(&images, &image) && !request->force)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_REPOSITORY_NOT_EMPTY,
                             "The repository with name '%s' in registry with id '%s' cannot be "
                             "deleted because it still contains images",
                             record->name, settings->account);
+    if (images.error < 0)
+        return err_up(images.error);
     response.repository = repository_describe(settings, record);
     apply_answer(a, &response.base);
     ecr__repository__free_unpacked(response.repository, NULL);
-    repository_images_prefix(&images, record->name);
-    r = deletion_begin(a, TABLE_REPOSITORY_IMAGE, &images);
-    return r < 0 ? err_up(r) : err_up(table_del_repository(a->txn, record->name));
+    r = deletion_begin(a, TABLE_REPOSITORY_IMAGE, &images.prefix);
+    return r < 0 ? err_up(r) : err_up(table_del(a->txn, &repository_table, record));
 }
 
 /* ---- PutImageTagMutability, TagResource, UntagResource */
@@ -129,48 +125,21 @@ static int put_mutability(struct apply *a, const Ecr__PutImageTagMutabilityReque
     response.repository_name = record->name;
     response.image_tag_mutability = (char *)(uintptr_t)repository_mutability(record);
     apply_answer(a, &response.base);
-    return err_up(table_put_repository(a->txn, record));
+    return err_up(table_put(a->txn, &repository_table, record));
 }
 
-static int tag(struct apply *a, const Ecr__TagResourceRequest *request)
+static int change_tags(struct apply *a, const ProtobufCMessage *request)
 {
-    Ecr__TagResourceResponse response = ECR__TAG_RESOURCE_RESPONSE__INIT;
+    static const struct api_resource kind = {.too_many_tags = "TooManyTagsException"};
     scope(repository_record_free) State__Repository *record = NULL;
-    int r = find(a, NULL, repository_of_arn(request->resource_arn), &record);
+    int r = find(a, NULL, repository_of_arn(field_text(request, "resource_arn")), &record);
 
     if (r == 0)
-        r = tags_put_or(a, "TooManyTagsException",
-                        &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                        request->n_tags);
-    if (r != 0)
-        return out_up(r);
-    apply_answer(a, &response.base);
-    return err_up(table_put_repository(a->txn, record));
-}
-
-static int untag(struct apply *a, const Ecr__UntagResourceRequest *request)
-{
-    Ecr__UntagResourceResponse response = ECR__UNTAG_RESOURCE_RESPONSE__INIT;
-    scope(repository_record_free) State__Repository *record = NULL;
-    int r = find(a, NULL, repository_of_arn(request->resource_arn), &record);
-
-    if (r != 0)
-        return out_up(r);
-    for (size_t i = 0; i < request->n_tag_keys; i++)
-        tags_drop(&(struct tag_list){&record->tags, &record->n_tags}, request->tag_keys[i]);
-    apply_answer(a, &response.base);
-    return err_up(table_put_repository(a->txn, record));
+        r = tags_change(a, &kind, &record->base, request);
+    return r != 0 ? out_up(r) : err_up(table_put(a->txn, &repository_table, record));
 }
 
 /* ---- RecordImage */
-
-static bool has_tag(const State__RepositoryImage *image, const char *tag)
-{
-    for (size_t i = 0; i < image->n_tags; i++)
-        if (strcmp(image->tags[i], tag) == 0)
-            return true;
-    return false;
-}
 
 static void drop_tag(State__RepositoryImage *image, const char *tag)
 {
@@ -201,7 +170,8 @@ static int release_tag(struct apply *a, const State__Repository *repository, con
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     drop_tag(image, tag);
-    return err_up(table_put_repository_image(a->txn, repository->name, image->digest, image));
+    return err_up(table_put_at(a->txn, &repository_image_table,
+                               key_texts(repository->name, image->digest), image));
 }
 
 static int find_image(struct apply *a, const Ecr__RecordImageRequest *request,
@@ -228,24 +198,22 @@ static int put_tag(struct apply *a, const char *repository, State__RepositoryIma
     State__RepositoryImage pointer = STATE__REPOSITORY_IMAGE__INIT;
 
     drop_tag(image, tag);
-    image->tags = mem_resize(image->tags, image->n_tags + 1, sizeof *image->tags);
-    image->tags[image->n_tags++] = mem_string(tag);
+    ADD(image, tags, mem_string(tag));
     pointer.digest = image->digest;
-    return err_up(table_put_repository_image(a->txn, repository, tag, &pointer));
+    return err_up(
+        table_put_at(a->txn, &repository_image_table, key_texts(repository, tag), &pointer));
 }
 
 static int check_old_images_gone(struct apply *a, const char *repository)
 {
-    struct key images;
+    struct key images = key_under(repository);
 
-    repository_images_prefix(&images, repository);
     return out_up(deletion_check_done(a, TABLE_REPOSITORY_IMAGE, &images,
                                       "images of a deleted repository with this name"));
 }
 
 static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
 {
-    Ecr__RecordImageResponse response = ECR__RECORD_IMAGE_RESPONSE__INIT;
     scope(repository_record_free) State__Repository *repository = NULL;
     scope(repository_image_record_free) State__RepositoryImage *image = NULL;
     const char *tag = request->image_tag;
@@ -259,7 +227,8 @@ static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
         r = check_old_images_gone(a, repository->name);
     if (r == 0)
         r = find_image(a, request, &image);
-    if (r == 0 && tag && image->n_tags >= LIMIT_IMAGE_TAGS && !has_tag(image, tag))
+    if (r == 0 && tag && image->n_tags >= LIMIT_IMAGE_TAGS &&
+        !text_in_array(tag, image->tags, image->n_tags))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "An image can have at most %u tags.", LIMIT_IMAGE_TAGS);
     if (r == 0 && tag)
@@ -268,8 +237,8 @@ static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
         r = put_tag(a, repository->name, image, tag);
     if (r != 0)
         return out_up(r);
-    apply_answer(a, &response.base);
-    return err_up(table_put_repository_image(a->txn, repository->name, image->digest, image));
+    return err_up(table_put_at(a->txn, &repository_image_table,
+                               key_texts(repository->name, image->digest), image));
 }
 
 int apply_change_repository(struct apply *a, const void *message)
@@ -284,9 +253,9 @@ int apply_change_repository(struct apply *a, const void *message)
     case COMMAND__CHANGE_REPOSITORY__REQUEST_PUT_IMAGE_TAG_MUTABILITY:
         return out_up(put_mutability(a, body->put_image_tag_mutability));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_TAG_RESOURCE:
-        return out_up(tag(a, body->tag_resource));
+        return out_up(change_tags(a, &body->tag_resource->base));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_UNTAG_RESOURCE:
-        return out_up(untag(a, body->untag_resource));
+        return out_up(change_tags(a, &body->untag_resource->base));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_RECORD_IMAGE:
         return out_up(record_image(a, body->record_image));
     default:

@@ -1,54 +1,44 @@
 /* Consistency check of repositories: each image and tag has a repository, and each tag has an
  * image. */
-#include <string.h>
-
 #include "proto/base/err.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecr/tables.h"
 #include "server/api/state/deletions.h"
 #include "server/api/state/tables_check_internal.h"
 
-struct images {
-    struct tables_check *check;
-    const char *repository; /* If NULL, images are only counted, not checked. */
-    uint64_t count;
-};
-
-static int each_image(void *context, const char *reference, const State__RepositoryImage *record)
+/* Check a repository's tags, and add the number of its images and tags to *count. */
+static int check_images(struct tables_check *c, const char *repository, size_t *count)
 {
-    struct images *images = context;
-    scope(repository_image_record_free) State__RepositoryImage *image = NULL;
-    int r;
+    scope(scan_fini) struct scan scan = scan_images(c->txn, repository);
+    State__RepositoryImage *record;
 
-    images->count++;
-    if (!images->repository || reference_is_digest(reference))
-        return 0;
-    r = table_repository_image(images->check->txn, images->repository, record->digest, &image);
-    return r > 0 ? check_differs(images->check, "repository %s: the tag %s has no image",
-                                 images->repository, reference)
-                 : err_up(r);
-}
+    for (; scan_next(&scan, &record); ++*count) {
+        const char *reference = scanned_reference(&scan);
+        int r = reference_is_digest(reference) ? 0
+                                               : table_has(c->txn, &repository_image_table,
+                                                           key_texts(repository, record->digest));
 
-static int each_repository(void *context, const State__Repository *record)
-{
-    struct images *images = context;
-
-    images->repository = record->name;
-    return err_up(
-        table_repository_images(images->check->txn, record->name, "", each_image, images));
+        if (r < 0)
+            return err_up(r);
+        if (r > 0)
+            check_differs(c, "repository %s: the tag %s has no image", repository, reference);
+    }
+    return err_up(scan.error);
 }
 
 int check_repositories(struct tables_check *c)
 {
-    struct images found = {.check = c}, all = {.check = c};
-    size_t deleted = 0;
-    int r = table_repositories(c->txn, "", each_repository, &found);
+    scope(scan_fini) struct scan scan = scan_all(c->txn, &repository_table);
+    State__Repository *repository;
+    size_t all, deleted, found = 0;
+    int r;
 
-    if (r == 0)
-        r = table_repository_images(c->txn, NULL, "", each_image, &all);
+    while (scan_next(&scan, &repository))
+        scan.error = check_images(c, repository->name, &found);
+    r = scan.error < 0 ? scan.error : txn_count(c->txn, TABLE_REPOSITORY_IMAGE, &all);
     if (r == 0)
         r = deletion_count_pending(c->txn, TABLE_REPOSITORY_IMAGE, &deleted);
-    if (r == 0 && all.count != found.count + deleted)
-        r = check_differs(c, "an image has no repository");
-    return err_up(r > 0 ? 0 : r);
+    if (r == 0 && all != found + deleted)
+        check_differs(c, "an image has no repository");
+    return err_up(r);
 }

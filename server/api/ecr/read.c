@@ -1,17 +1,18 @@
 /* Renders Elastic Container Registry responses. For write operations, apply has built the response
  * except for the registry's host. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/base64.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecr/describe.h"
 #include "server/api/ecr/names.h"
 #include "server/api/ecr/tables.h"
+#include "server/api/kit/paging.h"
 #include "server/api/page.h"
 #include "server/api/sts/session.h"
+#include "server/api/text.h"
 
 enum { PAGE_DEFAULT = 100 }; /* Default page size. */
 
@@ -102,7 +103,7 @@ static int find(struct render *render, const char *registry_id, const char *name
                 State__Repository **out)
 {
     int r = registry_is_own(render->settings, registry_id)
-                ? table_repository(render->txn, name, out)
+                ? table_get(render->txn, &repository_table, key_text(name), out)
                 : TABLE_ABSENT;
 
     return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_REPOSITORY_NOT_FOUND,
@@ -119,48 +120,28 @@ static Ecr__Repository *repository_new(const struct render *render, const State_
     return repository;
 }
 
-struct repositories {
-    struct render *render;
-    size_t left;
-};
-
-static int each_repository(void *context, const State__Repository *record)
+static int list_repositories(struct render *render)
 {
-    struct repositories *page = context;
-    Ecr__DescribeRepositoriesResponse *response = page->render->response;
-    const char *last;
+    const Ecr__DescribeRepositoriesRequest *request = render->request;
+    Ecr__DescribeRepositoriesResponse *response = render->response;
+    scope(page_fini) struct page page =
+        page_begin(render, scan_all(render->txn, &repository_table),
+                   text_or(request->next_token, NULL), PAGE_SIZE_OR(request, PAGE_DEFAULT));
+    State__Repository *record;
 
-    if (page->left-- > 0) {
-        ADD(response, repositories, repository_new(page->render, record));
-        return WALK_CONTINUE;
-    }
-    last = response->repositories[response->n_repositories - 1]->repository_name;
-    response->next_token = page_token("DescribeRepositories", (struct bytes){last, strlen(last)});
-    return WALK_STOP;
-}
-
-/* Decode a token into the name after which the page starts; "" for the first page. */
-static int read_page(struct render *render, const char *listing, const char *token,
-                     char out[PAGE_POSITION_MAX + 1])
-{
-    size_t len = 0;
-
-    if (token && *token && page_position(listing, token, (uint8_t *)out, &len) != 0)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid parameter at 'nextToken'.");
-    out[len] = '\0';
-    return 0;
+    while (registry_is_own(render->settings, request->registry_id) && page_next(&page, &record))
+        ADD(response, repositories, repository_new(render, record));
+    return render_up(page_end(&page, &response->next_token));
 }
 
 int render_describe_repositories(struct render *render)
 {
     const Ecr__DescribeRepositoriesRequest *request = render->request;
     Ecr__DescribeRepositoriesResponse *response = render->response;
-    struct repositories page = {render, request->has_max_results ? (size_t)request->max_results
-                                                                 : (size_t)PAGE_DEFAULT};
-    char after[PAGE_POSITION_MAX + 1];
     int r = 0;
 
+    if (request->n_repository_names == 0)
+        return render_up(list_repositories(render));
     for (size_t i = 0; i < request->n_repository_names && r == 0; i++) {
         scope(repository_record_free) State__Repository *record = NULL;
 
@@ -168,12 +149,7 @@ int render_describe_repositories(struct render *render)
         if (r == 0)
             ADD(response, repositories, repository_new(render, record));
     }
-    if (r == 0 && request->n_repository_names == 0)
-        r = read_page(render, "DescribeRepositories", request->next_token, after);
-    if (r != 0 || request->n_repository_names > 0 ||
-        !registry_is_own(render->settings, request->registry_id))
-        return render_up(r);
-    return err_up(table_repositories(render->txn, after, each_repository, &page));
+    return render_up(r);
 }
 
 int render_list_tags_of_repository(struct render *render)
@@ -191,11 +167,9 @@ int render_list_tags_of_repository(struct render *render)
 
 /* ---- images */
 
-static bool matches_filter(const Ecr__ImageFilter *filter, const State__RepositoryImage *image)
+static bool matches_filter(const Ecr__ImageFilter *filter, bool is_tagged)
 {
-    const char *status = filter && filter->tag_status ? filter->tag_status : "ANY";
-
-    return strcmp(status, "ANY") == 0 || (image->n_tags > 0) == (strcmp(status, "TAGGED") == 0);
+    return !filter || !text_equals(filter->tag_status, is_tagged ? "UNTAGGED" : "TAGGED");
 }
 
 static Ecr__ImageIdentifier *identifier_new(const char *digest, const char *tag)
@@ -208,77 +182,62 @@ static Ecr__ImageIdentifier *identifier_new(const char *digest, const char *tag)
     return identifier;
 }
 
-struct images {
-    struct render *render;
-    const State__Repository *repository;
-    const Ecr__ImageFilter *filter;
-    size_t left;
-    char last[IMAGE_TAG_CHARS + 1]; /* The last reference listed. */
-    char *next_token;
-};
-
-/* Return whether the page is full, and if so, set the token to continue after the last entry. */
-static bool ends_page(struct images *page, const char *listing)
+/* Start a scan of a repository's images at a token, which holds only a reference and not a whole
+ * key. Return an enum render_outcome. */
+static int resume_images(struct render *render, const char *listing, const char *repository,
+                         const char *token, struct scan *out)
 {
-    if (page->left > 0) {
-        page->left--;
-        return false;
-    }
-    page->next_token = page_token(listing, (struct bytes){page->last, strlen(page->last)});
-    return true;
-}
+    char after[PAGE_POSITION_MAX + 1];
+    size_t len = 0;
 
-static void set_last(struct images *page, const char *reference)
-{
-    snprintf(page->last, sizeof page->last, "%s", reference);
+    if (text_or(token, NULL) && page_position(listing, token, (uint8_t *)after, &len) != 0)
+        return page_refuse(render);
+    after[len] = '\0';
+    *out = scan_images(render->txn, repository);
+    out->key = key_texts(repository, after);
+    return 0;
 }
 
 /* Each tag of an image is one entry, and so is each untagged image. */
-static int list_one(void *context, const char *reference, const State__RepositoryImage *record)
-{
-    struct images *page = context;
-    Ecr__ListImagesResponse *response = page->render->response;
-    bool is_digest = reference_is_digest(reference);
-    const char *status =
-        page->filter && page->filter->tag_status ? page->filter->tag_status : "ANY";
-
-    if ((is_digest && record->n_tags > 0) || strcmp(status, is_digest ? "TAGGED" : "UNTAGGED") == 0)
-        return WALK_CONTINUE;
-    if (ends_page(page, "ListImages"))
-        return WALK_STOP;
-    ADD(response, image_ids, identifier_new(record->digest, is_digest ? NULL : reference));
-    set_last(page, reference);
-    return WALK_CONTINUE;
-}
-
 int render_list_images(struct render *render)
 {
     const Ecr__ListImagesRequest *request = render->request;
     Ecr__ListImagesResponse *response = render->response;
     scope(repository_record_free) State__Repository *record = NULL;
-    struct images page = {.render = render,
-                          .filter = request->filter,
-                          .left = request->has_max_results ? (size_t)request->max_results
-                                                           : (size_t)PAGE_DEFAULT};
-    char after[PAGE_POSITION_MAX + 1];
+    scope(scan_fini) struct scan scan = {0};
+    const Ecr__ImageIdentifier *last = NULL;
+    State__RepositoryImage *image;
     int r = find(render, request->registry_id, request->repository_name, &record);
 
     if (r == 0)
-        r = read_page(render, "ListImages", request->next_token, after);
+        r = resume_images(render, "ListImages", record->name, request->next_token, &scan);
     if (r != 0)
         return render_up(r);
-    r = table_repository_images(render->txn, record->name, after, list_one, &page);
-    response->next_token = page.next_token;
-    return err_up(r);
+    while (scan_next(&scan, &image)) {
+        const char *reference = scanned_reference(&scan);
+        bool is_tag = !reference_is_digest(reference);
+
+        if ((!is_tag && image->n_tags > 0) || !matches_filter(request->filter, is_tag))
+            continue;
+        if (last && response->n_image_ids == PAGE_SIZE_OR(request, PAGE_DEFAULT)) {
+            response->next_token =
+                page_token("ListImages", text_bytes(text_or(last->image_tag, last->image_digest)));
+            break;
+        }
+        ADD(response, image_ids, identifier_new(image->digest, is_tag ? reference : NULL));
+        last = response->image_ids[response->n_image_ids - 1];
+    }
+    return err_up(scan.error);
 }
 
-static Ecr__ImageDetail *detail_new(const struct images *page, const State__RepositoryImage *image)
+static Ecr__ImageDetail *detail_new(const struct render *render, const char *repository,
+                                    const State__RepositoryImage *image)
 {
     Ecr__ImageDetail *detail = mem_new(Ecr__ImageDetail);
 
     ecr__image_detail__init(detail);
-    detail->registry_id = mem_string(page->render->settings->account);
-    detail->repository_name = mem_string(page->repository->name);
+    detail->registry_id = mem_string(render->settings->account);
+    detail->repository_name = mem_string(repository);
     detail->image_digest = mem_string(image->digest);
     for (size_t i = 0; i < image->n_tags; i++)
         ADD(detail, image_tags, mem_string(image->tags[i]));
@@ -290,44 +249,31 @@ static Ecr__ImageDetail *detail_new(const struct images *page, const State__Repo
     return detail;
 }
 
-static int describe_one(void *context, const char *reference, const State__RepositoryImage *record)
-{
-    struct images *page = context;
-    Ecr__DescribeImagesResponse *response = page->render->response;
-
-    if (!reference_is_digest(reference) || !matches_filter(page->filter, record))
-        return WALK_CONTINUE;
-    if (ends_page(page, "DescribeImages"))
-        return WALK_STOP;
-    ADD(response, image_details, detail_new(page, record));
-    set_last(page, reference);
-    return WALK_CONTINUE;
-}
-
 /* Describe the image with this digest or tag. If both are given, the image must match both. */
-static int describe_named(const struct images *page, const Ecr__ImageIdentifier *image_id)
+static int describe_named(struct render *render, const char *name,
+                          const Ecr__ImageIdentifier *image_id)
 {
-    Ecr__DescribeImagesResponse *response = page->render->response;
-    const char *name = page->repository->name, *digest = image_id->image_digest;
+    Ecr__DescribeImagesResponse *response = render->response;
+    const char *digest = image_id->image_digest;
     scope(repository_image_record_free) State__RepositoryImage *tag = NULL, *image = NULL;
     int r = 0;
 
     if (image_id->image_tag)
-        r = table_repository_image(page->render->txn, name, image_id->image_tag, &tag);
+        r = table_repository_image(render->txn, name, image_id->image_tag, &tag);
     if (r == 0 && tag && digest && strcmp(tag->digest, digest) != 0)
         r = TABLE_ABSENT;
     if (r == 0)
-        r = table_repository_image(page->render->txn, name, tag ? tag->digest : digest, &image);
+        r = table_repository_image(render->txn, name, tag ? tag->digest : digest, &image);
     if (r > 0)
-        return render_refuse(page->render, COMMAND__ERROR_CODE__ERROR_IMAGE_NOT_FOUND,
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_IMAGE_NOT_FOUND,
                              "The image with imageId {imageDigest:'%s', imageTag:'%s'} does not "
                              "exist within the repository with name '%s' in the registry with id "
                              "'%s'",
                              digest ? digest : "null",
                              image_id->image_tag ? image_id->image_tag : "null", name,
-                             page->render->settings->account);
+                             render->settings->account);
     if (r == 0)
-        ADD(response, image_details, detail_new(page, image));
+        ADD(response, image_details, detail_new(render, name, image));
     return err_up(r);
 }
 
@@ -336,21 +282,28 @@ int render_describe_images(struct render *render)
     const Ecr__DescribeImagesRequest *request = render->request;
     Ecr__DescribeImagesResponse *response = render->response;
     scope(repository_record_free) State__Repository *record = NULL;
-    struct images page = {.render = render,
-                          .filter = request->filter,
-                          .left = request->has_max_results ? (size_t)request->max_results
-                                                           : (size_t)PAGE_DEFAULT};
-    char after[PAGE_POSITION_MAX + 1];
+    scope(scan_fini) struct scan scan = {0};
+    State__RepositoryImage *image;
     int r = find(render, request->registry_id, request->repository_name, &record);
 
-    page.repository = record;
     for (size_t i = 0; i < request->n_image_ids && r == 0; i++)
-        r = describe_named(&page, request->image_ids[i]);
+        r = describe_named(render, record->name, request->image_ids[i]);
     if (r == 0)
-        r = read_page(render, "DescribeImages", request->next_token, after);
+        r = resume_images(render, "DescribeImages", record->name, request->next_token, &scan);
     if (r != 0 || request->n_image_ids > 0)
         return render_up(r);
-    r = table_repository_images(render->txn, record->name, after, describe_one, &page);
-    response->next_token = page.next_token;
-    return err_up(r);
+    while (scan_next(&scan, &image)) {
+        size_t count = response->n_image_details;
+
+        if (!reference_is_digest(scanned_reference(&scan)) ||
+            !matches_filter(request->filter, image->n_tags > 0))
+            continue;
+        if (count == PAGE_SIZE_OR(request, PAGE_DEFAULT)) {
+            response->next_token = page_token(
+                "DescribeImages", text_bytes(response->image_details[count - 1]->image_digest));
+            break;
+        }
+        ADD(response, image_details, detail_new(render, record->name, image));
+    }
+    return err_up(scan.error);
 }

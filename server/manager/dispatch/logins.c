@@ -39,7 +39,7 @@ static int is_own_ecr(struct txn *txn, const State__Settings *settings, const ch
     if (!is_host(image, host))
         return 0;
     repository = repository_of(image);
-    r = table_repository(txn, repository, &record);
+    r = table_get(txn, &repository_table, key_text(repository), &record);
     *out = r == 0;
     return r < 0 ? err_up(r) : 0;
 }

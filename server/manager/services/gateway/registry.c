@@ -242,7 +242,7 @@ static int look_up_repository(struct repository_lookup *repository_lookup, struc
 
     if (r == 0) {
         repository_lookup->account = mem_string(settings->account);
-        r = table_repository(txn, request->repository, &repository);
+        r = table_get(txn, &repository_table, key_text(request->repository), &repository);
     }
     if (r != 0 || !repository->immutable || !*repository_lookup->proxied->digest)
         return r;
