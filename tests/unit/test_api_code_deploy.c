@@ -279,6 +279,23 @@ TEST(a_group_is_shown_as_it_was_made_and_changed)
     code_do("DeleteDeploymentGroup", "{'applicationName':'shop','deploymentGroupName':'next'}");
 }
 
+TEST(a_batch_names_every_missing_group)
+{
+    json_t *json;
+
+    make_deployment_group("");
+    json = code_ok("BatchGetDeploymentGroups",
+                   "{'applicationName':'shop','deploymentGroupNames':['one','web','two']}");
+    ck_assert_uint_eq(count_at(json, "deploymentGroupsInfo"), 1);
+    ck_assert_str_eq(text_at(json, "errorMessage"), "No Deployment Group found for name: one; "
+                                                    "No Deployment Group found for name: two");
+    json_decref(json);
+    json = code_ok("BatchGetDeploymentGroups",
+                   "{'applicationName':'shop','deploymentGroupNames':['web']}");
+    ck_assert_ptr_null(json_object_get(json, "errorMessage"));
+    json_decref(json);
+}
+
 TEST(applications_and_groups_have_tags)
 {
     static const char *const arns[] = {"application:shop", "deploymentgroup:shop/web"};

@@ -138,7 +138,7 @@ int render_get_deployment_group(struct render *render)
     return render_up(r);
 }
 
-/* Missing groups do not fail the request; they are reported in errorMessage. */
+/* Missing groups do not fail the request; errorMessage names each of them. */
 int render_batch_get_deployment_groups(struct render *render)
 {
     const Codedeploy__BatchGetDeploymentGroupsRequest *request = render->request;
@@ -154,7 +154,10 @@ int render_batch_get_deployment_groups(struct render *render)
             ADD(response, deployment_groups_info, info);
         if (r != RENDER_PROBLEM)
             continue;
-        message_set_text(&response->error_message, mem_string(render->problem->text));
+        message_set_text(&response->error_message,
+                         response->error_message
+                             ? mem_format("%s; %s", response->error_message, render->problem->text)
+                             : mem_string(render->problem->text));
         problem_free(render->problem);
         render->problem = NULL;
         r = 0;
