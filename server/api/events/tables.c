@@ -58,6 +58,11 @@ const struct record_table event_timer_table = {TABLE_TIMER, &state__timer__descr
 const struct record_table invocation_table = {TABLE_INVOCATION, &state__invocation__descriptor,
                                               .key = {0}};
 
+struct scan scan_invocations(struct txn *txn, uint64_t target_seq)
+{
+    return scan_prefix(txn, &invocation_table, key_number(target_seq));
+}
+
 /* ---- lookups by name */
 
 static int find_rule(struct txn *txn, const char *name, void *out)

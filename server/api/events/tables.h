@@ -52,7 +52,4 @@ extern const struct record_table event_timer_table; /* Keyed by the due time and
 extern const struct record_table invocation_table;  /* Keyed by the target's seq and its own. */
 
 /* Scan a target's invocations, oldest first. */
-static inline struct scan scan_invocations(struct txn *txn, uint64_t target_seq)
-{
-    return scan_prefix(txn, &invocation_table, key_number(target_seq));
-}
+struct scan scan_invocations(struct txn *txn, uint64_t target_seq);
