@@ -1,6 +1,7 @@
 /* Test that, from level 2 on, an update is validated together with the service's current
  * settings. */
-#include "server/api/iam/tables_write.h"
+#include "server/api/iam/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "tests/unit/apply_world.h"
 
 static void bootstrap_at_level(uint32_t level)
@@ -131,7 +132,7 @@ static void create_role(const char *name)
     role.kind = STATE__IDENTITY_KIND__IDENTITY_ROLE;
     role.name = (char *)name;
     role.path = (char *)"/";
-    ck_assert_int_eq(table_put_identity(w.txn, &role), 0);
+    ck_assert_int_eq(table_put(w.txn, &identity_table, &role), 0);
 }
 
 TEST(a_role_that_nobody_has_made_is_told_once)

@@ -1,6 +1,7 @@
 /* Tests for which environment files workers get a link to, and which identity fetches them. */
 #include "proto/sigv4/sigv4.h"
-#include "server/api/iam/tables_write.h"
+#include "server/api/iam/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/sts/session.h"
 #include "server/manager/dispatch/environment_files.h"
 #include "tests/unit/apply_world.h"
@@ -75,7 +76,7 @@ TEST(files_are_fetched_as_the_execution_role_once_that_is_made)
     role.name = "reads";
     role.path = "/";
     role.id = "AROAEXAMPLE";
-    ck_assert_int_eq(table_put_identity(w.txn, &role), 0);
+    ck_assert_int_eq(table_put(w.txn, &identity_table, &role), 0);
     after = add("arn:aws:s3:::b/a b.env");
     ck_assert_str_eq(after->secrets[0]->execution_role, ROLE);
     reads = session_of(after->secrets[0]);

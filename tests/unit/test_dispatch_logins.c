@@ -1,6 +1,7 @@
 /* Tests for which images workers get a login to this cluster's registry for, and which identity
  * pulls them. */
-#include "server/api/iam/tables_write.h"
+#include "server/api/iam/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/sts/session.h"
 #include "server/manager/dispatch/logins.h"
 #include "tests/unit/apply_world.h"
@@ -107,7 +108,7 @@ TEST(they_are_pulled_as_the_execution_role_once_that_is_made)
     role.name = "pulls";
     role.path = "/";
     role.id = "AROAEXAMPLE";
-    ck_assert_int_eq(table_put_identity(w.txn, &role), 0);
+    ck_assert_int_eq(table_put(w.txn, &identity_table, &role), 0);
     after = login_as(ROLE);
     ck_assert_str_eq(after->role, "pulls");
     ck_assert_str_eq(after->id, "AROAEXAMPLE");

@@ -1,6 +1,7 @@
 /* Tests for what a worker receives for a valueFrom: the value, or an error that says how to fix
  * it. */
-#include "server/api/iam/tables_write.h"
+#include "server/api/iam/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/manager/dispatch/secrets.h"
 #include "tests/unit/apply_world.h"
 
@@ -179,7 +180,7 @@ static void put_role(void)
     role.path = "/";
     role.policies = policies;
     role.n_policies = 1;
-    ck_assert_int_eq(table_put_identity(w.txn, &role), 0);
+    ck_assert_int_eq(table_put(w.txn, &identity_table, &role), 0);
 }
 
 TEST(an_execution_role_has_to_allow_it)

@@ -2,7 +2,8 @@
  * its tables. */
 #include <sys/socket.h>
 
-#include "server/api/iam/tables_write.h"
+#include "server/api/iam/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/sts/session.h"
 #include "server/base/clock.h"
@@ -126,7 +127,7 @@ static void put_role(const char *trust)
     role.path = "/";
     role.id = "AROAWEB";
     role.trust_policy = (char *)trust;
-    ck_assert_int_eq(table_put_identity(w.txn, &role), 0);
+    ck_assert_int_eq(table_put(w.txn, &identity_table, &role), 0);
 }
 
 static void set_task_role(unsigned task, const char *arn)

@@ -68,7 +68,8 @@ static int need_identity(struct access *access, const struct iam_subject *subjec
 {
     const char *path = access_member(access, "path");
     scope(identity_record_free) State__Identity *record = NULL;
-    int r = table_identity(access->txn, subject->kind, subject->name, &record);
+    int r = table_get(access->txn, &identity_table, identity_key(subject->kind, subject->name),
+                      &record);
     scope(text_free) char *arn =
         r == 0 ? identity_arn(access->settings, record)
                : mem_format("arn:aws:iam::%s:%s%s%s", access->settings->account,

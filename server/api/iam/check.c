@@ -22,33 +22,42 @@ static int check_policy(struct tables_check *c, const State__Identity *record, c
 
 static int check_group(struct tables_check *c, const State__Identity *user, const char *name)
 {
-    scope(identity_record_free) State__Identity *group = NULL;
-    int r = table_identity(c->txn, STATE__IDENTITY_KIND__IDENTITY_GROUP, name, &group);
+    int r = table_has(c->txn, &identity_table,
+                      identity_key(STATE__IDENTITY_KIND__IDENTITY_GROUP, name));
 
     return r > 0 ? check_differs(c, "user %s: there is no group %s", user->name, name) : err_up(r);
 }
 
-static int each_identity(void *context, const State__Identity *record)
+static int check_references(struct tables_check *c)
 {
-    struct tables_check *c = context;
-    int r = *record->boundary ? check_policy(c, record, record->boundary) : 0;
+    scope(scan_fini) struct scan scan = scan_all(c->txn, &identity_table);
+    const State__Identity *record;
+    int r = 0;
 
-    for (size_t i = 0; i < record->n_attached_policies && r == 0; i++)
-        r = check_policy(c, record, record->attached_policies[i]);
-    for (size_t i = 0; i < record->n_groups && r == 0; i++)
-        r = check_group(c, record, record->groups[i]);
-    return r < 0 ? err_up(r) : r;
+    while (r == 0 && scan_next(&scan, &record) && !is_former_role(record)) {
+        r = *record->boundary ? check_policy(c, record, record->boundary) : 0;
+        for (size_t i = 0; i < record->n_attached_policies && r == 0; i++)
+            r = check_policy(c, record, record->attached_policies[i]);
+        for (size_t i = 0; i < record->n_groups && r == 0; i++)
+            r = check_group(c, record, record->groups[i]);
+    }
+    return err_up(r < 0 ? r : scan.error);
 }
 
-static int each_policy(void *context, const State__ManagedPolicy *record)
+static int check_default_versions(struct tables_check *c)
 {
-    size_t defaults = 0;
+    scope(scan_fini) struct scan scan = scan_all(c->txn, &managed_policy_table);
+    const State__ManagedPolicy *record;
 
-    for (size_t i = 0; i < record->n_versions; i++)
-        defaults += record->versions[i]->number == record->default_version;
-    return defaults == 1
-               ? 0
-               : check_differs(context, "policy %s: its default version is missing", record->name);
+    while (!c->text && scan_next(&scan, &record)) {
+        size_t defaults = 0;
+
+        for (size_t i = 0; i < record->n_versions; i++)
+            defaults += record->versions[i]->number == record->default_version;
+        if (defaults != 1)
+            check_differs(c, "policy %s: its default version is missing", record->name);
+    }
+    return err_up(scan.error);
 }
 
 static int each_key(void *context, const State__AccessKey *key)
@@ -56,7 +65,8 @@ static int each_key(void *context, const State__AccessKey *key)
     struct tables_check *c = context;
     scope(identity_record_free) State__Identity *user = NULL;
     int r = *key->user
-                ? table_identity(c->txn, STATE__IDENTITY_KIND__IDENTITY_USER, key->user, &user)
+                ? table_get(c->txn, &identity_table,
+                            identity_key(STATE__IDENTITY_KIND__IDENTITY_USER, key->user), &user)
                 : 0;
 
     return r > 0 ? check_differs(c, "access key %s: there is no user %s", key->id, key->user)
@@ -65,13 +75,10 @@ static int each_key(void *context, const State__AccessKey *key)
 
 int check_identities(struct tables_check *c)
 {
-    int r = 0;
+    int r = check_references(c);
 
-    for (int kind = STATE__IDENTITY_KIND__IDENTITY_USER;
-         kind <= STATE__IDENTITY_KIND__IDENTITY_ROLE && r == 0 && !c->text; kind++)
-        r = table_identities(c->txn, (State__IdentityKind)kind, "", each_identity, c);
-    if (r == 0 && !c->text)
-        r = table_managed_policies(c->txn, "", each_policy, c);
+    if (r == 0)
+        r = check_default_versions(c);
     if (r == 0 && !c->text)
         r = table_access_keys(c->txn, each_key, c);
     return err_up(r);

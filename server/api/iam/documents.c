@@ -1,10 +1,10 @@
 #include "server/api/iam/documents.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 
 size_t document_chars(const char *document)
 {
@@ -35,10 +35,9 @@ char *document_encoded(const char *document)
 
 uint32_t version_number(const char *id)
 {
-    enum { DIGITS_MAX = 9 };
-    size_t digits = *id == 'v' ? strspn(id + 1, "0123456789") : 0;
+    enum { VERSION_MAX = 999999999 };
+    uint32_t number;
 
-    return digits > 0 && digits <= DIGITS_MAX && !id[1 + digits] && id[1] != '0'
-               ? (uint32_t)strtoul(id + 1, NULL, 10)
-               : 0;
+    return *id == 'v' && id[1] != '0' && number_parse_u32(id + 1, 1, VERSION_MAX, &number) ? number
+                                                                                           : 0;
 }

@@ -4,6 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 
 const char *identity_kind_name(State__IdentityKind kind)
 {
@@ -49,9 +50,7 @@ bool iam_arn_parse(const char *arn, const char *kind, struct iam_arn *out)
 
 bool is_aws_policy(const char *arn)
 {
-    static const char prefix[] = "arn:aws:iam::aws:";
-
-    return strncmp(arn, prefix, strlen(prefix)) == 0;
+    return text_starts_with(arn, "arn:aws:iam::aws:");
 }
 
 char *policy_arn_in_account(const State__Settings *settings, const char *arn)

@@ -1,5 +1,6 @@
 #include "proto/iam.pb-c.h"
 #include "server/api/iam/api.h"
+#include "server/api/iam/tables.h"
 
 #define OPERATION(Name, name)                                                                      \
     &identity_api, "iam." #Name, &iam__##name##_request__descriptor,                               \
@@ -147,11 +148,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CHANGE_IDENTITY, apply_change_identity},
 };
 
-static const struct record_row records[] = {
-    {TABLE_IDENTITY, &state__identity__descriptor},
-    {TABLE_MANAGED_POLICY, &state__managed_policy__descriptor},
-};
-
 const struct api_definition identity_api = {
     .service = "iam",
     .protocol = API_QUERY,
@@ -164,7 +160,7 @@ const struct api_definition identity_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(query_errors, query_error_count),
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&identity_table, &managed_policy_table),
     .check = check_identities,
     .readable = true,
 };

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/number.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/quotas.h"
 #include "server/api/iam/request.h"
@@ -37,7 +39,7 @@ void iam_page_end(struct iam_page *page)
     iam_set_bool(page->render->response, "is_truncated", page->more);
     if (page->more)
         iam_set_text(page->render->response, "marker",
-                     page_token(listing_of(page), (struct bytes){page->last, strlen(page->last)}));
+                     page_token(listing_of(page), text_bytes(page->last)));
 }
 
 bool iam_page_accept(struct iam_page *page, const char *key)
@@ -58,7 +60,7 @@ bool iam_page_accept_sorted(struct iam_page *page, const char *key)
 
 void iam_page_range(struct iam_page *page, size_t count, size_t *out_from, size_t *out_to)
 {
-    size_t from = strtoul(page->after, NULL, 10);
+    size_t from = number_prefix(page->after);
 
     *out_from = from < count ? from : count;
     *out_to = count - *out_from > page->left ? *out_from + page->left : count;

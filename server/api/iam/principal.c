@@ -5,6 +5,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/api/iam/names.h"
 #include "server/policy/managed.h"
 
@@ -82,8 +83,7 @@ static struct policy *parse(struct principal *principal, const char *name, const
     struct policy *policy = NULL;
     scope(text_free) char *error = NULL;
 
-    if (policy_parse((struct bytes){document, strlen(document)}, POLICY_IDENTITY, &policy,
-                     &error) == 0)
+    if (policy_parse(text_bytes(document), POLICY_IDENTITY, &policy, &error) == 0)
         policy_each_key(policy, add_key, principal);
     if (policy || principal->unparsed)
         return policy;
@@ -127,7 +127,9 @@ static int add_groups(struct principal *principal, struct txn *txn)
 
     for (size_t i = 0; i < user->n_groups; i++) {
         scope(identity_record_free) State__Identity *group = NULL;
-        int r = table_identity(txn, STATE__IDENTITY_KIND__IDENTITY_GROUP, user->groups[i], &group);
+        int r =
+            table_get(txn, &identity_table,
+                      identity_key(STATE__IDENTITY_KIND__IDENTITY_GROUP, user->groups[i]), &group);
 
         if (r == 0)
             r = add_all(principal, txn, group);
@@ -158,7 +160,7 @@ int principal_read(struct txn *txn, const State__Settings *settings, State__Iden
                    const char *name, struct principal **out)
 {
     scope(principal_free) struct principal *principal = mem_new(struct principal);
-    int r = table_identity(txn, kind, name, &principal->record);
+    int r = table_get(txn, &identity_table, identity_key(kind, name), &principal->record);
 
     atomic_init(&principal->ref_count, 1);
     principal->keys = mem_new_array(char *, 1);

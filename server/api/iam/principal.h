@@ -26,7 +26,7 @@ struct principal {
     char *unparsed;
 };
 
-/* Load a principal. Returns the same outcomes as table_identity(). The caller frees *out. */
+/* Load a principal. Returns the same outcomes as table_get(). The caller frees *out. */
 int principal_read(struct txn *txn, const State__Settings *settings, State__IdentityKind kind,
                    const char *name, struct principal **out);
 /* Add a reference, which must also be freed, and return `principal`. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/describe.h"
@@ -11,6 +12,7 @@
 #include "server/api/iam/read.h"
 #include "server/api/iam/request.h"
 #include "server/api/operator/tables.h"
+#include "server/api/text.h"
 
 int read_identity(struct render *render, State__Identity **out)
 {
@@ -20,7 +22,7 @@ int read_identity(struct render *render, State__Identity **out)
 
     if (!subject.name)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION, NO_USER);
-    r = table_identity(render->txn, subject.kind, name, out);
+    r = table_get(render->txn, &identity_table, identity_key(subject.kind, name), out);
     return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, NO_IDENTITY,
                                  identity_kind_name(subject.kind), name)
                  : err_up(r);
@@ -77,50 +79,34 @@ int render_get_role(struct render *render)
 
 /* ---- listings, in name order */
 
-struct listing_of_kind {
-    struct iam_page page;
-    const char *prefix; /* Path prefix. */
-    const char *group;  /* List only this group's members; NULL for all. */
-};
-
-static bool is_member(const State__Identity *user, const char *group)
+static void add_identity(struct render *render, const State__Identity *record)
 {
-    for (size_t i = 0; i < user->n_groups; i++)
-        if (strcasecmp(user->groups[i], group) == 0)
-            return true;
-    return false;
-}
-
-static int list_one(void *context, const State__Identity *record)
-{
-    struct listing_of_kind *listing = context;
-    struct render *render = listing->page.render;
-
-    if (strncmp(record->path, listing->prefix, strlen(listing->prefix)) != 0 ||
-        (listing->group && !is_member(record, listing->group)))
-        return WALK_CONTINUE;
-    if (!iam_page_accept(&listing->page, record->name))
-        return WALK_STOP;
     if (record->kind == STATE__IDENTITY_KIND__IDENTITY_USER)
         iam_add(render->response, "users", describe_user(render->settings, record));
     else if (record->kind == STATE__IDENTITY_KIND__IDENTITY_GROUP)
         iam_add(render->response, "groups", describe_group(render->settings, record));
     else
         iam_add(render->response, "roles", describe_role(render->settings, record));
-    return WALK_CONTINUE;
 }
 
+/* List only the members of `group`, unless it is NULL. */
 static int list_kind(struct render *render, State__IdentityKind kind, const char *group)
 {
-    const char *prefix = iam_text(render->request, "path_prefix");
-    struct listing_of_kind listing = {.prefix = prefix ? prefix : "", .group = group};
-    int r = iam_page_begin(&listing.page, render);
+    const char *prefix = text_or(iam_text(render->request, "path_prefix"), "");
+    scope(scan_fini) struct scan scan = {0};
+    const State__Identity *record;
+    struct iam_page page;
+    int r = iam_page_begin(&page, render);
 
-    if (r == 0)
-        r = table_identities(render->txn, kind, listing.page.after, list_one, &listing);
-    if (r == 0)
-        iam_page_end(&listing.page);
-    return render_up(r);
+    if (r != 0)
+        return render_up(r);
+    scan = scan_identities(render->txn, kind, page.after);
+    while (!page.more && scan_next(&scan, &record))
+        if (text_starts_with(record->path, prefix) &&
+            (!group || identity_is_member(record, group)) && iam_page_accept(&page, record->name))
+            add_identity(render, record);
+    iam_page_end(&page);
+    return err_up(scan.error);
 }
 
 int render_list_users(struct render *render)
@@ -150,11 +136,6 @@ int render_get_group(struct render *render)
     return render_up(list_kind(render, STATE__IDENTITY_KIND__IDENTITY_USER, record->name));
 }
 
-static int compare_strings(const void *one, const void *other)
-{
-    return strcmp(*(char *const *)one, *(char *const *)other);
-}
-
 int render_list_groups_for_user(struct render *render)
 {
     scope(identity_record_free) State__Identity *user = NULL;
@@ -166,13 +147,14 @@ int render_list_groups_for_user(struct render *render)
     if (r != 0)
         return render_up(r);
     if (user->n_groups > 0)
-        qsort(user->groups, user->n_groups, sizeof *user->groups, compare_strings);
+        qsort(user->groups, user->n_groups, sizeof *user->groups, text_compare_indirect);
     for (size_t i = 0; i < user->n_groups; i++) {
         scope(identity_record_free) State__Identity *group = NULL;
 
         if (iam_page_accept_sorted(&page, user->groups[i]))
-            r = table_identity(render->txn, STATE__IDENTITY_KIND__IDENTITY_GROUP, user->groups[i],
-                               &group);
+            r = table_get(render->txn, &identity_table,
+                          identity_key(STATE__IDENTITY_KIND__IDENTITY_GROUP, user->groups[i]),
+                          &group);
         if (r < 0)
             return err_up(r);
         if (group)

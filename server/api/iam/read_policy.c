@@ -1,6 +1,7 @@
 /* Renders the reads of policies: those of a user, group or role, and managed policies. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/describe.h"
@@ -66,8 +67,8 @@ static bool has_path_prefix(const char *arn, const char *prefix)
 {
     struct iam_arn parts;
 
-    return !prefix || (iam_arn_parse(arn, "policy", &parts) &&
-                       strncmp(parts.path, prefix, strlen(prefix)) == 0);
+    return !prefix ||
+           (iam_arn_parse(arn, "policy", &parts) && text_starts_with(parts.path, prefix));
 }
 
 /* Return a unique paging key: the policy's name and the start of its ARN, which shows the owner. A
@@ -257,69 +258,62 @@ static bool is_wanted(const struct policies *policies, const Iam__Policy *policy
     const Iam__ListPoliciesRequest *request = policies->request;
     const char *use = request->policy_usage_filter ? request->policy_usage_filter : "";
 
-    return (!request->path_prefix ||
-            strncmp(policy->path, request->path_prefix, strlen(request->path_prefix)) == 0) &&
+    return (!request->path_prefix || text_starts_with(policy->path, request->path_prefix)) &&
            (!request->only_attached || policy->attachment_count > 0) &&
            (strcmp(use, "PermissionsPolicy") != 0 || policy->attachment_count > 0) &&
            (strcmp(use, "PermissionsBoundary") != 0 ||
             policy->permissions_boundary_usage_count > 0);
 }
 
-/* `mark` prefixes the paging key, to show whether a position is among the account's policies or
+/* A mark prefixes the paging key, to show whether a position is among the account's policies or
  * AWS's. */
-static int list_policy(struct policies *policies, const struct found *found, char mark)
+enum { MARK_ACCOUNT = 'a', MARK_AWS = 'b' };
+
+static void list_policy(struct policies *policies, const struct found *found)
 {
     struct render *render = policies->page.render;
     Iam__Policy *policy = policy_with_uses(render, found, &policies->uses);
-    scope(text_free) char *key = mem_format("%c%s", mark, policy->policy_name);
-    bool wanted = is_wanted(policies, policy);
+    scope(text_free) char *key =
+        mem_format("%c%s", found->aws ? MARK_AWS : MARK_ACCOUNT, policy->policy_name);
 
-    if (wanted && iam_page_accept(&policies->page, key)) {
+    if (is_wanted(policies, policy) && iam_page_accept(&policies->page, key))
         iam_add(render->response, "policies", policy);
-        return WALK_CONTINUE;
-    }
-    message_free(&policy->base);
-    return wanted ? WALK_STOP : WALK_CONTINUE;
+    else
+        message_free(&policy->base);
 }
 
-enum { MARK_ACCOUNT = 'a', MARK_AWS = 'b' };
-
-static int each_policy(void *context, const State__ManagedPolicy *record)
+static int list_stored(struct policies *policies)
 {
-    const struct found found = {.record = (State__ManagedPolicy *)record};
+    const struct iam_page *page = &policies->page;
+    scope(scan_fini) struct scan scan = scan_all(page->render->txn, &managed_policy_table);
+    State__ManagedPolicy *record;
 
-    return list_policy(context, &found, MARK_ACCOUNT);
+    scan.key = managed_policy_key(*page->after ? page->after + 1 : "");
+    while (!page->more && scan_next(&scan, &record))
+        list_policy(policies, &(struct found){.record = record});
+    return err_up(scan.error);
 }
 
 static void list_aws(struct policies *policies)
 {
     const char *after = policies->page.after;
-    size_t at = 0;
 
-    if (*after == MARK_AWS)
-        while (at < managed_policy_count() && strcmp(managed_policy_at(at)->name, after + 1) <= 0)
-            at++;
-    for (; at < managed_policy_count(); at++) {
-        const struct found found = {.aws = managed_policy_at(at)};
-
-        if (list_policy(policies, &found, MARK_AWS) == WALK_STOP)
-            return;
-    }
+    for (size_t i = 0; i < managed_policy_count() && !policies->page.more; i++)
+        if (*after != MARK_AWS || strcmp(managed_policy_at(i)->name, after + 1) > 0)
+            list_policy(policies, &(struct found){.aws = managed_policy_at(i)});
 }
 
 int render_list_policies(struct render *render)
 {
     const Iam__ListPoliciesRequest *request = render->request;
-    const char *scope = request->scope ? request->scope : "All";
     struct policies policies = {.request = request};
-    const char *after = policies.page.after;
     int r = iam_page_begin(&policies.page, render);
 
     if (r == 0)
         r = policy_uses_read(render->txn, &policies.uses);
-    if (r == 0 && strcmp(scope, "AWS") != 0 && *after != MARK_AWS)
-        r = table_managed_policies(render->txn, *after ? after + 1 : "", each_policy, &policies);
-    if (r == 0 && strcmp(scope, "Local") != 0 && !policies.page.more)
+    if (r == 0 && !text_equals(request->scope, "AWS") && *policies.page.after != MARK_AWS)
+        r = list_stored(&policies);
+    if (r == 0 && !text_equals(request->scope, "Local"))
         list_aws(&policies);
     if (r == 0)
         iam_page_end(&policies.page);
@@ -329,83 +323,76 @@ int render_list_policies(struct render *render)
 
 /* ---- the groups, users and roles that use a policy */
 
-struct entity_listing {
-    struct iam_page page;
-    const Iam__ListEntitiesForPolicyRequest *request;
-    const char *arn;
-};
-
-static bool matches_request(const struct entity_listing *entities, const State__Identity *record)
+static bool matches_request(const Iam__ListEntitiesForPolicyRequest *request, const char *arn,
+                            const State__Identity *record)
 {
-    const char *prefix = entities->request->path_prefix;
-    const char *use = entities->request->policy_usage_filter;
-    bool attached = identity_uses(record, entities->arn, USE_ATTACHED);
-    bool boundary = identity_uses(record, entities->arn, USE_BOUNDARY);
+    const char *use = request->policy_usage_filter;
+    bool attached = identity_uses(record, arn, USE_ATTACHED);
+    bool boundary = identity_uses(record, arn, USE_BOUNDARY);
 
-    if (prefix && strncmp(record->path, prefix, strlen(prefix)) != 0)
+    if (request->path_prefix && !text_starts_with(record->path, request->path_prefix))
         return false;
     if (!use || !*use)
         return attached || boundary;
     return strcmp(use, "PermissionsBoundary") == 0 ? boundary : attached;
 }
 
-static int list_entity(void *context, const State__Identity *record)
+static void list_entity(struct iam_page *page, const State__Identity *record)
 {
-    struct entity_listing *entities = context;
+    static const ProtobufCMessageDescriptor *const types[] = {
+        [STATE__IDENTITY_KIND__IDENTITY_USER] = &iam__policy_user__descriptor,
+        [STATE__IDENTITY_KIND__IDENTITY_GROUP] = &iam__policy_group__descriptor,
+        [STATE__IDENTITY_KIND__IDENTITY_ROLE] = &iam__policy_role__descriptor};
     scope(text_free) char *key = mem_format("%d%s", (int)record->kind, record->name);
     const char *kind_name = identity_kind_name(record->kind);
     scope(text_free) char *list = mem_format("policy_%ss", kind_name);
     scope(text_free) char *name = mem_format("%s_name", kind_name);
     scope(text_free) char *id = mem_format("%s_id", kind_name);
-    static const ProtobufCMessageDescriptor *const types[] = {
-        [STATE__IDENTITY_KIND__IDENTITY_USER] = &iam__policy_user__descriptor,
-        [STATE__IDENTITY_KIND__IDENTITY_GROUP] = &iam__policy_group__descriptor,
-        [STATE__IDENTITY_KIND__IDENTITY_ROLE] = &iam__policy_role__descriptor};
     ProtobufCMessage *item;
 
-    if (!matches_request(entities, record))
-        return WALK_CONTINUE;
-    if (!iam_page_accept(&entities->page, key))
-        return WALK_STOP;
+    if (!iam_page_accept(page, key))
+        return;
     item = message_new(types[record->kind]);
     iam_set_text(item, name, mem_string(record->name));
     iam_set_text(item, id, mem_string(record->id));
-    iam_add(entities->page.render->response, list, item);
-    return WALK_CONTINUE;
+    iam_add(page->render->response, list, item);
 }
 
 /* List the entities of one kind, if the filter includes it, starting after the previous page. */
-static int list_entities(struct entity_listing *entities, State__IdentityKind kind)
+static int list_entities(struct iam_page *page, const char *arn, State__IdentityKind kind)
 {
-    const char *filter = entities->request->entity_filter, *after = entities->page.after;
+    const Iam__ListEntitiesForPolicyRequest *request = page->render->request;
+    const char *filter = request->entity_filter, *after = page->after;
     int reached = *after ? *after - '0' : 0;
+    scope(scan_fini) struct scan scan =
+        scan_identities(page->render->txn, kind, *after && (int)kind == reached ? after + 1 : "");
+    const State__Identity *record;
 
-    if ((filter && strcasecmp(filter, identity_kind_name(kind)) != 0) || (int)kind < reached ||
-        entities->page.more)
+    if ((filter && strcasecmp(filter, identity_kind_name(kind)) != 0) || (int)kind < reached)
         return 0;
-    return err_up(table_identities(entities->page.render->txn, kind,
-                                   *after && (int)kind == reached ? after + 1 : "", list_entity,
-                                   entities));
+    while (!page->more && scan_next(&scan, &record))
+        if (matches_request(request, arn, record))
+            list_entity(page, record);
+    return err_up(scan.error);
 }
 
 int render_policy_entities(struct render *render)
 {
-    struct entity_listing entities = {.request = render->request};
+    struct iam_page page;
     scope(found_fini) struct found found = {0};
     scope(text_free) char *arn = NULL;
     int r = find_policy(render, &found);
 
     if (r == 0)
-        r = iam_page_begin(&entities.page, render);
+        r = iam_page_begin(&page, render);
     if (r != 0)
         return render_up(r);
     arn =
         found.aws ? mem_string(found.aws->arn) : managed_policy_arn(render->settings, found.record);
-    entities.arn = arn;
     for (int kind = STATE__IDENTITY_KIND__IDENTITY_USER;
          kind <= STATE__IDENTITY_KIND__IDENTITY_ROLE && r == 0; kind++)
-        r = list_entities(&entities, (State__IdentityKind)kind);
+        r = list_entities(&page, arn, (State__IdentityKind)kind);
     if (r == 0)
-        iam_page_end(&entities.page);
+        iam_page_end(&page);
     return render_up(r);
 }

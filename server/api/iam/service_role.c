@@ -60,7 +60,7 @@ char *service_role_refusal(const struct principal *role, struct access *access)
                                    .identity_count = role->policy_count,
                                    .boundary = role->boundary.policy ? &role->boundary : NULL};
 
-    if (role->record->kind == STATE__IDENTITY_KIND__IDENTITY_FORMER_ROLE && access->needs)
+    if (is_former_role(role->record) && access->needs)
         return mem_format("the role %s was deleted (aws iam create-role)", role->arn);
     if (role->unparsed)
         return mem_format("%s has a policy that is not understood: %s", role->arn, role->unparsed);

@@ -8,7 +8,7 @@
 #include "server/api/iam/principal.h"
 
 /* Find the role with this ARN or name, which may be NULL. Returns the same outcomes as
- * table_identity(). A role that was never created is absent, and is not enforced. A deleted role is
+ * table_get(). A role that was never created is absent, and is not enforced. A deleted role is
  * found, and allows nothing. The caller frees *out. */
 int service_role_find(struct txn *txn, const State__Settings *settings, const char *requested,
                       struct principal **out);

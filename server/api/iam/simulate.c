@@ -235,7 +235,9 @@ static int collect_source(struct simulation *simulation)
     for (size_t i = 0; r == 0 && i < record->n_groups; i++) {
         scope(identity_record_free) State__Identity *group = NULL;
 
-        r = table_identity(txn, STATE__IDENTITY_KIND__IDENTITY_GROUP, record->groups[i], &group);
+        r = table_get(txn, &identity_table,
+                      identity_key(STATE__IDENTITY_KIND__IDENTITY_GROUP, record->groups[i]),
+                      &group);
         r = r > 0 ? 0 : r < 0 ? r : collect_own(simulation, group);
     }
     if (r == 0 && *record->boundary && simulation->input.boundary_count == 0)

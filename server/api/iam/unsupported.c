@@ -4,6 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/problem.h"
 #include "proto/iam.pb-c.h"
 #include "proto/sns.pb-c.h"
@@ -25,7 +26,7 @@ static struct policy *parse(const char *document, enum policy_kind kind)
     struct policy *policy = NULL;
 
     if (text_or(document, NULL))
-        policy_parse((struct bytes){document, strlen(document)}, kind, &policy, &error);
+        policy_parse(text_bytes(document), kind, &policy, &error);
     return policy;
 }
 
@@ -122,27 +123,37 @@ static int inspect(const struct search *search, const char *kind_name, const cha
     return WALK_CONTINUE;
 }
 
-static int inspect_identity(void *context, const State__Identity *record)
+static int inspect_identities(struct txn *txn, const struct search *search)
 {
-    const char *kind_name = identity_kind_name(record->kind);
+    scope(scan_fini) struct scan scan = scan_all(txn, &identity_table);
+    const State__Identity *record;
 
-    for (size_t i = 0; i < record->n_policies; i++)
-        inspect(context, kind_name, record->name, record->policies[i]->name,
-                record->policies[i]->document, POLICY_IDENTITY);
-    return inspect(context, kind_name, record->name, "trust policy", record->trust_policy,
-                   POLICY_TRUST);
+    while (scan_next(&scan, &record) && !is_former_role(record)) {
+        const char *kind_name = identity_kind_name(record->kind);
+
+        for (size_t i = 0; i < record->n_policies; i++)
+            inspect(search, kind_name, record->name, record->policies[i]->name,
+                    record->policies[i]->document, POLICY_IDENTITY);
+        inspect(search, kind_name, record->name, "trust policy", record->trust_policy,
+                POLICY_TRUST);
+    }
+    return err_up(scan.error);
 }
 
-static int inspect_managed(void *context, const State__ManagedPolicy *record)
+static int inspect_managed(struct txn *txn, const struct search *search)
 {
-    for (size_t i = 0; i < record->n_versions; i++) {
-        scope(text_free) char *version = mem_format("v%u", record->versions[i]->number);
+    scope(scan_fini) struct scan scan = scan_all(txn, &managed_policy_table);
+    const State__ManagedPolicy *record;
 
-        if (record->versions[i]->number == record->default_version)
-            inspect(context, "policy", record->name, version, record->versions[i]->document,
-                    POLICY_IDENTITY);
+    while (scan_next(&scan, &record)) {
+        scope(text_free) char *version = mem_format("v%u", record->default_version);
+
+        for (size_t i = 0; i < record->n_versions; i++)
+            if (record->versions[i]->number == record->default_version)
+                inspect(search, "policy", record->name, version, record->versions[i]->document,
+                        POLICY_IDENTITY);
     }
-    return WALK_CONTINUE;
+    return err_up(scan.error);
 }
 
 static int inspect_queue(void *context, const State__Queue *queue)
@@ -165,11 +176,10 @@ static int inspect_topics(struct txn *txn, struct search *search)
 int unsupported_policies_find(struct txn *txn, unsupported_policy_callback *callback, void *context)
 {
     struct search search = {callback, context};
-    int r = table_managed_policies(txn, "", inspect_managed, &search);
+    int r = inspect_managed(txn, &search);
 
-    for (State__IdentityKind kind = STATE__IDENTITY_KIND__IDENTITY_USER;
-         kind <= STATE__IDENTITY_KIND__IDENTITY_ROLE && r == 0; kind++)
-        r = table_identities(txn, kind, "", inspect_identity, &search);
+    if (r == 0)
+        r = inspect_identities(txn, &search);
     if (r == 0)
         r = table_queues(txn, "", "", inspect_queue, &search);
     if (r == 0)

@@ -13,15 +13,6 @@ static void add(struct policy_uses *uses, enum policy_use use, const char *arn)
     (*arns)[(*count)++] = mem_string(arn);
 }
 
-static int each_identity(void *context, const State__Identity *record)
-{
-    for (size_t i = 0; i < record->n_attached_policies; i++)
-        add(context, USE_ATTACHED, record->attached_policies[i]);
-    if (*record->boundary)
-        add(context, USE_BOUNDARY, record->boundary);
-    return WALK_CONTINUE;
-}
-
 static int compare_ignoring_case(const void *one, const void *other)
 {
     return strcasecmp(*(char *const *)one, *(char *const *)other);
@@ -29,15 +20,19 @@ static int compare_ignoring_case(const void *one, const void *other)
 
 int policy_uses_read(struct txn *txn, struct policy_uses *out)
 {
-    int r = 0;
+    scope(scan_fini) struct scan scan = scan_all(txn, &identity_table);
+    const State__Identity *record;
 
-    for (int kind = STATE__IDENTITY_KIND__IDENTITY_USER;
-         kind <= STATE__IDENTITY_KIND__IDENTITY_ROLE && r == 0; kind++)
-        r = table_identities(txn, (State__IdentityKind)kind, "", each_identity, out);
+    while (scan_next(&scan, &record) && !is_former_role(record)) {
+        for (size_t i = 0; i < record->n_attached_policies; i++)
+            add(out, USE_ATTACHED, record->attached_policies[i]);
+        if (*record->boundary)
+            add(out, USE_BOUNDARY, record->boundary);
+    }
     for (int use = 0; use < USE_COUNT; use++)
         if (out->of[use].count > 0)
             qsort(out->of[use].arns, out->of[use].count, sizeof(char *), compare_ignoring_case);
-    return err_up(r);
+    return err_up(scan.error);
 }
 
 void policy_uses_fini(struct policy_uses *uses)

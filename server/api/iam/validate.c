@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
@@ -18,6 +19,7 @@
 #include "server/api/iam/names.h"
 #include "server/api/iam/quotas.h"
 #include "server/api/iam/request.h"
+#include "server/api/kit/rules.h"
 #include "server/policy/managed.h"
 #include "server/policy/policy.h"
 
@@ -72,7 +74,7 @@ static void check_path(struct check *check, const struct member *member)
                     "The specified value for %s is invalid: '" QUOTED "'. It must begin and end "
                     "with / and contain only alphanumeric characters and punctuation.",
                     member->name, member->text);
-    if (strncmp(member->text, LINKED_ROLE_PATH, strlen(LINKED_ROLE_PATH)) == 0)
+    if (text_starts_with(member->text, LINKED_ROLE_PATH))
         check_valid(check,
                     "The path " LINKED_ROLE_PATH " is reserved for CreateServiceLinkedRole.");
 }
@@ -130,8 +132,7 @@ static void check_document_of(struct check *check, const struct member *member,
     scope(policy_free) struct policy *policy = NULL;
     scope(text_free) char *error = NULL;
 
-    if (policy_parse((struct bytes){member->text, strlen(member->text)}, kind, &policy, &error) !=
-        0)
+    if (policy_parse(text_bytes(member->text), kind, &policy, &error) != 0)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "%s", error);
     else if (policy_chars(policy) > member->max_chars)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
@@ -210,48 +211,34 @@ static void check_any(struct check *check, const struct member *member)
 static void check_one_of(struct check *check, const struct member *member,
                          const char *const *choices)
 {
-    size_t at = 0;
-
-    while (choices[at] && strcmp(choices[at], member->text) != 0)
-        at++;
-    if (!choices[at])
+    if (!text_in_list(member->text, choices))
         check_valid(check, "%s cannot have the value '" QUOTED "'.", member->name, member->text);
 }
 
 static void check_status(struct check *check, const struct member *member)
 {
-    static const char *const choices[] = {"Active", "Inactive", NULL};
-
-    check_one_of(check, member, choices);
+    check_one_of(check, member, CHOICES("Active", "Inactive"));
 }
 
 static void check_scope(struct check *check, const struct member *member)
 {
-    static const char *const choices[] = {"All", "AWS", "Local", NULL};
-
-    check_one_of(check, member, choices);
+    check_one_of(check, member, CHOICES("All", "AWS", "Local"));
 }
 
 static void check_usage(struct check *check, const struct member *member)
 {
-    static const char *const choices[] = {"PermissionsPolicy", "PermissionsBoundary", NULL};
-
-    check_one_of(check, member, choices);
+    check_one_of(check, member, CHOICES("PermissionsPolicy", "PermissionsBoundary"));
 }
 
 static void check_entity(struct check *check, const struct member *member)
 {
-    static const char *const choices[] = {
-        "User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy", NULL};
-
-    check_one_of(check, member, choices);
+    check_one_of(check, member,
+                 CHOICES("User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy"));
 }
 
 static void check_assignment(struct check *check, const struct member *member)
 {
-    static const char *const choices[] = {"Assigned", "Unassigned", "Any", NULL};
-
-    check_one_of(check, member, choices);
+    check_one_of(check, member, CHOICES("Assigned", "Unassigned", "Any"));
 }
 
 static void check_service_name(struct check *check, const struct member *member)

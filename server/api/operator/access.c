@@ -35,7 +35,8 @@ static int find_owner(struct access *access, const State__AccessKey *key, const 
     scope(identity_record_free) State__Identity *user = NULL;
     scope(text_free) char *arn = NULL;
     int r = *key->user
-                ? table_identity(access->txn, STATE__IDENTITY_KIND__IDENTITY_USER, key->user, &user)
+                ? table_get(access->txn, &identity_table,
+                            identity_key(STATE__IDENTITY_KIND__IDENTITY_USER, key->user), &user)
                 : TABLE_ABSENT;
 
     if (r < 0)

@@ -3,14 +3,11 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition sts_api;
-
-/* Check that a request is well formed (validate_check.h). */
-validate_operation validate_get_caller_identity;
-validate_operation validate_assume_role;
-validate_operation validate_get_session_token;
+extern const struct field_rule sts_rules[];
 
 /* Renderers: fill in the response from the tables (render.h). */
 int render_get_caller_identity(struct render *render);

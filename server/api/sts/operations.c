@@ -6,13 +6,12 @@
     &sts_api, "sts." #Name, &sts__##name##_request__descriptor, &sts__##name##_response__descriptor
 
 static const struct operation operations[] = {
-    {OPERATION(GetCallerIdentity, get_caller_identity), validate_get_caller_identity,
-     render_get_caller_identity, .kind = OPERATION_READS, .access = access_unrestricted},
-    {OPERATION(AssumeRole, assume_role), validate_assume_role, render_assume_role,
-     .kind = OPERATION_READS, .access = access_assume_role, .record = RECORD_ALWAYS},
-    {OPERATION(GetSessionToken, get_session_token), validate_get_session_token,
-     render_get_session_token, .kind = OPERATION_READS, .access = access_unrestricted,
-     .record = RECORD_ALWAYS},
+    {OPERATION(GetCallerIdentity, get_caller_identity), .render = render_get_caller_identity,
+     .kind = OPERATION_READS, .access = access_unrestricted},
+    {OPERATION(AssumeRole, assume_role), .render = render_assume_role, .kind = OPERATION_READS,
+     .access = access_assume_role, .record = RECORD_ALWAYS},
+    {OPERATION(GetSessionToken, get_session_token), .render = render_get_session_token,
+     .kind = OPERATION_READS, .access = access_unrestricted, .record = RECORD_ALWAYS},
 };
 
 static const struct error_row errors[] = {
@@ -41,4 +40,5 @@ const struct api_definition sts_api = {
     API_ROWS(operations, operation_count),
     API_ROWS(errors, error_count),
     API_ROWS(query_errors, query_error_count),
+    .rules = sts_rules,
 };

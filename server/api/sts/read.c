@@ -18,8 +18,9 @@ enum {
 static int describe_user(struct render *render, Sts__GetCallerIdentityResponse *response)
 {
     scope(identity_record_free) State__Identity *user = NULL;
-    int r = table_identity(render->txn, STATE__IDENTITY_KIND__IDENTITY_USER, render->caller->name,
-                           &user);
+    int r =
+        table_get(render->txn, &identity_table,
+                  identity_key(STATE__IDENTITY_KIND__IDENTITY_USER, render->caller->name), &user);
 
     if (r != 0)
         return r > 0 ? render_gone(render) : err_up(r);

@@ -22,7 +22,8 @@ int task_role(struct txn *txn, const char *requested, State__Identity **out)
     scope(identity_record_free) State__Identity *record = NULL;
     int r = strchr(requested, ':')
                 ? table_identity_by_arn(txn, requested, &record)
-                : table_identity(txn, STATE__IDENTITY_KIND__IDENTITY_ROLE, requested, &record);
+                : table_get(txn, &identity_table,
+                            identity_key(STATE__IDENTITY_KIND__IDENTITY_ROLE, requested), &record);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;

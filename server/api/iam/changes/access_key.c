@@ -172,7 +172,6 @@ int change_update_key(struct apply *a, const char *id, const void *request)
     if (r != 0)
         return out_up(r);
     key->inactive = !status || strcmp(status, "Active") != 0;
-    set_empty_response(a, request);
     return err_up(store_key(a, key));
 }
 
@@ -184,7 +183,6 @@ int change_delete_key(struct apply *a, const char *id, const void *request)
     (void)id;
     if (r != 0)
         return out_up(r);
-    set_empty_response(a, request);
     r = table_del_access_key(a->txn, key->id);
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }

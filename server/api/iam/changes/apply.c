@@ -16,7 +16,7 @@ int find_identity(struct apply *a, const void *request, State__Identity **out)
 {
     struct iam_subject subject = iam_subject(request);
     const char *name = subject.name ? subject.name : "";
-    int r = table_identity(a->txn, subject.kind, name, out);
+    int r = table_get(a->txn, &identity_table, identity_key(subject.kind, name), out);
 
     return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, NO_IDENTITY,
                                 identity_kind_name(subject.kind), name)
@@ -89,42 +89,33 @@ int identities_changed(struct apply *a)
 
 int store_identity(struct apply *a, const State__Identity *record)
 {
-    int r = table_put_identity(a->txn, record);
+    int r = table_put(a->txn, &identity_table, record);
 
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }
 
 int drop_identity(struct apply *a, const State__Identity *record)
 {
-    int r = table_del_identity(a->txn, record);
+    int r = table_del(a->txn, &identity_table, record);
 
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }
 
 int store_managed_policy(struct apply *a, const State__ManagedPolicy *record)
 {
-    int r = table_put_managed_policy(a->txn, record);
+    int r = table_put(a->txn, &managed_policy_table, record);
 
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }
 
 int drop_managed_policy(struct apply *a, const State__ManagedPolicy *record)
 {
-    int r = table_del_managed_policy(a->txn, record);
+    int r = table_del(a->txn, &managed_policy_table, record);
 
     return r < 0 ? err_up(r) : err_up(identities_changed(a));
 }
 
-/* ---- responses and checks */
-
-void set_empty_response(struct apply *a, const void *request)
-{
-    const ProtobufCMessage *message = request;
-    const struct operation *operation = operation_of_request(message->descriptor);
-    scope(message_free) ProtobufCMessage *response = message_new(operation->response);
-
-    apply_answer(a, response);
-}
+/* ---- checks */
 
 int refuse_quota(struct apply *a, const char *quota, size_t limit)
 {

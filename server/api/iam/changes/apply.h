@@ -7,7 +7,8 @@
 #include "proto/iam.pb-c.h"
 #include "server/api/iam/quotas.h"
 #include "server/api/iam/request.h"
-#include "server/api/iam/tables_write.h"
+#include "server/api/iam/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/apply_internal.h"
 
 /* ---- lookups: each refuses if the resource does not exist; the caller frees the results */
@@ -28,10 +29,8 @@ int drop_identity(struct apply *a, const State__Identity *record);
 int store_managed_policy(struct apply *a, const State__ManagedPolicy *record);
 int drop_managed_policy(struct apply *a, const State__ManagedPolicy *record);
 
-/* ---- responses */
+/* ---- checks */
 
-/* Set an empty response. */
-void set_empty_response(struct apply *a, const void *request);
 /* Refuse because of a quota, as in "Cannot exceed quota for AccessKeysPerUser: 2". */
 int refuse_quota(struct apply *a, const char *quota, size_t limit);
 

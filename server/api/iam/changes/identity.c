@@ -29,7 +29,7 @@ static const char *capitalized_kind(State__IdentityKind kind)
 static int check_name_unused(struct apply *a, State__IdentityKind kind, const char *name)
 {
     scope(identity_record_free) State__Identity *existing = NULL;
-    int r = table_identity(a->txn, kind, name, &existing);
+    int r = table_get(a->txn, &identity_table, identity_key(kind, name), &existing);
 
     if (r == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_EXISTS,
@@ -45,7 +45,7 @@ static int check_quota(struct apply *a, State__IdentityKind kind)
                                              "GroupsPerAccount",
                                          [STATE__IDENTITY_KIND__IDENTITY_ROLE] = "RolesPerAccount"};
     size_t count;
-    int r = table_identity_count(a->txn, kind, &count);
+    int r = table_count(a->txn, &identity_table, key_byte((uint8_t)kind), &count);
 
     if (r == 0 && count >= identity_quota(kind))
         return refuse_quota(a, quotas[kind], identity_quota(kind));
@@ -152,7 +152,7 @@ int change_create_linked_role(struct apply *a, const char *id, const void *messa
     if (!subject.name)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
                             "There is no service-linked role for %.128s.", service);
-    r = table_identity(a->txn, subject.kind, subject.name, &record);
+    r = table_get(a->txn, &identity_table, identity_key(subject.kind, subject.name), &record);
     if (r == 0) /* Scripts match this text. */
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
                             "Service role name %s has been taken in this account, please try a "
@@ -233,7 +233,6 @@ int change_update_identity(struct apply *a, const char *id, const void *request)
         return out_up(r);
     if (path && *path)
         text_set(&record->path, path);
-    set_empty_response(a, request);
     r = store_identity(a, record);
     return r < 0 ? err_up(r) : err_up(trust_update_principals(a, before, record));
 }
@@ -251,7 +250,6 @@ int change_update_role(struct apply *a, const char *id, const void *message)
         text_set(&record->description, request->description);
     record->session_s =
         request->has_max_session_duration ? (uint32_t)request->max_session_duration : SESSION_S;
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }
 
@@ -277,7 +275,6 @@ int change_trust(struct apply *a, const char *id, const void *request)
     if (r != 0)
         return out_up(r);
     text_set(&record->trust_policy, iam_text(request, "policy_document"));
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }
 
@@ -318,7 +315,6 @@ int change_tag(struct apply *a, const char *id, const void *request)
                         tags, count);
     if (r != 0)
         return out_up(r);
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }
 
@@ -334,7 +330,6 @@ int change_untag(struct apply *a, const char *id, const void *request)
         r = drop_tag(a, record, keys[i]);
     if (r != 0)
         return out_up(r);
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }
 
@@ -362,35 +357,24 @@ static int check_deletable(struct apply *a, const State__Identity *record)
     return members || record->n_groups > 0 ? conflict(a, "remove users from group") : 0;
 }
 
-struct oldest {
-    State__Identity *record;
-};
-
-static int find_oldest(void *context, const State__Identity *record)
-{
-    struct oldest *oldest = context;
-
-    if (!oldest->record || record->created_ms < oldest->record->created_ms) {
-        identity_record_free(oldest->record);
-        oldest->record = (State__Identity *)message_copy(&record->base);
-    }
-    return 0;
-}
-
 static int evict_oldest_former_role(struct apply *a)
 {
-    struct oldest oldest = {0};
+    scope(scan_fini) struct scan scan =
+        scan_identities(a->txn, STATE__IDENTITY_KIND__IDENTITY_FORMER_ROLE, "");
+    scope(identity_record_free) State__Identity *oldest = NULL;
+    const State__Identity *record;
     size_t count;
-    int r = table_identity_count(a->txn, STATE__IDENTITY_KIND__IDENTITY_FORMER_ROLE, &count);
+    int r = table_count(a->txn, &identity_table, scan.prefix, &count);
 
     if (r < 0 || count < QUOTA_FORMER_ROLES)
         return err_up(r);
-    r = table_identities(a->txn, STATE__IDENTITY_KIND__IDENTITY_FORMER_ROLE, "", find_oldest,
-                         &oldest);
-    if (r >= 0 && oldest.record)
-        r = table_del_identity(a->txn, oldest.record);
-    identity_record_free(oldest.record);
-    return r < 0 ? err_up(r) : 0;
+    while (scan_next(&scan, &record)) {
+        if (!oldest || record->created_ms < oldest->created_ms) {
+            identity_record_free(oldest);
+            oldest = scan_take(&scan);
+        }
+    }
+    return err_up(scan.error < 0 ? scan.error : table_del(a->txn, &identity_table, oldest));
 }
 
 /* Remember a deleted role. A role that was never created does not restrict tasks, because users'
@@ -405,7 +389,7 @@ static int remember_role(struct apply *a, const State__Identity *role)
     former.path = role->path;
     former.id = role->id;
     former.created_ms = a->now_ms;
-    return r < 0 ? err_up(r) : err_up(table_put_identity(a->txn, &former));
+    return r < 0 ? err_up(r) : err_up(table_put(a->txn, &identity_table, &former));
 }
 
 int change_delete_identity(struct apply *a, const char *id, const void *request)
@@ -420,7 +404,6 @@ int change_delete_identity(struct apply *a, const char *id, const void *request)
         return out_up(r);
     if (record->kind == STATE__IDENTITY_KIND__IDENTITY_ROLE)
         r = remember_role(a, record);
-    set_empty_response(a, request);
     if (r >= 0)
         r = drop_identity(a, record);
     return r < 0 ? err_up(r) : err_up(trust_update_principals(a, record, NULL));

@@ -89,7 +89,6 @@ int change_delete_version(struct apply *a, const char *id, const void *request)
     memmove(record->versions + at, record->versions + at + 1,
             (record->n_versions - at) * sizeof *record->versions);
     record->updated_ms = a->now_ms;
-    set_empty_response(a, request);
     return err_up(store_managed_policy(a, record));
 }
 
@@ -107,7 +106,6 @@ int change_default_version(struct apply *a, const char *id, const void *request)
         return refuse_no_version(a, request);
     record->default_version = record->versions[at]->number;
     record->updated_ms = a->now_ms;
-    set_empty_response(a, request);
     return err_up(store_managed_policy(a, record));
 }
 
@@ -117,13 +115,13 @@ static int check_can_create(struct apply *a, const char *name)
 {
     scope(managed_policy_record_free) State__ManagedPolicy *existing = NULL;
     size_t count;
-    int r = table_managed_policy(a->txn, name, &existing);
+    int r = table_get(a->txn, &managed_policy_table, managed_policy_key(name), &existing);
 
     if (r == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_EXISTS,
                             "A policy called %s already exists. Duplicate names are not allowed.",
                             existing->name);
-    r = r < 0 ? r : table_managed_policy_count(a->txn, &count);
+    r = r < 0 ? r : txn_count(a->txn, TABLE_MANAGED_POLICY, &count);
     if (r < 0)
         return err_up(r);
     return count < QUOTA_POLICIES ? 0 : refuse_quota(a, "PoliciesPerAccount", QUOTA_POLICIES);
@@ -184,7 +182,6 @@ int change_delete_policy(struct apply *a, const char *id, const void *request)
                             "This policy has more than one version. Before you delete a policy, "
                             "you must delete the policy's versions. The default version is deleted "
                             "with the policy.");
-    set_empty_response(a, request);
     return err_up(drop_managed_policy(a, record));
 }
 
@@ -203,7 +200,6 @@ int change_tag_policy(struct apply *a, const char *id, const void *request)
                         tags, count);
     if (r != 0)
         return out_up(r);
-    set_empty_response(a, request);
     return err_up(store_managed_policy(a, record));
 }
 
@@ -219,6 +215,5 @@ int change_untag_policy(struct apply *a, const char *id, const void *request)
         return out_up(r);
     for (size_t i = 0; i < count; i++)
         tags_drop(&(struct tag_list){&record->tags, &record->n_tags}, keys[i]);
-    set_empty_response(a, request);
     return err_up(store_managed_policy(a, record));
 }

@@ -62,7 +62,6 @@ int change_put_policy(struct apply *a, const char *id, const void *request)
                             "Maximum policy size of %zu bytes exceeded for %s %s",
                             inline_quota(record->kind), identity_kind_name(record->kind),
                             record->name);
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }
 
@@ -83,7 +82,6 @@ int change_delete_inline(struct apply *a, const char *id, const void *request)
     record->n_policies--;
     memmove(record->policies + at, record->policies + at + 1,
             (record->n_policies - at) * sizeof *record->policies);
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }
 
@@ -116,7 +114,6 @@ int change_attach(struct apply *a, const char *id, const void *request)
     is_attached = text_find(&attached, arn, &at);
     if (!is_attached && record->n_attached_policies >= QUOTA_ATTACHED)
         return refuse_quota(a, quotas[record->kind], QUOTA_ATTACHED);
-    set_empty_response(a, request);
     if (is_attached)
         return 0;
     text_insert(&attached, at, arn);
@@ -143,7 +140,6 @@ int change_detach(struct apply *a, const char *id, const void *request)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                             "Policy %.300s was not found.", arn);
     text_remove(&attached, at);
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }
 
@@ -161,7 +157,6 @@ int change_put_boundary(struct apply *a, const char *id, const void *request)
     if (r != 0)
         return out_up(r);
     text_set(&record->boundary, arn);
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }
 
@@ -174,6 +169,5 @@ int change_delete_boundary(struct apply *a, const char *id, const void *request)
     if (r != 0)
         return out_up(r);
     text_set(&record->boundary, "");
-    set_empty_response(a, request);
     return err_up(store_identity(a, record));
 }

@@ -16,8 +16,6 @@ SCOPED(json_t *, json_decref);
 struct rewrite {
     const char *arn, *replacement;
     const char *sessions; /* For a role, the prefix of its session ARNs. Otherwise NULL. */
-    State__Identity **changed;
-    size_t changed_count;
 };
 
 /* Iterate over an array, or a single value in its place. Return NULL past the end. */
@@ -66,22 +64,23 @@ static bool may_name(const struct rewrite *rewrite, const char *document)
            (rewrite->sessions && strstr(document, rewrite->sessions));
 }
 
-static int rewrite_role(void *context, const State__Identity *role)
+static int rewrite_roles(struct apply *a, const struct rewrite *rewrite)
 {
-    struct rewrite *rewrite = context;
-    char *document = may_name(rewrite, role->trust_policy)
-                         ? rewrite_document(rewrite, role->trust_policy)
-                         : NULL;
-    State__Identity *copy;
+    scope(scan_fini) struct scan scan =
+        scan_identities(a->txn, STATE__IDENTITY_KIND__IDENTITY_ROLE, "");
+    State__Identity *role;
 
-    if (!document)
-        return WALK_CONTINUE;
-    copy = (State__Identity *)message_copy(&role->base);
-    message_set_text(&copy->trust_policy, document);
-    rewrite->changed =
-        message_array_grow(rewrite->changed, rewrite->changed_count, sizeof(State__Identity *));
-    rewrite->changed[rewrite->changed_count++] = copy;
-    return WALK_CONTINUE;
+    while (scan_next(&scan, &role)) {
+        char *document = may_name(rewrite, role->trust_policy)
+                             ? rewrite_document(rewrite, role->trust_policy)
+                             : NULL;
+
+        if (!document)
+            continue;
+        message_set_text(&role->trust_policy, document);
+        scan.error = store_identity(a, role);
+    }
+    return err_up(scan.error);
 }
 
 int trust_update_principals(struct apply *a, const State__Identity *before,
@@ -101,14 +100,5 @@ int trust_update_principals(struct apply *a, const State__Identity *before,
     if (before->kind == STATE__IDENTITY_KIND__IDENTITY_ROLE)
         rewrite.sessions =
             apply_text(a, "arn:aws:sts::%s:assumed-role/%s/", settings->account, before->name);
-    if (strcmp(rewrite.arn, rewrite.replacement) != 0)
-        r = table_identities(a->txn, STATE__IDENTITY_KIND__IDENTITY_ROLE, "", rewrite_role,
-                             &rewrite);
-    for (size_t i = 0; i < rewrite.changed_count; i++) {
-        if (r == 0)
-            r = store_identity(a, rewrite.changed[i]);
-        identity_record_free(rewrite.changed[i]);
-    }
-    free(rewrite.changed);
-    return err_up(r);
+    return strcmp(rewrite.arn, rewrite.replacement) == 0 ? 0 : err_up(rewrite_roles(a, &rewrite));
 }
