@@ -1,5 +1,5 @@
-/* Authorization for AssumeRole: the caller's policies must allow it, and the role's trust policy
- * must name the caller. */
+/* Authorization for AssumeRole. The role's trust policy must allow the caller. If it names only the
+ * account, the caller's own policies must allow the call too. A Deny in any policy refuses it. */
 #include "proto/sts.pb-c.h"
 #include "server/api/iam/tables.h"
 #include "server/api/sts/api.h"
