@@ -205,17 +205,22 @@ static void add_alarm_of(const struct render *render, const State__Alarm *alarm,
     }
 }
 
-static int add_alarms(void *context, const State__Alarm *alarm)
+static int add_alarms(struct render *render)
 {
-    for (int state = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA;
-         state <= STATE__ALARM_STATE__ALARM_ALARM; state++) {
-        struct alarm_actions actions = alarm_actions_of(alarm, (State__AlarmState)state);
+    scope(scan_fini) struct scan scan = scan_alarms(render->txn, false, "");
+    const State__Alarm *alarm;
 
-        for (size_t i = 0; i < actions.count; i++)
-            if (alarm_action_is_policy(actions.arns[i]))
-                add_alarm_of(context, alarm, actions.arns[i]);
+    while (scan_next(&scan, &alarm)) {
+        for (int state = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA;
+             state <= STATE__ALARM_STATE__ALARM_ALARM; state++) {
+            struct alarm_actions actions = alarm_actions_of(alarm, (State__AlarmState)state);
+
+            for (size_t i = 0; i < actions.count; i++)
+                if (alarm_action_is_policy(actions.arns[i]))
+                    add_alarm_of(render, alarm, actions.arns[i]);
+        }
     }
-    return WALK_CONTINUE;
+    return err_up(scan.error);
 }
 
 int render_describe_scaling_policies(struct render *render)
@@ -231,9 +236,7 @@ int render_describe_scaling_policies(struct render *render)
     };
     int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
 
-    return r != 0 || response->n_scaling_policies == 0
-               ? render_up(r)
-               : err_up(table_alarms(render->txn, false, "", add_alarms, render));
+    return r != 0 || response->n_scaling_policies == 0 ? render_up(r) : err_up(add_alarms(render));
 }
 
 /* ---- DescribeScheduledActions */

@@ -1,30 +1,21 @@
 /*
  * CloudWatch: metrics, and alarms on them (alarms/). Samples are not part of the replicated state:
- * each manager stores its own copy (server/manager/services/metrics), and the manager that receives a
- * request merges the data of all. This directory defines what requests and samples mean.
+ * each manager stores its own copy (server/manager/services/metrics), and the manager that receives
+ * a request merges the data of all. This directory defines what requests and samples mean.
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition cloudwatch_api;
 
-/* Request validators (validate_check.h). */
+/* Request validators (validate_check.h) for metrics, and the rules for alarms. */
 validate_operation validate_put_metric_data;
 validate_operation validate_list_metrics;
 validate_operation validate_get_metric_statistics;
 validate_operation validate_get_metric_data;
-
-validate_operation validate_put_metric_alarm;
-validate_operation validate_put_composite_alarm;
-validate_operation validate_alarm_names;
-validate_operation validate_set_alarm_state;
-validate_operation validate_describe_alarms;
-validate_operation validate_describe_alarms_for_metric;
-validate_operation validate_describe_alarm_history;
-validate_operation validate_tag_alarm;
-validate_operation validate_untag_alarm;
-validate_operation validate_list_tags_of_alarm;
+extern const struct field_rule alarm_rules[];
 
 /* Merge the managers' responses (render.h). */
 int render_put_metric_data(struct render *render);

@@ -1,11 +1,16 @@
 #include "proto/cloudwatch.pb-c.h"
 #include "proto/metrics.pb-c.h"
+#include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
 #include "server/api/operation.h"
 
 #define OPERATION(Name, name)                                                                      \
     &cloudwatch_api, "cloudwatch." #Name, &cloudwatch__##name##_request__descriptor,               \
         &cloudwatch__##name##_response__descriptor
+#define READ(Name, name) OPERATION(Name, name), .kind = OPERATION_READS
+#define CHANGE(Name, name)                                                                         \
+    OPERATION(Name, name), .kind = OPERATION_CHANGES, .render = render_managed,                    \
+                           .access = access_alarms
 
 static const struct operation operations[] = {
     {OPERATION(PutMetricData, put_metric_data), validate_put_metric_data, render_put_metric_data,
@@ -17,31 +22,22 @@ static const struct operation operations[] = {
      .finding = &metrics__samples__descriptor},
     {OPERATION(GetMetricData, get_metric_data), validate_get_metric_data, render_get_metric_data,
      .kind = OPERATION_READS_LOCAL, .finding = &metrics__samples__descriptor},
-    {OPERATION(PutMetricAlarm, put_metric_alarm), validate_put_metric_alarm, render_managed,
-     .kind = OPERATION_CHANGES, .grows = true, .access = access_alarms},
-    {OPERATION(PutCompositeAlarm, put_composite_alarm), validate_put_composite_alarm,
-     render_managed, .kind = OPERATION_CHANGES, .grows = true, .access = access_alarms},
-    {OPERATION(DeleteAlarms, delete_alarms), validate_alarm_names, render_managed,
-     .kind = OPERATION_CHANGES, .access = access_alarms},
-    {OPERATION(SetAlarmState, set_alarm_state), validate_set_alarm_state, render_managed,
-     .kind = OPERATION_CHANGES, .access = access_alarms},
-    {OPERATION(EnableAlarmActions, enable_alarm_actions), validate_alarm_names, render_managed,
-     .kind = OPERATION_CHANGES, .access = access_alarms},
-    {OPERATION(DisableAlarmActions, disable_alarm_actions), validate_alarm_names, render_managed,
-     .kind = OPERATION_CHANGES, .access = access_alarms},
-    {OPERATION(DescribeAlarms, describe_alarms), validate_describe_alarms, render_describe_alarms,
-     .kind = OPERATION_READS, .access = access_alarms},
-    {OPERATION(DescribeAlarmsForMetric, describe_alarms_for_metric),
-     validate_describe_alarms_for_metric, render_describe_alarms_for_metric,
-     .kind = OPERATION_READS},
-    {OPERATION(DescribeAlarmHistory, describe_alarm_history), validate_describe_alarm_history,
-     render_describe_alarm_history, .kind = OPERATION_READS, .access = access_alarms},
-    {OPERATION(TagResource, tag_resource), validate_tag_alarm, render_managed,
-     .kind = OPERATION_CHANGES, .access = access_alarms},
-    {OPERATION(UntagResource, untag_resource), validate_untag_alarm, render_managed,
-     .kind = OPERATION_CHANGES, .access = access_alarms},
-    {OPERATION(ListTagsForResource, list_tags_for_resource), validate_list_tags_of_alarm,
-     render_list_tags_of_alarm, .kind = OPERATION_READS, .access = access_alarms},
+    {CHANGE(PutMetricAlarm, put_metric_alarm), .grows = true},
+    {CHANGE(PutCompositeAlarm, put_composite_alarm), .grows = true},
+    {CHANGE(DeleteAlarms, delete_alarms)},
+    {CHANGE(SetAlarmState, set_alarm_state)},
+    {CHANGE(EnableAlarmActions, enable_alarm_actions)},
+    {CHANGE(DisableAlarmActions, disable_alarm_actions)},
+    {READ(DescribeAlarms, describe_alarms), .render = render_describe_alarms,
+     .access = access_alarms},
+    {READ(DescribeAlarmsForMetric, describe_alarms_for_metric),
+     .render = render_describe_alarms_for_metric},
+    {READ(DescribeAlarmHistory, describe_alarm_history), .render = render_describe_alarm_history,
+     .access = access_alarms},
+    {CHANGE(TagResource, tag_resource)},
+    {CHANGE(UntagResource, untag_resource)},
+    {READ(ListTagsForResource, list_tags_for_resource), .render = render_list_tags_of_alarm,
+     .access = access_alarms},
 };
 
 /* Alarm operations report every kind of bad request as ValidationError. */
@@ -102,11 +98,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CHANGE_ALARM, apply_change_alarm},
 };
 
-static const struct record_row records[] = {
-    {TABLE_ALARM, &state__alarm__descriptor},
-    {TABLE_ALARM_EVENT, &state__alarm_event__descriptor},
-};
-
 const struct api_definition cloudwatch_api = {
     .service = "cloudwatch",
     .protocol = API_JSON,
@@ -118,7 +109,9 @@ const struct api_definition cloudwatch_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(query_errors, query_error_count),
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&alarm_table, &alarm_event_table),
+    .rules = alarm_rules,
+    .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
     .check = check_alarm_parents,
     .readable = true,
 };

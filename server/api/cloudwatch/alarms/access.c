@@ -4,8 +4,6 @@
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
 
-RECORD(Alarm, alarm);
-
 static int need_alarm(struct access *access, const char *name)
 {
     scope(alarm_record_free) State__Alarm *record = NULL;

@@ -1,39 +1,23 @@
-/* ChangeAlarm: applies alarm write operations and builds their responses. Also applies the state
- * changes that the leader's evaluation has found. */
+/* ChangeAlarm: applies alarm write operations and the state changes that the leader's evaluation
+ * has found. */
 #include <string.h>
 
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/parents.h"
-#include "server/api/cloudwatch/alarms/tables_write.h"
 #include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/cloudwatch/api.h"
 #include "server/api/ecs/deployment/alarms.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
 #include "storage/key.h"
 
-/* Respond with an operation's empty response. */
-#define RESPOND_EMPTY(a, NAME, Type)                                                               \
-    do {                                                                                           \
-        Type response = NAME##__INIT;                                                              \
-        apply_answer((a), &response.base);                                                         \
-    } while (0)
-
 /* ---- PutMetricAlarm, PutCompositeAlarm */
-
-static int find(struct apply *a, const char *name, State__Alarm **out)
-{
-    int r = name ? table_alarm(a->txn, name, out) : TABLE_ABSENT;
-
-    return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                "There is no alarm %.255s.", name ? name : "")
-                 : err_up(r);
-}
 
 int alarm_check_limit(struct apply *a, size_t more)
 {
     size_t count;
-    int r = table_alarm_count(a->txn, &count);
+    int r = txn_count(a->txn, TABLE_ALARM, &count);
 
     if (r < 0)
         return err_up(r);
@@ -106,7 +90,7 @@ static int store(struct apply *a, State__Alarm *alarm, bool is_new)
 
     alarm->put_ms = a->now_ms;
     alarm->version++;
-    r = table_put_alarm(a->txn, alarm);
+    r = table_put(a->txn, &alarm_table, alarm);
     return r < 0 ? err_up(r)
                  : err_up(alarm_add_history(
                        a, alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_CONFIGURATION, summary,
@@ -166,7 +150,7 @@ int alarm_drop(struct apply *a, const char *name)
     int r = table_alarm(a->txn, name, &alarm);
 
     if (r == 0)
-        r = table_del_alarm(a->txn, alarm);
+        r = table_del(a->txn, &alarm_table, alarm);
     if (r == 0)
         r = alarm_parents_index(a, alarm, false);
     if (r == 0)
@@ -182,8 +166,6 @@ static int delete_alarms(struct apply *a, const Cloudwatch__DeleteAlarmsRequest 
 
     for (size_t i = 0; i < request->n_alarm_names && r == 0; i++)
         r = alarm_drop(a, request->alarm_names[i]);
-    if (r == 0)
-        RESPOND_EMPTY(a, CLOUDWATCH__DELETE_ALARMS_RESPONSE, Cloudwatch__DeleteAlarmsResponse);
     return out_up(r);
 }
 
@@ -193,14 +175,13 @@ static int set_state(struct apply *a, const Cloudwatch__SetAlarmStateRequest *re
 {
     scope(alarm_record_free) State__Alarm *alarm = NULL;
     State__AlarmState state;
-    int r = find(a, request->alarm_name, &alarm);
+    int r = apply_find(a, &alarm_kind, request->alarm_name, &alarm);
 
     if (r != 0)
         return out_up(r);
     if (!alarm_state_read(request->state_value, &state))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "StateValue is not a valid alarm state.");
-    RESPOND_EMPTY(a, CLOUDWATCH__SET_ALARM_STATE_RESPONSE, Cloudwatch__SetAlarmStateResponse);
     return err_up(alarm_set_state(a, alarm, state,
                                   request->state_reason ? request->state_reason : "",
                                   request->state_reason_data ? request->state_reason_data : ""));
@@ -209,7 +190,7 @@ static int set_state(struct apply *a, const Cloudwatch__SetAlarmStateRequest *re
 static int apply_transition(struct apply *a, const Command__MoveAlarm *body)
 {
     scope(alarm_record_free) State__Alarm *alarm = NULL;
-    int r = find(a, body->name, &alarm);
+    int r = apply_find(a, &alarm_kind, body->name, &alarm);
 
     if (r != 0)
         return out_up(r);
@@ -240,81 +221,47 @@ static int set_actions_enabled(struct apply *a, char *const *names, size_t count
             ENABLE(alarm->composite, enabled);
         alarm->put_ms = a->now_ms;
         alarm->version++;
-        r = table_put_alarm(a->txn, alarm);
+        r = table_put(a->txn, &alarm_table, alarm);
     }
     return r > 0 ? 0 : err_up(r);
 }
 
 /* ---- tags */
 
-static int find_tagged(struct apply *a, const char *arn, State__Alarm **out)
+static int change_tags(struct apply *a, const ProtobufCMessage *request)
 {
-    return out_up(find(a, alarm_name_from_arn(arn), out));
-}
-
-static int tag(struct apply *a, const Cloudwatch__TagResourceRequest *request)
-{
+    const char *name = alarm_name_from_arn(field_text(request, "resource_arn"));
     scope(alarm_record_free) State__Alarm *alarm = NULL;
-    int r = find_tagged(a, request->resource_arn, &alarm);
+    int r = apply_find(a, &alarm_kind, name, &alarm);
 
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&alarm->tags, &alarm->n_tags}, request->tags,
-                     request->n_tags);
-    if (r != 0)
-        return out_up(r);
-    RESPOND_EMPTY(a, CLOUDWATCH__TAG_RESOURCE_RESPONSE, Cloudwatch__TagResourceResponse);
-    return err_up(table_put_alarm(a->txn, alarm));
-}
-
-static int untag(struct apply *a, const Cloudwatch__UntagResourceRequest *request)
-{
-    scope(alarm_record_free) State__Alarm *alarm = NULL;
-    int r = find_tagged(a, request->resource_arn, &alarm);
-
-    if (r != 0)
-        return out_up(r);
-    for (size_t i = 0; i < request->n_tag_keys; i++)
-        tags_drop(&(struct tag_list){&alarm->tags, &alarm->n_tags}, request->tag_keys[i]);
-    RESPOND_EMPTY(a, CLOUDWATCH__UNTAG_RESOURCE_RESPONSE, Cloudwatch__UntagResourceResponse);
-    return err_up(table_put_alarm(a->txn, alarm));
+        r = tags_change(a, &alarm_kind, &alarm->base, request);
+    return r == 0 ? err_up(table_put(a->txn, &alarm_table, alarm)) : out_up(r);
 }
 
 int apply_change_alarm(struct apply *a, const void *message)
 {
     const Command__ChangeAlarm *body = message;
-    int r;
 
     switch (body->request_case) {
     case COMMAND__CHANGE_ALARM__REQUEST_PUT_METRIC_ALARM:
-        r = alarm_put(a, body->put_metric_alarm);
-        if (r == 0)
-            RESPOND_EMPTY(a, CLOUDWATCH__PUT_METRIC_ALARM_RESPONSE,
-                          Cloudwatch__PutMetricAlarmResponse);
-        return out_up(r);
+        return out_up(alarm_put(a, body->put_metric_alarm));
     case COMMAND__CHANGE_ALARM__REQUEST_PUT_COMPOSITE_ALARM:
-        r = alarm_put_composite(a, body->put_composite_alarm);
-        if (r == 0)
-            RESPOND_EMPTY(a, CLOUDWATCH__PUT_COMPOSITE_ALARM_RESPONSE,
-                          Cloudwatch__PutCompositeAlarmResponse);
-        return out_up(r);
+        return out_up(alarm_put_composite(a, body->put_composite_alarm));
     case COMMAND__CHANGE_ALARM__REQUEST_DELETE_ALARMS:
         return out_up(delete_alarms(a, body->delete_alarms));
     case COMMAND__CHANGE_ALARM__REQUEST_SET_ALARM_STATE:
         return out_up(set_state(a, body->set_alarm_state));
     case COMMAND__CHANGE_ALARM__REQUEST_ENABLE_ALARM_ACTIONS:
-        RESPOND_EMPTY(a, CLOUDWATCH__ENABLE_ALARM_ACTIONS_RESPONSE,
-                      Cloudwatch__EnableAlarmActionsResponse);
         return err_up(set_actions_enabled(a, body->enable_alarm_actions->alarm_names,
                                           body->enable_alarm_actions->n_alarm_names, true));
     case COMMAND__CHANGE_ALARM__REQUEST_DISABLE_ALARM_ACTIONS:
-        RESPOND_EMPTY(a, CLOUDWATCH__DISABLE_ALARM_ACTIONS_RESPONSE,
-                      Cloudwatch__DisableAlarmActionsResponse);
         return err_up(set_actions_enabled(a, body->disable_alarm_actions->alarm_names,
                                           body->disable_alarm_actions->n_alarm_names, false));
     case COMMAND__CHANGE_ALARM__REQUEST_TAG_RESOURCE:
-        return out_up(tag(a, body->tag_resource));
+        return out_up(change_tags(a, &body->tag_resource->base));
     case COMMAND__CHANGE_ALARM__REQUEST_UNTAG_RESOURCE:
-        return out_up(untag(a, body->untag_resource));
+        return out_up(change_tags(a, &body->untag_resource->base));
     case COMMAND__CHANGE_ALARM__REQUEST_MOVE_ALARM:
         return out_up(apply_transition(a, body->move_alarm));
     case COMMAND__CHANGE_ALARM__REQUEST_FAIL_DEPLOYMENT:

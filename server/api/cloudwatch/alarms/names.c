@@ -4,6 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 
 static const char *const states[] = {
     [STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA] = "INSUFFICIENT_DATA",
@@ -39,8 +40,7 @@ const char *alarm_name_from_arn(const char *arn)
     static const char kind[] = "alarm:";
     const char *resource = arn ? arn_resource_part(arn, "cloudwatch") : NULL;
 
-    return resource && strncmp(resource, kind, sizeof kind - 1) == 0 ? resource + sizeof kind - 1
-                                                                     : NULL;
+    return resource && text_starts_with(resource, kind) ? resource + sizeof kind - 1 : NULL;
 }
 
 bool alarm_action_is_topic(const char *arn)
@@ -54,7 +54,7 @@ bool alarm_action_is_policy(const char *arn)
 {
     const char *policy = arn_resource_part(arn, "autoscaling");
 
-    return policy && strncmp(policy, "scalingPolicy:", 14) == 0 &&
+    return policy && text_starts_with(policy, "scalingPolicy:") &&
            strstr(policy, ":resource/ecs/service/") && strstr(policy, ":policyName/");
 }
 

@@ -117,14 +117,14 @@ int alarm_parents_index(struct apply *a, const State__Alarm *alarm, bool is_pres
     return err_up(set_entries(a->txn, alarm, is_present));
 }
 
-static int add_entries(void *txn, const State__Alarm *alarm)
-{
-    return err_up(set_entries(txn, alarm, true));
-}
-
 int alarm_parents_build_index(struct apply *a)
 {
-    return err_up(table_alarms(a->txn, true, "", add_entries, a->txn));
+    scope(scan_fini) struct scan scan = scan_alarms(a->txn, true, "");
+    const State__Alarm *alarm;
+
+    while (scan_next(&scan, &alarm))
+        scan.error = set_entries(a->txn, alarm, true);
+    return err_up(scan.error);
 }
 
 /* ---- consistency check */
@@ -137,7 +137,7 @@ static bool is_repeated(const struct alarm_rule *rule, size_t index)
     return false;
 }
 
-static int check_entries(void *check, const State__Alarm *alarm)
+static int check_entries(struct tables_check *check, const State__Alarm *alarm)
 {
     scope(alarm_rule_free) struct alarm_rule *rule = rule_of(alarm);
     int r = 0;
@@ -155,9 +155,11 @@ static int check_entries(void *check, const State__Alarm *alarm)
 int check_alarm_parents(struct tables_check *check)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
+    scope(scan_fini) struct scan scan = scan_alarms(check->txn, true, "");
+    const State__Alarm *alarm;
     int r = table_settings(check->txn, &settings);
 
-    if (r == 0 && settings->level >= LEVEL_ALARM_PARENTS)
-        r = table_alarms(check->txn, true, "", check_entries, check);
-    return r < 0 ? err_up(r) : 0;
+    while (r == 0 && settings->level >= LEVEL_ALARM_PARENTS && scan_next(&scan, &alarm))
+        r = check_entries(check, alarm);
+    return err_up(r < 0 ? r : scan.error);
 }

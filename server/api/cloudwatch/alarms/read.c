@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
@@ -13,14 +14,7 @@
 
 enum { PAGE = 50, EVENTS_PAGE = 50 }; /* Default page sizes. */
 
-RECORD(Alarm, alarm);
-
 /* ---- rendering an alarm */
-
-static char *copy_or_null(const char *text)
-{
-    return text ? mem_string(text) : NULL;
-}
 
 static void show_actions(const State__Alarm *record, State__AlarmState state, char ***out,
                          size_t *out_count)
@@ -38,7 +32,7 @@ static void show_actions(const State__Alarm *record, State__AlarmState state, ch
     do {                                                                                           \
         (out)->alarm_name = mem_string((record)->name);                                            \
         (out)->alarm_arn = alarm_arn((render)->settings, (record)->name);                          \
-        (out)->alarm_description = copy_or_null(alarm_description(record));                        \
+        (out)->alarm_description = mem_string(alarm_description(record));                          \
         SET((out), actions_enabled, alarm_actions_enabled(record));                                \
         SET_TIME((out), alarm_configuration_updated_timestamp, (record)->put_ms);                  \
         show_actions((record), STATE__ALARM_STATE__ALARM_OK, &(out)->ok_actions,                   \
@@ -65,15 +59,15 @@ static Cloudwatch__MetricAlarm *metric_alarm(const struct render *render,
 
     cloudwatch__metric_alarm__init(alarm);
     SHOW(render, alarm, record);
-    alarm->metric_name = copy_or_null(stored->metric_name);
-    alarm->namespace_ = copy_or_null(stored->namespace_);
-    alarm->statistic = copy_or_null(stored->statistic);
-    alarm->extended_statistic = copy_or_null(stored->extended_statistic);
-    alarm->unit = copy_or_null(stored->unit);
-    alarm->comparison_operator = copy_or_null(stored->comparison_operator);
-    alarm->treat_missing_data = copy_or_null(stored->treat_missing_data);
+    alarm->metric_name = mem_string(stored->metric_name);
+    alarm->namespace_ = mem_string(stored->namespace_);
+    alarm->statistic = mem_string(stored->statistic);
+    alarm->extended_statistic = mem_string(stored->extended_statistic);
+    alarm->unit = mem_string(stored->unit);
+    alarm->comparison_operator = mem_string(stored->comparison_operator);
+    alarm->treat_missing_data = mem_string(stored->treat_missing_data);
     alarm->evaluate_low_sample_count_percentile =
-        copy_or_null(stored->evaluate_low_sample_count_percentile);
+        mem_string(stored->evaluate_low_sample_count_percentile);
     alarm->has_period = stored->has_period;
     alarm->period = stored->period;
     SET(alarm, evaluation_periods, stored->evaluation_periods);
@@ -92,26 +86,23 @@ static Cloudwatch__CompositeAlarm *composite_alarm(const struct render *render,
 
     cloudwatch__composite_alarm__init(alarm);
     SHOW(render, alarm, record);
-    alarm->alarm_rule = copy_or_null(record->composite->alarm_rule);
+    alarm->alarm_rule = mem_string(record->composite->alarm_rule);
     return alarm;
 }
 
 /* ---- DescribeAlarms */
 
 /* A page of alarms: metric alarms first, then composite alarms. */
-struct page {
+struct alarm_page {
     struct render *render;
-    const Cloudwatch__DescribeAlarmsRequest *request;
-    Cloudwatch__DescribeAlarmsResponse *response;
-    size_t max, count;
+    size_t remaining;
     /* Position: 'm' or 'c' for the kind, then the last alarm's name. */
     char last[LIMIT_NAME_CHARS + 2];
-    bool is_full;
 };
 
 static bool begins_with(const char *text, const char *prefix)
 {
-    return !prefix || strncmp(text, prefix, strlen(prefix)) == 0;
+    return !prefix || text_starts_with(text, prefix);
 }
 
 static bool has_action(const State__Alarm *alarm, const char *prefix)
@@ -127,43 +118,36 @@ static bool has_action(const State__Alarm *alarm, const char *prefix)
     return false;
 }
 
-static bool matches_name_filter(const char *name, char *const *names, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(names[i], name) == 0)
-            return true;
-    return count == 0;
-}
-
 static bool matches_request(const Cloudwatch__DescribeAlarmsRequest *request,
                             const State__Alarm *alarm)
 {
-    return matches_name_filter(alarm->name, request->alarm_names, request->n_alarm_names) &&
+    return (request->n_alarm_names == 0 ||
+            text_in_array(alarm->name, request->alarm_names, request->n_alarm_names)) &&
            begins_with(alarm->name, request->alarm_name_prefix) &&
            (!request->state_value ||
             strcmp(request->state_value, alarm_state_name(alarm->state)) == 0) &&
            (!request->action_prefix || has_action(alarm, request->action_prefix));
 }
 
-static int add_alarm(void *context, const State__Alarm *alarm)
+static int list_alarms(struct alarm_page *page, bool composite, const char *after_name)
 {
-    struct page *page = context;
+    struct render *render = page->render;
+    Cloudwatch__DescribeAlarmsResponse *response = render->response;
+    scope(scan_fini) struct scan scan = scan_alarms(render->txn, composite, after_name);
+    const State__Alarm *alarm;
 
-    if (!matches_request(page->request, alarm))
-        return WALK_CONTINUE;
-    if (page->count == page->max) {
-        page->response->next_token =
-            page_token("DescribeAlarms", (struct bytes){page->last, strlen(page->last)});
-        page->is_full = true;
-        return WALK_STOP;
+    while (!response->next_token && scan_next(&scan, &alarm)) {
+        if (!matches_request(render->request, alarm))
+            continue;
+        if (page->remaining-- == 0)
+            response->next_token = page_token("DescribeAlarms", text_bytes(page->last));
+        else if (alarm->composite)
+            ADD(response, composite_alarms, composite_alarm(render, alarm));
+        else if (alarm->metric)
+            ADD(response, metric_alarms, metric_alarm(render, alarm));
+        snprintf(page->last, sizeof page->last, "%c%s", composite ? 'c' : 'm', alarm->name);
     }
-    page->count++;
-    if (alarm->composite)
-        ADD(page->response, composite_alarms, composite_alarm(page->render, alarm));
-    else if (alarm->metric)
-        ADD(page->response, metric_alarms, metric_alarm(page->render, alarm));
-    snprintf(page->last, sizeof page->last, "%c%s", alarm->composite ? 'c' : 'm', alarm->name);
-    return WALK_CONTINUE;
+    return err_up(scan.error);
 }
 
 /* Without AlarmTypes, only metric alarms are listed. */
@@ -171,35 +155,31 @@ static bool wants_type(const Cloudwatch__DescribeAlarmsRequest *request, bool co
 {
     if (request->n_alarm_types == 0)
         return !composite;
-    return matches_name_filter(composite ? ALARM_COMPOSITE_TYPE : ALARM_METRIC_TYPE,
-                               request->alarm_types, request->n_alarm_types);
+    return text_in_array(composite ? ALARM_COMPOSITE_TYPE : ALARM_METRIC_TYPE, request->alarm_types,
+                         request->n_alarm_types);
 }
 
 int render_describe_alarms(struct render *render)
 {
     const Cloudwatch__DescribeAlarmsRequest *request = render->request;
-    struct page page = {
-        .render = render,
-        .request = request,
-        .response = render->response,
-        .max = request->has_max_records ? (size_t)request->max_records : (size_t)PAGE,
-    };
+    struct alarm_page page = {.render = render,
+                              .remaining = request->has_max_records ? (size_t)request->max_records
+                                                                    : (size_t)PAGE};
     uint8_t after[PAGE_POSITION_MAX + 1] = "m";
     size_t len = 1;
     int r = 0;
 
-    if (request->n_alarm_names > page.max && !request->has_max_records)
-        page.max = request->n_alarm_names;
+    if (request->n_alarm_names > page.remaining && !request->has_max_records)
+        page.remaining = request->n_alarm_names;
     if (request->next_token &&
         (page_position("DescribeAlarms", request->next_token, after, &len) == PAGE_BAD_TOKEN ||
          len < 1 || len > LIMIT_NAME_CHARS + 1))
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Invalid token.");
     after[len] = '\0';
     if (wants_type(request, false) && *after == 'm')
-        r = table_alarms(render->txn, false, (const char *)after + 1, add_alarm, &page);
-    if (r == 0 && wants_type(request, true) && !page.is_full)
-        r = table_alarms(render->txn, true, *after == 'c' ? (const char *)after + 1 : "", add_alarm,
-                         &page);
+        r = list_alarms(&page, false, (const char *)after + 1);
+    if (r == 0 && wants_type(request, true))
+        r = list_alarms(&page, true, *after == 'c' ? (const char *)after + 1 : "");
     return err_up(r);
 }
 
@@ -207,7 +187,7 @@ int render_describe_alarms(struct render *render)
 
 static bool is_same(const char *filter, const char *text)
 {
-    return !filter || (text && strcmp(filter, text) == 0);
+    return !filter || text_equals(text, filter);
 }
 
 /* The dimensions may be in any order. */
@@ -223,27 +203,28 @@ static bool has_dimensions(const Cloudwatch__PutMetricAlarmRequest *alarm,
     return request->n_dimensions == alarm->n_dimensions && found == alarm->n_dimensions;
 }
 
-static int add_of_metric(void *context, const State__Alarm *record)
+static bool is_for_metric(const Cloudwatch__PutMetricAlarmRequest *alarm,
+                          const Cloudwatch__DescribeAlarmsForMetricRequest *request)
 {
-    struct render *render = context;
-    const Cloudwatch__DescribeAlarmsForMetricRequest *request = render->request;
-    Cloudwatch__DescribeAlarmsForMetricResponse *response = render->response;
-    const Cloudwatch__PutMetricAlarmRequest *alarm = record->metric;
-
-    if (alarm && alarm->metric_name && is_same(request->metric_name, alarm->metric_name) &&
-        is_same(request->namespace_, alarm->namespace_) &&
-        is_same(request->statistic, alarm->statistic) &&
-        is_same(request->extended_statistic, alarm->extended_statistic) &&
-        is_same(request->unit, alarm->unit) &&
-        (!request->has_period || request->period == alarm->period) &&
-        has_dimensions(alarm, request))
-        ADD(response, metric_alarms, metric_alarm(render, record));
-    return WALK_CONTINUE;
+    return alarm && alarm->metric_name && is_same(request->metric_name, alarm->metric_name) &&
+           is_same(request->namespace_, alarm->namespace_) &&
+           is_same(request->statistic, alarm->statistic) &&
+           is_same(request->extended_statistic, alarm->extended_statistic) &&
+           is_same(request->unit, alarm->unit) &&
+           (!request->has_period || request->period == alarm->period) &&
+           has_dimensions(alarm, request);
 }
 
 int render_describe_alarms_for_metric(struct render *render)
 {
-    return err_up(table_alarms(render->txn, false, "", add_of_metric, render));
+    Cloudwatch__DescribeAlarmsForMetricResponse *response = render->response;
+    scope(scan_fini) struct scan scan = scan_alarms(render->txn, false, "");
+    const State__Alarm *record;
+
+    while (scan_next(&scan, &record))
+        if (is_for_metric(record->metric, render->request))
+            ADD(response, metric_alarms, metric_alarm(render, record));
+    return err_up(scan.error);
 }
 
 /* ---- DescribeAlarmHistory */
@@ -252,12 +233,6 @@ static const char *const kinds[] = {
     [STATE__ALARM_EVENT_KIND__ALARM_EVENT_CONFIGURATION] = "ConfigurationUpdate",
     [STATE__ALARM_EVENT_KIND__ALARM_EVENT_STATE] = "StateUpdate",
     [STATE__ALARM_EVENT_KIND__ALARM_EVENT_ACTION] = "Action",
-};
-
-struct events {
-    struct render *render;
-    size_t max;
-    uint64_t last; /* Number of the last event listed. */
 };
 
 static bool event_matches(const struct render *render, const State__AlarmEvent *event)
@@ -269,7 +244,7 @@ static bool event_matches(const struct render *render, const State__AlarmEvent *
         event->kind >= sizeof kinds / sizeof *kinds)
         return false;
     if (request->n_alarm_types > 0
-            ? !matches_name_filter(type, request->alarm_types, request->n_alarm_types)
+            ? !text_in_array(type, request->alarm_types, request->n_alarm_types)
             : event->composite && !request->alarm_name)
         return false;
     return is_same(request->alarm_name, event->alarm) &&
@@ -278,19 +253,10 @@ static bool event_matches(const struct render *render, const State__AlarmEvent *
            (!request->has_end_date || (int64_t)event->at_ms <= request->end_date);
 }
 
-static int add_event(void *context, uint64_t number, const State__AlarmEvent *event)
+static Cloudwatch__AlarmHistoryItem *history_item(const State__AlarmEvent *event)
 {
-    struct events *events = context;
-    Cloudwatch__DescribeAlarmHistoryResponse *response = events->render->response;
-    Cloudwatch__AlarmHistoryItem *item;
+    Cloudwatch__AlarmHistoryItem *item = mem_new(Cloudwatch__AlarmHistoryItem);
 
-    if (!event_matches(events->render, event))
-        return WALK_CONTINUE;
-    if (response->n_alarm_history_items == events->max) {
-        response->next_token = page_token_seq("DescribeAlarmHistory", events->last);
-        return WALK_STOP;
-    }
-    item = mem_new(Cloudwatch__AlarmHistoryItem);
     cloudwatch__alarm_history_item__init(item);
     item->alarm_name = mem_string(event->alarm);
     item->alarm_type = mem_string(event->composite ? ALARM_COMPOSITE_TYPE : ALARM_METRIC_TYPE);
@@ -298,23 +264,34 @@ static int add_event(void *context, uint64_t number, const State__AlarmEvent *ev
     item->history_item_type = mem_string(kinds[event->kind]);
     item->history_summary = mem_string(event->summary);
     item->history_data = mem_string(event->data);
-    ADD(response, alarm_history_items, item);
-    events->last = number;
-    return WALK_CONTINUE;
+    return item;
 }
 
 int render_describe_alarm_history(struct render *render)
 {
     const Cloudwatch__DescribeAlarmHistoryRequest *request = render->request;
-    struct events events = {
-        .render = render,
-        .max = request->has_max_records ? (size_t)request->max_records : (size_t)EVENTS_PAGE,
-    };
-    bool ascending = request->scan_by && strcmp(request->scan_by, "TimestampAscending") == 0;
+    Cloudwatch__DescribeAlarmHistoryResponse *response = render->response;
+    size_t max = request->has_max_records ? (size_t)request->max_records : (size_t)EVENTS_PAGE;
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &alarm_event_table);
+    const State__AlarmEvent *event;
+    uint64_t last; /* Number of the last event listed. */
 
-    if (page_seq("DescribeAlarmHistory", request->next_token, &events.last) == PAGE_BAD_TOKEN)
+    if (page_seq("DescribeAlarmHistory", request->next_token, &last) == PAGE_BAD_TOKEN)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Invalid token.");
-    return err_up(table_alarm_events(render->txn, ascending, events.last, add_event, &events));
+    if (last > 0)
+        scan.key = key_number(last);
+    scan.reverse = !text_equals(request->scan_by, "TimestampAscending");
+    while (scan_next(&scan, &event)) {
+        if (!event_matches(render, event))
+            continue;
+        if (response->n_alarm_history_items == max) {
+            response->next_token = page_token_seq("DescribeAlarmHistory", last);
+            break;
+        }
+        ADD(response, alarm_history_items, history_item(event));
+        last = be64_get(scan.key.at);
+    }
+    return err_up(scan.error);
 }
 
 /* ---- ListTagsForResource */
@@ -324,8 +301,7 @@ int render_list_tags_of_alarm(struct render *render)
     const Cloudwatch__ListTagsForResourceRequest *request = render->request;
     Cloudwatch__ListTagsForResourceResponse *response = render->response;
     scope(alarm_record_free) State__Alarm *alarm = NULL;
-    const char *name = alarm_name_from_arn(request->resource_arn);
-    int r = name ? table_alarm(render->txn, name, &alarm) : TABLE_ABSENT;
+    int r = table_alarm(render->txn, alarm_name_from_arn(request->resource_arn), &alarm);
 
     if (r != 0)
         return r < 0 ? err_up(r)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/list.h"
+#include "proto/base/text.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/parents.h"
@@ -51,30 +52,42 @@ static struct composite *composite_named(const struct composites *all, const cha
                                                                              : NULL;
 }
 
-static int add_composite(void *context, const State__Alarm *alarm)
+/* Takes ownership of `alarm`. */
+static void add_composite(struct composites *all, State__Alarm *alarm)
 {
-    struct composites *all = context;
     size_t at = position_of(all, alarm->name);
     struct composite *item;
     struct alarm_rule *rule;
     const char *error;
 
-    if (!alarm->composite || alarm_rule_parse(alarm->composite->alarm_rule, &rule, &error) != 0)
-        return WALK_CONTINUE; /* Cannot happen: the rule was validated when it was stored. */
+    /* A stored rule always parses, because it was validated. */
+    if (!alarm->composite || alarm_rule_parse(alarm->composite->alarm_rule, &rule, &error) != 0) {
+        alarm_record_free(alarm);
+        return;
+    }
     item = mem_new(struct composite);
-    item->alarm = (State__Alarm *)message_copy(&alarm->base);
+    item->alarm = alarm;
     item->rule = rule;
     all->items = message_array_grow(all->items, all->count, sizeof(struct composite *));
     memmove(all->items + at + 1, all->items + at, (all->count++ - at) * sizeof(struct composite *));
     all->items[at] = item;
     list_append(&all->read_order, &item->link);
-    return WALK_CONTINUE;
+}
+
+static int add_all(struct composites *all)
+{
+    scope(scan_fini) struct scan scan = scan_alarms(all->a->txn, true, "");
+    const State__Alarm *alarm;
+
+    while (scan_next(&scan, &alarm))
+        add_composite(all, scan_take(&scan));
+    return err_up(scan.error);
 }
 
 static int add_named(void *context, const char *name)
 {
-    scope(alarm_record_free) State__Alarm *alarm = NULL;
     struct composites *all = context;
+    State__Alarm *alarm;
     int r;
 
     if (all->count >= all->max)
@@ -82,9 +95,9 @@ static int add_named(void *context, const char *name)
     if (composite_named(all, name))
         return WALK_CONTINUE;
     r = table_alarm(all->a->txn, name, &alarm);
-    if (r != 0)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
-    return add_composite(all, alarm);
+    if (r == 0)
+        add_composite(all, alarm);
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
 /* Read the composite alarms among `names`, then all their ancestors, until `max` have been read. If
@@ -98,7 +111,7 @@ static int composites_read(struct apply *a, const char *const *names, size_t cou
     *out = (struct composites){.a = a, .max = max};
     list_init(&out->read_order);
     if (r < 0 || level < LEVEL_ALARM_PARENTS)
-        return err_up(r < 0 ? r : table_alarms(a->txn, true, "", add_composite, out));
+        return err_up(r < 0 ? r : add_all(out));
     for (size_t i = 0; i < count && r >= 0; i++)
         r = add_named(out, names[i]);
     for (size_t i = 0; i < count && r >= 0; i++)
@@ -300,14 +313,6 @@ int alarm_check_rule(struct apply *a, const Cloudwatch__PutCompositeAlarmRequest
     return 0;
 }
 
-static bool is_among(const char *name, char *const *names, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(names[i], name) == 0)
-            return true;
-    return false;
-}
-
 int alarm_check_deletion(struct apply *a, char *const *names, size_t count)
 {
     scope(composites_fini) struct composites all;
@@ -318,12 +323,12 @@ int alarm_check_deletion(struct apply *a, char *const *names, size_t count)
     for (size_t i = 0; i < all.count && r == 0; i++) {
         const struct composite *item = all.items[i];
 
-        if (is_among(item->alarm->name, names, count)) {
+        if (text_in_array(item->alarm->name, names, count)) {
             composites++;
             continue;
         }
         for (size_t j = 0; j < alarm_rule_count(item->rule); j++)
-            if (is_among(alarm_rule_name(item->rule, j), names, count))
+            if (text_in_array(alarm_rule_name(item->rule, j), names, count))
                 return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                                     "Cannot delete %.255s as there are composite alarm(s) "
                                     "depending on it.",

@@ -4,9 +4,9 @@
 
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
-#include "server/api/cloudwatch/alarms/tables_write.h"
 #include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/fis/run/stop_conditions.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/sns/publish_write.h"
 
 enum {
@@ -14,12 +14,43 @@ enum {
     REASON_BYTES = 1023,
 };
 
+enum { EVENTS_PRUNED_MAX = 4 }; /* Maximum number of old events deleted for each new one. */
+
+/* Delete a few of the oldest events, if they are too old or too many. */
+static int prune_history(struct apply *a, uint64_t newest)
+{
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &alarm_event_table);
+    uint64_t before_ms =
+        a->now_ms > LIMIT_ALARM_EVENT_KEPT_MS ? a->now_ms - LIMIT_ALARM_EVENT_KEPT_MS : 0;
+    const State__AlarmEvent *event;
+
+    for (int i = 0; i < EVENTS_PRUNED_MAX && scan_next(&scan, &event); i++) {
+        if (be64_get(scan.key.at) + LIMIT_ALARM_EVENTS > newest && event->at_ms >= before_ms)
+            break;
+        scan.error = table_del_at(a->txn, &alarm_event_table, scan.key);
+    }
+    return err_up(scan.error);
+}
+
+static int append_history(struct apply *a, const State__AlarmEvent *event)
+{
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &alarm_event_table);
+    const State__AlarmEvent *newest;
+    uint64_t number;
+    int r;
+
+    scan.reverse = true;
+    number = scan_next(&scan, &newest) ? be64_get(scan.key.at) + 1 : 1;
+    r = scan.error < 0 ? scan.error
+                       : table_put_at(a->txn, &alarm_event_table, key_number(number), event);
+    return r < 0 ? err_up(r) : err_up(prune_history(a, number));
+}
+
 int alarm_add_history(struct apply *a, const State__Alarm *alarm, State__AlarmEventKind kind,
                       const char *summary, const char *data)
 {
     State__AlarmEvent event = STATE__ALARM_EVENT__INIT;
     scope(text_free) char *cut = mem_string(summary);
-    uint64_t retention_ms = LIMIT_ALARM_EVENT_KEPT_MS;
 
     text_cut(cut, SUMMARY_BYTES);
     event.alarm = alarm->name;
@@ -28,8 +59,7 @@ int alarm_add_history(struct apply *a, const State__Alarm *alarm, State__AlarmEv
     event.at_ms = a->now_ms;
     event.summary = cut;
     event.data = (char *)data;
-    return err_up(table_add_alarm_event(a->txn, &event,
-                                        a->now_ms > retention_ms ? a->now_ms - retention_ms : 0));
+    return err_up(append_history(a, &event));
 }
 
 /* ---- actions */
@@ -121,7 +151,7 @@ int alarm_set_state_only(struct apply *a, State__Alarm *alarm, State__AlarmState
         alarm->state = state;
         alarm->state_ms = a->now_ms;
     }
-    r = table_put_alarm(a->txn, alarm);
+    r = table_put(a->txn, &alarm_table, alarm);
     if (r < 0 || state == change.old_state)
         return err_up(r);
     r = record_change(a, &change);

@@ -1,26 +1,20 @@
 /*
- * Typed reads of alarms and their history. See state/tables.h for the conventions. Metrics have no
- * tables.
+ * The tables of alarms, keyed by kind and name, and of their history, keyed by consecutive numbers.
+ * Metrics have no tables.
  */
 #pragma once
 
-#include "server/api/state/tables.h"
+#include "server/api/kit/resource.h"
 
-/* Get a metric or composite alarm. Names are unique across both kinds. */
-int table_alarm(struct txn *txn, const char *name, State__Alarm **out);
+RECORD(Alarm, alarm);
+
+extern const struct record_table alarm_table, alarm_event_table;
+extern const struct api_resource alarm_kind; /* Found by name. */
+
+/* Get a metric or composite alarm, like table_get(). Names are unique across both kinds. */
+int table_alarm(struct txn *txn, const char *name, void *out);
 /* Get only the alarm's state, without unpacking the record. */
 int table_alarm_state(struct txn *txn, const char *name, State__AlarmState *out);
 
-/* Count the alarms of both kinds. */
-int table_alarm_count(struct txn *txn, size_t *out);
-
-/* Iterate over metric alarms or composite alarms in order of name. An empty `after_name` starts at
- * the first. */
-int table_alarms(struct txn *txn, bool composite, const char *after_name,
-                 int (*each)(void *context, const State__Alarm *alarm), void *context);
-
-/* Iterate over the history, oldest or newest first, starting after event number `from`. If `from`
- * is 0, start with the very first in that order. */
-int table_alarm_events(struct txn *txn, bool ascending, uint64_t from,
-                       int (*each)(void *context, uint64_t number, const State__AlarmEvent *event),
-                       void *context);
+/* Scan the metric alarms or the composite alarms after `after_name` ("" for all). */
+struct scan scan_alarms(struct txn *txn, bool composite, const char *after_name);

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/limits/ecs.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/plan.h"
@@ -30,34 +31,30 @@ enum { /* As in CloudWatch. */
 
 /* ---- members shared by several requests */
 
-static void check_alarm_name(struct check *check, const char *member, const char *name)
+static void check_name_of(struct check *check, const char *member, const char *name)
 {
     if (!name || !*name || strlen(name) > LIMIT_NAME_CHARS)
         check_valid(check, "%s must have 1 to %u bytes.", member, LIMIT_NAME_CHARS);
+}
+
+static void check_listed_name(struct check *check, const char *name)
+{
+    check_name_of(check, "An alarm name", name);
+}
+
+static void check_alarm_name(struct check *check, const char *name)
+{
+    check_name_of(check, "AlarmName", name);
 }
 
 /* Control characters are refused only when an alarm is put, so that older alarms with such names
  * can still be deleted. */
 static void check_new_name(struct check *check, const char *name)
 {
-    check_alarm_name(check, "AlarmName", name);
+    check_alarm_name(check, name);
     for (; name && *name; name++)
         if (iscntrl((unsigned char)*name))
             check_valid(check, "AlarmName can't contain ASCII control characters.");
-}
-
-static void check_names(struct check *check, size_t count, char *const *names)
-{
-    if (count > NAMES_MAX)
-        check_valid(check, "AlarmNames must have at most %d members.", NAMES_MAX);
-    for (size_t i = 0; i < count && !check->problem; i++)
-        check_alarm_name(check, "An alarm name", names[i]);
-}
-
-static void check_description(struct check *check, const char *description)
-{
-    if (description && strlen(description) > DESCRIPTION_CHARS)
-        check_valid(check, "AlarmDescription must have at most %d bytes.", DESCRIPTION_CHARS);
 }
 
 /* Refuse actions that Cais cannot perform, such as invoking a function or rebooting a machine. */
@@ -86,13 +83,6 @@ static void check_actions(struct check *check, const char *member, bool may_scal
                       (request)->insufficient_data_actions);                                       \
     } while (0)
 
-static bool is_among(const char *text, const char *const *known)
-{
-    while (*known && strcmp(text, *known) != 0)
-        known++;
-    return *known;
-}
-
 /* ---- PutMetricAlarm */
 
 static void check_alarm_period(struct check *check, int32_t period)
@@ -110,7 +100,7 @@ static void check_single(struct check *check, const Cloudwatch__PutMetricAlarmRe
         check_valid(check, "An alarm must have a MetricName and a Namespace, or Metrics.");
     if (!request->statistic == !request->extended_statistic)
         check_valid(check, "An alarm must have exactly one of Statistic and ExtendedStatistic.");
-    if (request->statistic && !is_among(request->statistic, statistics))
+    if (request->statistic && !text_in_list(request->statistic, statistics))
         check_valid(check,
                     "Statistic " QUOTED
                     " must be one of SampleCount, Average, Sum, Minimum and Maximum.",
@@ -182,8 +172,7 @@ static void check_evaluation(struct check *check, const Cloudwatch__PutMetricAla
     if (!request->has_threshold || !isfinite(request->threshold))
         check_valid(check, "Threshold is required and must be a finite number.");
     if (request->evaluate_low_sample_count_percentile &&
-        !is_among(request->evaluate_low_sample_count_percentile,
-                  (const char *const[]){"evaluate", "ignore", NULL}))
+        !text_in_list(request->evaluate_low_sample_count_percentile, CHOICES("evaluate", "ignore")))
         check_valid(check, "EvaluateLowSampleCountPercentile must be evaluate or ignore.");
     if (check->problem)
         return;
@@ -201,120 +190,65 @@ static void check_evaluation(struct check *check, const Cloudwatch__PutMetricAla
                            "Period must be <= 86400), or a week with a Period of an hour or more.");
 }
 
-void validate_put_metric_alarm(struct check *check, const void *message)
+static void check_metric_alarm(struct check *check, const void *message)
 {
     const Cloudwatch__PutMetricAlarmRequest *request = message;
 
-    check_new_name(check, request->alarm_name);
-    check_description(check, request->alarm_description);
     CHECK_ACTIONS(check, request, true);
     if (request->n_metrics > 0)
         check_expression_alarm(check, request);
     else
         check_single(check, request);
     check_evaluation(check, request);
-    check_plain_tags(check, request->n_tags, request->tags);
 }
 
 /* ---- PutCompositeAlarm */
 
-void validate_put_composite_alarm(struct check *check, const void *message)
+static void check_composite_alarm(struct check *check, const void *message)
 {
     const Cloudwatch__PutCompositeAlarmRequest *request = message;
     struct alarm_rule *rule = NULL;
     const char *error = "it is missing";
 
-    check_new_name(check, request->alarm_name);
-    check_description(check, request->alarm_description);
     CHECK_ACTIONS(check, request, false);
     if (!request->alarm_rule || alarm_rule_parse(request->alarm_rule, &rule, &error) != 0)
         check_valid(check, "AlarmRule is not valid: %s.", error);
     alarm_rule_free(rule);
-    check_plain_tags(check, request->n_tags, request->tags);
 }
 
-/* ---- other write operations */
+/* ---- other operations */
 
-void validate_alarm_names(struct check *check, const void *message)
+static void check_state_reason(struct check *check, const char *reason)
 {
-    /* All requests that contain only alarm names have the same layout. */
-    const Cloudwatch__DeleteAlarmsRequest *request = message;
-
-    if (request->n_alarm_names == 0)
-        check_valid(check, "AlarmNames is required.");
-    check_names(check, request->n_alarm_names, request->alarm_names);
+    if (!reason || strlen(reason) > REASON_CHARS)
+        check_valid(check, "StateReason is required and must have at most %d bytes.", REASON_CHARS);
 }
 
-void validate_set_alarm_state(struct check *check, const void *message)
+static void check_reason_data(struct check *check, const char *data)
 {
-    const Cloudwatch__SetAlarmStateRequest *request = message;
-    const char *data = request->state_reason_data;
-    State__AlarmState state;
     json_t *json = data && *data ? json_loads(data, 0, NULL) : NULL;
 
-    check_alarm_name(check, "AlarmName", request->alarm_name);
-    if (!alarm_state_read(request->state_value, &state))
-        check_valid(check, "StateValue must be OK, ALARM or INSUFFICIENT_DATA.");
-    if (!request->state_reason || strlen(request->state_reason) > REASON_CHARS)
-        check_valid(check, "StateReason is required and must have at most %d bytes.", REASON_CHARS);
-    if (data && strlen(data) > REASON_DATA_CHARS)
-        check_valid(check, "StateReasonData must have at most %d bytes.", REASON_DATA_CHARS);
     if (data && *data && !json)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_SERIALIZATION,
                      "StateReasonData was not syntactically valid JSON.");
     json_decref(json);
 }
 
-void validate_tag_alarm(struct check *check, const void *message)
+static void check_resource_arn(struct check *check, const char *arn)
 {
-    const Cloudwatch__TagResourceRequest *request = message;
-
-    if (!request->resource_arn)
+    if (!arn)
         check_valid(check, "ResourceARN is required.");
-    check_plain_tags(check, request->n_tags, request->tags);
 }
 
-void validate_untag_alarm(struct check *check, const void *message)
-{
-    const Cloudwatch__UntagResourceRequest *request = message;
-
-    if (!request->resource_arn)
-        check_valid(check, "ResourceARN is required.");
-    check_count(check, "TagKeys", request->n_tag_keys, LIMIT_TAGS);
-}
-
-/* ---- read operations */
-
-static void check_records(struct check *check, bool has, int32_t max_records)
-{
-    if (has && (max_records < 1 || max_records > RECORDS_MAX))
-        check_valid(check, "MaxRecords must be from 1 to %d.", RECORDS_MAX);
-}
-
-static void check_types(struct check *check, size_t count, char *const *types)
-{
-    static const char *const known[] = {ALARM_METRIC_TYPE, ALARM_COMPOSITE_TYPE, NULL};
-
-    for (size_t i = 0; i < count; i++)
-        if (!is_among(types[i], known))
-            check_valid(check, "AlarmTypes must contain only MetricAlarm and CompositeAlarm.");
-}
-
-void validate_describe_alarms(struct check *check, const void *message)
+static void check_name_filters(struct check *check, const void *message)
 {
     const Cloudwatch__DescribeAlarmsRequest *request = message;
-    State__AlarmState state;
 
-    check_names(check, request->n_alarm_names, request->alarm_names);
-    check_types(check, request->n_alarm_types, request->alarm_types);
-    check_records(check, request->has_max_records, request->max_records);
     if (request->n_alarm_names > 0 && request->alarm_name_prefix)
         check_valid(check, "AlarmNamePrefix and AlarmNames cannot be used in the same request.");
-    if (request->state_value && !alarm_state_read(request->state_value, &state))
-        check_valid(check, "StateValue must be OK, ALARM or INSUFFICIENT_DATA.");
 }
 
-void validate_describe_alarms_for_metric(struct check *check, const void *message)
+static void check_metric_filter(struct check *check, const void *message)
 {
     const Cloudwatch__DescribeAlarmsForMetricRequest *request = message;
 
@@ -323,24 +257,36 @@ void validate_describe_alarms_for_metric(struct check *check, const void *messag
     check_dimensions(check, "", request->n_dimensions, request->dimensions);
 }
 
-void validate_describe_alarm_history(struct check *check, const void *message)
-{
-    const Cloudwatch__DescribeAlarmHistoryRequest *request = message;
+#define BAD_STATE "StateValue must be OK, ALARM or INSUFFICIENT_DATA."
 
-    check_types(check, request->n_alarm_types, request->alarm_types);
-    check_records(check, request->has_max_records, request->max_records);
-    if (request->history_item_type &&
-        !is_among(request->history_item_type,
-                  (const char *const[]){"ConfigurationUpdate", "StateUpdate", "Action", NULL}))
-        check_valid(check, "HistoryItemType must be ConfigurationUpdate, StateUpdate or Action.");
-    if (request->scan_by &&
-        !is_among(request->scan_by,
-                  (const char *const[]){"TimestampDescending", "TimestampAscending", NULL}))
-        check_valid(check, "ScanBy must be TimestampDescending or TimestampAscending.");
-}
-
-void validate_list_tags_of_alarm(struct check *check, const void *message)
-{
-    if (!((const Cloudwatch__ListTagsForResourceRequest *)message)->resource_arn)
-        check_valid(check, "ResourceARN is required.");
-}
+const struct field_rule alarm_rules[] = {
+    {"alarm_name", .only = "PutMetricAlarm PutCompositeAlarm", .text = check_new_name},
+    {"alarm_name", .only = "SetAlarmState", .text = check_alarm_name},
+    {"alarm_description", .max = DESCRIPTION_CHARS,
+     .error = "AlarmDescription must have at most {max} bytes."},
+    {.only = "PutMetricAlarm", .check = check_metric_alarm},
+    {.only = "PutCompositeAlarm", .check = check_composite_alarm},
+    {"alarm_names", .except = "DescribeAlarms", .required = true,
+     .error = "AlarmNames is required."},
+    {"alarm_names", .max = NAMES_MAX, .error = "AlarmNames must have at most {max} members.",
+     .text = check_listed_name},
+    {"alarm_types", .choices = CHOICES(ALARM_METRIC_TYPE, ALARM_COMPOSITE_TYPE),
+     .error = "AlarmTypes must contain only MetricAlarm and CompositeAlarm."},
+    {"max_records", .min = 1, .max = RECORDS_MAX, .error = "MaxRecords must be from 1 to {max}."},
+    {.only = "DescribeAlarms", .check = check_name_filters},
+    {.only = "DescribeAlarmsForMetric", .check = check_metric_filter},
+    {"state_value", .only = "SetAlarmState", .required = true, .error = BAD_STATE},
+    {"state_value", .choices = CHOICES("OK", "ALARM", "INSUFFICIENT_DATA"), .error = BAD_STATE},
+    {"state_reason", .text = check_state_reason},
+    {"state_reason_data", .max = REASON_DATA_CHARS,
+     .error = "StateReasonData must have at most {max} bytes.", .text = check_reason_data},
+    {"history_item_type", .choices = CHOICES("ConfigurationUpdate", "StateUpdate", "Action"),
+     .error = "HistoryItemType must be ConfigurationUpdate, StateUpdate or Action."},
+    {"scan_by", .only = "DescribeAlarmHistory",
+     .choices = CHOICES("TimestampDescending", "TimestampAscending"),
+     .error = "ScanBy must be TimestampDescending or TimestampAscending."},
+    {"resource_arn", .text = check_resource_arn},
+    {"tags", .tags = true},
+    {"tag_keys", .max = LIMIT_TAGS},
+    {0},
+};

@@ -8,13 +8,6 @@
 #include "server/api/cloudwatch/alarms/text.h"
 #include "server/api/state/apply_internal.h"
 
-static inline void alarm_record_free(State__Alarm *alarm)
-{
-    state__alarm__free_unpacked(alarm, NULL);
-}
-
-SCOPED(State__Alarm *, alarm_record_free);
-
 /* Refuse if `more` additional alarms would exceed the limit. */
 int alarm_check_limit(struct apply *a, size_t more);
 

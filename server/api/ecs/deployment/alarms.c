@@ -58,7 +58,7 @@ int deployment_alarms_poll(struct txn *txn, Command__FailDeployment ***out, size
 {
     struct poll poll = {.txn = txn};
     size_t alarm_count;
-    int r = table_alarm_count(txn, &alarm_count);
+    int r = txn_count(txn, TABLE_ALARM, &alarm_count);
 
     if (r == 0 && alarm_count > 0)
         r = table_services(txn, 0, 0, poll_service, &poll);

@@ -86,19 +86,23 @@ static uint64_t end_of_periods(const struct alarm_plan *plan, uint64_t now_ms)
     return now_ms - now_ms % step_ms;
 }
 
-static int add_due(void *context, const State__Alarm *alarm)
+static int add_due(struct alarm_pass *alarm_pass, struct txn *txn)
 {
-    struct alarm_pass *alarm_pass = context;
-    struct known *known = remember(alarm_pass, alarm);
-    struct alarm_plan plan;
+    scope(scan_fini) struct scan scan = scan_alarms(txn, false, "");
+    const State__Alarm *alarm;
 
-    if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan) ||
-        known->until_ms == end_of_periods(&plan, alarm_pass->now_ms))
-        return WALK_CONTINUE;
-    alarm_pass->due =
-        mem_resize(alarm_pass->due, alarm_pass->due_count + 1, sizeof *alarm_pass->due);
-    alarm_pass->due[alarm_pass->due_count++] = (State__Alarm *)message_copy(&alarm->base);
-    return WALK_CONTINUE;
+    while (scan_next(&scan, &alarm)) {
+        const struct known *known = remember(alarm_pass, alarm);
+        struct alarm_plan plan;
+
+        if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan) ||
+            known->until_ms == end_of_periods(&plan, alarm_pass->now_ms))
+            continue;
+        alarm_pass->due =
+            mem_resize(alarm_pass->due, alarm_pass->due_count + 1, sizeof *alarm_pass->due);
+        alarm_pass->due[alarm_pass->due_count++] = scan_take(&scan);
+    }
+    return err_up(scan.error);
 }
 
 /* The transaction ends before metrics are read. */
@@ -107,7 +111,7 @@ static int find_due(struct alarm_pass *alarm_pass, struct env *env)
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(env, &txn);
 
-    return r < 0 ? err_up(r) : err_up(table_alarms(txn, false, "", add_due, alarm_pass));
+    return r < 0 ? err_up(r) : err_up(add_due(alarm_pass, txn));
 }
 
 /* ---- evaluating */

@@ -207,18 +207,23 @@ static void watch(struct measured_queues *queues, const Cloudwatch__Metric *metr
         known->is_watched = true;
 }
 
-static int read_alarm(void *context, const State__Alarm *alarm)
+static int read_alarms(struct measured_queues *queues, struct txn *txn)
 {
-    struct alarm_queries query;
-    struct alarm_plan plan;
+    scope(scan_fini) struct scan scan = scan_alarms(txn, false, "");
+    const State__Alarm *alarm;
 
-    if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan) || plan.period_ms >= MINUTE_MS)
-        return WALK_CONTINUE;
-    alarm_queries_init(&query, alarm->metric, NULL);
-    for (size_t i = 0; i < query.count; i++)
-        if (query.queries[i]->metric_stat)
-            watch(context, query.queries[i]->metric_stat->metric);
-    return WALK_CONTINUE;
+    while (scan_next(&scan, &alarm)) {
+        struct alarm_queries query;
+        struct alarm_plan plan;
+
+        if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan) || plan.period_ms >= MINUTE_MS)
+            continue;
+        alarm_queries_init(&query, alarm->metric, NULL);
+        for (size_t i = 0; i < query.count; i++)
+            if (query.queries[i]->metric_stat)
+                watch(queues, query.queries[i]->metric_stat->metric);
+    }
+    return err_up(scan.error);
 }
 
 /* ---- taking a reading */
@@ -285,7 +290,7 @@ int measure_queues(struct measured_queues *queues, struct env *env, uint64_t fro
 
     sampling.txn = txn;
     if (r == 0 && queues->known.count > 0)
-        r = table_alarms(txn, false, "", read_alarm, queues);
+        r = read_alarms(queues, txn);
     if (r == 0)
         r = table_queues(txn, "", "", read_queue, &sampling);
     points_end(sampling.points);

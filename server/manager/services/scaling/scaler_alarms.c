@@ -50,7 +50,7 @@ static void add_call(struct alarm_calls *calls, const char *policy, const State_
     calls->items[calls->count++] = call;
 }
 
-static int add_calls(void *context, const State__Alarm *alarm)
+static void add_calls(struct alarm_calls *calls, const State__Alarm *alarm)
 {
     struct alarm_actions actions = alarm_actions_of(alarm, alarm->state);
 
@@ -58,18 +58,20 @@ static int add_calls(void *context, const State__Alarm *alarm)
         const char *policy = scaling_policy_id(actions.arns[i]);
 
         if (policy)
-            add_call(context, policy, alarm);
+            add_call(calls, policy, alarm);
     }
-    return WALK_CONTINUE;
 }
 
 int alarm_calls_read(struct txn *txn, struct alarm_calls **out)
 {
     scope(alarm_calls_free) struct alarm_calls *calls = mem_new(struct alarm_calls);
-    int r = table_alarms(txn, false, "", add_calls, calls);
+    scope(scan_fini) struct scan scan = scan_alarms(txn, false, "");
+    const State__Alarm *alarm;
 
-    if (r < 0)
-        return err_up(r);
+    while (scan_next(&scan, &alarm))
+        add_calls(calls, alarm);
+    if (scan.error < 0)
+        return err_up(scan.error);
     *out = steal(calls);
     return 0;
 }
