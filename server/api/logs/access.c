@@ -8,7 +8,7 @@
 static int put_tags(struct access *access, struct access_need *need, const char *group)
 {
     scope(log_group_record_free) State__LogGroup *record = NULL;
-    int r = table_log_group(access->txn, group, &record);
+    int r = table_get(access->txn, &log_group_table, key_text(group), &record);
 
     if (r == 0)
         ACCESS_TAGS(access, need, record);

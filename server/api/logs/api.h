@@ -6,20 +6,17 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition logs_api;
 
-/* Request validators (validate_check.h). */
-validate_operation validate_create_log_group;
-validate_operation validate_log_group_name; /* For requests with only a group name. */
-validate_operation validate_put_retention_policy;
-validate_operation validate_tag_log_resource;
-validate_operation validate_untag_log_resource;
-validate_operation validate_list_tags_of_log_resource;
-validate_operation validate_tag_log_group;
-validate_operation validate_untag_log_group;
-validate_operation validate_describe_log_groups;
+extern const struct field_rule log_group_rules[];
+
+/* Return whether AWS allows this retention period for a log group. */
+bool retention_is_valid(int32_t days);
+
+/* Request validators, which run after the rules (validate_check.h). */
 validate_operation validate_log_stream; /* For requests with only a group and a stream name. */
 validate_operation validate_describe_log_streams;
 validate_operation validate_put_log_events;

@@ -1,23 +1,15 @@
-/* ChangeLogs: applies changes to log groups, and builds their responses. */
+/* ChangeLogs: applies changes to log groups. */
 #include <string.h>
 
 #include "proto/limits/ecs.h"
+#include "server/api/kit/tables_write.h"
+#include "server/api/kit/tags.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/api/logs/names.h"
-#include "server/api/logs/retention.h"
-#include "server/api/logs/tables_write.h"
+#include "server/api/logs/tables.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/quota.h"
-
-static int find(struct apply *a, const char *name, State__LogGroup **out)
-{
-    int r = table_log_group(a->txn, name, out);
-
-    return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                "The specified log group does not exist.")
-                 : err_up(r);
-}
 
 /* ---- tags */
 
@@ -50,48 +42,43 @@ static int put_tags(struct apply *a, State__LogGroup *record, Ecs__MapEntry *con
 }
 
 /* `name` is the group's name or ARN. */
-static int tag(struct apply *a, const char *name, Ecs__MapEntry *const *tags, size_t count,
-               const ProtobufCMessage *response)
+static int tag(struct apply *a, const char *name, Ecs__MapEntry *const *tags, size_t count)
 {
     scope(log_group_record_free) State__LogGroup *record = NULL;
     scope(text_free) char *group = log_group_of(name);
-    int r = find(a, group, &record);
+    int r = apply_find(a, &log_group_kind, group, &record);
 
     if (r == 0)
         r = put_tags(a, record, tags, count);
     if (r != 0)
         return out_up(r);
-    apply_answer(a, response);
-    return err_up(table_put_log_group(a->txn, record));
+    return err_up(table_put(a->txn, &log_group_table, record));
 }
 
-static int untag(struct apply *a, const char *name, char *const *keys, size_t count,
-                 const ProtobufCMessage *response)
+static int untag(struct apply *a, const char *name, char *const *keys, size_t count)
 {
     scope(log_group_record_free) State__LogGroup *record = NULL;
     scope(text_free) char *group = log_group_of(name);
-    int r = find(a, group, &record);
+    int r = apply_find(a, &log_group_kind, group, &record);
 
     if (r != 0)
         return out_up(r);
     for (size_t i = 0; i < count; i++)
         drop_tag(record, keys[i]);
-    apply_answer(a, response);
-    return err_up(table_put_log_group(a->txn, record));
+    return err_up(table_put(a->txn, &log_group_table, record));
 }
 
 /* ---- groups */
 
 static int create(struct apply *a, const Logs__CreateLogGroupRequest *request)
 {
-    Logs__CreateLogGroupResponse response = LOGS__CREATE_LOG_GROUP_RESPONSE__INIT;
-    scope(log_group_record_free) State__LogGroup *existing = NULL, *record = NULL;
+    scope(log_group_record_free) State__LogGroup *record = NULL;
     int r;
 
     if (!request->log_group_name || !log_group_name_is_valid(request->log_group_name))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The log group name is missing or invalid.");
-    r = table_log_group(a->txn, request->log_group_name, &existing);
+    r = table_has(a->txn, &log_group_table, key_text(request->log_group_name));
     if (r < 0)
         return err_up(r);
     if (r == 0)
@@ -108,45 +95,37 @@ static int create(struct apply *a, const Logs__CreateLogGroupRequest *request)
     r = put_tags(a, record, request->tags, request->n_tags);
     if (r != 0)
         return out_up(r);
-    apply_answer(a, &response.base);
-    return err_up(table_put_log_group(a->txn, record));
+    return err_up(table_put(a->txn, &log_group_table, record));
 }
 
 static int drop(struct apply *a, const Logs__DeleteLogGroupRequest *request)
 {
-    Logs__DeleteLogGroupResponse response = LOGS__DELETE_LOG_GROUP_RESPONSE__INIT;
     scope(log_group_record_free) State__LogGroup *record = NULL;
-    int r = find(a, request->log_group_name, &record);
+    int r = apply_find(a, &log_group_kind, request->log_group_name, &record);
 
     if (r != 0)
         return out_up(r);
-    apply_answer(a, &response.base);
-    return err_up(table_del_log_group(a->txn, record->name));
+    return err_up(table_del(a->txn, &log_group_table, record));
 }
 
 /* Set the retention. 0 days means forever. */
-static int set_retention(struct apply *a, const char *name, int32_t days,
-                         const ProtobufCMessage *response)
+static int set_retention(struct apply *a, const char *name, int32_t days)
 {
     scope(log_group_record_free) State__LogGroup *record = NULL;
-    int r = find(a, name, &record);
+    int r = apply_find(a, &log_group_kind, name, &record);
 
     if (r != 0)
         return out_up(r);
     record->retention_days = (uint32_t)days;
-    apply_answer(a, response);
-    return err_up(table_put_log_group(a->txn, record));
+    return err_up(table_put(a->txn, &log_group_table, record));
 }
 
 static int put_retention(struct apply *a, const Logs__PutRetentionPolicyRequest *request)
 {
-    Logs__PutRetentionPolicyResponse response = LOGS__PUT_RETENTION_POLICY_RESPONSE__INIT;
-
     if (!retention_is_valid(request->retention_in_days))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "retentionInDays is not a supported value.");
-    return out_up(
-        set_retention(a, request->log_group_name, request->retention_in_days, &response.base));
+    return out_up(set_retention(a, request->log_group_name, request->retention_in_days));
 }
 
 /* ---- metric filters */
@@ -190,12 +169,11 @@ static bool filter_is_complete(const Logs__PutMetricFilterRequest *request)
 
 static int put_filter(struct apply *a, const Logs__PutMetricFilterRequest *request)
 {
-    Logs__PutMetricFilterResponse response = LOGS__PUT_METRIC_FILTER_RESPONSE__INIT;
     scope(log_group_record_free) State__LogGroup *record = NULL;
     int64_t created_ms = (int64_t)a->now_ms;
     bool found;
     size_t at;
-    int r = find(a, request->log_group_name, &record);
+    int r = apply_find(a, &log_group_kind, request->log_group_name, &record);
 
     if (r != 0)
         return out_up(r);
@@ -215,17 +193,15 @@ static int put_filter(struct apply *a, const Logs__PutMetricFilterRequest *reque
                             "A log group can have at most %d metric filters.", FILTERS_PER_GROUP);
     }
     record->metric_filters[at] = filter_new(request, created_ms);
-    apply_answer(a, &response.base);
-    return err_up(table_put_log_group(a->txn, record));
+    return err_up(table_put(a->txn, &log_group_table, record));
 }
 
 static int drop_filter(struct apply *a, const Logs__DeleteMetricFilterRequest *request)
 {
-    Logs__DeleteMetricFilterResponse response = LOGS__DELETE_METRIC_FILTER_RESPONSE__INIT;
     scope(log_group_record_free) State__LogGroup *record = NULL;
     bool found;
     size_t at;
-    int r = find(a, request->log_group_name, &record);
+    int r = apply_find(a, &log_group_kind, request->log_group_name, &record);
 
     if (r != 0)
         return out_up(r);
@@ -237,8 +213,7 @@ static int drop_filter(struct apply *a, const Logs__DeleteMetricFilterRequest *r
     record->n_metric_filters--;
     memmove(record->metric_filters + at, record->metric_filters + at + 1,
             (record->n_metric_filters - at) * sizeof *record->metric_filters);
-    apply_answer(a, &response.base);
-    return err_up(table_put_log_group(a->txn, record));
+    return err_up(table_put(a->txn, &log_group_table, record));
 }
 
 int apply_change_logs(struct apply *a, const void *message)
@@ -252,39 +227,27 @@ int apply_change_logs(struct apply *a, const void *message)
         return out_up(drop(a, body->delete_log_group));
     case COMMAND__CHANGE_LOGS__REQUEST_PUT_RETENTION_POLICY:
         return out_up(put_retention(a, body->put_retention_policy));
-    case COMMAND__CHANGE_LOGS__REQUEST_DELETE_RETENTION_POLICY: {
-        Logs__DeleteRetentionPolicyResponse response = LOGS__DELETE_RETENTION_POLICY_RESPONSE__INIT;
-
-        return out_up(
-            set_retention(a, body->delete_retention_policy->log_group_name, 0, &response.base));
-    }
+    case COMMAND__CHANGE_LOGS__REQUEST_DELETE_RETENTION_POLICY:
+        return out_up(set_retention(a, body->delete_retention_policy->log_group_name, 0));
     case COMMAND__CHANGE_LOGS__REQUEST_TAG_RESOURCE: {
         const Logs__TagResourceRequest *request = body->tag_resource;
-        Logs__TagResourceResponse response = LOGS__TAG_RESOURCE_RESPONSE__INIT;
 
-        return out_up(
-            tag(a, request->resource_arn, request->tags, request->n_tags, &response.base));
+        return out_up(tag(a, request->resource_arn, request->tags, request->n_tags));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_UNTAG_RESOURCE: {
         const Logs__UntagResourceRequest *request = body->untag_resource;
-        Logs__UntagResourceResponse response = LOGS__UNTAG_RESOURCE_RESPONSE__INIT;
 
-        return out_up(untag(a, request->resource_arn, request->tag_keys, request->n_tag_keys,
-                            &response.base));
+        return out_up(untag(a, request->resource_arn, request->tag_keys, request->n_tag_keys));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_TAG_LOG_GROUP: {
         const Logs__TagLogGroupRequest *request = body->tag_log_group;
-        Logs__TagLogGroupResponse response = LOGS__TAG_LOG_GROUP_RESPONSE__INIT;
 
-        return out_up(
-            tag(a, request->log_group_name, request->tags, request->n_tags, &response.base));
+        return out_up(tag(a, request->log_group_name, request->tags, request->n_tags));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_UNTAG_LOG_GROUP: {
         const Logs__UntagLogGroupRequest *request = body->untag_log_group;
-        Logs__UntagLogGroupResponse response = LOGS__UNTAG_LOG_GROUP_RESPONSE__INIT;
 
-        return out_up(
-            untag(a, request->log_group_name, request->tags, request->n_tags, &response.base));
+        return out_up(untag(a, request->log_group_name, request->tags, request->n_tags));
     }
     case COMMAND__CHANGE_LOGS__REQUEST_PUT_METRIC_FILTER:
         return out_up(put_filter(a, body->put_metric_filter));

@@ -1,15 +1,15 @@
 /* Renders the reads of log groups. Apply builds the responses to changes. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/logs.pb-c.h"
+#include "server/api/kit/paging.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
-#include "server/api/page.h"
+#include "server/api/text.h"
 
 enum { PAGE_DEFAULT = 50 }; /* The default page size. */
-
-static const char listing[] = "DescribeLogGroups";
 
 static Logs__LogGroup *group_new(const State__Settings *settings, const State__LogGroup *record)
 {
@@ -29,57 +29,45 @@ static Logs__LogGroup *group_new(const State__Settings *settings, const State__L
 
 /* ---- DescribeLogGroups */
 
-struct groups {
-    struct render *render;
-    const Logs__DescribeLogGroupsRequest *request;
-    size_t left;
-};
-
 static bool is_named(const Logs__DescribeLogGroupsRequest *request, const char *name)
 {
     for (size_t i = 0; i < request->n_log_group_identifiers; i++) {
         scope(text_free) char *requested = log_group_of(request->log_group_identifiers[i]);
 
-        if (requested && strcmp(requested, name) == 0)
+        if (text_equals(requested, name))
             return true;
     }
     return request->n_log_group_identifiers == 0;
 }
 
-static int each_group(void *context, const State__LogGroup *record)
+static bool is_wanted(const void *message, const void *record)
 {
-    struct groups *page = context;
-    Logs__DescribeLogGroupsResponse *response = page->render->response;
-    const char *prefix = page->request->log_group_name_prefix;
-    const char *pattern = page->request->log_group_name_pattern, *last;
+    const Logs__DescribeLogGroupsRequest *request = message;
+    const char *name = ((const State__LogGroup *)record)->name;
 
-    if (prefix && strncmp(record->name, prefix, strlen(prefix)) != 0)
-        return strcmp(record->name, prefix) > 0 ? WALK_STOP : WALK_CONTINUE;
-    if ((pattern && !strcasestr(record->name, pattern)) || !is_named(page->request, record->name))
-        return WALK_CONTINUE;
-    if (page->left-- > 0) {
-        ADD(response, log_groups, group_new(page->render->settings, record));
-        return WALK_CONTINUE;
-    }
-    last = response->log_groups[response->n_log_groups - 1]->log_group_name;
-    response->next_token = page_token(listing, (struct bytes){last, strlen(last)});
-    return WALK_STOP;
+    return (!request->log_group_name_pattern ||
+            strcasestr(name, request->log_group_name_pattern)) &&
+           is_named(request, name);
 }
 
 int render_describe_log_groups(struct render *render)
 {
     const Logs__DescribeLogGroupsRequest *request = render->request;
-    struct groups page = {render, request,
-                          request->has_limit ? (size_t)request->limit : PAGE_DEFAULT};
-    char after[PAGE_POSITION_MAX + 1];
-    size_t len = 0;
+    Logs__DescribeLogGroupsResponse *response = render->response;
+    const char *prefix = text_or(request->log_group_name_prefix, "");
+    const struct scan scan = *prefix ? scan_prefix(render->txn, &log_group_table, key_text(prefix))
+                                     : scan_all(render->txn, &log_group_table);
+    scope(page_fini) struct page page =
+        page_begin(render, scan, text_or(request->next_token, NULL),
+                   request->has_limit ? (size_t)request->limit : PAGE_DEFAULT);
+    const State__LogGroup *record;
 
-    if (request->next_token && *request->next_token &&
-        page_position(listing, request->next_token, (uint8_t *)after, &len) != 0)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "The specified nextToken is invalid.");
-    after[len] = '\0';
-    return err_up(table_log_groups(render->txn, after, each_group, &page));
+    page.filter = is_wanted;
+    if (memcmp(page.scan.key.at, scan.prefix.at, scan.prefix.len) > 0)
+        page.scan.done = true; /* The token is past all names with this prefix. */
+    while (page_next(&page, &record))
+        ADD(response, log_groups, group_new(render->settings, record));
+    return page_end(&page, &response->next_token);
 }
 
 /* ---- tags */
@@ -88,11 +76,8 @@ int render_describe_log_groups(struct render *render)
 static int find(struct render *render, const char *name, State__LogGroup **out)
 {
     scope(text_free) char *group = log_group_of(name);
-    int r = table_log_group(render->txn, group, out);
 
-    return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                 "The specified log group does not exist.")
-                 : err_up(r);
+    return render_up(render_find(render, &log_group_kind, group, out));
 }
 
 int render_list_tags_of_log_resource(struct render *render)

@@ -22,11 +22,9 @@ static int check_parts(struct render *render, const char *group)
     for (size_t i = 0; i < render->part_count; i++)
         if (render->parts[i].response)
             return 0;
-    r = table_log_group(render->txn, name, &record);
+    r = render_find(render, &log_group_kind, name, &record);
     if (r != 0)
-        return r < 0 ? err_up(r)
-                     : render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                     "The specified log group does not exist.");
+        return render_up(r);
     return render->part_count == 0 ? 0
                                    : render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVER,
                                                    "No manager that keeps logs can be reached.");
@@ -80,7 +78,7 @@ int render_put_log_events(struct render *render)
     int r = check_parts(render, request->log_group_name);
 
     if (r == 0)
-        r = table_log_group(render->txn, request->log_group_name, &record);
+        r = table_get(render->txn, &log_group_table, key_text(request->log_group_name), &record);
     if (r < 0 || render->problem)
         return render_up(r);
     response->next_sequence_token = mem_format("%056" PRIu64, render->now_ms);

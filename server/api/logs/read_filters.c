@@ -1,7 +1,9 @@
 /* Renders the reads of metric filters. Apply builds the responses to changes. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
+#include "server/api/kit/paging.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/api/logs/tables.h"
@@ -28,7 +30,7 @@ static bool is_wanted(const Logs__DescribeMetricFiltersRequest *request,
     /* As in AWS. */
     const char *prefix = request->log_group_name ? request->filter_name_prefix : NULL;
 
-    if (prefix && strncmp(filter->filter_name, prefix, strlen(prefix)) != 0)
+    if (prefix && !text_starts_with(filter->filter_name, prefix))
         return false;
     return !request->metric_name ||
            (strcmp(transformation->metric_name, request->metric_name) == 0 &&
@@ -37,7 +39,7 @@ static bool is_wanted(const Logs__DescribeMetricFiltersRequest *request,
 
 static char *token_of(const char *group, const char *filter)
 {
-    scope(text_free) char *head = page_token(listing, (struct bytes){group, strlen(group)});
+    scope(text_free) char *head = page_token(listing, text_bytes(group));
 
     return mem_format("%s:%s", head, filter);
 }
@@ -56,9 +58,8 @@ static bool read_token(const char *token, char out_group[PAGE_POSITION_MAX],
     return true;
 }
 
-static int list_group(void *context, const State__LogGroup *record)
+static void list_group(struct filters *page, const State__LogGroup *record)
 {
-    struct filters *page = context;
     Logs__DescribeMetricFiltersResponse *response = page->render->response;
 
     for (size_t i = 0; i < record->n_metric_filters; i++) {
@@ -69,7 +70,7 @@ static int list_group(void *context, const State__LogGroup *record)
             continue;
         if (response->n_metric_filters == page->limit) {
             response->next_token = token_of(record->name, record->metric_filters[i]->filter_name);
-            return WALK_STOP;
+            return;
         }
         filter = (Logs__MetricFilter *)message_copy(&record->metric_filters[i]->base);
         filter->log_group_name = mem_string(record->name);
@@ -77,33 +78,34 @@ static int list_group(void *context, const State__LogGroup *record)
         ADD(response, metric_filters, filter);
     }
     page->from = "";
-    return WALK_CONTINUE;
 }
 
 int render_describe_metric_filters(struct render *render)
 {
     const Logs__DescribeMetricFiltersRequest *request = render->request;
+    const Logs__DescribeMetricFiltersResponse *response = render->response;
     struct filters page = {render, request->has_limit ? (size_t)request->limit : FILTERS_PAGE, ""};
-    scope(log_group_record_free) State__LogGroup *record = NULL;
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &log_group_table);
+    scope(log_group_record_free) State__LogGroup *first = NULL;
+    const char *only = request->log_group_name;
     char group[PAGE_POSITION_MAX + 1] = "";
-    const char *only = request->log_group_name, *first = only ? only : group;
+    const State__LogGroup *record;
     int r;
 
     if (request->next_token && *request->next_token &&
         !read_token(request->next_token, group, &page.from))
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "The specified nextToken is invalid.");
-    r = *first ? table_log_group(render->txn, first, &record) : TABLE_ABSENT;
-    if (r < 0)
-        return err_up(r);
-    if (only && !record)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                             "The specified log group does not exist.");
-    if (!record)
-        page.from = "";
-    if (record && (list_group(&page, record) == WALK_STOP || only))
-        return 0;
-    return err_up(table_log_groups(render->txn, first, list_group, &page));
+        return page_refuse(render);
+    scan.key = key_text(group);
+    r = only ? render_find(render, &log_group_kind, only, &first)
+             : table_get(render->txn, &log_group_table, scan.key, &first);
+    if (first)
+        list_group(&page, first);
+    if (r < 0 || only)
+        return render_up(r);
+    page.from = "";
+    while (!response->next_token && scan_next(&scan, &record))
+        list_group(&page, record);
+    return err_up(scan.error);
 }
 
 /* ---- TestMetricFilter */
@@ -111,15 +113,13 @@ int render_describe_metric_filters(struct render *render)
 static void add_field(void *context, const char *name, size_t number, struct bytes value)
 {
     Logs__MetricFilterMatchRecord *match = context;
-    Ecs__MapEntry *entry;
+    scope(text_free) char *key = NULL;
 
     if (!name && number > FIELDS_SHOWN)
         return;
-    entry = mem_new(Ecs__MapEntry);
-    ecs__map_entry__init(entry);
-    entry->key = name ? mem_format("$%s", name) : mem_format("$%zu", number);
-    entry->value = mem_format("%.*s", (int)value.len, (const char *)value.base);
-    ADD(match, extracted_values, entry);
+    key = name ? mem_format("$%s", name) : mem_format("$%zu", number);
+    ADD(match, extracted_values,
+        render_entry(key, mem_format("%.*s", (int)value.len, (const char *)value.base)));
 }
 
 int render_test_metric_filter(struct render *render)
@@ -133,7 +133,7 @@ int render_test_metric_filter(struct render *render)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", problem);
     for (size_t i = 0; i < request->n_log_event_messages; i++) {
         const char *message = request->log_event_messages[i];
-        const struct bytes line = {message, strlen(message)};
+        const struct bytes line = text_bytes(message);
         Logs__MetricFilterMatchRecord *match;
 
         if (!log_pattern_matches(pattern, line))

@@ -1,13 +1,11 @@
 /*
- * Typed reads of log groups. The conventions are in state/tables.h.
+ * The table of log groups, keyed by name.
  */
 #pragma once
 
-#include "server/api/render.h"
+#include "server/api/kit/resource.h"
 
 RECORD(LogGroup, log_group);
 
-int table_log_group(struct txn *txn, const char *name, State__LogGroup **out);
-/* Walk the groups after `after_name`, in ASCII order of name. */
-int table_log_groups(struct txn *txn, const char *after_name,
-                     int (*each)(void *context, const State__LogGroup *record), void *context);
+extern const struct record_table log_group_table;
+extern const struct api_resource log_group_kind; /* Found by name; see log_group_of() for ARNs. */

@@ -1,12 +1,12 @@
 /* Validates CloudWatch Logs requests about groups (logs.proto). */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/logs.pb-c.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
-#include "server/api/logs/retention.h"
 
 enum { GROUPS_PAGE = 50 };
 
@@ -26,7 +26,7 @@ static void check_resource(struct check *check, const char *arn)
 {
     scope(text_free) char *name = arn && *arn == 'a' ? log_group_of(arn) : NULL;
 
-    if (!name || strncmp(arn, "arn:", 4) != 0)
+    if (!name || !text_starts_with(arn, "arn:"))
         check_parameter(
             check,
             "Value '" QUOTED
@@ -42,48 +42,45 @@ static void check_class(struct check *check, const char *class)
                         class);
 }
 
-static void check_map(struct check *check, size_t count, Ecs__MapEntry *const *tags)
+static void check_tag(struct check *check, const void *message)
 {
-    check_count(check, "tags", count, LIMIT_TAGS);
-    for (size_t i = 0; i < count && !check->problem; i++) {
-        Ecs__Tag tag = ECS__TAG__INIT, *const one = &tag;
+    const Ecs__MapEntry *entry = message;
+    Ecs__Tag tag = ECS__TAG__INIT, *const one = &tag;
 
-        tag.key = tags[i]->key;
-        tag.value = tags[i]->value;
-        check_tags(check, 1, &one);
-    }
+    tag.key = entry->key;
+    tag.value = entry->value;
+    check_tags(check, 1, &one);
 }
 
-static void check_keys(struct check *check, const char *member, size_t count)
+/* ---- members of one request */
+
+static void check_new_group(struct check *check, const char *name)
 {
-    if (count == 0)
-        check_parameter(check, "%s must list at least one tag to remove.", member);
-    check_count(check, member, count, LIMIT_TAGS);
-}
-
-/* ---- changes */
-
-void validate_create_log_group(struct check *check, const void *message)
-{
-    const Logs__CreateLogGroupRequest *request = message;
-
-    check_group(check, request->log_group_name);
-    if (!check->problem && strncmp(request->log_group_name, "aws/", 4) == 0)
+    if (name && text_starts_with(name, "aws/"))
         check_parameter(check, "A log group's name may not begin with aws/.");
-    check_class(check, request->log_group_class);
-    check_map(check, request->n_tags, request->tags);
 }
 
-void validate_log_group_name(struct check *check, const void *message)
+static void check_optional_group(struct check *check, const char *name)
 {
-    check_group(check, access_text_in(message, "log_group_name"));
+    if (name)
+        check_group(check, name);
 }
 
-void validate_put_retention_policy(struct check *check, const void *message)
+bool retention_is_valid(int32_t days)
+{
+    static const int32_t known[] = {1,   3,   5,   7,   14,   30,   60,   90,   120,  150,  180,
+                                    365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288, 3653};
+
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if (known[i] == days)
+            return true;
+    return false;
+}
+
+static void check_retention(struct check *check, const void *message)
 {
     const Logs__PutRetentionPolicyRequest *request = message;
 
-    check_group(check, request->log_group_name);
     if (!retention_is_valid(request->retention_in_days))
         check_parameter(
             check,
@@ -92,46 +89,7 @@ void validate_put_retention_policy(struct check *check, const void *message)
             request->retention_in_days);
 }
 
-void validate_tag_log_resource(struct check *check, const void *message)
-{
-    const Logs__TagResourceRequest *request = message;
-
-    check_resource(check, request->resource_arn);
-    check_map(check, request->n_tags, request->tags);
-}
-
-void validate_untag_log_resource(struct check *check, const void *message)
-{
-    const Logs__UntagResourceRequest *request = message;
-
-    check_resource(check, request->resource_arn);
-    check_keys(check, "tagKeys", request->n_tag_keys);
-}
-
-void validate_tag_log_group(struct check *check, const void *message)
-{
-    const Logs__TagLogGroupRequest *request = message;
-
-    check_group(check, request->log_group_name);
-    check_map(check, request->n_tags, request->tags);
-}
-
-void validate_untag_log_group(struct check *check, const void *message)
-{
-    const Logs__UntagLogGroupRequest *request = message;
-
-    check_group(check, request->log_group_name);
-    check_keys(check, "tags", request->n_tags);
-}
-
-/* ---- reads */
-
-void validate_list_tags_of_log_resource(struct check *check, const void *message)
-{
-    check_resource(check, ((const Logs__ListTagsForResourceRequest *)message)->resource_arn);
-}
-
-void validate_describe_log_groups(struct check *check, const void *message)
+static void check_name_filters(struct check *check, const void *message)
 {
     const Logs__DescribeLogGroupsRequest *request = message;
     const char *prefix = request->log_group_name_prefix, *pattern = request->log_group_name_pattern;
@@ -141,8 +99,29 @@ void validate_describe_log_groups(struct check *check, const void *message)
     if (prefix && *prefix && pattern && *pattern)
         check_parameter(check, "LogGroup name prefix and LogGroup name pattern are mutually "
                                "exclusive parameters.");
-    check_length(check, "logGroupNamePattern", pattern, LIMIT_NAME_CHARS);
-    check_class(check, request->log_group_class);
-    check_range(check, "limit", request->has_limit, request->limit, 1, GROUPS_PAGE);
-    check_count(check, "logGroupIdentifiers", request->n_log_group_identifiers, GROUPS_PAGE);
 }
+
+/* These check the group themselves, with other messages (validate_events.c). */
+#define STREAM_OPERATIONS                                                                          \
+    "CreateLogStream DeleteLogStream DescribeLogStreams PutLogEvents GetLogEvents FilterLogEvents"
+
+const struct field_rule log_group_rules[] = {
+    {"apply_on_transformed_logs", .unsupported = true},
+    {"log_group_name", .except = "DescribeMetricFilters " STREAM_OPERATIONS, .text = check_group},
+    {"log_group_name", .only = "DescribeMetricFilters", .text = check_optional_group},
+    {"log_group_name", .only = "CreateLogGroup", .text = check_new_group},
+    {"resource_arn", .text = check_resource},
+    {.only = "PutRetentionPolicy", .check = check_retention},
+    {.only = "DescribeLogGroups", .check = check_name_filters},
+    {"log_group_name_pattern", .max = LIMIT_NAME_CHARS},
+    {"log_group_class", .text = check_class},
+    {"limit", .only = "DescribeLogGroups", .min = 1, .max = GROUPS_PAGE},
+    {"log_group_identifiers", .max = GROUPS_PAGE},
+    {"tags", .only = "UntagLogGroup", .required = true,
+     .error = "tags must list at least one tag to remove."},
+    {"tags", .max = LIMIT_TAGS},
+    {"tags", .except = "UntagLogGroup", .check = check_tag},
+    {"tag_keys", .required = true, .error = "tagKeys must list at least one tag to remove."},
+    {"tag_keys", .max = LIMIT_TAGS},
+    {0},
+};

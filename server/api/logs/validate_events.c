@@ -47,7 +47,7 @@ static void check_stream(struct check *check, const char *name)
 
 static void refuse_token(struct check *check)
 {
-    check_parameter(check, "The specified nextToken is invalid.");
+    check_parameter(check, "%s", logs_api.bad_token);
 }
 
 /* ---- streams */

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/logs.pb-c.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/logs/api.h"
@@ -49,7 +50,7 @@ static void check_metric(struct check *check, const Logs__MetricTransformation *
     if (strpbrk(transformation->metric_name, ":*$") ||
         strpbrk(transformation->metric_namespace, ":*$"))
         check_parameter(check, "metricName and metricNamespace must not contain : * or $.");
-    if (strncmp(transformation->metric_namespace, "AWS/", 4) == 0)
+    if (text_starts_with(transformation->metric_namespace, "AWS/"))
         check_parameter(check, "metricNamespace may not begin with AWS/.");
     check_unit(check, "", transformation->unit);
 }
@@ -83,7 +84,7 @@ static void check_dimension(struct check *check, const struct log_pattern *patte
     if (!check->problem && !log_pattern_has_selector(pattern, entry->value))
         check_parameter(check,
                         "Value '" QUOTED "' at 'dimensions' must be a selector: $.NAME for a JSON "
-                                         "pattern, or $NAME for a field of the pattern.",
+                        "pattern, or $NAME for a field of the pattern.",
                         entry->value);
 }
 
@@ -111,8 +112,7 @@ void validate_put_metric_filter(struct check *check, const void *message)
     const Logs__PutMetricFilterRequest *request = message;
     scope(log_pattern_free) struct log_pattern *pattern = NULL;
 
-    check_unsupported(check, request->apply_on_transformed_logs, "applyOnTransformedLogs");
-    validate_delete_metric_filter(check, message);
+    check_filter_name(check, "filterName", request->filter_name);
     pattern = check_pattern(check, request->filter_pattern);
     if (request->n_metric_transformations != 1)
         check_parameter(check, "metricTransformations must have exactly one member.");
@@ -122,7 +122,6 @@ void validate_put_metric_filter(struct check *check, const void *message)
 
 void validate_delete_metric_filter(struct check *check, const void *message)
 {
-    validate_log_group_name(check, message);
     check_filter_name(check, "filterName", access_text_in(message, "filter_name"));
 }
 
@@ -130,8 +129,6 @@ void validate_describe_metric_filters(struct check *check, const void *message)
 {
     const Logs__DescribeMetricFiltersRequest *request = message;
 
-    if (request->log_group_name)
-        validate_log_group_name(check, message);
     if (request->filter_name_prefix && *request->filter_name_prefix)
         check_filter_name(check, "filterNamePrefix", request->filter_name_prefix);
     check_range(check, "limit", request->has_limit, request->limit, 1, FILTERS_PAGE);

@@ -94,7 +94,7 @@ int rights_check_log(const struct run *run, char **out_error)
 
     if (!name)
         return 0;
-    r = table_log_group(access.txn, name, &group);
+    r = table_get(access.txn, &log_group_table, key_text(name), &group);
     if (r > 0)
         *out_error = mem_format("There is no log group %s: aws logs create-log-group.", name);
     if (r == 0)

@@ -64,7 +64,7 @@ static int find_log_group(struct invoking *invoking)
 {
     scope(text_free) char *name = log_group_of(invoking->rights.backlog->target->arn);
     scope(log_group_record_free) State__LogGroup *group = NULL;
-    int r = table_log_group(invoking->rights.txn, name, &group);
+    int r = table_get(invoking->rights.txn, &log_group_table, key_text(name), &group);
 
     if (r > 0)
         invoking->error = mem_string("The log group does not exist: aws logs create-log-group.");

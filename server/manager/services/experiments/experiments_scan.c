@@ -58,7 +58,7 @@ static int check_log(const struct due_search *due_search, const Fis__Experiment 
 {
     scope(text_free) char *name = experiment_log_group(experiment);
     scope(log_group_record_free) State__LogGroup *group = NULL;
-    int r = table_log_group(due_search->txn, name, &group);
+    int r = table_get(due_search->txn, &log_group_table, key_text(name), &group);
 
     if (r < 0)
         return err_up(r);

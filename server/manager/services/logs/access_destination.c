@@ -77,7 +77,7 @@ int destination_of_access_log(struct txn *txn, const char *worker_id, const char
     group = group_of(balancer);
     if (!group)
         return refuse(out, "the load balancer has no " ACCESS_LOGS_BUCKET " any more");
-    r = table_log_group(txn, group, &record);
+    r = table_get(txn, &log_group_table, key_text(group), &record);
     if (r < 0)
         return err_up(r);
     if (r == TABLE_ABSENT) {

@@ -136,7 +136,7 @@ int destination_find(struct txn *txn, const char *worker_id, const char *task_id
         return refuse(out, true, mem_string("awslogs-group is not a valid log group name"));
     creates = option(logging, "awslogs-create-group");
     out->stream = log_stream_of_container(logging, container, task_id);
-    r = table_log_group(txn, group, &record);
+    r = table_get(txn, &log_group_table, key_text(group), &record);
     if (r < 0)
         return err_up(r);
     if (r == 0)

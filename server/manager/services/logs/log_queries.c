@@ -323,10 +323,10 @@ static int find_group(const struct log_service *service, const ProtobufCMessage 
     if (!catches_up || read_linearizable(&door, service->env, &txn) != 0)
         r = read_stale(service->env, &txn);
     if (r == 0)
-        r = table_log_group(txn, name, out);
+        r = table_get(txn, &log_group_table, key_text(name), out);
     txn_abort(steal(txn));
     if (r == TABLE_ABSENT && !catches_up && read_linearizable(&door, service->env, &txn) == 0)
-        r = table_log_group(txn, name, out);
+        r = table_get(txn, &log_group_table, key_text(name), out);
     return r == TABLE_ABSENT ? -ENOENT : err_up(r);
 }
 

@@ -38,15 +38,19 @@ struct retention_list {
     uint64_t now_ms;
 };
 
-static int add_retention(void *context, const State__LogGroup *record)
+static int read_retentions(struct txn *txn, struct retention_list *all)
 {
-    struct retention_list *all = context;
-    uint64_t span_ms = (uint64_t)record->retention_days * DAY_MS;
+    scope(scan_fini) struct scan scan = scan_all(txn, &log_group_table);
+    const State__LogGroup *record;
 
-    all->items = mem_resize(all->items, all->count + 1, sizeof *all->items);
-    all->items[all->count++] = (struct retention){
-        record->id, span_ms > 0 && span_ms < all->now_ms ? all->now_ms - span_ms : 0};
-    return WALK_CONTINUE;
+    while (scan_next(&scan, &record)) {
+        uint64_t span_ms = (uint64_t)record->retention_days * DAY_MS;
+
+        all->items = mem_resize(all->items, all->count + 1, sizeof *all->items);
+        all->items[all->count++] = (struct retention){
+            record->id, span_ms > 0 && span_ms < all->now_ms ? all->now_ms - span_ms : 0};
+    }
+    return err_up(scan.error);
 }
 
 static uint64_t retention_start_ms(void *context, uint64_t group)
@@ -68,7 +72,7 @@ static void clean_up(struct log_service *service)
     struct retention_list all = {.now_ms = core_loop_wall_ms()};
 
     if (read_stale(service->env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
-        table_log_groups(txn, "", add_retention, &all) == 0) {
+        read_retentions(txn, &all) == 0) {
         txn_abort(steal(txn));
         log_store_expire(service->store, retention_start_ms, &all);
     }

@@ -26,13 +26,16 @@ struct groups {
     size_t count;
 };
 
-static int add_group(void *context, const State__LogGroup *record)
+static int read_groups(struct txn *txn, struct groups *out)
 {
-    struct groups *groups = context;
+    scope(scan_fini) struct scan scan = scan_all(txn, &log_group_table);
+    const State__LogGroup *record;
 
-    groups->items = message_array_grow(groups->items, groups->count, sizeof *groups->items);
-    groups->items[groups->count++] = (struct group){record->id, mem_string(record->name)};
-    return WALK_CONTINUE;
+    while (scan_next(&scan, &record)) {
+        out->items = message_array_grow(out->items, out->count, sizeof *out->items);
+        out->items[out->count++] = (struct group){record->id, mem_string(record->name)};
+    }
+    return err_up(scan.error);
 }
 
 /* No transaction stays open while files are read. */
@@ -41,7 +44,7 @@ static int list_groups(struct env *env, struct groups *out)
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(env, &txn);
 
-    return err_up(r < 0 ? r : table_log_groups(txn, "", add_group, out));
+    return err_up(r < 0 ? r : read_groups(txn, out));
 }
 
 static void add_stream(const char *group, const struct log_stream_entry *stream, const char *prefix,
