@@ -69,10 +69,10 @@ static uint64_t held_in(struct txn *txn, uint64_t which)
     scope(queue_record_free) State__Queue *queue = NULL;
     scope(queue_count_record_free) State__QueueCount *count = NULL;
 
-    if (table_queue(txn, queue_facts_name(which), &queue) == TABLE_ABSENT)
+    if (table_get(txn, &queue_table, key_text(queue_facts_name(which)), &queue) == TABLE_ABSENT)
         return 0;
     must(queue);
-    must_succeed(table_queue_count(txn, queue->seq, &count));
+    must_succeed(table_get_or_new(txn, &queue_count_table, key_number(queue->seq), &count));
     return count->visible + count->in_flight + count->delayed;
 }
 
@@ -113,7 +113,7 @@ static void report_received(const struct reporter *reporter,
         scope(queue_body_record_free) State__QueueBody *body = NULL;
         struct fact fact = reporter->common;
 
-        if (table_queue_body(reporter->txn, message->body_seq, &body) == 0)
+        if (table_get(reporter->txn, &queue_body_table, key_number(message->body_seq), &body) == 0)
             fact.message.body = number_of(body->body);
         fact.message.id = id_of_text(message->id);
         fact.message.seq = message->seq;
@@ -131,7 +131,8 @@ static void report_handled(const struct reporter *reporter, enum fact_kind kind,
     struct receipt receipt;
     bool is_handle;
 
-    must_succeed(table_queue(reporter->txn, queue_facts_name(fact.message.queue), &queue));
+    must_succeed(table_get(reporter->txn, &queue_table,
+                           key_text(queue_facts_name(fact.message.queue)), &queue));
     is_handle = receipt_read(queue->id, handle, &receipt);
     must(is_handle);
     fact.message.seq = receipt.message_seq;

@@ -188,7 +188,7 @@ TEST(a_message_has_the_points_of_a_thousand_queues)
 
         queue.name = name;
         queue.id = queue.seq = i;
-        ck_assert_int_eq(table_put_queue(w.txn, &queue), 0);
+        ck_assert_int_eq(table_put(w.txn, &queue_table, &queue), 0);
     }
     ck_assert_uint_eq(sample(1), 2);
     ck_assert_double_eq(last_statistic(QUEUE_METRIC_VISIBLE, "Sum", 10), 1);

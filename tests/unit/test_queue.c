@@ -224,7 +224,7 @@ TEST(messages_expire_in_any_state)
     pass(1);
     expect("GetQueueAttributes", ALL, COUNTS(1, 0, 0));
     scope(queue_record_free) State__Queue *queue = NULL;
-    ck_assert_int_eq(table_queue(w.txn, "q", &queue), 0);
+    ck_assert_int_eq(table_get(w.txn, &queue_table, key_text("q"), &queue), 0);
     ck_assert_int_eq(table_queue_oldest(w.txn, queue->seq, &oldest_ms), 0);
     ck_assert_uint_eq(oldest_ms, second_ms);
     pass(30000);
@@ -254,7 +254,7 @@ TEST(a_queue_says_once_that_it_is_filling_and_then_is_full)
     scope(queue_record_free) State__Queue *queue = NULL;
 
     expect_done("SetQueueAttributes", SET_TO("'CaisMaximumQueueSize':'2570'"));
-    ck_assert_int_eq(table_queue(w.txn, "q", &queue), 0);
+    ck_assert_int_eq(table_get(w.txn, &queue_table, key_text("q"), &queue), 0);
     for (int i = 1; i <= 10; i++) {
         send_each("q", "a", "");
         ck_assert(changed(CHANGE_QUEUE_FILLING, queue->seq) == (i == 8));

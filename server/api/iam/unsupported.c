@@ -109,8 +109,8 @@ struct search {
     void *context;
 };
 
-static int inspect(const struct search *search, const char *kind_name, const char *owner,
-                   const char *name, const char *document, enum policy_kind kind)
+static void inspect(const struct search *search, const char *kind_name, const char *owner,
+                    const char *name, const char *document, enum policy_kind kind)
 {
     scope(policy_free) struct policy *policy = parse(document, kind);
     const char *key = policy ? policy_unsupported_key(policy, false) : NULL;
@@ -120,7 +120,6 @@ static int inspect(const struct search *search, const char *kind_name, const cha
     if (key)
         search->callback(search->context, owner_label, name, text_or(denying, key),
                          denying != NULL);
-    return WALK_CONTINUE;
 }
 
 static int inspect_identities(struct txn *txn, const struct search *search)
@@ -156,9 +155,14 @@ static int inspect_managed(struct txn *txn, const struct search *search)
     return err_up(scan.error);
 }
 
-static int inspect_queue(void *context, const State__Queue *queue)
+static int inspect_queues(struct txn *txn, const struct search *search)
 {
-    return inspect(context, "queue", queue->name, "Policy", queue->policy, POLICY_RESOURCE);
+    scope(scan_fini) struct scan scan = scan_all(txn, &queue_table);
+    const State__Queue *queue;
+
+    while (scan_next(&scan, &queue))
+        inspect(search, "queue", queue->name, "Policy", queue->policy, POLICY_RESOURCE);
+    return err_up(scan.error);
 }
 
 static int inspect_topics(struct txn *txn, struct search *search)
@@ -167,9 +171,8 @@ static int inspect_topics(struct txn *txn, struct search *search)
     const State__Topic *topic;
 
     while (scan_next(&scan, &topic))
-        scan.error = inspect(search, "topic", topic->name, "Policy",
-                             attributes_get(topic->attributes, topic->n_attributes, "Policy"),
-                             POLICY_RESOURCE);
+        inspect(search, "topic", topic->name, "Policy",
+                attributes_get(topic->attributes, topic->n_attributes, "Policy"), POLICY_RESOURCE);
     return err_up(scan.error);
 }
 
@@ -181,7 +184,7 @@ int unsupported_policies_find(struct txn *txn, unsupported_policy_callback *call
     if (r == 0)
         r = inspect_identities(txn, &search);
     if (r == 0)
-        r = table_queues(txn, "", "", inspect_queue, &search);
+        r = inspect_queues(txn, &search);
     if (r == 0)
         r = inspect_topics(txn, &search);
     return err_up(r);

@@ -21,7 +21,7 @@ static void need_action(struct access *access, const char *action, const char *n
 static int need_actions(struct access *access, const char *name, const char *const *actions)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
-    int r = table_queue(access->txn, name, &queue);
+    int r = table_get(access->txn, &queue_table, key_text(name), &queue);
 
     for (; r >= 0 && *actions; actions++)
         need_action(access, *actions, name, queue);
@@ -62,18 +62,16 @@ static int need_source_actions(struct access *access, const char *name)
                                            "sqs:DeleteMessage", "sqs:GetQueueAttributes", NULL}));
 }
 
-struct source_walk {
-    struct access *access;
-    const char *dead_letter_queue;
-};
-
-static int need_if_source(void *context, const State__Queue *queue)
+/* Without a destination, messages return to the queues that use the dead letter queue. */
+static int need_original_queues(struct access *access, const char *dead_letter_queue)
 {
-    const struct source_walk *walk = context;
+    scope(scan_fini) struct scan scan = scan_all(access->txn, &queue_table);
+    const State__Queue *queue;
 
-    if (queue_dead_letters_to(queue, walk->dead_letter_queue))
-        need_action(walk->access, "sqs:SendMessage", queue->name, queue);
-    return WALK_CONTINUE;
+    while (scan_next(&scan, &queue))
+        if (queue_dead_letters_to(queue, dead_letter_queue))
+            need_action(access, "sqs:SendMessage", queue->name, queue);
+    return err_up(scan.error);
 }
 
 int access_start_move_task(struct access *access)
@@ -87,8 +85,7 @@ int access_start_move_task(struct access *access)
         return err_up(r);
     if (queue_name_of_arn(access_member(access, "destination_arn"), &destination))
         return err_up(access_queue_action(access, "sqs:SendMessage", destination.text));
-    return err_up(table_queues(access->txn, "", "", need_if_source,
-                               &(struct source_walk){access, source.text}));
+    return err_up(need_original_queues(access, source.text));
 }
 
 int access_cancel_move_task(struct access *access)

@@ -17,7 +17,8 @@ enum {
 static int make_visible(struct store *store, uint64_t message_seq)
 {
     scope(queue_message_record_free) State__QueueMessage *message = NULL;
-    int r = table_queue_message(store->a->txn, store->seq, message_seq, &message);
+    int r = table_get(store->a->txn, &queue_message_table, key_numbers(store->seq, message_seq),
+                      &message);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);

@@ -18,7 +18,7 @@ int apply_open_queue(struct apply *a, const char *url, struct store *out)
 int apply_modified_queue(struct store *store)
 {
     store->queue->modified_ms = store->a->now_ms;
-    return err_up(table_put_queue(store->a->txn, store->queue));
+    return err_up(table_put(store->a->txn, &queue_table, store->queue));
 }
 
 void failures_add(struct apply *a, struct failures *failures, char *id, Command__Problem *problem)
@@ -102,7 +102,7 @@ static int apply_tag(struct apply *a, const void *message)
 
     if (r == 0)
         r = set_tags(a, store.queue, request->tags, request->n_tags);
-    return r == 0 ? err_up(table_put_queue(a->txn, store.queue)) : out_up(r);
+    return r == 0 ? err_up(table_put(a->txn, &queue_table, store.queue)) : out_up(r);
 }
 
 static int apply_untag(struct apply *a, const void *message)
@@ -116,7 +116,7 @@ static int apply_untag(struct apply *a, const void *message)
     for (size_t i = 0; i < request->n_tag_keys; i++)
         tags_drop(&(struct tag_list){&store.queue->tags, &store.queue->n_tags},
                   request->tag_keys[i]);
-    return err_up(table_put_queue(a->txn, store.queue));
+    return err_up(table_put(a->txn, &queue_table, store.queue));
 }
 
 /* ---- CreateQueue */
@@ -135,8 +135,8 @@ static int start_empty(struct apply *a, State__Queue *queue, const State__QueueC
     if (queue->id == 0)
         queue->id = queue->seq;
     if (r == 0)
-        r = table_put_queue_count(a->txn, queue->seq, &count);
-    return r < 0 ? err_up(r) : err_up(table_put_queue(a->txn, queue));
+        r = table_put_at(a->txn, &queue_count_table, key_number(queue->seq), &count);
+    return r < 0 ? err_up(r) : err_up(table_put(a->txn, &queue_table, queue));
 }
 
 static int add_queue(struct apply *a, const Sqs__CreateQueueRequest *request)
@@ -179,7 +179,7 @@ static int apply_create(struct apply *a, const void *message)
 {
     const Sqs__CreateQueueRequest *request = message;
     scope(queue_record_free) State__Queue *existing = NULL;
-    int r = table_queue(a->txn, request->queue_name, &existing);
+    int r = table_get(a->txn, &queue_table, key_text(request->queue_name), &existing);
 
     if (r < 0)
         return err_up(r);
@@ -207,7 +207,7 @@ static int apply_delete(struct apply *a, const void *message)
     if (r != 0)
         return out_up(r);
     apply_changed(a, CHANGE_QUEUE, store.queue->id);
-    r = table_del_queue(a->txn, store.queue->name);
+    r = table_del(a->txn, &queue_table, store.queue);
     return r < 0 ? err_up(r) : err_up(abandon(&store));
 }
 

@@ -65,15 +65,13 @@ static int check_group(struct queues_check *c, const struct queue_digest *digest
                        const State__QueueMessage *first)
 {
     scope(queue_group_record_free) State__QueueGroup *group = NULL;
+    const struct key key = queue_group_key(c->seq, digest);
     uint32_t in_flight = 0;
-    struct key key;
     bool is_ready;
-    int r;
+    int r = expect_key(c, TABLE_QUEUE_GROUP, &key);
 
-    queue_group_key(&key, c->seq, digest);
-    r = expect_key(c, TABLE_QUEUE_GROUP, &key);
     if (r == 0)
-        r = table_queue_group(c->check->txn, c->seq, digest, &group);
+        r = table_get_or_new(c->check->txn, &queue_group_table, key, &group);
     if (r == 0)
         r = count_in_flight(c, digest, &in_flight);
     if (r != 0)
@@ -90,10 +88,9 @@ static int check_member(struct queues_check *c, const struct queue_digest *diges
                         const State__QueueMessage *message)
 {
     scope(queue_message_record_free) State__QueueMessage *first = NULL;
-    struct key key;
+    struct key key = queue_group_key(c->seq, digest);
     int r;
 
-    queue_group_key(&key, c->seq, digest);
     key_add_u64(&key, message->seq);
     r = expect_key(c, TABLE_QUEUE_ORDER, &key);
     if (r == 0)
@@ -146,7 +143,7 @@ static int each_message(void *context, struct txn *txn, struct bytes key, struct
 static int check_owner(struct queues_check *c, const State__QueueCount *count)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
-    int r = table_queue(c->check->txn, count->name, &queue);
+    int r = table_get(c->check->txn, &queue_table, key_text(count->name), &queue);
 
     if (r < 0)
         return err_up(r);
@@ -169,7 +166,7 @@ static int each_count(void *context, struct txn *txn, uint64_t seq)
     scope(queue_count_record_free) State__QueueCount *count = NULL;
     const State__QueueCount *sum = &c->sum;
     struct key prefix;
-    int r = table_queue_count(txn, seq, &count);
+    int r = table_get_or_new(txn, &queue_count_table, key_number(seq), &count);
 
     c->seq = seq;
     state__queue_count__init(&c->sum);
@@ -236,7 +233,7 @@ static int compare_totals(struct queues_check *c)
                                         TABLE_QUEUE_READY, TABLE_QUEUE_GROUP,   TABLE_QUEUE_ORDER,
                                         TABLE_QUEUE_TIMER};
     scope(queue_count_record_free) State__QueueCount *all = NULL;
-    int r = table_queue_count(c->check->txn, QUEUES_ALL, &all);
+    int r = table_get_or_new(c->check->txn, &queue_count_table, key_number(QUEUES_ALL), &all);
 
     if (r == 0 && all->bytes != c->bytes)
         r = check_differs(

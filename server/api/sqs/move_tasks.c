@@ -21,27 +21,17 @@ static State__MoveTask *running_task(const State__Queue *queue)
 
 /* ---- StartMessageMoveTask */
 
-struct source_search {
-    const char *name;
-    bool is_found;
-};
-
-static int note_source(void *context, const State__Queue *queue)
-{
-    struct source_search *search = context;
-
-    search->is_found = queue_dead_letters_to(queue, search->name);
-    return search->is_found ? WALK_STOP : WALK_CONTINUE;
-}
-
 static int check_source(struct apply *a, const State__Queue *source)
 {
-    struct source_search search = {.name = source->name};
-    int r = table_queues(a->txn, "", "", note_source, &search);
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &queue_table);
+    const State__Queue *queue;
+    bool is_used = false;
 
-    if (r < 0)
-        return err_up(r);
-    if (!search.is_found)
+    while (!is_used && scan_next(&scan, &queue))
+        is_used = queue_dead_letters_to(queue, source->name);
+    if (scan.error < 0)
+        return err_up(scan.error);
+    if (!is_used)
         return queue_refuse(a, queue_problem(SQS_INVALID_VALUE, "Source queue must be configured "
                                                                 "as a Dead Letter Queue."));
     if (running_task(source))
@@ -108,7 +98,7 @@ int apply_start_move_task(struct apply *a, const void *message)
     add_task(store.queue, task);
     response.task_handle = handle = move_task_handle(name.text, task->number);
     apply_answer(a, &response.base);
-    r = table_put_queue(a->txn, store.queue);
+    r = table_put(a->txn, &queue_table, store.queue);
     if (r == 0)
         r = store_schedule_upkeep(&store, a->now_ms);
     return r < 0 ? err_up(r) : err_up(store_write(&store));
@@ -125,7 +115,7 @@ int apply_cancel_move_task(struct apply *a, const void *message)
     State__MoveTask *task;
     uint64_t number = 0;
     int r = move_task_read(request->task_handle, &name, &number)
-                ? table_queue(a->txn, name.text, &queue)
+                ? table_get(a->txn, &queue_table, key_text(name.text), &queue)
                 : TABLE_ABSENT;
 
     if (r < 0)
@@ -137,7 +127,7 @@ int apply_cancel_move_task(struct apply *a, const void *message)
     task->status = STATE__MOVE_TASK__STATUS__CANCELLED;
     SET(&response, approximate_number_of_messages_moved, (int64_t)task->moved);
     apply_answer(a, &response.base);
-    return err_up(table_put_queue(a->txn, queue));
+    return err_up(table_put(a->txn, &queue_table, queue));
 }
 
 /* ---- moving */
@@ -210,7 +200,7 @@ static int move_round(struct store *store, State__MoveTask *task, size_t *steps)
     task->next_ms = store->a->now_ms + (count * 1000 + per_second - 1) / per_second;
     if (task->status == RUNNING && !has_more(store, task))
         task->status = STATE__MOVE_TASK__STATUS__COMPLETED;
-    return r < 0 ? err_up(r) : err_up(table_put_queue(store->a->txn, store->queue));
+    return r < 0 ? err_up(r) : err_up(table_put(store->a->txn, &queue_table, store->queue));
 }
 
 int move_task_advance(struct store *store, size_t *steps)

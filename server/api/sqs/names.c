@@ -8,6 +8,7 @@
 #include "proto/base/endian.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/api/page.h"
 
 #define NAME_CHARSET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
@@ -62,7 +63,7 @@ static bool parse_name(const void *text, size_t len, struct queue_name *out)
 
 bool queue_name_of_arn(const char *arn, struct queue_name *out)
 {
-    if (!arn || strncmp(arn, "arn:aws:sqs:", strlen("arn:aws:sqs:")) != 0)
+    if (!arn || !text_starts_with(arn, "arn:aws:sqs:"))
         return false;
     for (size_t i = 0; i < ARN_COLONS; i++) {
         arn = strchr(arn, ':');
@@ -157,4 +158,9 @@ struct queue_digest queue_digest(enum queue_digest_kind kind, uint64_t queue_id,
     SHA256(all.base, all.len, whole);
     memcpy(digest.at, whole, sizeof digest.at);
     return digest;
+}
+
+bool queue_names_include(char *const *names, size_t count, const char *name)
+{
+    return text_in_array(name, names, count) || text_in_array("All", names, count);
 }

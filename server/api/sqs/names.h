@@ -64,3 +64,6 @@ enum queue_digest_kind { DIGEST_GROUP, DIGEST_DEDUPLICATION, DIGEST_ATTEMPT };
 /* `within` is a group ID, or "". */
 struct queue_digest queue_digest(enum queue_digest_kind kind, uint64_t queue_id, const char *within,
                                  const char *text);
+
+/* Return whether a request's list of attribute names contains `name` or "All". */
+bool queue_names_include(char *const *names, size_t count, const char *name);

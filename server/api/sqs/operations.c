@@ -1,6 +1,7 @@
 #include "proto/sqs.pb-c.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/errors.h"
+#include "server/api/sqs/tables.h"
 
 #define OPERATION(Name, name)                                                                      \
     &queue_api, "sqs." #Name, &sqs__##name##_request__descriptor,                                  \
@@ -17,7 +18,7 @@ static const struct operation operations[] = {
      DATA_EVENT, .grows = true, .complete = complete_send_message_batch},
     {OPERATION(ReceiveMessage, receive_message), validate_receive_message, render_receive_message,
      DATA_EVENT, .polls = true, .complete = complete_receive_message},
-    {OPERATION(DeleteMessage, delete_message), validate_delete_message, render_managed, DATA_EVENT},
+    {OPERATION(DeleteMessage, delete_message), .render = render_managed, DATA_EVENT},
     {OPERATION(DeleteMessageBatch, delete_message_batch), validate_delete_message_batch,
      render_managed, DATA_EVENT},
     {OPERATION(ChangeMessageVisibility, change_message_visibility), validate_change_visibility,
@@ -26,29 +27,28 @@ static const struct operation operations[] = {
      validate_change_visibility_batch, render_managed, DATA_EVENT},
     {OPERATION(CreateQueue, create_queue), validate_create_queue, render_create_queue, CHANGES,
      .grows = true},
-    {OPERATION(DeleteQueue, delete_queue), validate_queue, render_managed, CHANGES},
-    {OPERATION(PurgeQueue, purge_queue), validate_queue, render_managed, CHANGES},
-    {OPERATION(GetQueueUrl, get_queue_url), validate_get_queue_url, render_get_queue_url, READS},
-    {OPERATION(ListQueues, list_queues), validate_list_queues, render_list_queues, READS},
-    {OPERATION(GetQueueAttributes, get_queue_attributes), validate_get_queue_attributes,
-     render_get_queue_attributes, READS},
+    {OPERATION(DeleteQueue, delete_queue), .render = render_managed, CHANGES},
+    {OPERATION(PurgeQueue, purge_queue), .render = render_managed, CHANGES},
+    {OPERATION(GetQueueUrl, get_queue_url), .render = render_get_queue_url, READS},
+    {OPERATION(ListQueues, list_queues), .render = render_list_queues, READS},
+    {OPERATION(GetQueueAttributes, get_queue_attributes), .render = render_get_queue_attributes,
+     READS},
     {OPERATION(SetQueueAttributes, set_queue_attributes), validate_set_queue_attributes,
      render_managed, CHANGES},
     {OPERATION(AddPermission, add_permission), validate_add_queue_permission, render_managed,
      CHANGES, .grows = true},
-    {OPERATION(RemovePermission, remove_permission), validate_remove_queue_permission,
-     render_managed, CHANGES},
+    {OPERATION(RemovePermission, remove_permission), .render = render_managed, CHANGES},
     {OPERATION(TagQueue, tag_queue), validate_tag_queue, render_managed, CHANGES, .grows = true},
     {OPERATION(UntagQueue, untag_queue), validate_untag_queue, render_managed, CHANGES},
-    {OPERATION(ListQueueTags, list_queue_tags), validate_queue, render_list_queue_tags, READS},
+    {OPERATION(ListQueueTags, list_queue_tags), .render = render_list_queue_tags, READS},
     {OPERATION(ListDeadLetterSourceQueues, list_dead_letter_source_queues),
-     validate_list_source_queues, render_list_source_queues, READS},
-    {OPERATION(StartMessageMoveTask, start_message_move_task), validate_start_move_task,
-     render_managed, CHANGES, .access = access_start_move_task},
-    {OPERATION(CancelMessageMoveTask, cancel_message_move_task), validate_cancel_move_task,
-     render_managed, CHANGES, .access = access_cancel_move_task},
-    {OPERATION(ListMessageMoveTasks, list_message_move_tasks), validate_list_move_tasks,
-     render_list_move_tasks, READS},
+     .render = render_list_source_queues, READS},
+    {OPERATION(StartMessageMoveTask, start_message_move_task), .render = render_managed, CHANGES,
+     .access = access_start_move_task},
+    {OPERATION(CancelMessageMoveTask, cancel_message_move_task), .render = render_managed, CHANGES,
+     .access = access_cancel_move_task},
+    {OPERATION(ListMessageMoveTasks, list_message_move_tasks), .render = render_list_move_tasks,
+     READS},
 };
 
 static const struct error_row errors[] = {
@@ -76,15 +76,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_ADVANCE_QUEUES, apply_advance_queues},
 };
 
-static const struct record_row records[] = {
-    {TABLE_QUEUE, &state__queue__descriptor},
-    {TABLE_QUEUE_COUNT, &state__queue_count__descriptor},
-    {TABLE_QUEUE_MESSAGE, &state__queue_message__descriptor},
-    {TABLE_QUEUE_BODY, &state__queue_body__descriptor},
-    {TABLE_QUEUE_GROUP, &state__queue_group__descriptor},
-    {TABLE_QUEUE_TOKEN, &state__queue_token__descriptor},
-};
-
 const struct api_definition queue_api = {
     .service = "sqs",
     .protocol = API_JSON,
@@ -95,7 +86,11 @@ const struct api_definition queue_api = {
     API_ROWS(errors, error_count),
     API_ROWS(query_errors, query_error_count),
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&queue_table, &queue_count_table, &queue_message_table, &queue_body_table,
+               &queue_group_table, &queue_token_table),
+    .rules = queue_rules,
+    .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+    .bad_token = "Invalid NextToken value.",
     .check = check_queues,
     .access = access_queue,
 };

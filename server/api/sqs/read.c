@@ -1,14 +1,14 @@
 /* Responses about queues: their URLs, attributes, tags and move tasks. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/attributes.h"
 #include "server/api/sqs/errors.h"
-#include "server/api/sqs/read.h"
+#include "server/api/sqs/tables.h"
+#include "server/api/text.h"
 
 /* Takes ownership of `problem`. */
 static int refuse(struct render *render, Command__Problem *problem)
@@ -22,23 +22,6 @@ static int find_queue(struct render *render, const char *url, State__Queue **out
     int r = table_queue_by_url(render->txn, url, out);
 
     return r > 0 ? refuse(render, queue_absent_problem()) : err_up(r);
-}
-
-Ecs__MapEntry *queue_entry(const char *key, char *value)
-{
-    Ecs__MapEntry *entry = (Ecs__MapEntry *)message_new(&ecs__map_entry__descriptor);
-
-    entry->key = mem_string(key);
-    entry->value = value;
-    return entry;
-}
-
-bool queue_names_include(char *const *names, size_t count, const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(names[i], name) == 0 || strcmp(names[i], "All") == 0)
-            return true;
-    return false;
 }
 
 /* ---- URLs */
@@ -58,7 +41,7 @@ int render_get_queue_url(struct render *render)
     const char *owner = request->queue_owner_aws_account_id;
     Sqs__GetQueueUrlResponse *response = render->response;
     scope(queue_record_free) State__Queue *queue = NULL;
-    int r = table_queue(render->txn, request->queue_name, &queue);
+    int r = table_get(render->txn, &queue_table, key_text(request->queue_name), &queue);
 
     if (r < 0)
         return err_up(r);
@@ -68,81 +51,51 @@ int render_get_queue_url(struct render *render)
     return 0;
 }
 
-/* A page of URLs, written directly into the response. */
-struct url_page {
-    struct render *render;
-    const char *listing;
-    const char
-        *dead_letter_queue; /* List only queues with this dead letter queue. NULL lists all. */
-    size_t max_results;     /* 0 if the request set no limit; SQS then returns no token. */
-    char ***urls;
-    size_t *count;
-    char **next_token;
-    struct queue_name last;
-};
-
-static int add_url(void *context, const State__Queue *queue)
-{
-    struct url_page *page = context;
-
-    if (page->dead_letter_queue && !queue_dead_letters_to(queue, page->dead_letter_queue))
-        return WALK_CONTINUE;
-    if (*page->count == (page->max_results ? page->max_results : QUEUE_PAGE)) {
-        if (page->max_results)
-            *page->next_token =
-                page_token(page->listing, (struct bytes){page->last.text, strlen(page->last.text)});
-        return WALK_STOP;
-    }
-    *page->urls = message_array_grow(*page->urls, *page->count, sizeof **page->urls);
-    (*page->urls)[(*page->count)++] =
-        queue_url(page->render->settings, page->render->origin, queue->name);
-    snprintf(page->last.text, sizeof page->last.text, "%s", queue->name);
-    return WALK_CONTINUE;
-}
-
-static int fill_page(struct url_page *page, const char *prefix, const char *token)
-{
-    uint8_t after[PAGE_POSITION_MAX + 1];
-    size_t len = 0;
-
-    if (token && *token && page_position(page->listing, token, after, &len) != 0)
-        return refuse(page->render, queue_problem(SQS_INVALID_VALUE, "Invalid NextToken value."));
-    after[len] = '\0';
-    return err_up(
-        table_queues(page->render->txn, prefix ? prefix : "", (char *)after, add_url, page));
-}
-
 int render_list_queues(struct render *render)
 {
     const Sqs__ListQueuesRequest *request = render->request;
     Sqs__ListQueuesResponse *response = render->response;
-    struct url_page page = {.render = render,
-                            .listing = "ListQueues",
-                            .max_results = (size_t)request->max_results,
-                            .urls = &response->queue_urls,
-                            .count = &response->n_queue_urls,
-                            .next_token = &response->next_token};
+    const char *prefix = text_or(request->queue_name_prefix, "");
+    const struct scan scan = *prefix ? scan_prefix(render->txn, &queue_table, key_text(prefix))
+                                     : scan_all(render->txn, &queue_table);
+    scope(page_fini) struct page page = page_begin(render, scan, text_or(request->next_token, NULL),
+                                                   PAGE_SIZE_OR(request, QUEUE_PAGE));
+    const State__Queue *queue;
 
-    return render_up(fill_page(&page, request->queue_name_prefix, request->next_token));
+    if (memcmp(page.scan.key.at, scan.prefix.at, scan.prefix.len) > 0)
+        page.scan.done = true; /* The token is past all names with this prefix. */
+    while (page_next(&page, &queue))
+        ADD(response, queue_urls, queue_url(render->settings, render->origin, queue->name));
+    page.more = page.more && request->has_max_results; /* SQS returns no token without a limit. */
+    return page_end(&page, &response->next_token);
+}
+
+static bool is_source(const void *message, const void *queue)
+{
+    const Sqs__ListDeadLetterSourceQueuesRequest *request = message;
+    struct queue_name name;
+
+    return queue_name_of_url(request->queue_url, &name) && queue_dead_letters_to(queue, name.text);
 }
 
 int render_list_source_queues(struct render *render)
 {
     const Sqs__ListDeadLetterSourceQueuesRequest *request = render->request;
     Sqs__ListDeadLetterSourceQueuesResponse *response = render->response;
-    scope(queue_record_free) State__Queue *queue = NULL;
-    struct url_page page = {.render = render,
-                            .listing = "ListDeadLetterSourceQueues",
-                            .max_results = (size_t)request->max_results,
-                            .urls = &response->source_queue_urls,
-                            .count = &response->n_source_queue_urls,
-                            .next_token = &response->next_token};
-    int r = find_queue(render, request->queue_url, &queue);
+    scope(queue_record_free) State__Queue *dead_letter_queue = NULL;
+    scope(page_fini) struct page page = {0};
+    const State__Queue *queue;
+    int r = find_queue(render, request->queue_url, &dead_letter_queue);
 
     if (r != 0)
         return render_up(r);
-    page.dead_letter_queue = queue->name;
-    return render_up(fill_page(&page, NULL, request->next_token));
+    page = page_begin(render, scan_all(render->txn, &queue_table),
+                      text_or(request->next_token, NULL), PAGE_SIZE_OR(request, QUEUE_PAGE));
+    page.filter = is_source;
+    while (page_next(&page, &queue))
+        ADD(response, source_queue_urls, queue_url(render->settings, render->origin, queue->name));
+    page.more = page.more && request->has_max_results;
+    return page_end(&page, &response->next_token);
 }
 
 /* ---- attributes and tags */
@@ -173,7 +126,7 @@ static void add_if_requested(struct render *render, const char *name, char *valu
     Sqs__GetQueueAttributesResponse *response = render->response;
 
     if (value && queue_names_include(request->attribute_names, request->n_attribute_names, name))
-        ADD(response, attributes, queue_entry(name, value));
+        ADD(response, attributes, render_entry(name, value));
     else
         free(value);
 }
@@ -211,7 +164,7 @@ int render_get_queue_attributes(struct render *render)
     int r = find_queue(render, request->queue_url, &queue);
 
     if (r == 0)
-        r = table_queue_count(render->txn, queue->seq, &count);
+        r = table_get_or_new(render->txn, &queue_count_table, key_number(queue->seq), &count);
     return render_up(r == 0 ? add_attributes(render, queue, count) : r);
 }
 
@@ -225,7 +178,7 @@ int render_list_queue_tags(struct render *render)
     for (size_t i = 0; r == 0 && i < queue->n_tags; i++) {
         const Secrets__Tag *tag = queue->tags[i];
 
-        ADD(response, tags, queue_entry(tag->key, mem_string(tag->value ? tag->value : "")));
+        ADD(response, tags, render_entry(tag->key, mem_string(tag->value ? tag->value : "")));
     }
     return render_up(r);
 }

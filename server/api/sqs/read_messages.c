@@ -10,7 +10,7 @@
 #include "proto/codec/unpacking.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/content.h"
-#include "server/api/sqs/read.h"
+#include "server/api/sqs/tables.h"
 
 /* ---- ReceiveMessage */
 
@@ -25,14 +25,14 @@ static void add_text(const struct render *render, const char *name, const char *
                      Sqs__Message *out)
 {
     if (*text && wants(render->request, name))
-        ADD(out, attributes, queue_entry(name, mem_string(text)));
+        ADD(out, attributes, render_entry(name, mem_string(text)));
 }
 
 static void add_number(const struct render *render, const char *name, uint64_t number,
                        Sqs__Message *out)
 {
     if (wants(render->request, name))
-        ADD(out, attributes, queue_entry(name, mem_format("%" PRIu64, number)));
+        ADD(out, attributes, render_entry(name, mem_format("%" PRIu64, number)));
 }
 
 static void add_system_attributes(const struct render *render, const State__QueueMessage *message,
@@ -105,7 +105,8 @@ int render_receive_message(struct render *render)
     for (size_t i = 0; i < receipt->n_messages && r >= 0; i++) {
         scope(queue_body_record_free) State__QueueBody *body = NULL;
 
-        r = table_queue_body(render->txn, receipt->messages[i]->body_seq, &body);
+        r = table_get(render->txn, &queue_body_table, key_number(receipt->messages[i]->body_seq),
+                      &body);
         if (r == 0)
             ADD(response, messages,
                 describe(render, receipt->queue_id, receipt->messages[i], body));

@@ -15,7 +15,8 @@ static int find(struct store *store, const char *handle, State__QueueMessage **o
                           store->queue->name);
         return 0;
     }
-    r = table_queue_message(store->a->txn, store->seq, receipt.message_seq, &message);
+    r = table_get(store->a->txn, &queue_message_table, key_numbers(store->seq, receipt.message_seq),
+                  &message);
     if (r == 0 && message->receipt == receipt.index)
         *out = steal(message);
     return r < 0 ? err_up(r) : 0;

@@ -138,7 +138,8 @@ static int replay_attempt(struct receiving *receiving, const State__QueueToken *
     for (size_t i = 0; i < attempt->n_message_seqs && i < QUEUE_BATCH && r == 0; i++) {
         State__QueueMessage *message;
 
-        r = table_queue_message(store->a->txn, store->seq, attempt->message_seqs[i], &message);
+        r = table_get(store->a->txn, &queue_message_table,
+                      key_numbers(store->seq, attempt->message_seqs[i]), &message);
         if (r == 0)
             r = make_invisible(receiving, message);
     }

@@ -40,7 +40,7 @@ static int check_capacity(struct store *store, size_t bytes, Command__Problem **
     const State__Queue *queue = store->queue;
     uint64_t wanted = store->count->bytes + bytes;
     size_t tokens = 0;
-    int r = table_queue_count(store->a->txn, QUEUES_ALL, &all);
+    int r = table_get_or_new(store->a->txn, &queue_count_table, key_number(QUEUES_ALL), &all);
 
     if (r == 0 && queue->fifo)
         r = txn_count(store->a->txn, TABLE_QUEUE_TOKEN, &tokens);
@@ -79,7 +79,7 @@ static int put_body(struct store *store, const struct queue_sending *sending, ui
     body.trace_header = text_or_empty(sending->trace_header);
     body.group_id = text_or_empty(sending->group_id);
     body.deduplication_id = text_or_empty(sending->deduplication_id);
-    return err_up(table_put_queue_body(store->a->txn, seq, &body));
+    return err_up(table_put_at(store->a->txn, &queue_body_table, key_number(seq), &body));
 }
 
 /* Sets *out_seq unless there is a problem. */
@@ -133,7 +133,7 @@ static int add_deduplicated(struct store *store, const struct queue_sending *sen
     scope(queue_token_record_free) State__QueueToken *existing = NULL;
     State__QueueToken token = STATE__QUEUE_TOKEN__INIT;
     uint64_t seq = 0;
-    int r = table_queue_token(store->a->txn, &digest, &existing);
+    int r = table_get(store->a->txn, &queue_token_table, queue_token_key(&digest), &existing);
 
     if (r == 0 && existing->until_ms > store->a->now_ms && existing->n_message_seqs == 1) {
         note_sent(store, existing->message_id, existing->message_seqs[0], out);
@@ -343,12 +343,12 @@ int sqs_send(struct apply *a, const char *arn, const struct queue_sender *sender
 int sqs_note_undelivered(struct apply *a, const char *arn, const char *source_arn, const char *why)
 {
     scope(queue_count_record_free) State__QueueCount *all = NULL;
-    int r = table_queue_count(a->txn, QUEUES_ALL, &all);
+    int r = table_get_or_new(a->txn, &queue_count_table, key_number(QUEUES_ALL), &all);
 
     if (r < 0)
         return err_up(r);
     all->undelivered++;
     message_set_text(&all->undelivered_why, mem_format("%s to %s: %s", source_arn, arn, why));
     apply_changed(a, CHANGE_QUEUE_UNDELIVERED, QUEUES_ALL);
-    return err_up(table_put_queue_count(a->txn, QUEUES_ALL, all));
+    return err_up(table_put_at(a->txn, &queue_count_table, key_number(QUEUES_ALL), all));
 }

@@ -19,12 +19,12 @@ int store_by_name(struct apply *a, const char *name, struct store *out)
     scope(queue_record_free) State__Queue *queue = NULL;
     State__QueueCount *count;
     uint64_t seq;
-    int r = table_queue(a->txn, name, &queue);
+    int r = table_get(a->txn, &queue_table, key_text(name), &queue);
 
     if (r != 0)
         return out_up(r);
     seq = queue->seq;
-    r = table_queue_count(a->txn, seq, &count);
+    r = table_get_or_new(a->txn, &queue_count_table, key_number(seq), &count);
     if (r < 0)
         return err_up(r);
     *out = store_of(a, seq, steal(queue), count);
@@ -35,10 +35,10 @@ int store_by_seq(struct apply *a, uint64_t queue_seq, struct store *out)
 {
     scope(queue_count_record_free) State__QueueCount *count = NULL;
     State__Queue *queue = NULL;
-    int r = table_queue_count(a->txn, queue_seq, &count);
+    int r = table_get_or_new(a->txn, &queue_count_table, key_number(queue_seq), &count);
 
     if (r == 0)
-        r = table_queue(a->txn, count->name, &queue);
+        r = table_get(a->txn, &queue_table, key_text(count->name), &queue);
     if (r < 0)
         return err_up(r);
     *out = store_of(a, queue_seq, queue, steal(count));
@@ -66,13 +66,13 @@ static void note_filling(struct apply *a, uint64_t seq, State__QueueCount *count
 static int write_total(struct store *store)
 {
     scope(queue_count_record_free) State__QueueCount *all = NULL;
-    int r = table_queue_count(store->a->txn, QUEUES_ALL, &all);
+    int r = table_get_or_new(store->a->txn, &queue_count_table, key_number(QUEUES_ALL), &all);
 
     if (r < 0)
         return err_up(r);
     all->bytes = all->bytes - store->bytes_before + store->count->bytes;
     note_filling(store->a, QUEUES_ALL, all, QUEUES_BYTES);
-    return err_up(table_put_queue_count(store->a->txn, QUEUES_ALL, all));
+    return err_up(table_put_at(store->a->txn, &queue_count_table, key_number(QUEUES_ALL), all));
 }
 
 int store_write(struct store *store)
@@ -89,8 +89,8 @@ int store_write(struct store *store)
     store->ready_before = count->ready;
     store->bytes_before = count->bytes;
     if (!store->queue && count->upkeep_ms == 0) /* Its last message has been removed. */
-        return err_up(table_del_queue_count(store->a->txn, store->seq));
-    return err_up(table_put_queue_count(store->a->txn, store->seq, count));
+        return err_up(table_del_at(store->a->txn, &queue_count_table, key_number(store->seq)));
+    return err_up(table_put_at(store->a->txn, &queue_count_table, key_number(store->seq), count));
 }
 
 /* ---- upkeep */
@@ -157,10 +157,11 @@ static int set_state(struct store *store, const State__QueueMessage *message, bo
 static int update_group(struct store *store, const struct queue_digest *digest, int in_flight_delta)
 {
     struct txn *txn = store->a->txn;
+    const struct key key = queue_group_key(store->seq, digest);
     scope(queue_group_record_free) State__QueueGroup *group = NULL;
     scope(queue_message_record_free) State__QueueMessage *first = NULL;
     uint64_t ready_seq;
-    int r = table_queue_group(txn, store->seq, digest, &group);
+    int r = table_get_or_new(txn, &queue_group_table, key, &group);
 
     if (r == 0)
         r = table_queue_next_in_group(txn, store->seq, digest, 0, &first);
@@ -175,8 +176,8 @@ static int update_group(struct store *store, const struct queue_digest *digest, 
     if (r < 0)
         return err_up(r);
     group->ready_seq = ready_seq;
-    return err_up(first ? table_put_queue_group(txn, store->seq, digest, group)
-                        : table_del_queue_group(txn, store->seq, digest));
+    return err_up(first ? table_put_at(txn, &queue_group_table, key, group)
+                        : table_del_at(txn, &queue_group_table, key));
 }
 
 /* Add a message to its group, or remove it. */
@@ -198,7 +199,8 @@ static int set_member(struct store *store, const State__QueueMessage *message, b
 int store_add(struct store *store, const State__QueueMessage *message)
 {
     uint64_t expiry_ms = message->enqueued_ms + store->queue->retention_s * UINT64_C(1000);
-    int r = table_put_queue_message(store->a->txn, store->seq, message);
+    int r = table_put_at(store->a->txn, &queue_message_table, key_numbers(store->seq, message->seq),
+                         message);
 
     store->count->bytes += message->bytes;
     if (r == 0)
@@ -218,7 +220,8 @@ int store_change(struct store *store, State__QueueMessage *message,
     message->state = state;
     message->until_ms = until_ms;
     if (r == 0)
-        r = table_put_queue_message(store->a->txn, store->seq, message);
+        r = table_put_at(store->a->txn, &queue_message_table, key_numbers(store->seq, message->seq),
+                         message);
     if (r == 0)
         r = set_state(store, message, true);
     if (r == 0 && queue_message_group(message, &group))
@@ -228,7 +231,8 @@ int store_change(struct store *store, State__QueueMessage *message,
 
 static int unlink_message(struct store *store, const State__QueueMessage *message)
 {
-    int r = table_del_queue_message(store->a->txn, store->seq, message->seq);
+    int r =
+        table_del_at(store->a->txn, &queue_message_table, key_numbers(store->seq, message->seq));
 
     store->count->bytes -= message->bytes;
     if (r == 0)
@@ -240,7 +244,9 @@ int store_remove(struct store *store, const State__QueueMessage *message)
 {
     int r = unlink_message(store, message);
 
-    return r < 0 ? err_up(r) : err_up(table_del_queue_body(store->a->txn, message->body_seq));
+    return r < 0 ? err_up(r)
+                 : err_up(table_del_at(store->a->txn, &queue_body_table,
+                                       key_number(message->body_seq)));
 }
 
 int store_move(struct store *from, const State__QueueMessage *message, struct store *to,

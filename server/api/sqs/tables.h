@@ -1,12 +1,13 @@
 /*
- * Typed reads of queues and their messages; state/tables.h has the general rules. Each is at most
- * logarithmic in the number of messages.
+ * The tables of queues and their messages. Each read here is at most logarithmic in the number of
+ * messages.
  *
  * A message's state is in its record and only commands change it, so readers do not need the
  * current time to know what is visible. Every delayed or in-flight message has a timer.
  */
 #pragma once
 
+#include "server/api/kit/table.h"
 #include "server/api/render.h"
 #include "server/api/sqs/names.h"
 
@@ -18,20 +19,26 @@ RECORD(QueueGroup, queue_group);
 RECORD(QueueToken, queue_token);
 RECORD(QueueReceipt, queue_receipt);
 
-/* Also return TABLE_ABSENT for an invalid queue name or NULL. */
-int table_queue(struct txn *txn, const char *name, State__Queue **out);
-int table_queue_by_url(struct txn *txn, const char *url, State__Queue **out);
-int table_queue_by_arn(struct txn *txn, const char *arn, State__Queue **out);
-/* Walk, in name order, the queues that start with `prefix` and sort after `after_name`. Both may be
- * "". */
-int table_queues(struct txn *txn, const char *prefix, const char *after_name,
-                 int (*each)(void *context, const State__Queue *record), void *context);
-
 enum { QUEUES_ALL = 0 }; /* Used as a queue seq for the totals of all queues. */
 
-/* Read the counts for a Queue.seq: messages visible, in flight and delayed, and the totals sent,
- * received and deleted. *out is all zeroes if there is no record. The caller frees *out. */
-int table_queue_count(struct txn *txn, uint64_t queue_seq, State__QueueCount **out);
+extern const struct record_table queue_table; /* By name. */
+/* By Queue.seq: the messages visible, in flight and delayed, and the totals sent, received and
+ * deleted. A missing record means all zeroes. */
+extern const struct record_table queue_count_table;
+extern const struct record_table
+    queue_message_table;                           /* By the seqs of the queue and the message. */
+extern const struct record_table queue_body_table; /* By QueueMessage.body_seq. */
+/* By queue_group_key(). A missing record means all zeroes. */
+extern const struct record_table queue_group_table;
+/* By queue_token_key(). An expired token stays until its timer has removed it. */
+extern const struct record_table queue_token_table;
+
+struct key queue_group_key(uint64_t queue_seq, const struct queue_digest *group);
+struct key queue_token_key(const struct queue_digest *digest);
+
+/* These also return TABLE_ABSENT for a malformed string or NULL. */
+int table_queue_by_url(struct txn *txn, const char *url, State__Queue **out);
+int table_queue_by_arn(struct txn *txn, const char *arn, State__Queue **out);
 
 /* Get the arrival time of the queue's oldest message in any state, or 0 if the queue is empty. */
 int table_queue_oldest(struct txn *txn, uint64_t queue_seq, uint64_t *out_ms);
@@ -47,27 +54,18 @@ bool queue_dead_letters_to(const State__Queue *queue, const char *name);
 
 /* ---- messages */
 
-int table_queue_message(struct txn *txn, uint64_t queue_seq, uint64_t seq,
-                        State__QueueMessage **out);
 /* Read the message with the lowest seq: among all messages, or among those that a receive can start
  * with. */
 int table_queue_first(struct txn *txn, uint64_t queue_seq, State__QueueMessage **out);
 int table_queue_first_ready(struct txn *txn, uint64_t queue_seq, State__QueueMessage **out);
-int table_queue_body(struct txn *txn, uint64_t body_seq, State__QueueBody **out);
 
 /* ---- FIFO queues */
 
-/* *out is all zeroes if there is no record. The caller frees *out. */
-int table_queue_group(struct txn *txn, uint64_t queue_seq, const struct queue_digest *group,
-                      State__QueueGroup **out);
 /* Read the group's first message after `after_seq`. */
 int table_queue_next_in_group(struct txn *txn, uint64_t queue_seq, const struct queue_digest *group,
                               uint64_t after_seq, State__QueueMessage **out);
 /* Return false for a message in a standard queue. */
 bool queue_message_group(const State__QueueMessage *message, struct queue_digest *out);
-
-/* Also returns an expired token until its timer has removed it. */
-int table_queue_token(struct txn *txn, const struct queue_digest *digest, State__QueueToken **out);
 
 /* Read the token of an earlier receive with this attempt ID (which may be NULL). Return
  * TABLE_ABSENT unless the receive can be repeated, which requires that its messages have not

@@ -1,6 +1,7 @@
 /* Validation of SQS requests, and the fields that the receiving manager adds to them. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
 #include "proto/limits/ecs.h"
@@ -130,7 +131,7 @@ static void check_queue_tags(struct check *check, Ecs__MapEntry *const *entries,
 static bool has_attribute(Ecs__MapEntry *const *entries, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++)
-        if (entries[i]->key && strcmp(entries[i]->key, name) == 0)
+        if (text_equals(entries[i]->key, name))
             return true;
     return false;
 }
@@ -140,7 +141,6 @@ void validate_create_queue(struct check *check, const void *message)
     const Sqs__CreateQueueRequest *request = message;
     const char *name = request->queue_name;
 
-    check_text(check, "QueueName", name);
     if (!queue_name_is_valid(name))
         check_parameter(check,
                         "A queue name must have 1 to %d letters, digits, hyphens and underscores. "
@@ -155,39 +155,11 @@ void validate_create_queue(struct check *check, const void *message)
     check_queue_tags(check, request->initial_tags, request->n_initial_tags);
 }
 
-void validate_queue(struct check *check, const void *message)
-{
-    check_url(check, access_text_in(message, "queue_url"));
-}
-
-void validate_get_queue_url(struct check *check, const void *message)
-{
-    const Sqs__GetQueueUrlRequest *request = message;
-
-    check_text(check, "QueueName", request->queue_name);
-}
-
-void validate_list_queues(struct check *check, const void *message)
-{
-    const Sqs__ListQueuesRequest *request = message;
-
-    check_range(check, "MaxResults", request->has_max_results, request->max_results, 1, QUEUE_PAGE);
-}
-
-void validate_get_queue_attributes(struct check *check, const void *message)
-{
-    const Sqs__GetQueueAttributesRequest *request = message;
-
-    check_url(check, request->queue_url);
-    check_count(check, "AttributeNames", request->n_attribute_names, NAMES_MAX);
-}
-
 void validate_set_queue_attributes(struct check *check, const void *message)
 {
     const Sqs__SetQueueAttributesRequest *request = message;
     struct queue_name name;
 
-    check_url(check, request->queue_url);
     check_present(check, "Attributes", request->n_attributes > 0);
     if (queue_name_of_url(request->queue_url, &name))
         check_attributes(check, name.text, request->attributes, request->n_attributes);
@@ -212,8 +184,6 @@ void validate_add_queue_permission(struct check *check, const void *message)
 {
     const Sqs__AddPermissionRequest *request = message;
 
-    check_url(check, request->queue_url);
-    check_label(check, request->label);
     check_present(check, "AWSAccountIds", request->n_aws_account_ids > 0);
     check_present(check, "Actions", request->n_actions > 0);
     check_count(check, "AWSAccountIds", request->n_aws_account_ids, PERMISSION_ITEMS);
@@ -229,19 +199,10 @@ void validate_add_queue_permission(struct check *check, const void *message)
                 request->actions[i]);
 }
 
-void validate_remove_queue_permission(struct check *check, const void *message)
-{
-    const Sqs__RemovePermissionRequest *request = message;
-
-    check_url(check, request->queue_url);
-    check_label(check, request->label);
-}
-
 void validate_tag_queue(struct check *check, const void *message)
 {
     const Sqs__TagQueueRequest *request = message;
 
-    check_url(check, request->queue_url);
     check_present(check, "Tags", request->n_tags > 0);
     check_queue_tags(check, request->tags, request->n_tags);
 }
@@ -250,7 +211,6 @@ void validate_untag_queue(struct check *check, const void *message)
 {
     const Sqs__UntagQueueRequest *request = message;
 
-    check_url(check, request->queue_url);
     check_present(check, "TagKeys", request->n_tag_keys > 0);
     check_count(check, "TagKeys", request->n_tag_keys, LIMIT_TAGS);
     for (size_t i = 0; i < request->n_tag_keys && !check->problem; i++)
@@ -300,7 +260,6 @@ void validate_send_message(struct check *check, const void *message)
     size_t bytes = content_bytes(request->message_body, request->message_attributes,
                                  request->n_message_attributes);
 
-    check_url(check, request->queue_url);
     check_present(check, "MessageBody", request->message_body && *request->message_body);
     check_length(check, "SenderId", request->sender_id, URL_CHARS);
     if (bytes > QUEUE_MESSAGE_BYTES)
@@ -315,7 +274,6 @@ void validate_send_message_batch(struct check *check, const void *message)
     const Sqs__SendMessageBatchRequest *request = message;
     size_t bytes = 0;
 
-    check_url(check, request->queue_url);
     check_batch(check, request->entries, request->n_entries);
     check_length(check, "SenderId", request->sender_id, URL_CHARS);
     for (size_t i = 0; i < request->n_entries; i++)
@@ -340,13 +298,6 @@ void validate_receive_message(struct check *check, const void *message)
 {
     const Sqs__ReceiveMessageRequest *request = message;
 
-    check_url(check, request->queue_url);
-    check_range(check, "MaxNumberOfMessages", request->has_max_number_of_messages,
-                request->max_number_of_messages, 1, QUEUE_BATCH);
-    check_range(check, "VisibilityTimeout", request->has_visibility_timeout,
-                request->visibility_timeout, 0, QUEUE_VISIBILITY_S);
-    check_range(check, "WaitTimeSeconds", request->has_wait_time_seconds,
-                request->wait_time_seconds, 0, QUEUE_WAIT_S);
     check_names(check, "AttributeNames", request->attribute_names, request->n_attribute_names);
     check_names(check, "MessageSystemAttributeNames", request->message_system_attribute_names,
                 request->n_message_system_attribute_names);
@@ -357,19 +308,10 @@ void validate_receive_message(struct check *check, const void *message)
                                                 request->receive_request_attempt_id));
 }
 
-void validate_delete_message(struct check *check, const void *message)
-{
-    const Sqs__DeleteMessageRequest *request = message;
-
-    check_url(check, request->queue_url);
-    check_text(check, "ReceiptHandle", request->receipt_handle);
-}
-
 void validate_delete_message_batch(struct check *check, const void *message)
 {
     const Sqs__DeleteMessageBatchRequest *request = message;
 
-    check_url(check, request->queue_url);
     check_batch(check, request->entries, request->n_entries);
 }
 
@@ -377,8 +319,6 @@ void validate_change_visibility(struct check *check, const void *message)
 {
     const Sqs__ChangeMessageVisibilityRequest *request = message;
 
-    check_url(check, request->queue_url);
-    check_text(check, "ReceiptHandle", request->receipt_handle);
     check_present(check, "VisibilityTimeout", request->has_visibility_timeout);
 }
 
@@ -386,44 +326,51 @@ void validate_change_visibility_batch(struct check *check, const void *message)
 {
     const Sqs__ChangeMessageVisibilityBatchRequest *request = message;
 
-    check_url(check, request->queue_url);
     check_batch(check, request->entries, request->n_entries);
 }
 
-/* ---- dead letter queues */
+/* ---- fields that are checked before an operation's validator */
 
-void validate_list_source_queues(struct check *check, const void *message)
+static void check_queue_name(struct check *check, const char *name)
 {
-    const Sqs__ListDeadLetterSourceQueuesRequest *request = message;
-
-    check_url(check, request->queue_url);
-    check_range(check, "MaxResults", request->has_max_results, request->max_results, 1, QUEUE_PAGE);
+    check_text(check, "QueueName", name);
 }
 
-void validate_start_move_task(struct check *check, const void *message)
+static void check_receipt_handle(struct check *check, const char *handle)
 {
-    const Sqs__StartMessageMoveTaskRequest *request = message;
-
-    check_arn(check, "SourceArn", request->source_arn);
-    if (request->destination_arn && *request->destination_arn)
-        check_arn(check, "DestinationArn", request->destination_arn);
-    check_range(check, "MaxNumberOfMessagesPerSecond",
-                request->has_max_number_of_messages_per_second,
-                request->max_number_of_messages_per_second, 1, QUEUE_MOVES_PER_SECOND);
+    check_text(check, "ReceiptHandle", handle);
 }
 
-void validate_cancel_move_task(struct check *check, const void *message)
+static void check_task_handle(struct check *check, const char *handle)
 {
-    const Sqs__CancelMessageMoveTaskRequest *request = message;
-
-    check_text(check, "TaskHandle", request->task_handle);
+    check_text(check, "TaskHandle", handle);
 }
 
-void validate_list_move_tasks(struct check *check, const void *message)
+static void check_source_arn(struct check *check, const char *arn)
 {
-    const Sqs__ListMessageMoveTasksRequest *request = message;
-
-    check_arn(check, "SourceArn", request->source_arn);
-    check_range(check, "MaxResults", request->has_max_results, request->max_results, 1,
-                QUEUE_MOVE_TASKS);
+    check_arn(check, "SourceArn", arn);
 }
+
+static void check_destination_arn(struct check *check, const char *arn)
+{
+    if (arn && *arn)
+        check_arn(check, "DestinationArn", arn);
+}
+
+const struct field_rule queue_rules[] = {
+    {"queue_url", .text = check_url},
+    {"queue_name", .text = check_queue_name},
+    {"label", .text = check_label},
+    {"receipt_handle", .text = check_receipt_handle},
+    {"task_handle", .text = check_task_handle},
+    {"source_arn", .text = check_source_arn},
+    {"destination_arn", .text = check_destination_arn},
+    {"max_number_of_messages_per_second", .min = 1, .max = QUEUE_MOVES_PER_SECOND},
+    {"max_results", .except = "ListMessageMoveTasks", .min = 1, .max = QUEUE_PAGE},
+    {"max_results", .only = "ListMessageMoveTasks", .min = 1, .max = QUEUE_MOVE_TASKS},
+    {"max_number_of_messages", .min = 1, .max = QUEUE_BATCH},
+    {"visibility_timeout", .only = "ReceiveMessage", .max = QUEUE_VISIBILITY_S},
+    {"wait_time_seconds", .max = QUEUE_WAIT_S},
+    {"attribute_names", .only = "GetQueueAttributes", .max = NAMES_MAX},
+    {0},
+};

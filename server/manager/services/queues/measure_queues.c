@@ -257,13 +257,12 @@ static int add_point(struct sampling *sampling, const State__Queue *queue,
     return 0;
 }
 
-static int read_queue(void *context, const State__Queue *queue)
+static int read_queue(struct sampling *sampling, const State__Queue *queue)
 {
-    struct sampling *sampling = context;
     scope(queue_count_record_free) State__QueueCount *count = NULL;
     struct known *known = remember(sampling, queue);
     bool ends_minute = sampling->to_ms / MINUTE_MS != sampling->before->to_ms / MINUTE_MS;
-    int r = table_queue_count(sampling->txn, queue->seq, &count);
+    int r = table_get_or_new(sampling->txn, &queue_count_table, key_number(queue->seq), &count);
 
     if (r < 0)
         return err_up(r);
@@ -277,7 +276,17 @@ static int read_queue(void *context, const State__Queue *queue)
     known->received = count->received;
     known->deleted = count->deleted;
     known->is_watched = false;
-    return r < 0 ? err_up(r) : WALK_CONTINUE;
+    return err_up(r);
+}
+
+static int read_queues(struct sampling *sampling)
+{
+    scope(scan_fini) struct scan scan = scan_all(sampling->txn, &queue_table);
+    const State__Queue *queue;
+
+    while (scan_next(&scan, &queue))
+        scan.error = read_queue(sampling, queue);
+    return err_up(scan.error);
 }
 
 int measure_queues(struct measured_queues *queues, struct env *env, uint64_t from_ms,
@@ -292,7 +301,7 @@ int measure_queues(struct measured_queues *queues, struct env *env, uint64_t fro
     if (r == 0 && queues->known.count > 0)
         r = read_alarms(queues, txn);
     if (r == 0)
-        r = table_queues(txn, "", "", read_queue, &sampling);
+        r = read_queues(&sampling);
     points_end(sampling.points);
     known_fini(&queues->known);
     *queues = (struct measured_queues){.known = sampling.known, .to_ms = r < 0 ? 0 : to_ms};

@@ -288,7 +288,9 @@ static int enqueue_or_throttle(struct poll *poll, const State__Queue *queue, boo
 {
     scope(queue_count_record_free) State__QueueCount *count = NULL;
     bool is_over_limit = is_new && poll->wait_s > 0 && poll->core->polls.count > LIMIT_API_POLLS;
-    int r = is_over_limit ? table_queue_count(poll->core->txn, queue->seq, &count) : 0;
+    int r = is_over_limit ? table_get_or_new(poll->core->txn, &queue_count_table,
+                                             key_number(queue->seq), &count)
+                          : 0;
 
     if (r < 0)
         return err_up(r);
@@ -381,10 +383,10 @@ static int check_wait_list(struct core *core, struct wait_list *wait_list)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
     scope(queue_count_record_free) State__QueueCount *count = NULL;
-    int r = table_queue(core->txn, wait_list->name.text, &queue);
+    int r = table_get(core->txn, &queue_table, key_text(wait_list->name.text), &queue);
 
     if (r == 0 && queue->id == wait_list->queue_id)
-        r = table_queue_count(core->txn, queue->seq, &count);
+        r = table_get_or_new(core->txn, &queue_count_table, key_number(queue->seq), &count);
     if (r < 0)
         return err_up(r);
     list_remove(&wait_list->dirty_link);

@@ -66,10 +66,10 @@ static int log_filling(struct core *core, uint64_t queue_seq)
 {
     scope(queue_count_record_free) State__QueueCount *count = NULL;
     scope(queue_record_free) State__Queue *queue = NULL;
-    int r = table_queue_count(core->txn, queue_seq, &count);
+    int r = table_get_or_new(core->txn, &queue_count_table, key_number(queue_seq), &count);
 
     if (r == 0)
-        r = table_queue(core->txn, count->name, &queue);
+        r = table_get(core->txn, &queue_table, key_text(count->name), &queue);
     if (r < 0)
         return err_up(r);
     log_warning("queue.filling queue=%s bytes=%" PRIu64 " limit=%" PRIu64
@@ -86,7 +86,7 @@ static int log_undelivered(struct core *core)
 
     if (core->now_ms < core->queue_clock.quiet_until_ms)
         return 0;
-    r = table_queue_count(core->txn, QUEUES_ALL, &all);
+    r = table_get_or_new(core->txn, &queue_count_table, key_number(QUEUES_ALL), &all);
     if (r < 0)
         return err_up(r);
     core->queue_clock.quiet_until_ms = core->now_ms + QUIET_MS;

@@ -34,12 +34,11 @@ static void add(struct printer *printer, enum family family, const State__Queue 
                          families[family].name, queue->name, label, value);
 }
 
-static int add_queue(void *context, const State__Queue *queue)
+static int add_queue(struct printer *printer, const State__Queue *queue)
 {
-    struct printer *printer = context;
     scope(queue_count_record_free) State__QueueCount *count = NULL;
     uint64_t oldest_ms = 0;
-    int r = table_queue_count(printer->txn, queue->seq, &count);
+    int r = table_get_or_new(printer->txn, &queue_count_table, key_number(queue->seq), &count);
 
     if (r == 0)
         r = table_queue_oldest(printer->txn, queue->seq, &oldest_ms);
@@ -57,7 +56,17 @@ static int add_queue(void *context, const State__Queue *queue)
     add(printer, TOTAL, queue, ",event=\"deleted\"", count->deleted);
     add(printer, TOTAL, queue, ",event=\"expired\"", count->expired);
     add(printer, TOTAL, queue, ",event=\"dead_lettered\"", count->dead_lettered);
-    return WALK_CONTINUE;
+    return 0;
+}
+
+static int add_queues(struct printer *printer)
+{
+    scope(scan_fini) struct scan scan = scan_all(printer->txn, &queue_table);
+    const State__Queue *queue;
+
+    while (scan_next(&scan, &queue))
+        scan.error = add_queue(printer, queue);
+    return err_up(scan.error);
 }
 
 static void print_all(const struct printer *printer, const State__QueueCount *all,
@@ -85,9 +94,9 @@ int queue_metrics_print(struct env *env, uint64_t wall_ms, struct buffer *out)
 
     printer.txn = txn;
     if (r == 0)
-        r = table_queue_count(txn, QUEUES_ALL, &all);
+        r = table_get_or_new(txn, &queue_count_table, key_number(QUEUES_ALL), &all);
     if (r == 0)
-        r = table_queues(txn, "", "", add_queue, &printer);
+        r = add_queues(&printer);
     if (r == 0)
         print_all(&printer, all, out);
     for (size_t i = 0; i < FAMILIES; i++)

@@ -72,10 +72,10 @@ static int read_queue(struct txn *txn, const char *name, struct input *input, st
 {
     scope(queue_record_free) State__Queue *queue = NULL;
     scope(queue_count_record_free) State__QueueCount *count = NULL;
-    int r = table_queue(txn, name, &queue);
+    int r = table_get(txn, &queue_table, key_text(name), &queue);
 
     if (r == 0)
-        r = table_queue_count(txn, queue->seq, &count);
+        r = table_get_or_new(txn, &queue_count_table, key_number(queue->seq), &count);
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
     input->in_flight = (double)count->in_flight;
