@@ -1,6 +1,7 @@
 /* Validates AWS CloudTrail requests (cloudtrail.proto). */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "server/api/cloudtrail/api.h"
 #include "server/api/cloudtrail/lookup.h"
 #include "server/api/validate_check.h"
@@ -11,13 +12,10 @@ static void check_attribute(struct check *check, const Cloudtrail__LookupAttribu
 {
     static const char *const keys[] = {"EventId",     "EventName",    "ReadOnly",
                                        "Username",    "ResourceType", "ResourceName",
-                                       "EventSource", "AccessKeyId"};
+                                       "EventSource", "AccessKeyId",  NULL};
     const char *key = attribute->attribute_key, *value = attribute->attribute_value;
-    bool is_known = false;
 
-    for (size_t i = 0; key && i < sizeof keys / sizeof *keys; i++)
-        is_known = is_known || strcmp(keys[i], key) == 0;
-    if (!is_known)
+    if (!key || !text_in_list(key, keys))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
                      "AttributeKey " QUOTED
                      " must be one of EventId, EventName, ReadOnly, Username, ResourceType, "

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/wire/xml.h"
 #include "server/api/s3/api.h"
 
@@ -59,7 +60,7 @@ static bool read_entity(struct xml *xml)
     char *end;
 
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-        if (strncmp(xml->at, known[i].name, strlen(known[i].name)) == 0) {
+        if (text_starts_with(xml->at, known[i].name)) {
             buffer_append_text(&xml->text, known[i].text);
             xml->at += strlen(known[i].name);
             return true;
