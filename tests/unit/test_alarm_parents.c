@@ -133,16 +133,19 @@ TEST(only_what_no_other_rule_names_can_be_deleted)
     ck_assert_uint_eq(keys_in(TABLE_ALARM_PARENT), OTHERS);
 }
 
-TEST(an_alarm_has_at_most_150_parents_and_keeps_those_from_before)
+/* AWS allows 150, but version 0.2.0 had no limit. */
+TEST(an_alarm_may_have_more_than_150_parents, .first_row = 2, .rows = 4)
 {
-    open_at(2);
-    put_parents_of_other(ALARM_PARENTS_MAX + 1);
+    enum { PARENTS = 152 };
+
+    open_at((uint32_t)_i);
+    put_parents_of_other(PARENTS - 1);
     raise_to_3();
-    put_composite("other99", "OK(other)", "{}");
-    put_composite("other1", "TRUE", "{}");
-    put_composite("new", "OK(other)", "LimitExceeded");
-    put_composite("other2", "TRUE", "{}");
-    put_composite("new", "OK(other)", "{}");
+    put_composite("a-top", "ALARM(other)", "{}");
+    expect_call("cloudwatch.SetAlarmState",
+                "'AlarmName':'other','StateReason':'r','StateValue':'ALARM'", "{}");
+    ck_assert_uint_eq(rules_parsed, PARENTS);
+    expect_top("ALARM");
 }
 
 SUITE(.tear_down = queues_close);

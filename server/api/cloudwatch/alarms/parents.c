@@ -61,34 +61,6 @@ int alarm_parents(struct txn *txn, const char *child,
                               &(struct parent_walk){each, context}));
 }
 
-struct parent_count {
-    const char *wanted;
-    bool found;
-    size_t count;
-};
-
-static int count_parent(void *context, const char *parent)
-{
-    struct parent_count *parents = context;
-
-    parents->count++;
-    parents->found = strcmp(parent, parents->wanted) == 0;
-    return parents->found ? WALK_STOP : WALK_CONTINUE;
-}
-
-int alarm_parents_check_limit(struct apply *a, const char *child, const char *parent)
-{
-    struct parent_count parents = {.wanted = parent};
-    int r = alarm_parents(a->txn, child, count_parent, &parents);
-
-    if (r < 0 || parents.found || parents.count < ALARM_PARENTS_MAX)
-        return err_up(r);
-    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                        "The alarm %.255s is in the rules of %zu composite alarms, and the limit "
-                        "is %d. Remove it from one of them first.",
-                        child, parents.count, ALARM_PARENTS_MAX);
-}
-
 /* ---- writing */
 
 static int set_entries(struct txn *txn, const State__Alarm *alarm, bool is_present)

@@ -6,18 +6,12 @@
 
 #include "server/api/state/apply_internal.h"
 
-enum {
-    LEVEL_ALARM_PARENTS = 3,
-    ALARM_PARENTS_MAX = 150, /* As in CloudWatch. */
-};
+enum { LEVEL_ALARM_PARENTS = 3 };
 
 /* Iterate over the names of an alarm's parents, in order. `each` returns the same values as in
  * other walks. */
 int alarm_parents(struct txn *txn, const char *child,
                   int (*each)(void *context, const char *parent), void *context);
-
-/* Refuse if `child` has the maximum number of parents and `parent` is not one of them. */
-int alarm_parents_check_limit(struct apply *a, const char *child, const char *parent);
 
 /* Add or remove the entries for an alarm's rule, if it has one. */
 int alarm_parents_index(struct apply *a, const State__Alarm *alarm, bool is_present);

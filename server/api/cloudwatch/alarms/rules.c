@@ -1,5 +1,6 @@
 /* Updates composite alarms. A rule is re-evaluated within the same command that changes an alarm it
- * refers to. Rules have no cycles, so there is an order in which each is evaluated only once. */
+ * refers to. Rules have no cycles, so there is an order in which each is evaluated only once.
+ * The work is therefore bounded by LIMIT_ALARMS rules of LIMIT_ALARM_RULE_ALARMS alarms each. */
 #include <string.h>
 
 #include "proto/base/list.h"
@@ -300,8 +301,6 @@ int alarm_check_rule(struct apply *a, const Cloudwatch__PutCompositeAlarmRequest
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "AlarmRule is not valid: %s.",
                             error);
     r = check_alarms_exist(a, rule);
-    for (size_t i = 0; i < alarm_rule_count(rule) && r == 0; i++)
-        r = alarm_parents_check_limit(a, alarm_rule_name(rule, i), request->alarm_name);
     if (r == 0)
         r = composites_read_ancestors(a, request->alarm_name, &all);
     if (r != 0)
