@@ -20,7 +20,7 @@ static int need_namespace(struct access *access, uint64_t seq)
 {
     scope(namespace_record_free) State__Namespace *record = NULL;
     struct access_need *need = access_need(access, arn_of(access, DISCOVERY_NAMESPACE, seq));
-    int r = table_namespace(access->txn, seq, &record);
+    int r = table_get(access->txn, &namespace_table, key_number(seq), &record);
 
     access_key(access, need, "servicediscovery:NamespaceArn", need->resource);
     if (r == 0)
@@ -32,7 +32,7 @@ static int need_service(struct access *access, uint64_t seq)
 {
     scope(registry_record_free) State__Registry *record = NULL;
     struct access_need *need = access_need(access, arn_of(access, DISCOVERY_SERVICE, seq));
-    int r = table_registry(access->txn, seq, &record);
+    int r = table_get(access->txn, &registry_table, key_number(seq), &record);
 
     access_key(access, need, "servicediscovery:ServiceArn", need->resource);
     access_key(access, need, "servicediscovery:ServiceCreatedByAccount", access->settings->account);

@@ -3,29 +3,11 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition discovery_api;
-
-/* Request validators (validate_check.h). */
-validate_operation validate_create_http_namespace;
-validate_operation validate_create_private_dns_namespace;
-validate_operation validate_update_http_namespace;
-validate_operation validate_update_private_dns_namespace;
-validate_operation validate_id_only;
-validate_operation validate_list_namespaces;
-validate_operation validate_create_registry;
-validate_operation validate_update_registry;
-validate_operation validate_list_registries;
-validate_operation validate_register_instance;
-validate_operation validate_one_instance;
-validate_operation validate_list_instances;
-validate_operation validate_custom_health;
-validate_operation validate_get_instances_health_status;
-validate_operation validate_discover_instances;
-validate_operation validate_get_operation;
-validate_operation validate_discovery_tag;
-validate_operation validate_discovery_arn_only;
+extern const struct field_rule discovery_rules[];
 
 /* Renderers: fill the response from the tables (render.h). */
 int render_get_namespace(struct render *render);

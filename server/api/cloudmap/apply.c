@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/cloud_map.h"
 #include "proto/task/task_network.h"
@@ -19,19 +20,6 @@ enum {
     SOA_TTL_S = 15, /* Cloud Map's default. */
     REGISTRY_BYTES_MAX = 256 << 10,
 };
-
-static inline void namespace_free(State__Namespace *record)
-{
-    state__namespace__free_unpacked(record, NULL);
-}
-
-static inline void registry_free(State__Registry *record)
-{
-    state__registry__free_unpacked(record, NULL);
-}
-
-SCOPED(State__Namespace *, namespace_free);
-SCOPED(State__Registry *, registry_free);
 
 static int invalid(struct apply *a, const char *text)
 {
@@ -67,26 +55,6 @@ static int respond_operation(struct apply *a, ProtobufCMessage *response,
     return 0;
 }
 
-/* ---- finding namespaces and services */
-
-static int find_namespace(struct apply *a, const char *id, State__Namespace **out)
-{
-    int r = table_namespace(a->txn, discovery_parse_id(id, DISCOVERY_NAMESPACE), out);
-
-    return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_NAMESPACE_NOT_FOUND,
-                                "There is no namespace %.64s.", id ? id : "")
-                 : err_up(r);
-}
-
-static int find_registry(struct apply *a, const char *id, State__Registry **out)
-{
-    int r = table_registry(a->txn, discovery_parse_id(id, DISCOVERY_SERVICE), out);
-
-    return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_REGISTRY_NOT_FOUND,
-                                "There is no service %.64s.", id ? id : "")
-                 : err_up(r);
-}
-
 /* ---- namespaces */
 
 /* Members common to the requests for both kinds of namespace. */
@@ -109,13 +77,6 @@ static uint32_t soa_ttl(const Discovery__NamespaceProperties *properties, uint32
                : fallback;
 }
 
-static int count_namespace(void *context, const State__Namespace *record)
-{
-    (void)record;
-    ++*(size_t *)context;
-    return 0;
-}
-
 /* Handle a name that is already taken. The request may be a retry whose first response was lost. */
 static int handle_existing_namespace(struct apply *a, const State__Namespace *existing,
                                      const struct namespace_request *request)
@@ -131,9 +92,9 @@ static int handle_existing_namespace(struct apply *a, const State__Namespace *ex
 static int add_namespace(struct apply *a, const struct namespace_request *request,
                          State__Namespace **out)
 {
-    scope(namespace_free) State__Namespace *record = NULL;
+    scope(namespace_record_free) State__Namespace *record = NULL;
     size_t count = 0;
-    int r = table_namespaces(a->txn, 0, count_namespace, &count);
+    int r = txn_count(a->txn, TABLE_NAMESPACE, &count);
 
     if (r < 0)
         return err_up(r);
@@ -171,7 +132,7 @@ int namespace_create(struct apply *a, const char *name, State__Namespace **out)
 
 static int create_namespace(struct apply *a, const struct namespace_request *request)
 {
-    scope(namespace_free) State__Namespace *record = NULL;
+    scope(namespace_record_free) State__Namespace *record = NULL;
     int r;
 
     if (!request->name || !*request->name || strlen(request->name) > LIMIT_DISCOVERY_NAME_CHARS)
@@ -238,8 +199,8 @@ static int create_dns(struct apply *a, const Discovery__CreatePrivateDnsNamespac
 static int update_namespace(struct apply *a, const char *id,
                             const Discovery__NamespaceChange *change, ProtobufCMessage *response)
 {
-    scope(namespace_free) State__Namespace *record = NULL;
-    int r = find_namespace(a, id, &record);
+    scope(namespace_record_free) State__Namespace *record = NULL;
+    int r = apply_find(a, &namespace_kind, id, &record);
 
     if (r != 0)
         return out_up(r);
@@ -269,8 +230,8 @@ static int update_dns(struct apply *a, const Discovery__UpdatePrivateDnsNamespac
 static int delete_namespace(struct apply *a, const Discovery__DeleteNamespaceRequest *request)
 {
     Discovery__DeleteNamespaceResponse response = DISCOVERY__DELETE_NAMESPACE_RESPONSE__INIT;
-    scope(namespace_free) State__Namespace *record = NULL;
-    int r = find_namespace(a, request->id, &record);
+    scope(namespace_record_free) State__Namespace *record = NULL;
+    int r = apply_find(a, &namespace_kind, request->id, &record);
 
     if (r != 0)
         return out_up(r);
@@ -353,9 +314,9 @@ static int create_service(struct apply *a, const Discovery__CreateServiceRequest
     const char *id = !request->namespace_id && request->dns_config
                          ? request->dns_config->namespace_id
                          : request->namespace_id;
-    scope(namespace_free) State__Namespace *namespace_record = NULL;
-    scope(registry_free) State__Registry *record = NULL;
-    int r = find_namespace(a, id, &namespace_record);
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
+    scope(registry_record_free) State__Registry *record = NULL;
+    int r = apply_find(a, &namespace_kind, id, &namespace_record);
 
     if (r == 0)
         r = check_fits_namespace(a, namespace_record, request);
@@ -396,8 +357,8 @@ static int update_service(struct apply *a, const Discovery__UpdateServiceRequest
 {
     Discovery__UpdateServiceResponse response = DISCOVERY__UPDATE_SERVICE_RESPONSE__INIT;
     const Discovery__ServiceChange *change = request->service;
-    scope(registry_free) State__Registry *record = NULL;
-    int r = find_registry(a, request->id, &record);
+    scope(registry_record_free) State__Registry *record = NULL;
+    int r = apply_find(a, &registry_kind, request->id, &record);
 
     if (r != 0)
         return out_up(r);
@@ -414,10 +375,9 @@ static int update_service(struct apply *a, const Discovery__UpdateServiceRequest
 
 static int delete_service(struct apply *a, const Discovery__DeleteServiceRequest *request)
 {
-    Discovery__DeleteServiceResponse response = DISCOVERY__DELETE_SERVICE_RESPONSE__INIT;
-    scope(registry_free) State__Registry *record = NULL;
-    scope(namespace_free) State__Namespace *namespace_record = NULL;
-    int r = find_registry(a, request->id, &record);
+    scope(registry_record_free) State__Registry *record = NULL;
+    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
+    int r = apply_find(a, &registry_kind, request->id, &record);
 
     if (r != 0)
         return out_up(r);
@@ -427,11 +387,10 @@ static int delete_service(struct apply *a, const Discovery__DeleteServiceRequest
                             record->n_instances == 0 || record->n_service_seqs > 0
                                 ? "delete the ECS service first."
                                 : "deregister them first.");
-    r = table_namespace(a->txn, record->namespace_seq, &namespace_record);
+    r = table_get(a->txn, &namespace_table, key_number(record->namespace_seq), &namespace_record);
     if (r != 0 || namespace_record->service_count == 0)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
     namespace_record->service_count--;
-    apply_answer(a, &response.base);
     r = table_put_namespace(a->txn, namespace_record);
     return r < 0 ? err_up(r) : err_up(table_del_registry(a->txn, record));
 }
@@ -475,9 +434,9 @@ static void clear_unhealthy(State__Registry *record, const char *id)
 static int register_instance(struct apply *a, const Discovery__RegisterInstanceRequest *request)
 {
     Discovery__RegisterInstanceResponse response = DISCOVERY__REGISTER_INSTANCE_RESPONSE__INIT;
-    scope(registry_free) State__Registry *record = NULL;
+    scope(registry_record_free) State__Registry *record = NULL;
     size_t at;
-    int r = find_registry(a, request->service_id, &record);
+    int r = apply_find(a, &registry_kind, request->service_id, &record);
 
     if (r == 0 && (!request->instance_id || !*request->instance_id))
         r = invalid(a, "The instance has no id.");
@@ -507,10 +466,10 @@ static int register_instance(struct apply *a, const Discovery__RegisterInstanceR
 static int deregister_instance(struct apply *a, const Discovery__DeregisterInstanceRequest *request)
 {
     Discovery__DeregisterInstanceResponse response = DISCOVERY__DEREGISTER_INSTANCE_RESPONSE__INIT;
-    scope(registry_free) State__Registry *record = NULL;
+    scope(registry_record_free) State__Registry *record = NULL;
     const char *id = request->instance_id ? request->instance_id : "";
     size_t at;
-    int r = find_registry(a, request->service_id, &record);
+    int r = apply_find(a, &registry_kind, request->service_id, &record);
 
     if (r != 0)
         return out_up(r);
@@ -532,11 +491,9 @@ static int deregister_instance(struct apply *a, const Discovery__DeregisterInsta
 static int update_health(struct apply *a,
                          const Discovery__UpdateInstanceCustomHealthStatusRequest *request)
 {
-    Discovery__UpdateInstanceCustomHealthStatusResponse response =
-        DISCOVERY__UPDATE_INSTANCE_CUSTOM_HEALTH_STATUS_RESPONSE__INIT;
-    scope(registry_free) State__Registry *record = NULL;
+    scope(registry_record_free) State__Registry *record = NULL;
     const char *id = request->instance_id ? request->instance_id : "";
-    int r = find_registry(a, request->service_id, &record);
+    int r = apply_find(a, &registry_kind, request->service_id, &record);
 
     if (r != 0)
         return out_up(r);
@@ -547,74 +504,28 @@ static int update_health(struct apply *a,
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INSTANCE_NOT_FOUND,
                             "The instance %.64s is not registered.", id);
     clear_unhealthy(record, id);
-    if (request->status && strcmp(request->status, "UNHEALTHY") == 0) {
-        record->unhealthy =
-            mem_resize(record->unhealthy, record->n_unhealthy + 1, sizeof *record->unhealthy);
-        record->unhealthy[record->n_unhealthy++] = mem_string(id);
-    }
-    r = put_registry(a, record);
-    if (r == 0)
-        apply_answer(a, &response.base);
-    return out_up(r);
+    if (text_equals(request->status, "UNHEALTHY"))
+        ADD(record, unhealthy, mem_string(id));
+    return out_up(put_registry(a, record));
 }
 
 /* ---- tags */
 
-static int no_resource(struct apply *a, const char *arn)
+/* Apply TagResource or UntagResource. */
+static int change_tags(struct apply *a, const void *request)
 {
-    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                        "There is no namespace or service %.300s.", arn ? arn : "");
-}
-
-static int retag(struct apply *a, const struct tag_list *list, Secrets__Tag *const *put,
-                 size_t put_count, char *const *drop, size_t drop_count)
-{
-    for (size_t i = 0; i < drop_count; i++)
-        tags_drop(list, drop[i]);
-    return out_up(tags_put_or(a, "TooManyTagsException", list, put, put_count));
-}
-
-static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *put, size_t put_count,
-                       char *const *drop, size_t drop_count)
-{
-    scope(namespace_free) State__Namespace *namespace_record = NULL;
-    scope(registry_free) State__Registry *record = NULL;
-    enum discovery_kind kind = DISCOVERY_NAMESPACE;
-    uint64_t seq = discovery_parse_arn(arn, &kind);
-    bool is_namespace = kind == DISCOVERY_NAMESPACE;
-    int r = is_namespace ? table_namespace(a->txn, seq, &namespace_record)
-                         : table_registry(a->txn, seq, &record);
-
-    if (r != 0)
-        return r > 0 ? no_resource(a, arn) : err_up(r);
-    r = retag(a,
-              is_namespace ? &(struct tag_list){&namespace_record->tags, &namespace_record->n_tags}
-                           : &(struct tag_list){&record->tags, &record->n_tags},
-              put, put_count, drop, drop_count);
-    if (r != 0)
-        return out_up(r);
-    return is_namespace ? err_up(table_put_namespace(a->txn, namespace_record))
-                        : out_up(put_registry(a, record));
-}
-
-static int tag(struct apply *a, const Discovery__TagResourceRequest *request)
-{
-    Discovery__TagResourceResponse response = DISCOVERY__TAG_RESOURCE_RESPONSE__INIT;
-    int r = change_tags(a, request->resource_arn, request->tags, request->n_tags, NULL, 0);
+    static const struct api_resource either = {.too_many_tags = "TooManyTagsException"};
+    scope(message_free) ProtobufCMessage *record = NULL;
+    int r = discovery_find_tagged(a->txn, field_text(request, "resource_arn"), &record,
+                                  &a->result->problem);
 
     if (r == 0)
-        apply_answer(a, &response.base);
-    return out_up(r);
-}
-
-static int untag(struct apply *a, const Discovery__UntagResourceRequest *request)
-{
-    Discovery__UntagResourceResponse response = DISCOVERY__UNTAG_RESOURCE_RESPONSE__INIT;
-    int r = change_tags(a, request->resource_arn, NULL, 0, request->tag_keys, request->n_tag_keys);
-
-    if (r == 0)
-        apply_answer(a, &response.base);
-    return out_up(r);
+        r = tags_change(a, &either, record, request);
+    if (r != 0)
+        return r > 0 ? APPLY_REFUSED : err_up(r);
+    return record->descriptor == namespace_table.type
+               ? err_up(table_put_namespace(a->txn, (State__Namespace *)record))
+               : out_up(put_registry(a, (State__Registry *)record));
 }
 
 int apply_change_discovery(struct apply *a, const void *message)
@@ -638,8 +549,8 @@ int apply_change_discovery(struct apply *a, const void *message)
         CHANGE(DEREGISTER_INSTANCE, deregister_instance, deregister_instance)
         CHANGE(UPDATE_INSTANCE_CUSTOM_HEALTH_STATUS, update_instance_custom_health_status,
                update_health)
-        CHANGE(TAG_RESOURCE, tag_resource, tag)
-        CHANGE(UNTAG_RESOURCE, untag_resource, untag)
+        CHANGE(TAG_RESOURCE, tag_resource, change_tags)
+        CHANGE(UNTAG_RESOURCE, untag_resource, change_tags)
     default:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
                             "The command has an unknown request type.");

@@ -8,13 +8,6 @@
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
-static inline void registry_free(State__Registry *record)
-{
-    state__registry__free_unpacked(record, NULL);
-}
-
-SCOPED(State__Registry *, registry_free);
-
 /* Return the sequence number of the Cloud Map service that the spec names, or 0. */
 static uint64_t requested_registry(const Ecs__CreateServiceRequest *spec)
 {
@@ -28,13 +21,14 @@ static uint64_t requested_registry(const Ecs__CreateServiceRequest *spec)
 
 int registry_check(struct apply *a, size_t count, Ecs__ServiceRegistry *const *registries)
 {
-    scope(registry_free) State__Registry *record = NULL;
+    scope(registry_record_free) State__Registry *record = NULL;
     enum discovery_kind kind;
     int r;
 
     if (count == 0 || !registries[0]->registry_arn)
         return 0;
-    r = table_registry(a->txn, discovery_parse_arn(registries[0]->registry_arn, &kind), &record);
+    r = table_get(a->txn, &registry_table,
+                  key_number(discovery_parse_arn(registries[0]->registry_arn, &kind)), &record);
     if (r == 0 && record->owner_seq != 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "serviceRegistries: %.300s is a Service Connect endpoint.",
@@ -71,8 +65,8 @@ static int update_registry(struct apply *a, uint64_t seq, uint64_t service_seq,
                            void (*update)(State__Registry *record, uint64_t service_seq),
                            bool *out_found)
 {
-    scope(registry_free) State__Registry *record = NULL;
-    int r = seq ? table_registry(a->txn, seq, &record) : TABLE_ABSENT;
+    scope(registry_record_free) State__Registry *record = NULL;
+    int r = seq ? table_get(a->txn, &registry_table, key_number(seq), &record) : TABLE_ABSENT;
 
     *out_found = r == 0;
     if (r != 0)

@@ -5,98 +5,81 @@
 #include "server/api/cloudmap/tables.h"
 #include "server/api/state/tables_check_internal.h"
 
-struct discovery_check {
-    struct tables_check *c;
-    /* References from registries to ECS services, minus references the other way. Must end as 0. */
-    uint64_t registered;
-    uint64_t services; /* Cloud Map services in the namespace. */
-    uint64_t namespace_seq;
-};
-
-static int find_registry(struct tables_check *c, uint64_t namespace_seq, const char *name,
-                         uint64_t seq)
+static int check_namespace(struct tables_check *c, const State__Namespace *record)
 {
-    State__Registry *found = NULL;
-    int r = table_registry_by_name(c->txn, namespace_seq, name, &found);
-    bool same = r == 0 && found->seq == seq;
+    scope(namespace_record_free) State__Namespace *found = NULL;
+    scope(scan_fini) struct scan scan = scan_all(c->txn, &registry_table);
+    const State__Registry *registry;
+    unsigned long long services = 0;
+    int r = table_namespace_by_name(c->txn, record->name, &found);
 
-    state__registry__free_unpacked(found, NULL);
+    if (r < 0)
+        return err_up(r);
+    if (r > 0 || found->seq != record->seq)
+        return check_differs(c, "namespace %s: name index does not point to it", record->name);
+    c->keys[TABLE_DISCOVERY_NAME]++;
+    while (scan_next(&scan, &registry))
+        services += registry->namespace_seq == record->seq;
+    if (scan.error < 0 || services == record->service_count)
+        return err_up(scan.error);
+    return check_differs(c, "namespace %s: %llu services, not %u", record->name, services,
+                         record->service_count);
+}
+
+static int check_registry(struct tables_check *c, const State__Registry *record)
+{
+    scope(registry_record_free) State__Registry *found = NULL;
+    int r = table_registry_by_name(c->txn, record->namespace_seq, record->name, &found);
+
     if (r < 0)
         return err_up(r);
     c->keys[TABLE_DISCOVERY_NAME]++;
-    return same ? 0 : check_differs(c, "registry %s: name index does not point to it", name);
-}
+    if (r > 0 || found->seq != record->seq)
+        return check_differs(c, "registry %s: name index does not point to it", record->name);
+    for (size_t i = 0; i < record->n_service_seqs; i++) {
+        scope(service_record_free) State__Service *service = NULL;
 
-static int each_registry(void *context, const State__Registry *record)
-{
-    struct discovery_check *d = context;
-    int r = find_registry(d->c, record->namespace_seq, record->name, record->seq);
-
-    d->registered += record->owner_seq != 0;
-    for (size_t i = 0; i < record->n_service_seqs && r == 0; i++) {
-        State__Service *service = NULL;
-
-        r = table_service(d->c->txn, record->service_seqs[i], &service);
-        if (r >= 0 && (r > 0 || service->registry_seq != record->seq))
-            r = check_differs(d->c, "registry %s: service %llu does not refer back to it",
-                              record->name, (unsigned long long)record->service_seqs[i]);
-        state__service__free_unpacked(service, NULL);
-        d->registered++;
+        r = table_service(c->txn, record->service_seqs[i], &service);
+        if (r < 0)
+            return err_up(r);
+        if (r > 0 || service->registry_seq != record->seq)
+            return check_differs(c, "registry %s: service %llu does not refer back to it",
+                                 record->name, (unsigned long long)record->service_seqs[i]);
     }
-    return r < 0 ? err_up(r) : r;
-}
-
-static int count_in_namespace(void *context, const State__Registry *record)
-{
-    struct discovery_check *d = context;
-
-    d->services += record->namespace_seq == d->namespace_seq;
     return 0;
 }
 
-static int each_namespace(void *context, const State__Namespace *record)
+static int subtract_references(void *context, const State__Service *service)
 {
-    struct discovery_check *d = context;
-    State__Namespace *found = NULL;
-    int r = table_namespace_by_name(d->c->txn, record->name, &found);
-    bool same = r == 0 && found->seq == record->seq;
+    uint64_t *references = context;
 
-    state__namespace__free_unpacked(found, NULL);
-    if (r < 0)
-        return err_up(r);
-    if (!same)
-        return check_differs(d->c, "namespace %s: name index does not point to it", record->name);
-    d->c->keys[TABLE_DISCOVERY_NAME]++;
-    d->namespace_seq = record->seq;
-    d->services = 0;
-    r = table_registries(d->c->txn, 0, count_in_namespace, d);
-    if (r < 0)
-        return err_up(r);
-    return d->services == record->service_count
-               ? 0
-               : check_differs(d->c, "namespace %s: %llu services, not %u", record->name,
-                               (unsigned long long)d->services, record->service_count);
-}
-
-static int each_service(void *context, const State__Service *service)
-{
-    struct discovery_check *d = context;
-
-    d->registered -= service->registry_seq != 0;
-    d->registered -= service->n_endpoint_seqs;
+    *references -= (service->registry_seq != 0) + service->n_endpoint_seqs;
     return 0;
 }
 
 int check_discovery(struct tables_check *c)
 {
-    struct discovery_check d = {.c = c};
-    int r = table_namespaces(c->txn, 0, each_namespace, &d);
+    scope(scan_fini) struct scan namespaces = scan_all(c->txn, &namespace_table);
+    scope(scan_fini) struct scan registries = scan_all(c->txn, &registry_table);
+    const State__Namespace *namespace_record;
+    const State__Registry *registry;
+    /* References from registries to ECS services, minus references the other way. Must end as 0. */
+    uint64_t references = 0;
+    int r = 0;
 
-    if (r == 0 && !c->text)
-        r = table_registries(c->txn, 0, each_registry, &d);
-    if (r == 0 && !c->text)
-        r = table_services(c->txn, 0, 0, each_service, &d);
-    if (r == 0 && !c->text && d.registered != 0)
-        (void)check_differs(c, "references between services and registries do not match");
-    return err_up(r);
+    while (r == 0 && scan_next(&namespaces, &namespace_record))
+        r = check_namespace(c, namespace_record);
+    if (r == 0)
+        r = namespaces.error;
+    while (r == 0 && scan_next(&registries, &registry)) {
+        references += (registry->owner_seq != 0) + registry->n_service_seqs;
+        r = check_registry(c, registry);
+    }
+    if (r == 0)
+        r = registries.error;
+    if (r == 0)
+        r = table_services(c->txn, 0, 0, subtract_references, &references);
+    if (r == 0 && references != 0)
+        r = check_differs(c, "references between services and registries do not match");
+    return r < 0 ? err_up(r) : 0;
 }

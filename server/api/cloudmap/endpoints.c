@@ -6,6 +6,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/connect.h"
@@ -32,12 +33,7 @@ static void add_endpoint(struct endpoints *out, Discovery__Instance *instance, b
 /* Takes ownership of `value`. */
 static void set_attribute(Discovery__Instance *instance, const char *name, char *value)
 {
-    Ecs__MapEntry *entry = mem_new(Ecs__MapEntry);
-
-    ecs__map_entry__init(entry);
-    entry->key = mem_string(name);
-    entry->value = value;
-    ADD(instance, attributes, entry);
+    ADD(instance, attributes, render_entry(name, value));
 }
 
 /* ---- task addresses and ports */
@@ -192,14 +188,6 @@ static int add_service(struct txn *txn, const State__Settings *settings, uint64_
     return err_up(r);
 }
 
-static bool is_unhealthy(const State__Registry *registry, const char *id)
-{
-    for (size_t i = 0; i < registry->n_unhealthy; i++)
-        if (strcmp(registry->unhealthy[i], id) == 0)
-            return true;
-    return false;
-}
-
 int endpoints_read(struct txn *txn, const State__Settings *settings,
                    const State__Registry *registry, struct endpoints *out)
 {
@@ -207,8 +195,9 @@ int endpoints_read(struct txn *txn, const State__Settings *settings,
 
     *out = (struct endpoints){0};
     for (size_t i = 0; i < registry->n_instances; i++)
-        add_endpoint(out, (Discovery__Instance *)message_copy(&registry->instances[i]->base),
-                     !is_unhealthy(registry, registry->instances[i]->id));
+        add_endpoint(
+            out, (Discovery__Instance *)message_copy(&registry->instances[i]->base),
+            !text_in_array(registry->instances[i]->id, registry->unhealthy, registry->n_unhealthy));
     for (size_t i = 0; i < registry->n_service_seqs && r == 0; i++)
         r = add_service(txn, settings, registry->service_seqs[i], 0, out);
     if (r == 0 && registry->owner_seq != 0)

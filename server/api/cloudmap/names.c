@@ -7,6 +7,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 #include "proto/codec/message.h"
 #include "server/api/render.h"
 
@@ -81,17 +82,6 @@ char *discovery_operation_id(enum discovery_operation operation, uint64_t seq, u
                       *instance_id ? "." : "", instance_id);
 }
 
-/* Takes ownership of `value`. */
-static void add_target(Discovery__Operation *operation, const char *key, char *value)
-{
-    Ecs__MapEntry *target = mem_new(Ecs__MapEntry);
-
-    ecs__map_entry__init(target);
-    target->key = mem_string(key);
-    target->value = value;
-    ADD(operation, targets, target);
-}
-
 static Discovery__Operation *operation_new(const char *id, const char *type,
                                            enum discovery_kind target_kind, uint64_t seq)
 {
@@ -106,10 +96,11 @@ static Discovery__Operation *operation_new(const char *id, const char *type,
     operation->status = mem_string("SUCCESS");
     SET_TIME(operation, create_date, at_ms);
     SET_TIME(operation, update_date, at_ms);
-    add_target(operation, target_kind == DISCOVERY_NAMESPACE ? "NAMESPACE" : "SERVICE",
-               discovery_id(target_kind, seq));
+    ADD(operation, targets,
+        render_entry(target_kind == DISCOVERY_NAMESPACE ? "NAMESPACE" : "SERVICE",
+                     discovery_id(target_kind, seq)));
     if (rest && *rest == '.')
-        add_target(operation, "INSTANCE", mem_string(rest + 1));
+        ADD(operation, targets, render_entry("INSTANCE", mem_string(rest + 1)));
     return operation;
 }
 
@@ -191,8 +182,7 @@ const char *discovery_attribute(const Discovery__Instance *instance, const char 
 uint16_t discovery_port(const Discovery__Instance *instance)
 {
     const char *text = discovery_attribute(instance, DISCOVERY_PORT);
-    char *end = NULL;
-    unsigned long port = text && isdigit((unsigned char)*text) ? strtoul(text, &end, 10) : 0;
+    uint32_t port;
 
-    return end && *end == '\0' && port <= UINT16_MAX ? (uint16_t)port : 0;
+    return text && number_parse_u32(text, 1, UINT16_MAX, &port) ? (uint16_t)port : 0;
 }

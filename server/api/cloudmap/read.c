@@ -2,28 +2,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/endpoints.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
+#include "server/api/kit/fields.h"
+#include "server/api/kit/paging.h"
 #include "server/api/page.h"
-#include "server/api/render.h"
 #include "storage/log.h"
 
 enum {
     PAGE = 100, /* Default MaxResults of list operations and, below, of DiscoverInstances. */
     DISCOVER_DEFAULT_MAX = 100,
 };
-
-static int find_registry(struct render *render, const char *id, State__Registry **out)
-{
-    int r = table_registry(render->txn, discovery_parse_id(id, DISCOVERY_SERVICE), out);
-
-    return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_REGISTRY_NOT_FOUND,
-                                 "There is no service %.64s.", id)
-                 : err_up(r);
-}
 
 /* ---- namespaces */
 
@@ -72,15 +65,11 @@ int render_get_namespace(struct render *render)
     const Discovery__GetNamespaceRequest *request = render->request;
     Discovery__GetNamespaceResponse *response = render->response;
     scope(namespace_record_free) State__Namespace *record = NULL;
-    int r =
-        table_namespace(render->txn, discovery_parse_id(request->id, DISCOVERY_NAMESPACE), &record);
+    int r = render_find(render, &namespace_kind, request->id, &record);
 
-    if (r != 0)
-        return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_NAMESPACE_NOT_FOUND,
-                                     "There is no namespace %.64s.", request->id)
-                     : err_up(r);
-    response->namespace_ = namespace_of(render, record);
-    return 0;
+    if (r == 0)
+        response->namespace_ = namespace_of(render, record);
+    return render_up(r);
 }
 
 /* ---- list operations */
@@ -88,25 +77,12 @@ int render_get_namespace(struct render *render)
 static bool filters_match(size_t count, Discovery__Filter *const *filters, const char *name,
                           const char *value)
 {
-    for (size_t i = 0; i < count; i++) {
-        size_t at = 0;
-
-        if (strcmp(filters[i]->name, name) != 0)
-            continue;
-        while (at < filters[i]->n_values && strcmp(filters[i]->values[at], value) != 0)
-            at++;
-        if (at == filters[i]->n_values)
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(filters[i]->name, name) == 0 &&
+            !text_in_array(value, filters[i]->values, filters[i]->n_values))
             return false;
-    }
     return true;
 }
-
-struct page {
-    struct render *render;
-    size_t max, count;
-    uint64_t last;
-    bool more;
-};
 
 /* Remove a member that Cloud Map's list responses do not include. */
 static void omit_member(char **member)
@@ -115,96 +91,63 @@ static void omit_member(char **member)
     *member = NULL;
 }
 
-static int page_begin(struct page *page, struct render *render, const char *listing,
-                      const char *token, bool has_max, int32_t max)
+static bool namespace_matches(const void *message, const void *item)
 {
-    *page = (struct page){.render = render, .max = has_max ? (size_t)max : (size_t)PAGE};
-    if (page_seq(listing, token, &page->last) == PAGE_BAD_TOKEN)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                             "NextToken is not valid for this operation.");
-    return 0;
-}
+    const Discovery__ListNamespacesRequest *request = message;
+    const State__Namespace *record = item;
 
-/* Return whether the record goes on this page, and count it if so. */
-static bool page_accept(struct page *page, uint64_t seq, bool matches)
-{
-    if (!matches)
-        return false;
-    if (page->count == page->max) {
-        page->more = true;
-        return false;
-    }
-    page->count++;
-    page->last = seq;
-    return true;
-}
-
-static int each_namespace(void *context, const State__Namespace *record)
-{
-    struct page *page = context;
-    const Discovery__ListNamespacesRequest *request = page->render->request;
-    Discovery__ListNamespacesResponse *response = page->render->response;
-    bool matches = filters_match(request->n_filters, request->filters, "NAME", record->name) &&
-                   filters_match(request->n_filters, request->filters, "HTTP_NAME", record->name) &&
-                   filters_match(request->n_filters, request->filters, "TYPE",
-                                 record->dns ? "DNS_PRIVATE" : "HTTP");
-
-    if (page_accept(page, record->seq, matches)) {
-        Discovery__Namespace *shown = namespace_of(page->render, record);
-
-        omit_member(&shown->creator_request_id);
-        ADD(response, namespaces, shown);
-    }
-    return page->more ? WALK_STOP : WALK_CONTINUE;
+    return filters_match(request->n_filters, request->filters, "NAME", record->name) &&
+           filters_match(request->n_filters, request->filters, "HTTP_NAME", record->name) &&
+           filters_match(request->n_filters, request->filters, "TYPE",
+                         record->dns ? "DNS_PRIVATE" : "HTTP");
 }
 
 int render_list_namespaces(struct render *render)
 {
     const Discovery__ListNamespacesRequest *request = render->request;
     Discovery__ListNamespacesResponse *response = render->response;
-    struct page page;
-    int r = page_begin(&page, render, "ListNamespaces", request->next_token,
-                       request->has_max_results, request->max_results);
+    scope(page_fini) struct page page =
+        page_begin(render, scan_all(render->txn, &namespace_table), request->next_token,
+                   PAGE_SIZE_OR(request, PAGE));
+    const State__Namespace *record;
 
-    if (r == 0)
-        r = table_namespaces(render->txn, page.last, each_namespace, &page);
-    if (r == 0 && page.more)
-        response->next_token = page_token_seq("ListNamespaces", page.last);
-    return render_up(r);
+    page.filter = namespace_matches;
+    while (page_next(&page, &record)) {
+        Discovery__Namespace *shown = namespace_of(render, record);
+
+        omit_member(&shown->creator_request_id);
+        ADD(response, namespaces, shown);
+    }
+    return page_end(&page, &response->next_token);
 }
 
-static int each_registry(void *context, const State__Registry *record)
+static bool registry_matches(const void *message, const void *item)
 {
-    struct page *page = context;
-    const Discovery__ListServicesRequest *request = page->render->request;
-    Discovery__ListServicesResponse *response = page->render->response;
+    const Discovery__ListServicesRequest *request = message;
+    const State__Registry *record = item;
     scope(text_free) char *namespace_id = discovery_id(DISCOVERY_NAMESPACE, record->namespace_seq);
 
-    if (page_accept(
-            page, record->seq,
-            filters_match(request->n_filters, request->filters, "NAMESPACE_ID", namespace_id))) {
-        Discovery__Service *shown = discovery_service(page->render->settings, record);
-
-        omit_member(&shown->namespace_id);
-        omit_member(&shown->creator_request_id);
-        ADD(response, services, shown);
-    }
-    return page->more ? WALK_STOP : WALK_CONTINUE;
+    return filters_match(request->n_filters, request->filters, "NAMESPACE_ID", namespace_id);
 }
 
 int render_list_registries(struct render *render)
 {
     const Discovery__ListServicesRequest *request = render->request;
     Discovery__ListServicesResponse *response = render->response;
-    struct page page;
-    int r = page_begin(&page, render, "ListDiscoveryServices", request->next_token,
-                       request->has_max_results, request->max_results);
+    scope(page_fini) struct page page =
+        page_begin_named(render, "ListDiscoveryServices", scan_all(render->txn, &registry_table),
+                         request->next_token, PAGE_SIZE_OR(request, PAGE));
+    const State__Registry *record;
 
-    if (r == 0)
-        r = table_registries(render->txn, page.last, each_registry, &page);
-    if (r == 0 && page.more)
-        response->next_token = page_token_seq("ListDiscoveryServices", page.last);
-    return render_up(r);
+    page.filter = registry_matches;
+    while (page_next(&page, &record)) {
+        Discovery__Service *shown = discovery_service(render->settings, record);
+
+        omit_member(&shown->namespace_id);
+        omit_member(&shown->creator_request_id);
+        ADD(response, services, shown);
+    }
+    return page_end(&page, &response->next_token);
 }
 
 /* ---- services and their instances */
@@ -215,7 +158,7 @@ int render_get_registry(struct render *render)
     Discovery__GetServiceResponse *response = render->response;
     scope(registry_record_free) State__Registry *record = NULL;
     scope(endpoints_fini) struct endpoints endpoints = {0};
-    int r = find_registry(render, request->id, &record);
+    int r = render_find(render, &registry_kind, request->id, &record);
 
     if (r == 0)
         r = endpoints_read(render->txn, render->settings, record, &endpoints);
@@ -232,7 +175,7 @@ int render_get_instance(struct render *render)
     Discovery__GetInstanceResponse *response = render->response;
     scope(registry_record_free) State__Registry *record = NULL;
     scope(endpoints_fini) struct endpoints endpoints = {0};
-    int r = find_registry(render, request->service_id, &record);
+    int r = render_find(render, &registry_kind, request->service_id, &record);
 
     if (r == 0)
         r = endpoints_read(render->txn, render->settings, record, &endpoints);
@@ -276,9 +219,8 @@ static int instance_page_read(struct instance_page *page, struct render *render,
     int r;
 
     if (token && page_position(page->listing, token, (uint8_t *)from, &len) == PAGE_BAD_TOKEN)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                             "NextToken is not valid for this operation.");
-    r = find_registry(render, service_id, &record);
+        return page_refuse(render);
+    r = render_find(render, &registry_kind, service_id, &record);
     if (r == 0)
         r = endpoints_read(render->txn, render->settings, record, all);
     if (r != 0 || all->count == 0 || (!token && all->count <= page->max))
@@ -301,9 +243,8 @@ int render_list_instances(struct render *render)
 {
     const Discovery__ListInstancesRequest *request = render->request;
     Discovery__ListInstancesResponse *response = render->response;
-    scope(instance_page_fini) struct instance_page page = {
-        .listing = "ListInstances",
-        .max = request->has_max_results ? (size_t)request->max_results : (size_t)PAGE};
+    scope(instance_page_fini) struct instance_page page = {.listing = "ListInstances",
+                                                           .max = PAGE_SIZE_OR(request, PAGE)};
     int r = instance_page_read(&page, render, request->service_id, request->next_token);
 
     for (size_t i = page.first; i < page.endpoints.count && !response->next_token; i++) {
@@ -320,40 +261,27 @@ int render_list_instances(struct render *render)
 
 /* ---- GetInstancesHealthStatus */
 
-static bool is_requested(const Discovery__GetInstancesHealthStatusRequest *request, const char *id)
+static char *health_text(const struct endpoint *endpoint)
 {
-    for (size_t i = 0; i < request->n_instances; i++)
-        if (strcmp(request->instances[i], id) == 0)
-            return true;
-    return request->n_instances == 0;
-}
-
-static Ecs__MapEntry *health_of(const struct endpoint *endpoint)
-{
-    Ecs__MapEntry *entry = mem_new(Ecs__MapEntry);
-
-    ecs__map_entry__init(entry);
-    entry->key = mem_string(endpoint->instance->id);
-    entry->value = mem_string(endpoint->is_healthy ? "HEALTHY" : "UNHEALTHY");
-    return entry;
+    return mem_string(endpoint->is_healthy ? "HEALTHY" : "UNHEALTHY");
 }
 
 int render_get_instances_health_status(struct render *render)
 {
     const Discovery__GetInstancesHealthStatusRequest *request = render->request;
     Discovery__GetInstancesHealthStatusResponse *response = render->response;
-    scope(instance_page_fini) struct instance_page page = {
-        .listing = "GetInstancesHealthStatus",
-        .max = request->has_max_results ? (size_t)request->max_results : (size_t)PAGE};
+    scope(instance_page_fini) struct instance_page page = {.listing = "GetInstancesHealthStatus",
+                                                           .max = PAGE_SIZE_OR(request, PAGE)};
     int r = instance_page_read(&page, render, request->service_id, request->next_token);
 
     for (size_t i = page.first; i < page.endpoints.count && !response->next_token; i++) {
         const struct endpoint *endpoint = &page.endpoints.items[i];
 
-        if (!is_requested(request, endpoint->instance->id))
+        if (request->n_instances > 0 &&
+            !text_in_array(endpoint->instance->id, request->instances, request->n_instances))
             continue;
         if (response->n_status < page.max)
-            ADD(response, status, health_of(endpoint));
+            ADD(response, status, render_entry(endpoint->instance->id, health_text(endpoint)));
         else
             response->next_token = instance_page_token(&page, endpoint);
     }
@@ -405,7 +333,7 @@ static Discovery__HttpInstance *http_instance(const struct endpoint *endpoint,
     shown->instance_id = mem_string(endpoint->instance->id);
     shown->namespace_name = mem_string(namespace_record->name);
     shown->service_name = mem_string(record->name);
-    shown->health_status = mem_string(endpoint->is_healthy ? "HEALTHY" : "UNHEALTHY");
+    shown->health_status = health_text(endpoint);
     MOVE_LIST(shown, attributes, endpoint->instance, attributes);
     return shown;
 }
@@ -417,8 +345,7 @@ static void select_instances(Discovery__DiscoverInstancesResponse *response,
                              struct endpoints *endpoints, const State__Namespace *namespace_record,
                              const State__Registry *record)
 {
-    size_t max =
-        request->has_max_results ? (size_t)request->max_results : (size_t)DISCOVER_DEFAULT_MAX;
+    size_t max = PAGE_SIZE_OR(request, DISCOVER_DEFAULT_MAX);
     bool with_optional = false;
 
     if (!request->health_status || strcmp(request->health_status, OR_ELSE_ALL) == 0)
@@ -470,8 +397,7 @@ int render_discover_instances(struct render *render)
 static int set_creation_dates(struct txn *txn, Discovery__Operation *operation)
 {
     scope(namespace_record_free) State__Namespace *record = NULL;
-    uint64_t seq = discovery_parse_id(operation->targets[0]->value, DISCOVERY_NAMESPACE);
-    int r = table_namespace(txn, seq, &record);
+    int r = namespace_kind.find(txn, operation->targets[0]->value, &record);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
@@ -498,21 +424,15 @@ int render_list_discovery_tags(struct render *render)
 {
     const Discovery__ListTagsForResourceRequest *request = render->request;
     Discovery__ListTagsForResourceResponse *response = render->response;
-    scope(namespace_record_free) State__Namespace *namespace_record = NULL;
-    scope(registry_record_free) State__Registry *record = NULL;
-    enum discovery_kind kind = DISCOVERY_NAMESPACE;
-    uint64_t seq = discovery_parse_arn(request->resource_arn, &kind);
-    int r = kind == DISCOVERY_NAMESPACE ? table_namespace(render->txn, seq, &namespace_record)
-                                        : table_registry(render->txn, seq, &record);
+    scope(message_free) ProtobufCMessage *record = NULL;
+    struct tag_list list;
+    int r = discovery_find_tagged(render->txn, request->resource_arn, &record, &render->problem);
 
     if (r != 0)
-        return r > 0 ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                     "There is no namespace or service %.300s.",
-                                     request->resource_arn ? request->resource_arn : "")
-                     : err_up(r);
-    if (namespace_record)
-        MOVE_LIST(response, tags, namespace_record, tags);
-    else if (record)
-        MOVE_LIST(response, tags, record, tags);
+        return r > 0 ? RENDER_PROBLEM : err_up(r);
+    list = tag_list_of(record);
+    response->tags = steal(*list.tags);
+    response->n_tags = *list.count;
+    *list.count = 0;
     return 0;
 }

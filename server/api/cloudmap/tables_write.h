@@ -1,6 +1,5 @@
 /*
- * Typed writes of Cloud Map's namespaces and registries. See state/tables_write.h for the
- * conventions.
+ * Writes of Cloud Map's namespaces and registries, which also maintain the index of names.
  */
 #pragma once
 

@@ -7,7 +7,6 @@
 #include "proto/limits/cloud_map.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/names.h"
-#include "server/api/validate_check.h"
 
 enum {
     PAGE_MAX = 100,
@@ -18,155 +17,68 @@ enum {
 #define check_input(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, __VA_ARGS__)
 
-/* ---- members shared by several requests */
+#define RULES(...) ((const struct field_rule[]){__VA_ARGS__, {0}})
 
-static void check_text(struct check *check, const char *member, const char *text, size_t max)
-{
-    if (text && strlen(text) > max)
-        check_input(check, "%s must have at most %zu bytes.", member, max);
-}
-
-static void check_required_id(struct check *check, const char *member, const char *text)
-{
-    if (!text || !*text)
-        check_input(check, "%s is missing.", member);
-    check_text(check, member, text, LIMIT_DISCOVERY_ID_CHARS);
-}
-
-static void check_common_members(struct check *check, const char *creator, const char *description,
-                                 size_t tag_count, Secrets__Tag *const *tags)
-{
-    check_text(check, "CreatorRequestId", creator, LIMIT_DISCOVERY_ID_CHARS);
-    check_text(check, "Description", description, LIMIT_DISCOVERY_DESCRIPTION_CHARS);
-    check_plain_tags(check, tag_count, tags);
-}
-
-static void check_ttl(struct check *check, bool has, int64_t ttl)
-{
-    if (!has || ttl < 0 || ttl > INT32_MAX)
-        check_input(check, "TTL must be from 0 to %d seconds.", INT32_MAX);
-}
-
-static void check_properties(struct check *check, const Discovery__NamespaceProperties *properties)
-{
-    const Discovery__DnsProperties *dns = properties ? properties->dns_properties : NULL;
-
-    if (dns && dns->soa)
-        check_ttl(check, dns->soa->has_ttl, dns->soa->ttl);
-}
+/* The contents of rows, with Cloud Map's messages. */
+#define REQUIRED(Name)     .required = true, .error = Name " is missing."
+#define BYTES(Name, count) .max = (count), .error = Name " must have at most {max} bytes."
+#define ID_BYTES(Name)     BYTES(Name, LIMIT_DISCOVERY_ID_CHARS)
+#define DESCRIPTION_BYTES  BYTES("Description", LIMIT_DISCOVERY_DESCRIPTION_CHARS)
+#define TTL                .required = true, .max = INT32_MAX, .error = "TTL must be from 0 to {max} seconds."
+#define MAX_RESULTS(count) .min = 1, .max = (count), .error = "MaxResults must be from 1 to {max}."
 
 /* ---- namespaces */
 
-void validate_create_http_namespace(struct check *check, const void *message)
+static void check_domain(struct check *check, const char *name)
 {
-    const Discovery__CreateHttpNamespaceRequest *request = message;
-
-    if (!request->name || !*request->name)
-        check_input(check, "Name is missing.");
-    check_text(check, "Name", request->name, LIMIT_DISCOVERY_NAME_CHARS);
-    check_common_members(check, request->creator_request_id, request->description, request->n_tags,
-                         request->tags);
+    if (!discovery_name_is_valid(name))
+        check_input(check, "Name must be a domain name, not '" QUOTED "'.", name ? name : "");
 }
 
-void validate_create_private_dns_namespace(struct check *check, const void *message)
-{
-    const Discovery__CreatePrivateDnsNamespaceRequest *request = message;
+static const struct field_rule properties_rules[] = {
+    {"dns_properties", .rules = RULES({"soa", .rules = RULES({"ttl", TTL})})},
+    {0},
+};
 
-    if (!discovery_name_is_valid(request->name))
-        check_input(check, "Name must be a domain name, not '" QUOTED "'.",
-                    request->name ? request->name : "");
-    check_text(check, "Name", request->name, LIMIT_DISCOVERY_NAME_CHARS);
-    check_common_members(check, request->creator_request_id, request->description, request->n_tags,
-                         request->tags);
-    check_properties(check, request->properties);
-}
-
-static void check_namespace_change(struct check *check, const char *id,
-                                   const Discovery__NamespaceChange *change)
-{
-    check_required_id(check, "Id", id);
-    if (!change) {
-        check_input(check, "Namespace is missing.");
-        return;
-    }
-    check_text(check, "Description", change->description, LIMIT_DISCOVERY_DESCRIPTION_CHARS);
-    check_properties(check, change->properties);
-}
-
-void validate_update_http_namespace(struct check *check, const void *message)
-{
-    const Discovery__UpdateHttpNamespaceRequest *request = message;
-
-    check_namespace_change(check, request->id, request->namespace_);
-}
-
-void validate_update_private_dns_namespace(struct check *check, const void *message)
-{
-    const Discovery__UpdatePrivateDnsNamespaceRequest *request = message;
-
-    check_namespace_change(check, request->id, request->namespace_);
-}
-
-/* Validate any request whose only member is an id. */
-void validate_id_only(struct check *check, const void *message)
-{
-    const ProtobufCMessage *request = message;
-
-    check_required_id(check, "Id",
-                      message_const_member(message, char *, request->descriptor->fields[0].offset));
-}
+static const struct field_rule namespace_change_rules[] = {
+    {"description", DESCRIPTION_BYTES},
+    {"properties", .rules = properties_rules},
+    {0},
+};
 
 /* ---- services */
 
-static void check_record(struct check *check, const Discovery__DnsRecord *record)
+static void check_service_name(struct check *check, const char *name)
 {
-    const char *type = record->type ? record->type : "";
-
-    if (strcmp(type, DISCOVERY_A) != 0 && strcmp(type, DISCOVERY_AAAA) != 0 &&
-        strcmp(type, DISCOVERY_SRV) != 0)
-        check_input(
-            check, "DnsRecords: Type must be A, AAAA or SRV; '" QUOTED "' is not supported.", type);
-    check_ttl(check, record->has_ttl, record->ttl);
+    if (!discovery_name_is_valid(name))
+        check_input(check,
+                    "Name must consist of dot-separated labels of letters, digits, - and _.");
 }
 
-static void check_dns(struct check *check, const Discovery__DnsConfig *dns)
+static void check_namespace_id(struct check *check, const void *message)
 {
-    const char *policy = dns && dns->routing_policy ? dns->routing_policy : "MULTIVALUE";
+    const Discovery__CreateServiceRequest *request = message;
+    const char *id = request->namespace_id || !request->dns_config
+                         ? request->namespace_id
+                         : request->dns_config->namespace_id;
 
-    if (!dns)
-        return;
-    if (strcmp(policy, "MULTIVALUE") != 0 && strcmp(policy, "WEIGHTED") != 0)
-        check_input(check, "RoutingPolicy must be MULTIVALUE or WEIGHTED.");
-    if (dns->n_dns_records == 0 || dns->n_dns_records > 3)
-        check_input(check, "DnsRecords must have one to three records.");
-    for (size_t i = 0; i < dns->n_dns_records; i++)
-        check_record(check, dns->dns_records[i]);
+    if (!id || !*id)
+        check_input(check, "NamespaceId is missing.");
+    else if (strlen(id) > LIMIT_DISCOVERY_ID_CHARS)
+        check_input(check, "NamespaceId must have at most %u bytes.", LIMIT_DISCOVERY_ID_CHARS);
 }
 
-static void check_health(struct check *check, const ProtobufCMessage *service)
+static void check_health(struct check *check, const void *service)
 {
     if (message_has_non_default(service, "health_check_config"))
         check_input(check, "HealthCheckConfig is not supported by Cais: it is for public "
                            "namespaces. A task's health comes from its containers.");
 }
 
-void validate_create_registry(struct check *check, const void *message)
+static void check_dns_conflicts(struct check *check, const void *message)
 {
     const Discovery__CreateServiceRequest *request = message;
-    const char *namespace_id = request->namespace_id || !request->dns_config
-                                   ? request->namespace_id
-                                   : request->dns_config->namespace_id;
 
-    if (!discovery_name_is_valid(request->name))
-        check_input(check,
-                    "Name must consist of dot-separated labels of letters, digits, - and _.");
-    check_required_id(check, "NamespaceId", namespace_id);
-    check_common_members(check, request->creator_request_id, request->description, request->n_tags,
-                         request->tags);
-    check_dns(check, request->dns_config);
-    check_health(check, &request->base);
-    if (request->type && strcmp(request->type, "HTTP") != 0)
-        check_input(check, "Type must be HTTP or omitted.");
     if (request->type && request->dns_config)
         check_input(
             check,
@@ -176,20 +88,27 @@ void validate_create_registry(struct check *check, const void *message)
         check_input(check, "DnsConfig.NamespaceId differs from NamespaceId: omit it.");
 }
 
-void validate_update_registry(struct check *check, const void *message)
-{
-    const Discovery__UpdateServiceRequest *request = message;
+static const struct field_rule record_rules[] = {
+    {"type", .required = true, .choices = CHOICES(DISCOVERY_A, DISCOVERY_AAAA, DISCOVERY_SRV),
+     .error = "DnsRecords: Type must be A, AAAA or SRV; '{value}' is not supported."},
+    {"ttl", TTL},
+    {0},
+};
 
-    check_required_id(check, "Id", request->id);
-    if (!request->service) {
-        check_input(check, "Service is missing.");
-        return;
-    }
-    check_text(check, "Description", request->service->description,
-               LIMIT_DISCOVERY_DESCRIPTION_CHARS);
-    check_dns(check, request->service->dns_config);
-    check_health(check, &request->service->base);
-}
+static const struct field_rule dns_rules[] = {
+    {"routing_policy", .choices = CHOICES("MULTIVALUE", "WEIGHTED"),
+     .error = "RoutingPolicy must be MULTIVALUE or WEIGHTED."},
+    {"dns_records", .required = true, .max = 3,
+     .error = "DnsRecords must have one to three records.", .rules = record_rules},
+    {0},
+};
+
+static const struct field_rule service_change_rules[] = {
+    {"description", DESCRIPTION_BYTES},
+    {"dns_config", .rules = dns_rules},
+    {.check = check_health},
+    {0},
+};
 
 /* ---- instances */
 
@@ -203,53 +122,24 @@ static void check_address(struct check *check, const Discovery__Instance *instan
         check_input(check, "%s must be an IP address, not '" QUOTED "'.", name, text);
 }
 
-static void check_instance_port(struct check *check, const Discovery__Instance *instance)
-{
-    if (discovery_attribute(instance, DISCOVERY_PORT) && discovery_port(instance) == 0)
-        check_input(check, DISCOVERY_PORT " must be from 1 to %d.", PORT_MAX);
-}
-
-void validate_register_instance(struct check *check, const void *message)
+static void check_endpoint(struct check *check, const void *message)
 {
     const Discovery__RegisterInstanceRequest *request = message;
     Discovery__Instance instance = DISCOVERY__INSTANCE__INIT;
 
     instance.n_attributes = request->n_attributes;
     instance.attributes = request->attributes;
-    check_required_id(check, "ServiceId", request->service_id);
-    check_required_id(check, "InstanceId", request->instance_id);
-    if (request->n_attributes == 0 || request->n_attributes > LIMIT_INSTANCE_ATTRIBUTES)
-        check_input(check, "Attributes must have 1 to %u members.", LIMIT_INSTANCE_ATTRIBUTES);
-    for (size_t i = 0; i < request->n_attributes; i++) {
-        check_text(check, "An attribute name", request->attributes[i]->key, 255);
-        check_text(check, "An attribute value", request->attributes[i]->value,
-                   LIMIT_INSTANCE_ATTRIBUTE_CHARS);
-    }
     check_address(check, &instance, DISCOVERY_IPV4, AF_INET);
     check_address(check, &instance, DISCOVERY_IPV6, AF_INET6);
-    check_instance_port(check, &instance);
+    if (discovery_attribute(&instance, DISCOVERY_PORT) && discovery_port(&instance) == 0)
+        check_input(check, DISCOVERY_PORT " must be from 1 to %d.", PORT_MAX);
 }
 
-void validate_one_instance(struct check *check, const void *message)
-{
-    /* DeregisterInstance has the same layout. */
-    const Discovery__GetInstanceRequest *request = message;
-
-    check_required_id(check, "ServiceId", request->service_id);
-    check_required_id(check, "InstanceId", request->instance_id);
-}
-
-void validate_custom_health(struct check *check, const void *message)
-{
-    const Discovery__UpdateInstanceCustomHealthStatusRequest *request = message;
-    const char *status = request->status ? request->status : "";
-
-    check_required_id(check, "ServiceId", request->service_id);
-    check_required_id(check, "InstanceId", request->instance_id);
-    if (strcmp(status, "HEALTHY") != 0 && strcmp(status, "UNHEALTHY") != 0)
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "Status must be HEALTHY or UNHEALTHY.");
-}
+static const struct field_rule attribute_rules[] = {
+    {"key", BYTES("An attribute name", 255)},
+    {"value", BYTES("An attribute value", LIMIT_INSTANCE_ATTRIBUTE_CHARS)},
+    {0},
+};
 
 /* ---- read operations */
 
@@ -259,101 +149,66 @@ static void check_owner(struct check *check, const char *account)
         check_input(check, "OwnerAccount is not supported by Cais: there is only one account.");
 }
 
-void validate_get_operation(struct check *check, const void *message)
+static void check_names_given(struct check *check, const void *message)
 {
-    validate_id_only(check, message);
-    check_owner(check, ((const Discovery__GetOperationRequest *)message)->owner_account);
-}
-
-static void check_max(struct check *check, bool has, int32_t value, int32_t max)
-{
-    if (has && (value < 1 || value > max))
-        check_input(check, "MaxResults must be from 1 to %d.", max);
-}
-
-/* Each filter must have one of `names`, an equality condition, and values. */
-static void check_filters(struct check *check, size_t count, Discovery__Filter *const *filters,
-                          const char *const *names)
-{
-    for (size_t i = 0; i < count; i++) {
-        const char *name = filters[i]->name ? filters[i]->name : "";
-        const char *condition = filters[i]->condition ? filters[i]->condition : "EQ";
-        size_t at = 0;
-
-        while (names[at] && strcmp(names[at], name) != 0)
-            at++;
-        if (!names[at])
-            check_input(check, "Filters: the Name '" QUOTED "' is not known.", name);
-        if (strcmp(condition, "EQ") != 0 && strcmp(condition, "IN") != 0)
-            check_input(check,
-                        "Filters: Condition must be EQ or IN; '" QUOTED "' is not supported.",
-                        condition);
-        if (filters[i]->n_values == 0)
-            check_input(check, "Filters: Values is missing.");
-    }
-}
-
-void validate_list_namespaces(struct check *check, const void *message)
-{
-    static const char *const names[] = {"TYPE", "NAME", "HTTP_NAME", NULL};
-    const Discovery__ListNamespacesRequest *request = message;
-
-    check_max(check, request->has_max_results, request->max_results, PAGE_MAX);
-    check_filters(check, request->n_filters, request->filters, names);
-}
-
-void validate_list_registries(struct check *check, const void *message)
-{
-    static const char *const names[] = {"NAMESPACE_ID", NULL};
-    const Discovery__ListServicesRequest *request = message;
-
-    check_max(check, request->has_max_results, request->max_results, PAGE_MAX);
-    check_filters(check, request->n_filters, request->filters, names);
-}
-
-void validate_list_instances(struct check *check, const void *message)
-{
-    const Discovery__ListInstancesRequest *request = message;
-
-    check_required_id(check, "ServiceId", request->service_id);
-    check_max(check, request->has_max_results, request->max_results, PAGE_MAX);
-}
-
-void validate_get_instances_health_status(struct check *check, const void *message)
-{
-    const Discovery__GetInstancesHealthStatusRequest *request = message;
-
-    check_required_id(check, "ServiceId", request->service_id);
-    check_max(check, request->has_max_results, request->max_results, PAGE_MAX);
-}
-
-void validate_discover_instances(struct check *check, const void *message)
-{
-    static const char *const wanted[] = {"HEALTHY", "UNHEALTHY", "ALL", "HEALTHY_OR_ELSE_ALL"};
     const Discovery__DiscoverInstancesRequest *request = message;
-    bool known = !request->health_status;
 
     if (!request->namespace_name || !request->service_name)
         check_input(check, "NamespaceName and ServiceName are required.");
-    check_max(check, request->has_max_results, request->max_results, DISCOVER_MAX);
-    for (size_t i = 0; i < sizeof wanted / sizeof *wanted && !known; i++)
-        known = strcmp(wanted[i], request->health_status) == 0;
-    check_owner(check, request->owner_account);
-    if (!known)
-        check_input(check, "HealthStatus must be HEALTHY, UNHEALTHY, ALL or HEALTHY_OR_ELSE_ALL.");
 }
 
-void validate_discovery_tag(struct check *check, const void *message)
-{
-    const Discovery__TagResourceRequest *request = message;
+/* The rules for a filter that has one of these names. */
+#define FILTER_RULES(...)                                                                          \
+    RULES({"name", .required = true, .choices = CHOICES(__VA_ARGS__),                              \
+           .error = "Filters: the Name '{value}' is not known."},                                  \
+          {"condition", .choices = CHOICES("EQ", "IN"),                                            \
+           .error = "Filters: Condition must be EQ or IN; '{value}' is not supported."},           \
+          {"values", REQUIRED("Filters: Values")})
 
-    check_plain_tags(check, request->n_tags, request->tags);
-}
+/* ---- all requests. An unknown ARN is refused later, as not found. */
 
-void validate_discovery_arn_only(struct check *check, const void *message)
-{
-    (void)check, (void)message; /* An unknown ARN is refused later, as not found. */
-}
+const struct field_rule discovery_rules[] = {
+    {"id", REQUIRED("Id")},
+    {"id", ID_BYTES("Id")},
+    {"operation_id", REQUIRED("Id")},
+    {"operation_id", ID_BYTES("Id")},
+    {"service_id", REQUIRED("ServiceId")},
+    {"service_id", ID_BYTES("ServiceId")},
+    {"instance_id", REQUIRED("InstanceId")},
+    {"instance_id", ID_BYTES("InstanceId")},
+
+    {"name", .only = "CreateHttpNamespace", REQUIRED("Name")},
+    {"name", .only = "CreatePrivateDnsNamespace", .text = check_domain},
+    {"name", .only = "CreateService", .text = check_service_name},
+    {"name", .except = "CreateService", BYTES("Name", LIMIT_DISCOVERY_NAME_CHARS)},
+    {.only = "CreateService", .check = check_namespace_id},
+    {"creator_request_id", .except = "RegisterInstance", ID_BYTES("CreatorRequestId")},
+    {"description", DESCRIPTION_BYTES},
+    {"tags", .tags = true},
+    {"properties", .rules = properties_rules},
+    {"dns_config", .rules = dns_rules},
+    {.only = "CreateService", .check = check_health},
+    {"type", .choices = CHOICES("HTTP"), .error = "Type must be HTTP or omitted."},
+    {.only = "CreateService", .check = check_dns_conflicts},
+    {"namespace", REQUIRED("Namespace"), .rules = namespace_change_rules},
+    {"service", REQUIRED("Service"), .rules = service_change_rules},
+
+    {"attributes", .required = true, .max = LIMIT_INSTANCE_ATTRIBUTES,
+     .error = "Attributes must have 1 to {max} members.", .rules = attribute_rules},
+    {.only = "RegisterInstance", .check = check_endpoint},
+    {"status", .required = true, .choices = CHOICES("HEALTHY", "UNHEALTHY"),
+     .error = "Status must be HEALTHY or UNHEALTHY."},
+
+    {.only = "DiscoverInstances", .check = check_names_given},
+    {"max_results", .only = "DiscoverInstances", MAX_RESULTS(DISCOVER_MAX)},
+    {"max_results", .except = "DiscoverInstances", MAX_RESULTS(PAGE_MAX)},
+    {"filters", .only = "ListNamespaces", .rules = FILTER_RULES("TYPE", "NAME", "HTTP_NAME")},
+    {"filters", .only = "ListServices", .rules = FILTER_RULES("NAMESPACE_ID")},
+    {"owner_account", .text = check_owner},
+    {"health_status", .choices = CHOICES("HEALTHY", "UNHEALTHY", "ALL", "HEALTHY_OR_ELSE_ALL"),
+     .error = "HealthStatus must be HEALTHY, UNHEALTHY, ALL or HEALTHY_OR_ELSE_ALL."},
+    {0},
+};
 
 /* ---- ECS services */
 

@@ -18,21 +18,11 @@ static Network__VpcDomain *vpc_domain_new(const State__Namespace *record)
     return domain;
 }
 
-/* An HTTP namespace has no DNS zone, so it does not shadow any outside name. */
-static int add_namespace(void *context, const State__Namespace *record)
-{
-    Network__Layout *layout = context;
-
-    if (record->dns && *record->vpc_id)
-        ADD(layout, vpc_domains, vpc_domain_new(record));
-    else if (record->dns)
-        ADD(layout, domains, mem_string(record->name));
-    return WALK_CONTINUE;
-}
-
 int layout_add_domains(struct txn *txn, Network__Layout *layout)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
+    scope(scan_fini) struct scan scan = scan_all(txn, &namespace_table);
+    const State__Namespace *record;
     int r = table_settings(txn, &settings);
 
     /* Below level 2, workers would not be notified of changes. */
@@ -40,6 +30,11 @@ int layout_add_domains(struct txn *txn, Network__Layout *layout)
         return r < 0 ? err_up(r) : 0;
     ADD(layout, domains, mem_string(BALANCER_DOMAIN));
     ADD(layout, domains, mem_string(CONNECT_DOMAIN));
-    r = table_namespaces(txn, 0, add_namespace, layout);
-    return r < 0 ? err_up(r) : 0;
+    /* An HTTP namespace has no DNS zone, so it does not shadow any outside name. */
+    while (scan_next(&scan, &record))
+        if (record->dns && *record->vpc_id)
+            ADD(layout, vpc_domains, vpc_domain_new(record));
+        else if (record->dns)
+            ADD(layout, domains, mem_string(record->name));
+    return err_up(scan.error);
 }

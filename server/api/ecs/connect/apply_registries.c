@@ -30,7 +30,7 @@ static bool is_kept(const struct registry_set *registry_set, uint64_t seq)
 static int adjust_service_count(struct txn *txn, uint64_t namespace_seq, bool is_new)
 {
     scope(namespace_record_free) State__Namespace *namespace_record = NULL;
-    int r = table_namespace(txn, namespace_seq, &namespace_record);
+    int r = table_get(txn, &namespace_table, key_number(namespace_seq), &namespace_record);
 
     if (r != 0)
         return r < 0 ? err_up(r) : TABLE_ABSENT;
@@ -68,7 +68,8 @@ static int sync_endpoint(struct registry_set *registry_set, uint64_t namespace_s
                          const State__Endpoint *endpoint, bool is_retired)
 {
     scope(registry_record_free) State__Registry *registry = NULL;
-    int r = table_registry(registry_set->a->txn, endpoint->registry_seq, &registry);
+    int r = table_get(registry_set->a->txn, &registry_table, key_number(endpoint->registry_seq),
+                      &registry);
 
     if (r > 0)
         r = create_registry(registry_set, namespace_seq, endpoint, &registry);
@@ -116,7 +117,7 @@ static int each_deployment(void *context, const State__Deployment *deployment)
 static int remove_registry(struct txn *txn, uint64_t seq)
 {
     scope(registry_record_free) State__Registry *registry = NULL;
-    int r = table_registry(txn, seq, &registry);
+    int r = table_get(txn, &registry_table, key_number(seq), &registry);
 
     if (r == 0)
         r = adjust_service_count(txn, registry->namespace_seq, false);

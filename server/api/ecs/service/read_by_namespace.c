@@ -38,7 +38,7 @@ static int arn_if_in_namespace(struct services *list, const State__Service *serv
     if (service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
         return 0;
     if (service->registry_seq != 0)
-        r = table_registry(render->txn, service->registry_seq, &registry);
+        r = table_get(render->txn, &registry_table, key_number(service->registry_seq), &registry);
     if (r >= 0 && (service->namespace_seq == list->namespace_seq ||
                    (registry && registry->namespace_seq == list->namespace_seq)))
         r = table_cluster(render->txn, service->cluster_seq, &cluster);

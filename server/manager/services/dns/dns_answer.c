@@ -510,7 +510,7 @@ static int find_targets(struct resolution *resolution)
             mem_format("%.*s", (int)(dot - resolution->name), resolution->name);
     }
     resolution->zone_record = connect_zone();
-    r = table_registry(resolution->txn, seq, &resolution->registry);
+    r = table_get(resolution->txn, &registry_table, key_number(seq), &resolution->registry);
     if (r == 0)
         r = resolution->registry->owner_seq ? find_instances(resolution) : TABLE_ABSENT;
     if (r != 0 || resolution->count == 0)

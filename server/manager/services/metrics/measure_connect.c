@@ -275,7 +275,7 @@ static int publish(struct txn *txn, const struct calls *calls, struct measured *
     scope(registry_record_free) State__Registry *registry = NULL;
     scope(service_record_free) State__Service *service = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    int r = table_registry(txn, calls->registry_seq, &registry);
+    int r = table_get(txn, &registry_table, key_number(calls->registry_seq), &registry);
 
     if (r == 0)
         r = table_service(txn, registry->owner_seq, &service);
