@@ -67,14 +67,6 @@ static uint64_t now_us(const struct automation *automation)
 
 _Static_assert(FACT_COOLDOWN_MS == 90 * 1000, "as in POLICY");
 
-static int find_policies(void *context, const State__Scaling *scaling)
-{
-    State__Scaling **out = context;
-
-    *out = (State__Scaling *)message_copy(&scaling->base);
-    return WALK_STOP;
-}
-
 /* The lookups return NULL until the tables contain what an earlier step created. */
 
 static char *lookup_connection(struct txn *txn, const State__Settings *settings)
@@ -97,12 +89,12 @@ static char *lookup_destination(struct txn *txn, const State__Settings *settings
 
 static char *lookup_actions(struct txn *txn, const State__Settings *settings)
 {
-    scope(message_free) ProtobufCMessage *record = NULL;
+    scope(scan_fini) struct scan scan = scan_all(txn, &scaling_table);
     scope(text_free) char *in = NULL, *out = NULL;
     const State__Scaling *scaling;
 
-    must_succeed(table_scalings(txn, 0, find_policies, &record));
-    scaling = (const State__Scaling *)record;
+    (void)scan_next(&scan, &scaling);
+    must_succeed(scan.error);
     if (!scaling || scaling->n_policies < 2)
         return NULL;
     in = scaling_policy_arn(settings, scaling, scaling->policies[0]);

@@ -109,7 +109,7 @@ static char *policy_arn(const char *name)
 
     settings.region = "us-east-1";
     settings.account = "1";
-    ck_assert_int_eq(table_scaling(w.txn, service, &scaling), 0);
+    ck_assert_int_eq(table_get(w.txn, &scaling_table, key_number(service), &scaling), 0);
     for (size_t i = 0; i < scaling->n_policies; i++)
         if (strcmp(scaling->policies[i]->name, name) == 0)
             arn = scaling_policy_arn(&settings, scaling, scaling->policies[i]);
@@ -281,7 +281,7 @@ static char *own_alarm(bool high)
     State__Scaling *scaling;
     char *name;
 
-    ck_assert_int_eq(table_scaling(w.txn, service, &scaling), 0);
+    ck_assert_int_eq(table_get(w.txn, &scaling_table, key_number(service), &scaling), 0);
     name = scaling_alarm_name(scaling, scaling->policies[0], high);
     state__scaling__free_unpacked(scaling, NULL);
     return name;

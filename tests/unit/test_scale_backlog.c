@@ -250,7 +250,7 @@ static void trigger_alarm(bool high, double value)
     scope(text_free) char *name = NULL, *members = NULL;
     State__Scaling *scaling;
 
-    ck_assert_int_eq(table_scaling(w.txn, service, &scaling), 0);
+    ck_assert_int_eq(table_get(w.txn, &scaling_table, key_number(service), &scaling), 0);
     name = scaling_alarm_name(scaling, scaling->policies[0], high);
     state__scaling__free_unpacked(scaling, NULL);
     members = mem_format("'AlarmName':'%s','StateValue':'ALARM','StateReason':'test',"

@@ -476,7 +476,7 @@ TEST(activities_are_kept_up_to_a_number)
 
     for (int i = 0; i < 30; i++)
         register_target(i % 2 ? 1 : 5, i % 2 ? 1 : 5);
-    ck_assert_int_eq(table_scaling(w.txn, service, &scaling), 0);
+    ck_assert_int_eq(table_get(w.txn, &scaling_table, key_number(service), &scaling), 0);
     ck_assert_uint_eq(scaling->n_activities, LIMIT_SCALING_ACTIVITIES);
     ck_assert_uint_eq(scaling->activities[LIMIT_SCALING_ACTIVITIES - 1]->desired_count, 1);
     state__scaling__free_unpacked(scaling, NULL);

@@ -10,36 +10,32 @@
 #include "server/api/ecs/api.h"
 #include "server/api/text.h"
 
-struct search {
-    struct access *access;
-    const char *resource_id, *id; /* Exactly one is used; the other is NULL. */
-};
-
-static int require_if_match(void *context, const State__Scaling *scaling)
+/* Require access to the target that has this resource id or this id, if there is one. Either may be
+ * NULL. */
+static int need_target(struct access *access, const char *resource_id, const char *id)
 {
-    const struct search *search = context;
-    scope(text_free) char *arn = NULL;
+    scope(scan_fini) struct scan scan = scan_all(access->txn, &scaling_table);
+    const State__Scaling *scaling;
 
-    if (!text_same(scaling->resource_id, search->resource_id) &&
-        !text_same(scaling->id, search->id))
-        return WALK_CONTINUE;
-    arn = scaling_target_arn(search->access->settings, scaling);
-    ACCESS_TAGS(search->access, access_need(search->access, access_text(search->access, "%s", arn)),
-                scaling);
-    return WALK_STOP;
+    while (scan_next(&scan, &scaling))
+        if (text_same(scaling->resource_id, resource_id) || text_same(scaling->id, id)) {
+            scope(text_free) char *arn = scaling_target_arn(access->settings, scaling);
+
+            ACCESS_TAGS(access, access_need(access, access_text(access, "%s", arn)), scaling);
+            break;
+        }
+    return err_up(scan.error);
 }
 
 /* List operations name no target. Neither does creating one, because its id is not known yet. */
 int access_scaling(struct access *access)
 {
     const char *arn = access_member(access, "resource_arn");
-    struct search search = {access, NULL, arn ? scaling_target_id(arn) : NULL};
-    int r = 0;
+    const char *id = scaling_target_id(arn);
+    const char *resource_id =
+        operation_reads(access->operation) ? NULL : access_member(access, "resource_id");
+    int r = id || resource_id ? need_target(access, resource_id, id) : 0;
 
-    if (!operation_reads(access->operation))
-        search.resource_id = access_member(access, "resource_id");
-    if (search.id || search.resource_id)
-        r = table_scalings(access->txn, 0, require_if_match, &search);
     if (!access->needs)
         access_need(access,
                     arn ? access_own_arn(access, arn)

@@ -3,24 +3,11 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition scaling_api;
-
-/* Request validators (validate_check.h). */
-validate_operation validate_register_scalable_target;
-validate_operation validate_deregister_scalable_target;
-validate_operation validate_put_scaling_policy;
-validate_operation validate_delete_scaling_policy;
-validate_operation validate_describe_scalable_targets;
-validate_operation validate_describe_scaling_policies;
-validate_operation validate_describe_scaling_activities;
-validate_operation validate_put_scheduled_action;
-validate_operation validate_delete_scheduled_action;
-validate_operation validate_describe_scheduled_actions;
-validate_operation validate_tag_target;
-validate_operation validate_untag_target;
-validate_operation validate_list_tags_of_target;
+extern const struct field_rule scaling_rules[];
 
 /* Renderers: fill the response from the tables (render.h). */
 int render_describe_scalable_targets(struct render *render);

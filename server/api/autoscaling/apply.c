@@ -9,8 +9,8 @@
 #include "server/api/autoscaling/api.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
-#include "server/api/autoscaling/tables_write.h"
 #include "server/api/autoscaling/targets.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
 
 static int invalid(struct apply *a, const char *text)
@@ -46,7 +46,7 @@ int target_find(struct apply *a, const char *resource_id, State__Scaling **out)
     int r = find_active(a, resource_id, &service);
 
     if (r == 0)
-        r = table_scaling(a->txn, service->seq, out);
+        r = table_get(a->txn, &scaling_table, key_number(service->seq), out);
     if (r > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_OBJECT_NOT_FOUND,
                             "No scalable target registered for service namespace: ecs, resource "
@@ -72,11 +72,9 @@ static void record_activity(struct apply *a, State__Scaling *scaling, uint32_t d
         state__scaling_activity__free_unpacked(scaling->activities[0], NULL);
         memmove(scaling->activities, scaling->activities + 1,
                 (count - 1) * sizeof *scaling->activities);
-        scaling->activities[count - 1] = activity;
-        return;
+        scaling->n_activities--;
     }
-    scaling->activities = mem_resize(scaling->activities, count + 1, sizeof *scaling->activities);
-    scaling->activities[scaling->n_activities++] = activity;
+    ADD(scaling, activities, activity);
 }
 
 /* Change the desired count like UpdateService, but without resetting the deployments' failure
@@ -110,10 +108,10 @@ static uint32_t clamp_capacity(const State__Scaling *scaling, uint32_t desired)
 int apply_scale_service(struct apply *a, const void *message)
 {
     const Command__ScaleService *body = message;
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     struct loaded *service;
     uint32_t desired;
-    int r = table_scaling(a->txn, body->service_seq, &scaling);
+    int r = table_get(a->txn, &scaling_table, key_number(body->service_seq), &scaling);
 
     if (r == 0)
         r = load_service(a, body->service_seq, &service);
@@ -128,7 +126,7 @@ int apply_scale_service(struct apply *a, const void *message)
     if (desired == body->from)
         return 0;
     scale(a, service, scaling, desired, body->goes_on, body->cause);
-    return err_up(table_put_scaling(a->txn, scaling));
+    return err_up(table_put(a->txn, &scaling_table, scaling));
 }
 
 /* ---- RegisterScalableTarget, DeregisterScalableTarget */
@@ -209,7 +207,7 @@ static int respond_registered(struct apply *a, const State__Scaling *scaling)
 
 static int register_target(struct apply *a, const Scaling__RegisterScalableTargetRequest *request)
 {
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     struct loaded *service;
     bool is_new = false;
     int r = find_active(a, request->resource_id, &service);
@@ -222,7 +220,7 @@ static int register_target(struct apply *a, const Scaling__RegisterScalableTarge
         return invalid(
             a, "A DAEMON service runs one task on each container instance and cannot be scaled.");
     if (r == 0)
-        r = table_scaling(a->txn, service->seq, &scaling);
+        r = table_get(a->txn, &scaling_table, key_number(service->seq), &scaling);
     if (r > 0) {
         scaling = target_new(a, service, request->resource_id);
         is_new = true;
@@ -244,7 +242,7 @@ static int register_target(struct apply *a, const Scaling__RegisterScalableTarge
     }
     target_enforce_bounds(a, service, scaling);
     r = respond_registered(a, scaling);
-    return r < 0 ? err_up(r) : err_up(table_put_scaling(a->txn, scaling));
+    return r < 0 ? err_up(r) : err_up(table_put(a->txn, &scaling_table, scaling));
 }
 
 /* Delete the target and the alarms that were created for its policies. */
@@ -254,87 +252,55 @@ static int delete_target(struct apply *a, const State__Scaling *scaling)
 
     for (size_t i = 0; i < scaling->n_policies && r == 0; i++)
         r = policy_drop_alarms(a, scaling, scaling->policies[i]);
-    return r < 0 ? err_up(r) : err_up(table_del_scaling(a->txn, scaling->service_seq));
+    return r < 0 ? err_up(r) : err_up(table_del(a->txn, &scaling_table, scaling));
 }
 
 static int deregister_target(struct apply *a,
                              const Scaling__DeregisterScalableTargetRequest *request)
 {
-    Scaling__DeregisterScalableTargetResponse response =
-        SCALING__DEREGISTER_SCALABLE_TARGET_RESPONSE__INIT;
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     int r = target_find(a, request->resource_id, &scaling);
 
-    if (r != 0)
-        return out_up(r);
-    apply_answer(a, &response.base);
-    return err_up(delete_target(a, scaling));
+    return out_up(r != 0 ? r : delete_target(a, scaling));
 }
 
 int service_remove_scalable_target(struct apply *a, uint64_t service_seq)
 {
-    scope(scaling_free) State__Scaling *scaling = NULL;
-    int r = table_scaling(a->txn, service_seq, &scaling);
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
+    int r = table_get(a->txn, &scaling_table, key_number(service_seq), &scaling);
 
     return r != 0 ? (r > 0 ? 0 : err_up(r)) : err_up(delete_target(a, scaling));
 }
 
 /* ---- TagResource, UntagResource */
 
-struct search {
-    const char *id;
-    uint64_t service_seq; /* 0: not found yet. */
-};
-
-static int match_target_id(void *context, const State__Scaling *scaling)
-{
-    struct search *search = context;
-
-    if (strcmp(scaling->id, search->id) != 0)
-        return 0;
-    search->service_seq = scaling->service_seq;
-    return 1;
-}
-
 static int find_tagged(struct apply *a, const char *arn, State__Scaling **out)
 {
-    struct search search = {.id = scaling_target_id(arn)};
-    int r = search.id ? table_scalings(a->txn, 0, match_target_id, &search) : 0;
+    int r = scaling_find_tagged(a->txn, arn, out, &a->result->problem);
 
-    if (r == 0)
-        r = search.service_seq ? table_scaling(a->txn, search.service_seq, out) : TABLE_ABSENT;
-    if (r > 0)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                            "There is no scalable target %.300s.", arn ? arn : "");
-    return err_up(r);
+    return r > 0 ? APPLY_REFUSED : err_up(r);
 }
 
 static int tag(struct apply *a, const Scaling__TagResourceRequest *request)
 {
-    Scaling__TagResourceResponse response = SCALING__TAG_RESOURCE_RESPONSE__INIT;
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     int r = find_tagged(a, request->resource_arn, &scaling);
 
     if (r == 0)
         r = put_tags(a, scaling, request->tags, request->n_tags);
-    if (r != 0)
-        return out_up(r);
-    apply_answer(a, &response.base);
-    return err_up(table_put_scaling(a->txn, scaling));
+    return out_up(r != 0 ? r : table_put(a->txn, &scaling_table, scaling));
 }
 
 static int untag(struct apply *a, const Scaling__UntagResourceRequest *request)
 {
-    Scaling__UntagResourceResponse response = SCALING__UNTAG_RESOURCE_RESPONSE__INIT;
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     int r = find_tagged(a, request->resource_arn, &scaling);
 
     if (r != 0)
         return out_up(r);
     for (size_t i = 0; i < request->n_tag_keys; i++)
         tags_drop(&(struct tag_list){&scaling->tags, &scaling->n_tags}, request->tag_keys[i]);
-    apply_answer(a, &response.base);
-    return err_up(table_put_scaling(a->txn, scaling));
+    return err_up(table_put(a->txn, &scaling_table, scaling));
 }
 
 int apply_change_scaling(struct apply *a, const void *message)

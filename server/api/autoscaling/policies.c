@@ -1,14 +1,15 @@
 /* PutScalingPolicy and DeleteScalingPolicy, including the alarms that track a customized metric. */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
 #include "server/api/autoscaling/names.h"
-#include "server/api/autoscaling/tables_write.h"
 #include "server/api/autoscaling/targets.h"
 #include "server/api/autoscaling/tracked_group.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/write.h"
+#include "server/api/kit/tables_write.h"
 
 enum {
     MINUTE_S = 60,
@@ -34,9 +35,7 @@ static State__ScalingPolicy *policy_new(struct apply *a, State__Scaling *scaling
     text_set(&policy->name, name);
     policy->id = service_uuid(a, scaling->service_seq, 0);
     policy->created_ms = a->now_ms;
-    scaling->policies =
-        mem_resize(scaling->policies, scaling->n_policies + 1, sizeof *scaling->policies);
-    scaling->policies[scaling->n_policies++] = policy;
+    ADD(scaling, policies, policy);
     return policy;
 }
 
@@ -166,8 +165,7 @@ static int check_resource_label(struct apply *a, const State__Scaling *scaling,
     struct tracked_group group;
     int r;
 
-    if (!metric || !metric->predefined_metric_type ||
-        strcmp(metric->predefined_metric_type, SCALING_REQUESTS) != 0)
+    if (!metric || !text_equals(metric->predefined_metric_type, SCALING_REQUESTS))
         return 0;
     r = tracked_group_find(a->txn, metric->resource_label, scaling->service_seq, &group);
     if (r > 0)
@@ -203,7 +201,7 @@ int apply_put_scaling_policy(struct apply *a, const Scaling__PutScalingPolicyReq
 {
     const Scaling__TargetTrackingScalingPolicyConfiguration *tracking =
         request->target_tracking_scaling_policy_configuration;
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     State__ScalingPolicy *policy;
     int r;
 
@@ -231,15 +229,14 @@ int apply_put_scaling_policy(struct apply *a, const Scaling__PutScalingPolicyReq
         r = put_alarms(a, scaling, policy);
     if (r == 0)
         r = respond_put(a, scaling, policy);
-    return r != 0 ? out_up(r) : err_up(table_put_scaling(a->txn, scaling));
+    return r != 0 ? out_up(r) : err_up(table_put(a->txn, &scaling_table, scaling));
 }
 
 /* ---- DeleteScalingPolicy */
 
 int apply_delete_scaling_policy(struct apply *a, const Scaling__DeleteScalingPolicyRequest *request)
 {
-    Scaling__DeleteScalingPolicyResponse response = SCALING__DELETE_SCALING_POLICY_RESPONSE__INIT;
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     const char *name = request->policy_name ? request->policy_name : "";
     State__ScalingPolicy *policy;
     size_t kept = 0;
@@ -259,6 +256,5 @@ int apply_delete_scaling_policy(struct apply *a, const Scaling__DeleteScalingPol
             scaling->policies[kept++] = scaling->policies[i];
     state__scaling_policy__free_unpacked(policy, NULL);
     scaling->n_policies = kept;
-    apply_answer(a, &response.base);
-    return r < 0 ? err_up(r) : err_up(table_put_scaling(a->txn, scaling));
+    return r < 0 ? err_up(r) : err_up(table_put(a->txn, &scaling_table, scaling));
 }

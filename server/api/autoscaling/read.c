@@ -3,85 +3,61 @@
 #include <string.h>
 
 #include "proto/base/endian.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/autoscaling/api.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
+#include "server/api/kit/paging.h"
 #include "server/api/page.h"
-#include "server/api/render.h"
 
 enum { PAGE = 50 }; /* Default and maximum page size. */
 
-/*
- * One page of a list operation. A scalable target may contribute several entries, numbered from 1.
- */
-struct page {
-    struct render *render;
-    const char *name; /* Name of the list operation. */
-    size_t max, count;
-    uint64_t service_seq, number; /* Position of the last entry listed. */
-    char **next_token;
+/* A listing in which a scalable target may have several entries. Its page token holds the service's
+ * sequence number and the count of that target's entries that have been looked at. */
+struct listing {
+    const char *name;
     /* Return the number of entries that this target has. */
-    size_t (*count_of)(const struct page *page, const State__Scaling *scaling);
+    size_t (*count_of)(const void *request, const State__Scaling *scaling);
     /* Add entry `at` (from 0) if it matches the request, and return whether it did. */
-    bool (*add)(struct page *page, const State__Scaling *scaling, size_t at);
+    bool (*add)(struct render *render, const State__Scaling *scaling, size_t at);
 };
 
-enum { POSITION_BYTES = 16 };
-
-static void set_token(struct page *page)
+static int fill_page(struct render *render, const struct listing *listing, const char *token,
+                     size_t size, char **out_token)
 {
-    uint8_t position[POSITION_BYTES];
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &scaling_table);
+    struct key position = key_numbers(0, 0);
+    const State__Scaling *scaling;
 
-    be64_put(position, page->service_seq);
-    be64_put(position + 8, page->number);
-    *page->next_token = page_token(page->name, (struct bytes){position, sizeof position});
-}
+    if (token && (page_position(listing->name, token, position.at, &position.len) != 0 ||
+                  position.len != 2 * sizeof(uint64_t)))
+        return page_refuse(render);
+    if (be64_get(position.at) > 0)
+        scan.key = key_number(be64_get(position.at) - 1);
+    while (scan_next(&scan, &scaling)) {
+        size_t count = listing->count_of(render->request, scaling);
+        size_t at = scaling->service_seq == be64_get(position.at)
+                        ? be64_get(position.at + sizeof(uint64_t))
+                        : 0;
 
-static int each_scaling(void *context, const State__Scaling *scaling)
-{
-    struct page *page = context;
-    size_t count = page->count_of(page, scaling);
-    size_t at = scaling->service_seq == page->service_seq ? page->number : 0;
-
-    for (; at < count; at++) {
-        if (page->count == page->max) {
-            set_token(page);
-            return WALK_STOP;
+        for (; at < count; at++) {
+            if (size == 0) {
+                *out_token = page_token(listing->name, key_bytes(&position));
+                return 0;
+            }
+            size -= listing->add(render, scaling, at);
+            position = key_numbers(scaling->service_seq, at + 1);
         }
-        page->count += page->add(page, scaling, at);
-        page->service_seq = scaling->service_seq;
-        page->number = at + 1;
     }
-    return WALK_CONTINUE;
-}
-
-static int fill_page(struct page *page, const char *token, bool has_max, int32_t max)
-{
-    uint8_t position[PAGE_POSITION_MAX];
-    size_t len;
-
-    page->max = has_max ? (size_t)max : (size_t)PAGE;
-    if (token) {
-        if (page_position(page->name, token, position, &len) == PAGE_BAD_TOKEN ||
-            len != POSITION_BYTES)
-            return render_refuse(page->render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                                 "Invalid token.");
-        page->service_seq = be64_get(position);
-        page->number = be64_get(position + 8);
-    }
-    return err_up(table_scalings(page->render->txn, page->service_seq ? page->service_seq - 1 : 0,
-                                 each_scaling, page));
+    return err_up(scan.error);
 }
 
 static bool matches_name_filter(const char *text, char *const *texts, size_t count)
 {
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(texts[i], text) == 0)
-            return true;
-    return count == 0;
+    return count == 0 || text_in_array(text, texts, count);
 }
 
 static bool matches_resource(const char *resource_id, const State__Scaling *scaling)
@@ -91,9 +67,9 @@ static bool matches_resource(const char *resource_id, const State__Scaling *scal
 
 /* ---- DescribeScalableTargets */
 
-static size_t count_one(const struct page *page, const State__Scaling *scaling)
+static size_t count_one(const void *request, const State__Scaling *scaling)
 {
-    (void)page, (void)scaling;
+    (void)request, (void)scaling;
     return 1;
 }
 
@@ -109,10 +85,10 @@ static Scaling__SuspendedState *suspended_state(const State__Scaling *scaling)
     return state;
 }
 
-static bool add_target(struct page *page, const State__Scaling *scaling, size_t at)
+static bool add_target(struct render *render, const State__Scaling *scaling, size_t at)
 {
-    const Scaling__DescribeScalableTargetsRequest *request = page->render->request;
-    Scaling__DescribeScalableTargetsResponse *response = page->render->response;
+    const Scaling__DescribeScalableTargetsRequest *request = render->request;
+    Scaling__DescribeScalableTargetsResponse *response = render->response;
     Scaling__ScalableTarget *target;
 
     (void)at;
@@ -128,7 +104,7 @@ static bool add_target(struct page *page, const State__Scaling *scaling, size_t 
     target->role_arn = mem_string(scaling->role_arn);
     SET_TIME(target, creation_time, scaling->created_ms);
     target->suspended_state = suspended_state(scaling);
-    target->scalable_target_arn = scaling_target_arn(page->render->settings, scaling);
+    target->scalable_target_arn = scaling_target_arn(render->settings, scaling);
     ADD(response, scalable_targets, target);
     return true;
 }
@@ -137,31 +113,25 @@ int render_describe_scalable_targets(struct render *render)
 {
     const Scaling__DescribeScalableTargetsRequest *request = render->request;
     Scaling__DescribeScalableTargetsResponse *response = render->response;
-    struct page page = {
-        .render = render,
-        .name = "DescribeScalableTargets",
-        .next_token = &response->next_token,
-        .count_of = count_one,
-        .add = add_target,
-    };
-    int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
+    static const struct listing listing = {"DescribeScalableTargets", count_one, add_target};
 
-    return render_up(r);
+    return render_up(fill_page(render, &listing, request->next_token, PAGE_SIZE_OR(request, PAGE),
+                               &response->next_token));
 }
 
 /* ---- DescribeScalingPolicies */
 
-static size_t policies_of(const struct page *page, const State__Scaling *scaling)
+static size_t policies_of(const void *message, const State__Scaling *scaling)
 {
-    const Scaling__DescribeScalingPoliciesRequest *request = page->render->request;
+    const Scaling__DescribeScalingPoliciesRequest *request = message;
 
     return matches_resource(request->resource_id, scaling) ? scaling->n_policies : 0;
 }
 
-static bool add_policy(struct page *page, const State__Scaling *scaling, size_t at)
+static bool add_policy(struct render *render, const State__Scaling *scaling, size_t at)
 {
-    const Scaling__DescribeScalingPoliciesRequest *request = page->render->request;
-    Scaling__DescribeScalingPoliciesResponse *response = page->render->response;
+    const Scaling__DescribeScalingPoliciesRequest *request = render->request;
+    Scaling__DescribeScalingPoliciesResponse *response = render->response;
     const State__ScalingPolicy *record = scaling->policies[at];
     Scaling__ScalingPolicy *policy;
 
@@ -169,7 +139,7 @@ static bool add_policy(struct page *page, const State__Scaling *scaling, size_t 
         return false;
     policy = mem_new(Scaling__ScalingPolicy);
     scaling__scaling_policy__init(policy);
-    policy->policy_arn = scaling_policy_arn(page->render->settings, scaling, record);
+    policy->policy_arn = scaling_policy_arn(render->settings, scaling, record);
     policy->policy_name = mem_string(record->name);
     policy->service_namespace = mem_string(SCALING_NAMESPACE);
     policy->resource_id = mem_string(scaling->resource_id);
@@ -227,31 +197,26 @@ int render_describe_scaling_policies(struct render *render)
 {
     const Scaling__DescribeScalingPoliciesRequest *request = render->request;
     Scaling__DescribeScalingPoliciesResponse *response = render->response;
-    struct page page = {
-        .render = render,
-        .name = "DescribeScalingPolicies",
-        .next_token = &response->next_token,
-        .count_of = policies_of,
-        .add = add_policy,
-    };
-    int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
+    static const struct listing listing = {"DescribeScalingPolicies", policies_of, add_policy};
+    int r = fill_page(render, &listing, request->next_token, PAGE_SIZE_OR(request, PAGE),
+                      &response->next_token);
 
     return r != 0 || response->n_scaling_policies == 0 ? render_up(r) : err_up(add_alarms(render));
 }
 
 /* ---- DescribeScheduledActions */
 
-static size_t scheduled_of(const struct page *page, const State__Scaling *scaling)
+static size_t scheduled_of(const void *message, const State__Scaling *scaling)
 {
-    const Scaling__DescribeScheduledActionsRequest *request = page->render->request;
+    const Scaling__DescribeScheduledActionsRequest *request = message;
 
     return matches_resource(request->resource_id, scaling) ? scaling->n_scheduled_actions : 0;
 }
 
-static bool add_scheduled(struct page *page, const State__Scaling *scaling, size_t at)
+static bool add_scheduled(struct render *render, const State__Scaling *scaling, size_t at)
 {
-    const Scaling__DescribeScheduledActionsRequest *request = page->render->request;
-    Scaling__DescribeScheduledActionsResponse *response = page->render->response;
+    const Scaling__DescribeScheduledActionsRequest *request = render->request;
+    Scaling__DescribeScheduledActionsResponse *response = render->response;
     const State__ScheduledAction *record = scaling->scheduled_actions[at];
     Scaling__ScheduledAction *action;
 
@@ -261,7 +226,7 @@ static bool add_scheduled(struct page *page, const State__Scaling *scaling, size
     action = mem_new(Scaling__ScheduledAction);
     scaling__scheduled_action__init(action);
     action->scheduled_action_name = mem_string(record->name);
-    action->scheduled_action_arn = scheduled_action_arn(page->render->settings, scaling, record);
+    action->scheduled_action_arn = scheduled_action_arn(render->settings, scaling, record);
     action->service_namespace = mem_string(SCALING_NAMESPACE);
     action->schedule = mem_string(record->schedule);
     if (*record->timezone)
@@ -282,31 +247,25 @@ int render_describe_scheduled_actions(struct render *render)
 {
     const Scaling__DescribeScheduledActionsRequest *request = render->request;
     Scaling__DescribeScheduledActionsResponse *response = render->response;
-    struct page page = {
-        .render = render,
-        .name = "DescribeScheduledActions",
-        .next_token = &response->next_token,
-        .count_of = scheduled_of,
-        .add = add_scheduled,
-    };
-    int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
+    static const struct listing listing = {"DescribeScheduledActions", scheduled_of, add_scheduled};
 
-    return render_up(r);
+    return render_up(fill_page(render, &listing, request->next_token, PAGE_SIZE_OR(request, PAGE),
+                               &response->next_token));
 }
 
 /* ---- DescribeScalingActivities */
 
-static size_t activities_of(const struct page *page, const State__Scaling *scaling)
+static size_t activities_of(const void *message, const State__Scaling *scaling)
 {
-    const Scaling__DescribeScalingActivitiesRequest *request = page->render->request;
+    const Scaling__DescribeScalingActivitiesRequest *request = message;
 
     return matches_resource(request->resource_id, scaling) ? scaling->n_activities : 0;
 }
 
 /* Newest first. */
-static bool add_activity(struct page *page, const State__Scaling *scaling, size_t at)
+static bool add_activity(struct render *render, const State__Scaling *scaling, size_t at)
 {
-    Scaling__DescribeScalingActivitiesResponse *response = page->render->response;
+    Scaling__DescribeScalingActivitiesResponse *response = render->response;
     const State__ScalingActivity *record = scaling->activities[scaling->n_activities - 1 - at];
     Scaling__ScalingActivity *activity = mem_new(Scaling__ScalingActivity);
 
@@ -331,54 +290,28 @@ int render_describe_scaling_activities(struct render *render)
 {
     const Scaling__DescribeScalingActivitiesRequest *request = render->request;
     Scaling__DescribeScalingActivitiesResponse *response = render->response;
-    struct page page = {
-        .render = render,
-        .name = "DescribeScalingActivities",
-        .next_token = &response->next_token,
-        .count_of = activities_of,
-        .add = add_activity,
-    };
-    int r = fill_page(&page, request->next_token, request->has_max_results, request->max_results);
+    static const struct listing listing = {"DescribeScalingActivities", activities_of,
+                                           add_activity};
 
-    return render_up(r);
+    return render_up(fill_page(render, &listing, request->next_token, PAGE_SIZE_OR(request, PAGE),
+                               &response->next_token));
 }
 
 /* ---- ListTagsForResource */
 
-struct search {
-    const char *id;
-    Scaling__ListTagsForResourceResponse *response;
-    bool found;
-};
-
-static int copy_tags_if_match(void *context, const State__Scaling *scaling)
-{
-    struct search *search = context;
-
-    if (strcmp(scaling->id, search->id) != 0)
-        return WALK_CONTINUE;
-    search->found = true;
-    for (size_t i = 0; i < scaling->n_tags; i++) {
-        Ecs__MapEntry *entry = mem_new(Ecs__MapEntry);
-
-        ecs__map_entry__init(entry);
-        entry->key = mem_string(scaling->tags[i]->key);
-        entry->value = mem_string(scaling->tags[i]->value ? scaling->tags[i]->value : "");
-        ADD(search->response, tags, entry);
-    }
-    return WALK_STOP;
-}
-
 int render_list_tags_of_target(struct render *render)
 {
     const Scaling__ListTagsForResourceRequest *request = render->request;
-    struct search search = {scaling_target_id(request->resource_arn), render->response, false};
-    int r = search.id ? table_scalings(render->txn, 0, copy_tags_if_match, &search) : 0;
+    Scaling__ListTagsForResourceResponse *response = render->response;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
+    int r = scaling_find_tagged(render->txn, request->resource_arn, &scaling, &render->problem);
 
-    if (r < 0)
-        return err_up(r);
-    return search.found ? 0
-                        : render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                        "There is no scalable target %.300s.",
-                                        request->resource_arn ? request->resource_arn : "");
+    if (r != 0)
+        return r > 0 ? RENDER_PROBLEM : err_up(r);
+    for (size_t i = 0; i < scaling->n_tags; i++) {
+        const Secrets__Tag *tag = scaling->tags[i];
+
+        ADD(response, tags, render_entry(tag->key, mem_string(tag->value ? tag->value : "")));
+    }
+    return 0;
 }

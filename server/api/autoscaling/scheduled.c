@@ -4,8 +4,8 @@
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
 #include "server/api/autoscaling/names.h"
-#include "server/api/autoscaling/tables_write.h"
 #include "server/api/autoscaling/targets.h"
+#include "server/api/kit/tables_write.h"
 
 static State__ScheduledAction *action_named(const State__Scaling *scaling, const char *name)
 {
@@ -24,10 +24,7 @@ static State__ScheduledAction *action_new(struct apply *a, State__Scaling *scali
     text_set(&action->name, name);
     action->id = service_uuid(a, scaling->service_seq, 0);
     action->created_ms = a->now_ms;
-    scaling->scheduled_actions =
-        mem_resize(scaling->scheduled_actions, scaling->n_scheduled_actions + 1,
-                   sizeof *scaling->scheduled_actions);
-    scaling->scheduled_actions[scaling->n_scheduled_actions++] = action;
+    ADD(scaling, scheduled_actions, action);
     return action;
 }
 
@@ -53,9 +50,8 @@ static void update_action(struct apply *a, State__ScheduledAction *action,
 
 int apply_put_scheduled_action(struct apply *a, const Scaling__PutScheduledActionRequest *request)
 {
-    Scaling__PutScheduledActionResponse response = SCALING__PUT_SCHEDULED_ACTION_RESPONSE__INIT;
     const char *name = request->scheduled_action_name ? request->scheduled_action_name : "";
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     State__ScheduledAction *action;
     int r = target_find(a, request->resource_id, &scaling);
 
@@ -71,17 +67,14 @@ int apply_put_scheduled_action(struct apply *a, const Scaling__PutScheduledActio
                             "A scalable target can have at most %u scheduled actions.",
                             LIMIT_SCHEDULED_ACTIONS);
     update_action(a, action ? action : action_new(a, scaling, name), request);
-    apply_answer(a, &response.base);
-    return err_up(table_put_scaling(a->txn, scaling));
+    return err_up(table_put(a->txn, &scaling_table, scaling));
 }
 
 int apply_delete_scheduled_action(struct apply *a,
                                   const Scaling__DeleteScheduledActionRequest *request)
 {
-    Scaling__DeleteScheduledActionResponse response =
-        SCALING__DELETE_SCHEDULED_ACTION_RESPONSE__INIT;
     const char *name = request->scheduled_action_name ? request->scheduled_action_name : "";
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     size_t kept = 0;
     int r = target_find(a, request->resource_id, &scaling);
 
@@ -100,8 +93,7 @@ int apply_delete_scheduled_action(struct apply *a,
             scaling->scheduled_actions[kept++] = scaling->scheduled_actions[i];
     }
     scaling->n_scheduled_actions = kept;
-    apply_answer(a, &response.base);
-    return err_up(table_put_scaling(a->txn, scaling));
+    return err_up(table_put(a->txn, &scaling_table, scaling));
 }
 
 /* ---- running an action */
@@ -131,10 +123,10 @@ static State__ScheduledAction *action_by_id(const State__Scaling *scaling, const
 
 int apply_run_scheduled_action(struct apply *a, const Command__RunScheduledAction *run)
 {
-    scope(scaling_free) State__Scaling *scaling = NULL;
+    scope(scaling_record_free) State__Scaling *scaling = NULL;
     State__ScheduledAction *action;
     struct loaded *service;
-    int r = table_scaling(a->txn, run->service_seq, &scaling);
+    int r = table_get(a->txn, &scaling_table, key_number(run->service_seq), &scaling);
 
     if (r == 0)
         r = load_service(a, run->service_seq, &service);
@@ -149,5 +141,5 @@ int apply_run_scheduled_action(struct apply *a, const Command__RunScheduledActio
         set_bounds(scaling, action->bounds);
         target_enforce_bounds(a, service, scaling);
     }
-    return err_up(table_put_scaling(a->txn, scaling));
+    return err_up(table_put(a->txn, &scaling_table, scaling));
 }

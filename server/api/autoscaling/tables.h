@@ -1,13 +1,17 @@
 /*
- * Typed reads of scalable targets and their policies, one record per scaled service. See
- * state/tables.h for the conventions.
+ * Scalable targets with their policies: one record for each scaled service, keyed by the service's
+ * sequence number.
  */
 #pragma once
 
-#include "server/api/state/tables.h"
+#include "server/api/kit/table.h"
+#include "server/api/render.h"
 
-/* Get the scalable target of a service. */
-int table_scaling(struct txn *txn, uint64_t service_seq, State__Scaling **out);
-/* Iterate in order of service sequence number. */
-int table_scalings(struct txn *txn, uint64_t after_service_seq,
-                   int (*each)(void *context, const State__Scaling *scaling), void *context);
+RECORD(Scaling, scaling);
+
+extern const struct record_table scaling_table;
+
+/* Get the target with this ARN, which may be NULL. The caller frees it. If there is none, set
+ * *out_problem and return TABLE_ABSENT. */
+int scaling_find_tagged(struct txn *txn, const char *arn, State__Scaling **out,
+                        Command__Problem **out_problem);

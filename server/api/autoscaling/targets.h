@@ -3,15 +3,8 @@
  */
 #pragma once
 
-#include "proto/base/scope.h"
+#include "server/api/autoscaling/tables.h"
 #include "server/api/state/apply_internal.h"
-
-static inline void scaling_free(State__Scaling *scaling)
-{
-    state__scaling__free_unpacked(scaling, NULL);
-}
-
-SCOPED(State__Scaling *, scaling_free);
 
 /* Find the target that a request's ResourceId names. Return APPLY_REFUSED if there is none. The
  * caller frees *out. */

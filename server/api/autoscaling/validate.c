@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/cron/schedule.h"
 #include "proto/cron/time_zone_file.h"
@@ -16,7 +17,6 @@
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/query.h"
 #include "server/api/elbv2/names.h"
-#include "server/api/validate_check.h"
 
 enum { PAGE_MAX = 50 };
 
@@ -24,18 +24,6 @@ enum { PAGE_MAX = 50 };
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
 
 /* ---- members shared by several requests */
-
-static void check_namespace(struct check *check, const char *name)
-{
-    if (!name || strcmp(name, SCALING_NAMESPACE) != 0)
-        check_valid(check, "ServiceNamespace must be ecs: only ECS services can be scaled.");
-}
-
-static void check_dimension(struct check *check, const char *dimension)
-{
-    if (!dimension || strcmp(dimension, SCALING_DIMENSION) != 0)
-        check_valid(check, "ScalableDimension must be " SCALING_DIMENSION ".");
-}
 
 static void check_resource(struct check *check, const char *resource_id)
 {
@@ -46,18 +34,10 @@ static void check_resource(struct check *check, const char *resource_id)
                     resource_id ? resource_id : "");
 }
 
-static void check_target(struct check *check, const char *name, const char *resource_id,
-                         const char *dimension)
+static void check_resource_filter(struct check *check, const char *resource_id)
 {
-    check_namespace(check, name);
-    check_dimension(check, dimension);
-    check_resource(check, resource_id);
-}
-
-static void check_policy_name(struct check *check, const char *name)
-{
-    if (!name || !*name || strlen(name) > LIMIT_NAME_CHARS)
-        check_valid(check, "PolicyName must have 1 to %u bytes.", LIMIT_NAME_CHARS);
+    if (resource_id)
+        check_resource(check, resource_id);
 }
 
 /* ---- write operations */
@@ -83,36 +63,21 @@ static void check_capacity(struct check *check, const char *member, bool has, in
         check_valid(check, "%s must be from 0 to %u.", member, LIMIT_DESIRED_COUNT);
 }
 
-void validate_register_scalable_target(struct check *check, const void *message)
+static void check_registration(struct check *check, const void *message)
 {
     const Scaling__RegisterScalableTargetRequest *request = message;
 
-    check_target(check, request->service_namespace, request->resource_id,
-                 request->scalable_dimension);
     check_capacity(check, "MinCapacity", request->has_min_capacity, request->min_capacity);
     check_capacity(check, "MaxCapacity", request->has_max_capacity, request->max_capacity);
     check_length(check, "RoleARN", request->role_arn, LIMIT_REASON_CHARS);
     check_tag_map(check, request->n_tags, request->tags);
 }
 
-void validate_deregister_scalable_target(struct check *check, const void *message)
-{
-    const Scaling__DeregisterScalableTargetRequest *request = message;
-
-    check_target(check, request->service_namespace, request->resource_id,
-                 request->scalable_dimension);
-}
-
-static bool is_metric(const char *type, const char *name)
-{
-    return type && strcmp(type, name) == 0;
-}
-
 static void check_label(struct check *check, const Scaling__PredefinedMetricSpecification *metric)
 {
     struct balancing_label label;
 
-    if (!is_metric(metric->predefined_metric_type, SCALING_REQUESTS)) {
+    if (!text_equals(metric->predefined_metric_type, SCALING_REQUESTS)) {
         if (message_has_non_default(&metric->base, "resource_label"))
             check_valid(check, "ResourceLabel is only valid with " SCALING_REQUESTS ".");
     } else if (!balancing_label_parse(metric->resource_label, &label)) {
@@ -126,12 +91,9 @@ static void check_label(struct check *check, const Scaling__PredefinedMetricSpec
 /* Check a specification that names a single CloudWatch metric. */
 static void check_single(struct check *check, const Scaling__CustomizedMetricSpecification *metric)
 {
-    static const char *const statistics[] = {"Average", "Minimum", "Maximum", "SampleCount", "Sum"};
-    bool is_known = false;
-
-    for (size_t i = 0; metric->statistic && i < sizeof statistics / sizeof *statistics; i++)
-        is_known |= strcmp(metric->statistic, statistics[i]) == 0;
-    if (!metric->metric_name || !metric->namespace_ || !is_known)
+    if (!metric->metric_name || !metric->namespace_ || !metric->statistic ||
+        !text_in_list(metric->statistic,
+                      CHOICES("Average", "Minimum", "Maximum", "SampleCount", "Sum")))
         check_valid(check, "CustomizedMetricSpecification must have a MetricName, a Namespace, and "
                            "a Statistic: Average, Minimum, Maximum, SampleCount or Sum.");
     check_metric_namespace(check, metric->namespace_);
@@ -192,8 +154,8 @@ static void check_metric(struct check *check,
         check_customized(check, configuration->customized_metric_specification);
         return;
     }
-    if (!is_metric(type, SCALING_CPU) && !is_metric(type, SCALING_MEMORY) &&
-        !is_metric(type, SCALING_REQUESTS))
+    if (!text_equals(type, SCALING_CPU) && !text_equals(type, SCALING_MEMORY) &&
+        !text_equals(type, SCALING_REQUESTS))
         check_valid(check,
                     "PredefinedMetricType must be " SCALING_CPU ", " SCALING_MEMORY
                     " or " SCALING_REQUESTS "; '" QUOTED "' is not supported.",
@@ -209,7 +171,7 @@ check_target_value(struct check *check,
 {
     const Scaling__PredefinedMetricSpecification *metric =
         configuration->predefined_metric_specification;
-    bool is_request_count = metric && is_metric(metric->predefined_metric_type, SCALING_REQUESTS);
+    bool is_request_count = metric && text_equals(metric->predefined_metric_type, SCALING_REQUESTS);
     double max = is_request_count ? LIMIT_SCALING_REQUESTS : LIMIT_SCALING_PERCENT;
 
     if (configuration->customized_metric_specification) {
@@ -288,8 +250,7 @@ static void check_steps(struct check *check,
         check_valid(
             check,
             "AdjustmentType must be ChangeInCapacity, PercentChangeInCapacity or ExactCapacity.");
-    if (aggregation && strcmp(aggregation, "Average") != 0 && strcmp(aggregation, "Minimum") != 0 &&
-        strcmp(aggregation, "Maximum") != 0)
+    if (aggregation && !text_in_list(aggregation, CHOICES("Average", "Minimum", "Maximum")))
         check_valid(check, "MetricAggregationType must be Average, Minimum or Maximum.");
     if (configuration->has_min_adjustment_magnitude &&
         (configuration->min_adjustment_magnitude < 0 || rules.kind != STEP_PERCENT))
@@ -310,15 +271,12 @@ static void check_steps(struct check *check,
         check_intervals(check, rules.steps, rules.count);
 }
 
-void validate_put_scaling_policy(struct check *check, const void *message)
+static void check_policy(struct check *check, const void *message)
 {
     const Scaling__PutScalingPolicyRequest *request = message;
     const char *type = request->policy_type ? request->policy_type : "";
     bool has_steps = strcmp(type, SCALING_STEPS) == 0;
 
-    check_policy_name(check, request->policy_name);
-    check_target(check, request->service_namespace, request->resource_id,
-                 request->scalable_dimension);
     if (!has_steps && strcmp(type, SCALING_TRACKING) != 0)
         check_valid(check,
                     "PolicyType must be " SCALING_TRACKING " or " SCALING_STEPS "; '" QUOTED
@@ -332,15 +290,6 @@ void validate_put_scaling_policy(struct check *check, const void *message)
         check_steps(check, request->step_scaling_policy_configuration);
     else
         check_tracking(check, request->target_tracking_scaling_policy_configuration);
-}
-
-void validate_delete_scaling_policy(struct check *check, const void *message)
-{
-    const Scaling__DeleteScalingPolicyRequest *request = message;
-
-    check_policy_name(check, request->policy_name);
-    check_target(check, request->service_namespace, request->resource_id,
-                 request->scalable_dimension);
 }
 
 /* As in AWS: no control characters, no leading or trailing space, and none of :/| */
@@ -390,13 +339,10 @@ static void check_bounds(struct check *check, const Scaling__ScalableTargetActio
         check_valid(check, "Maximum capacity cannot be less than minimum capacity.");
 }
 
-void validate_put_scheduled_action(struct check *check, const void *message)
+static void check_scheduled_action(struct check *check, const void *message)
 {
     const Scaling__PutScheduledActionRequest *request = message;
 
-    check_action_name(check, request->scheduled_action_name);
-    check_target(check, request->service_namespace, request->resource_id,
-                 request->scalable_dimension);
     check_schedule(check, request->schedule, request->timezone);
     if (request->scalable_target_action)
         check_bounds(check, request->scalable_target_action);
@@ -408,79 +354,42 @@ void validate_put_scheduled_action(struct check *check, const void *message)
         check_valid(check, "StartTime must be before EndTime.");
 }
 
-void validate_delete_scheduled_action(struct check *check, const void *message)
-{
-    const Scaling__DeleteScheduledActionRequest *request = message;
-
-    check_action_name(check, request->scheduled_action_name);
-    check_target(check, request->service_namespace, request->resource_id,
-                 request->scalable_dimension);
-}
-
-void validate_tag_target(struct check *check, const void *message)
+static void check_new_tags(struct check *check, const void *message)
 {
     const Scaling__TagResourceRequest *request = message;
 
     check_tag_map(check, request->n_tags, request->tags);
 }
 
-void validate_untag_target(struct check *check, const void *message)
-{
-    check_count(check, "TagKeys", ((const Scaling__UntagResourceRequest *)message)->n_tag_keys,
-                LIMIT_TAGS);
-}
+/* ---- all requests. An unknown ARN is refused later, as not found. */
 
-/* ---- read operations */
+#define LISTINGS                                                                                   \
+    "DescribeScalableTargets DescribeScalingPolicies DescribeScalingActivities "                   \
+    "DescribeScheduledActions"
+#define DIMENSION                                                                                  \
+    .choices = CHOICES(SCALING_DIMENSION),                                                         \
+    .error = "ScalableDimension must be " SCALING_DIMENSION "."
 
-/* Only the namespace is required. */
-static void check_listing(struct check *check, const char *name, const char *resource_id,
-                          const char *dimension, bool has_max_results, int32_t max_results)
-{
-    check_namespace(check, name);
-    if (resource_id)
-        check_resource(check, resource_id);
-    if (dimension)
-        check_dimension(check, dimension);
-    if (has_max_results && (max_results < 1 || max_results > PAGE_MAX))
-        check_valid(check, "MaxResults must be from 1 to %d.", PAGE_MAX);
-}
+const struct field_rule scaling_rules[] = {
+    {"policy_name", .required = true, .max = LIMIT_NAME_CHARS,
+     .error = "PolicyName must have 1 to {max} bytes."},
+    {"scheduled_action_name", .text = check_action_name},
+    {"service_namespace", .required = true, .choices = CHOICES(SCALING_NAMESPACE),
+     .error = "ServiceNamespace must be ecs: only ECS services can be scaled."},
 
-void validate_describe_scalable_targets(struct check *check, const void *message)
-{
-    const Scaling__DescribeScalableTargetsRequest *request = message;
+    {"scalable_dimension", .except = LISTINGS, .required = true, DIMENSION},
+    {"resource_id", .except = LISTINGS, .text = check_resource},
+    {.only = "RegisterScalableTarget", .check = check_registration},
+    {.only = "PutScalingPolicy", .check = check_policy},
+    {.only = "PutScheduledAction", .check = check_scheduled_action},
+    {.only = "TagResource", .check = check_new_tags},
+    {"tag_keys", .max = LIMIT_TAGS},
 
-    check_listing(check, request->service_namespace, NULL, request->scalable_dimension,
-                  request->has_max_results, request->max_results);
-    check_count(check, "ResourceIds", request->n_resource_ids, PAGE_MAX);
-}
-
-void validate_describe_scaling_policies(struct check *check, const void *message)
-{
-    const Scaling__DescribeScalingPoliciesRequest *request = message;
-
-    check_listing(check, request->service_namespace, request->resource_id,
-                  request->scalable_dimension, request->has_max_results, request->max_results);
-    check_count(check, "PolicyNames", request->n_policy_names, PAGE_MAX);
-}
-
-void validate_describe_scaling_activities(struct check *check, const void *message)
-{
-    const Scaling__DescribeScalingActivitiesRequest *request = message;
-
-    check_listing(check, request->service_namespace, request->resource_id,
-                  request->scalable_dimension, request->has_max_results, request->max_results);
-}
-
-void validate_describe_scheduled_actions(struct check *check, const void *message)
-{
-    const Scaling__DescribeScheduledActionsRequest *request = message;
-
-    check_listing(check, request->service_namespace, request->resource_id,
-                  request->scalable_dimension, request->has_max_results, request->max_results);
-    check_count(check, "ScheduledActionNames", request->n_scheduled_action_names, PAGE_MAX);
-}
-
-void validate_list_tags_of_target(struct check *check, const void *message)
-{
-    (void)check, (void)message; /* An unknown ARN is refused later, as not found. */
-}
+    {"resource_id", .only = LISTINGS, .text = check_resource_filter},
+    {"scalable_dimension", .only = LISTINGS, DIMENSION},
+    {"max_results", .min = 1, .max = PAGE_MAX, .error = "MaxResults must be from 1 to {max}."},
+    {"resource_ids", .max = PAGE_MAX},
+    {"policy_names", .max = PAGE_MAX},
+    {"scheduled_action_names", .max = PAGE_MAX},
+    {0},
+};

@@ -8,9 +8,8 @@
  */
 #pragma once
 
+#include "server/api/autoscaling/tables.h"
 #include "server/api/elbv2/tables.h"
-
-RECORD(Scaling, scaling);
 
 #define EXPRESS_CONTAINER "Main" /* The container that receives the requests. */
 

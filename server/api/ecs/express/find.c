@@ -90,7 +90,7 @@ static int read_service(struct txn *txn, const char *service, struct express *ou
         r = table_task_definition(txn, out->deployment->family, out->deployment->revision,
                                   &out->definition);
     if (r >= 0)
-        r = table_scaling(txn, out->service->seq, &out->scaling);
+        r = table_get(txn, &scaling_table, key_number(out->service->seq), &out->scaling);
     return r < 0 ? err_up(r) : 0;
 }
 

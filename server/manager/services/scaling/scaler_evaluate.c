@@ -163,19 +163,18 @@ static int read_backlogs(struct txn *txn, const struct scaling_resource *parts, 
     return err_up(r);
 }
 
-static int add_scaled(void *context, const State__Scaling *scaling)
+static int add_scaled(struct service_scan *service_scan, const State__Scaling *scaling)
 {
-    struct service_scan *service_scan = context;
     struct scaling_resource parts;
     State__Service *service;
     struct scaled *item;
     int r;
 
     if (scaling->n_policies == 0 || !scaling_resource_parse(scaling->resource_id, &parts))
-        return WALK_CONTINUE;
+        return 0;
     r = table_service(service_scan->txn, scaling->service_seq, &service);
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
+        return r < 0 ? err_up(r) : 0;
     if (service_scan->count == service_scan->capacity) {
         service_scan->capacity = service_scan->capacity ? 2 * service_scan->capacity : 16;
         service_scan->items =
@@ -194,7 +193,7 @@ static int add_scaled(void *context, const State__Scaling *scaling)
     if (r == 0)
         r = read_backlogs(service_scan->txn, &parts, item);
     state__service__free_unpacked(service, NULL);
-    return r < 0 ? err_up(r) : WALK_CONTINUE;
+    return r < 0 ? err_up(r) : 0;
 }
 
 static bool any_follows_alarms(const struct service_scan *service_scan)
@@ -208,10 +207,13 @@ static bool any_follows_alarms(const struct service_scan *service_scan)
 
 static int read_tables(struct service_scan *service_scan)
 {
-    int r = table_scalings(service_scan->txn, 0, add_scaled, service_scan);
+    scope(scan_fini) struct scan scan = scan_all(service_scan->txn, &scaling_table);
+    const State__Scaling *scaling;
 
-    return r < 0 || !any_follows_alarms(service_scan)
-               ? err_up(r)
+    while (scan_next(&scan, &scaling))
+        scan.error = add_scaled(service_scan, scaling);
+    return scan.error < 0 || !any_follows_alarms(service_scan)
+               ? err_up(scan.error)
                : err_up(alarm_calls_read(service_scan->txn, &service_scan->calls));
 }
 

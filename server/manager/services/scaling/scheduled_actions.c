@@ -104,10 +104,8 @@ static int64_t due_s(const State__ScheduledAction *action, uint64_t now_ms, uint
     return last_s;
 }
 
-static int add_due(void *context, const State__Scaling *scaling)
+static void add_due(struct action_scan *action_scan, const State__Scaling *scaling)
 {
-    struct action_scan *action_scan = context;
-
     for (size_t i = 0; i < scaling->n_scheduled_actions; i++) {
         const State__ScheduledAction *action = scaling->scheduled_actions[i];
         struct known *known = remember(action_scan, action);
@@ -129,7 +127,6 @@ static int add_due(void *context, const State__Scaling *scaling)
                                       sizeof(Command__RunScheduledAction *));
         action_scan->due[action_scan->count++] = run;
     }
-    return WALK_CONTINUE;
 }
 
 static int by_time(const void *a, const void *b)
@@ -146,14 +143,16 @@ int scheduled_actions_find_due(struct scheduled_actions *actions, struct env *en
     struct action_scan action_scan = {.previous = &actions->known, .now_ms = wall_ms};
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(env, &txn);
+    scope(scan_fini) struct scan scan = scan_all(txn, &scaling_table);
+    const State__Scaling *scaling;
 
-    if (r == 0)
-        r = table_scalings(txn, 0, add_due, &action_scan);
+    while (r == 0 && scan_next(&scan, &scaling))
+        add_due(&action_scan, scaling);
     known_fini(&actions->known); /* The remaining entries are for deleted actions. */
     actions->known = action_scan.known;
     if (action_scan.count > 0)
         qsort(action_scan.due, action_scan.count, sizeof(Command__RunScheduledAction *), by_time);
     *out = action_scan.due;
     *out_count = action_scan.count;
-    return r < 0 ? err_up(r) : 0;
+    return err_up(r < 0 ? r : scan.error);
 }
