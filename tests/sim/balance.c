@@ -163,23 +163,21 @@ static int each_target(void *context, const struct target *target)
     return WALK_CONTINUE;
 }
 
-static int each_group(void *context, const State__TargetGroup *group)
-{
-    struct report_context *report_context = context;
-
-    report_context->group_seq = group->seq;
-    return targets_read(report_context->txn, group, each_target, report_context);
-}
-
 static void receive_reports(struct balance *balance, struct txn *txn)
 {
     for (uint64_t node = 1; node <= NODES; node++) {
         Balancer__BalanceRequest *request = mem_new(Balancer__BalanceRequest);
         struct report_context report_context = {.balance = balance, .txn = txn, .request = request};
+        struct scan scan = scan_all(txn, &target_group_table);
+        const State__TargetGroup *group;
 
         balancer__balance_request__init(request);
         request->version = VERSION;
-        must_succeed(table_target_groups(txn, 0, each_group, &report_context));
+        while (scan_next(&scan, &group)) {
+            report_context.group_seq = group->seq;
+            must_succeed(targets_read(txn, group, each_target, &report_context));
+        }
+        must_succeed(scan.error);
         verdicts_expect(balance->verdicts, node, VERSION, now_us(balance) / SIM_MS);
         verdicts_record(balance->verdicts, node, request, now_us(balance) / SIM_MS);
         balancer__balance_request__free_unpacked(request, NULL);

@@ -52,7 +52,7 @@ static inline void forward_to(const State__TargetGroup *group)
     listener.load_balancer_seq = balancer.seq;
     listener.id = group->id;
     listener.spec = &listener_spec;
-    ck_assert_int_eq(table_put_listener(w.txn, &listener), 0);
+    ck_assert_int_eq(table_put(w.txn, &listener_table, &listener), 0);
     free(tuple.target_group_arn);
 }
 
@@ -87,7 +87,7 @@ static inline State__TargetGroup *group_of(uint64_t seq)
 {
     State__TargetGroup *group;
 
-    ck_assert_int_eq(table_target_group(w.txn, seq, &group), 0);
+    ck_assert_int_eq(table_get(w.txn, &target_group_table, key_number(seq), &group), 0);
     return group;
 }
 

@@ -303,7 +303,7 @@ static void attach_to_listener(const char *arn)
     listener.spec = &spec;
     ck_assert_int_eq(env_write(world.env, &txn), 0);
     ck_assert_int_eq(table_put_load_balancer(txn, &balancer), 0);
-    ck_assert_int_eq(table_put_listener(txn, &listener), 0);
+    ck_assert_int_eq(table_put(txn, &listener_table, &listener), 0);
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
 }
 

@@ -151,7 +151,7 @@ static void forward_all(const char *rule, const char *from, const char *to)
         ck_assert(config->target_groups[i]->weight ||
                   strcmp(config->target_groups[i]->target_group_arn, from) == 0);
     }
-    ck_assert_int_eq(table_put_listener(w.txn, forward.listener), 0);
+    ck_assert_int_eq(table_put(w.txn, &listener_table, forward.listener), 0);
 }
 
 TEST(each_deployment_swaps_the_groups)
@@ -375,10 +375,10 @@ TEST(a_rule_that_is_gone_stops_it)
     deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     update(NULL);
     ck_assert_int_eq(forward_find(w.txn, PRODUCTION, &forward), 0);
-    ck_assert_int_eq(table_del_listener(w.txn, forward.listener), 0);
+    ck_assert_int_eq(table_del(w.txn, &listener_table, forward.listener), 0);
     GO(SCALE_UP, 0);
     ck_assert_stage(STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP, true);
-    ck_assert_int_eq(table_put_listener(w.txn, forward.listener), 0);
+    ck_assert_int_eq(table_put(w.txn, &listener_table, forward.listener), 0);
     GO(SCALE_UP, 0);
     ck_assert_stage(STATE__SHIFT_STAGE__SHIFT_SCALE_UP, false);
 }

@@ -55,7 +55,7 @@ static void put_listener(uint64_t balancer_seq, uint64_t seq, int32_t port, cons
     record.load_balancer_seq = balancer_seq;
     record.id = T("f2f7dc8efc522ab2");
     record.spec = &spec;
-    ck_assert_int_eq(table_put_listener(w.txn, &record), 0);
+    ck_assert_int_eq(table_put(w.txn, &listener_table, &record), 0);
 }
 
 #define GROUP "arn:aws:elasticloadbalancing:us-east-1:000000000000:targetgroup/web/73e2d6bc24d8a067"

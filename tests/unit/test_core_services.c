@@ -72,12 +72,6 @@ static State__ServiceDeployment *newest_record(void)
     return (State__ServiceDeployment *)newest;
 }
 
-static int save_listener(void *context, const State__Listener *listener)
-{
-    *(ProtobufCMessage **)context = message_copy(&listener->base);
-    return 1;
-}
-
 /* Expand "$" plus `letter` in a request: the newest Deployment or task Set, the blue or the green
  * target Group (G, g), the load Balancer or its Listener. The caller frees the result. */
 static char *expand_placeholder(char letter)
@@ -88,7 +82,8 @@ static char *expand_placeholder(char letter)
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    scope(message_free) ProtobufCMessage *listener = NULL;
+    scope(scan_fini) struct scan scan = {0};
+    const State__Listener *listener;
 
     ck_assert_int_eq(table_settings(txn, &settings), 0);
     if (deployment)
@@ -96,9 +91,11 @@ static char *expand_placeholder(char letter)
                              : arn_service_deployment(settings, "default", "web", deployment->id);
     ck_assert_int_eq(table_target_group_by_name(txn, letter == 'g' ? "green" : "blue", &group), 0);
     ck_assert_int_eq(table_load_balancer_by_name(txn, "web", &balancer), 0);
-    ck_assert_int_eq(table_listeners(txn, balancer->seq, save_listener, &listener), 0);
+    scan = scan_listeners(txn, balancer->seq);
+    (void)scan_next(&scan, &listener);
+    ck_assert_int_eq(scan.error, 0);
     if (letter == 'L')
-        return listener_arn(settings, balancer, (State__Listener *)listener);
+        return listener_arn(settings, balancer, listener);
     return letter == 'B' ? balancer_arn(settings, balancer) : target_group_arn(settings, group);
 }
 

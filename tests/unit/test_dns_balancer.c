@@ -141,13 +141,13 @@ TEST(nodes_that_serve_no_udp_leave_the_name_to_those_that_do)
     listener.seq = listener.load_balancer_seq = 1;
     listener.id = T(ID);
     listener.spec = &spec;
-    ck_assert_int_eq(table_put_listener(w.txn, &listener), 0);
+    ck_assert_int_eq(table_put(w.txn, &listener_table, &listener), 0);
     expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.2 10.0.2.2 ");
     serves_udp = true;
     put_worker(5, "a", "10.0.1.5", true);
     expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.5 ");
     spec.protocol = T("TCP");
-    ck_assert_int_eq(table_put_listener(w.txn, &listener), 0);
+    ck_assert_int_eq(table_put(w.txn, &listener_table, &listener), 0);
     expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.2 10.0.2.2 10.0.1.5 ");
 }
 

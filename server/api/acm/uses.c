@@ -5,56 +5,45 @@
 #include "proto/base/mem.h"
 #include "server/api/acm/names.h"
 
-struct walk {
-    struct txn *txn;
-    const State__Settings *settings;
-    struct certificate_uses *uses;
-    size_t first; /* Index of the current load balancer's first entry in `uses`. */
-    const char *balancer_arn;
-};
-
-static bool is_recorded(const struct walk *walk, const char *id)
+/* `first` is the index of the current load balancer's first entry. */
+static bool is_recorded(const struct certificate_uses *uses, size_t first, const char *id)
 {
-    for (size_t i = walk->first; i < walk->uses->count; i++)
-        if (strcmp(walk->uses->at[i].id, id) == 0)
+    for (size_t i = first; i < uses->count; i++)
+        if (strcmp(uses->at[i].id, id) == 0)
             return true;
     return false;
 }
 
-static int each_listener(void *context, const State__Listener *listener)
+static int add_balancer(struct txn *txn, const State__Settings *settings,
+                        const State__LoadBalancer *balancer, struct certificate_uses *uses)
 {
-    struct walk *walk = context;
-    struct certificate_uses *uses = walk->uses;
+    scope(scan_fini) struct scan scan = scan_listeners(txn, balancer->seq);
+    const State__Listener *listener;
+    size_t first = uses->count;
 
-    for (size_t i = 0; listener->spec && i < listener->spec->n_certificates; i++) {
-        const char *id = certificate_id(listener->spec->certificates[i]->certificate_arn);
+    while (scan_next(&scan, &listener))
+        for (size_t i = 0; listener->spec && i < listener->spec->n_certificates; i++) {
+            const char *id = certificate_id(listener->spec->certificates[i]->certificate_arn);
 
-        if (!id || is_recorded(walk, id))
-            continue;
-        uses->at = mem_resize(uses->at, uses->count + 1, sizeof *uses->at);
-        uses->at[uses->count++] =
-            (struct certificate_use){mem_string(id), mem_string(walk->balancer_arn)};
-    }
-    return WALK_CONTINUE;
-}
-
-static int each_balancer(void *context, const State__LoadBalancer *balancer)
-{
-    struct walk *walk = context;
-    scope(text_free) char *arn = balancer_arn(walk->settings, balancer);
-
-    walk->first = walk->uses->count;
-    walk->balancer_arn = arn;
-    return err_up(table_listeners(walk->txn, balancer->seq, each_listener, walk));
+            if (!id || is_recorded(uses, first, id))
+                continue;
+            uses->at = mem_resize(uses->at, uses->count + 1, sizeof *uses->at);
+            uses->at[uses->count++] =
+                (struct certificate_use){mem_string(id), balancer_arn(settings, balancer)};
+        }
+    return err_up(scan.error);
 }
 
 int certificate_uses_read(struct txn *txn, const State__Settings *settings,
                           struct certificate_uses *out)
 {
-    struct walk walk = {.txn = txn, .settings = settings, .uses = out};
+    scope(scan_fini) struct scan scan = scan_all(txn, &load_balancer_table);
+    const State__LoadBalancer *balancer;
 
     *out = (struct certificate_uses){0};
-    return err_up(table_load_balancers(txn, 0, each_balancer, &walk));
+    while (scan_next(&scan, &balancer))
+        scan.error = add_balancer(txn, settings, balancer, out);
+    return err_up(scan.error);
 }
 
 void certificate_uses_fini(struct certificate_uses *uses)

@@ -3,47 +3,33 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition balancing_api;
+extern const struct field_rule balancing_rules[];
 
-/* Request validators (validate_check.h). */
+/* The checks that span fields, for balancing_rules. */
 validate_operation validate_create_load_balancer;
-validate_operation validate_load_balancer_arn;
 validate_operation validate_describe_load_balancers;
-validate_operation validate_modify_load_balancer_attributes;
 validate_operation validate_set_subnets;
 validate_operation validate_set_security_groups;
 validate_operation validate_set_ip_address_type;
-validate_operation validate_add_tags;
-validate_operation validate_remove_tags;
-validate_operation validate_describe_tags;
-validate_operation validate_describe_ssl_policies;
-validate_operation validate_describe_account_limits;
 validate_operation validate_create_target_group;
-validate_operation validate_target_group_arn;
-validate_operation validate_modify_target_group;
-validate_operation validate_modify_target_group_attributes;
 validate_operation validate_describe_target_groups;
-validate_operation validate_targets;
-validate_operation validate_describe_target_health;
+validate_operation validate_target;
 validate_operation validate_create_listener;
 validate_operation validate_modify_listener;
-validate_operation validate_listener_arn;
-validate_operation validate_modify_listener_attributes;
 validate_operation validate_describe_listeners;
 validate_operation validate_listener_certificates;
 validate_operation validate_remove_listener_certificates;
-validate_operation validate_describe_listener_certificates;
 validate_operation validate_create_rule;
 validate_operation validate_modify_rule;
-validate_operation validate_delete_rule;
 validate_operation validate_describe_rules;
 validate_operation validate_set_rule_priorities;
 
 /* Renderers fill the response from the tables (render.h). They look up a changed resource by the
  * names in the request. */
-int render_done(struct render *render); /* For responses without members. */
 int render_create_load_balancer(struct render *render);
 int render_describe_load_balancers(struct render *render);
 int render_load_balancer_attributes(struct render *render);

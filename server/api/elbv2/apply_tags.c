@@ -48,7 +48,8 @@ static int retag_listener(struct apply *a, const char *arn, const struct tagging
 
     if (r == 0)
         r = retag(a, TAGS_OF(record), tagging);
-    return r != 0 || !tagging->store ? out_up(r) : err_up(table_put_listener(a->txn, record));
+    return r != 0 || !tagging->store ? out_up(r)
+                                     : err_up(table_put(a->txn, &listener_table, record));
 }
 
 static int retag_rule(struct apply *a, const char *arn, const struct tagging *tagging)
@@ -60,7 +61,8 @@ static int retag_rule(struct apply *a, const char *arn, const struct tagging *ta
 
     if (r == 0)
         r = retag(a, TAGS_OF(record->rules[at]), tagging);
-    return r != 0 || !tagging->store ? out_up(r) : err_up(table_put_listener(a->txn, record));
+    return r != 0 || !tagging->store ? out_up(r)
+                                     : err_up(table_put(a->txn, &listener_table, record));
 }
 
 static int retag_each(struct apply *a, size_t count, char *const *arns,

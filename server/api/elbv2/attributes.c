@@ -1,9 +1,9 @@
 #include "server/api/elbv2/attributes.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/words.h"
 
@@ -32,6 +32,8 @@ enum { BUCKET_MAX = 63, PREFIX_MAX = 160 }; /* Together they fit in a log group 
 #define OFF "false"
 #define ON  "true"
 
+#define TERMINATE_ON_DEREGISTRATION "deregistration_delay.connection_termination.enabled"
+
 static const struct row application_rows[] = {
     {ACCESS_LOGS_ENABLED, OFF, BOOLEAN, 0, 0, NULL},
     {ACCESS_LOGS_BUCKET, "", TEXT, 0, BUCKET_MAX, NULL},
@@ -56,7 +58,7 @@ static const struct row application_rows[] = {
     {"routing.http.desync_mitigation_mode", "defensive", DEFAULT_ONLY, 0, 0, NULL},
     {"waf.fail_open.enabled", OFF, DEFAULT_ONLY, 0, 0, NULL},
     {"zonal_shift.config.enabled", OFF, DEFAULT_ONLY, 0, 0, NULL},
-    {NULL, NULL, DEFAULT_ONLY, 0, 0, NULL},
+    {0},
 };
 
 static const struct row network_rows[] = {
@@ -69,34 +71,20 @@ static const struct row network_rows[] = {
     {"dns_record.client_routing_policy", "any_availability_zone", DEFAULT_ONLY, 0, 0, NULL},
     {"secondary_ips.auto_assigned.per_subnet", "0", DEFAULT_ONLY, 0, 0, NULL},
     {"zonal_shift.config.enabled", OFF, DEFAULT_ONLY, 0, 0, NULL},
-    {NULL, NULL, DEFAULT_ONLY, 0, 0, NULL},
+    {0},
 };
 
 /* Thresholds at which a zone's nodes leave DNS, and at which requests also go to unhealthy
  * targets. */
-#define HEALTH_ROWS                                                                                \
-    {"target_group_health.dns_failover.minimum_healthy_targets.count",                             \
-     "1",                                                                                          \
-     DEFAULT_ONLY,                                                                                 \
-     0,                                                                                            \
-     0,                                                                                            \
-     NULL},                                                                                        \
-        {"target_group_health.dns_failover.minimum_healthy_targets.percentage",                    \
-         "off",                                                                                    \
-         DEFAULT_ONLY,                                                                             \
-         0,                                                                                        \
-         0,                                                                                        \
-         NULL},                                                                                    \
-        {"target_group_health.unhealthy_state_routing.minimum_healthy_targets.count",              \
-         "1",                                                                                      \
-         DEFAULT_ONLY,                                                                             \
-         0,                                                                                        \
-         0,                                                                                        \
-         NULL},                                                                                    \
+#define HEALTH_ROW(purpose, unit, value)                                                           \
     {                                                                                              \
-        "target_group_health.unhealthy_state_routing.minimum_healthy_targets.percentage", "off",   \
-            DEFAULT_ONLY, 0, 0, NULL                                                               \
+        "target_group_health." purpose ".minimum_healthy_targets." unit, value,                    \
+            .form = DEFAULT_ONLY                                                                   \
     }
+#define HEALTH_ROWS                                                                                \
+    HEALTH_ROW("dns_failover", "count", "1"), HEALTH_ROW("dns_failover", "percentage", "off"),     \
+        HEALTH_ROW("unhealthy_state_routing", "count", "1"),                                       \
+        HEALTH_ROW("unhealthy_state_routing", "percentage", "off")
 
 static const struct row application_group_rows[] = {
     {DEREGISTRATION_DELAY, "300", NUMBER, 0, HOUR_S, NULL},
@@ -112,12 +100,12 @@ static const struct row application_group_rows[] = {
     {"load_balancing.cross_zone.enabled", "use_load_balancer_configuration", CHOICE, 0, 0,
      "use_load_balancer_configuration true false"},
     HEALTH_ROWS,
-    {NULL, NULL, DEFAULT_ONLY, 0, 0, NULL},
+    {0},
 };
 
 static const struct row network_group_rows[] = {
     {DEREGISTRATION_DELAY, "300", NUMBER, 0, HOUR_S, NULL},
-    {"deregistration_delay.connection_termination.enabled", OFF, BOOLEAN, 0, 0, NULL},
+    {TERMINATE_ON_DEREGISTRATION, OFF, BOOLEAN, 0, 0, NULL}, /* But see default_of(). */
     {"stickiness.enabled", OFF, BOOLEAN, 0, 0, NULL},
     {"stickiness.type", "source_ip", CHOICE, 0, 0, "source_ip"},
     {PRESERVE_CLIENT_IP, OFF, DEFAULT_ONLY, 0, 0, NULL},
@@ -128,24 +116,7 @@ static const struct row network_group_rows[] = {
      NULL},
     {"target_health_state.unhealthy.draining_interval_seconds", "0", DEFAULT_ONLY, 0, 0, NULL},
     HEALTH_ROWS,
-    {NULL, NULL, DEFAULT_ONLY, 0, 0, NULL},
-};
-
-/* Like the table above, except that by default flows are terminated with their target. */
-static const struct row udp_group_rows[] = {
-    {DEREGISTRATION_DELAY, "300", NUMBER, 0, HOUR_S, NULL},
-    {"deregistration_delay.connection_termination.enabled", ON, BOOLEAN, 0, 0, NULL},
-    {"stickiness.enabled", OFF, BOOLEAN, 0, 0, NULL},
-    {"stickiness.type", "source_ip", CHOICE, 0, 0, "source_ip"},
-    {PRESERVE_CLIENT_IP, OFF, DEFAULT_ONLY, 0, 0, NULL},
-    {"proxy_protocol_v2.enabled", OFF, BOOLEAN, 0, 0, NULL},
-    {"load_balancing.cross_zone.enabled", "use_load_balancer_configuration", CHOICE, 0, 0,
-     "use_load_balancer_configuration true false"},
-    {"target_health_state.unhealthy.connection_termination.enabled", ON, BOOLEAN_FROM_LEVEL_3, 0, 0,
-     NULL},
-    {"target_health_state.unhealthy.draining_interval_seconds", "0", DEFAULT_ONLY, 0, 0, NULL},
-    HEALTH_ROWS,
-    {NULL, NULL, DEFAULT_ONLY, 0, 0, NULL},
+    {0},
 };
 
 #define RESPONSE_ROW(name)                                                                         \
@@ -168,7 +139,7 @@ static const struct row udp_group_rows[] = {
 
 static const struct row http_listener_rows[] = {
     RESPONSE_ROWS,
-    {NULL, NULL, DEFAULT_ONLY, 0, 0, NULL},
+    {0},
 };
 
 static const struct row https_listener_rows[] = {
@@ -181,22 +152,22 @@ static const struct row https_listener_rows[] = {
     REQUEST_ROW("x_amzn_mtls_clientcert"),
     REQUEST_ROW("x_amzn_tls_version"),
     REQUEST_ROW("x_amzn_tls_cipher_suite"),
-    {NULL, NULL, DEFAULT_ONLY, 0, 0, NULL},
+    {0},
 };
 
 static const struct row tcp_listener_rows[] = {
     {"tcp.idle_timeout.seconds", "350", NUMBER, 60, 6000, NULL},
-    {NULL, NULL, DEFAULT_ONLY, 0, 0, NULL},
+    {0},
 };
 
-static const struct row no_rows[] = {{NULL, NULL, DEFAULT_ONLY, 0, 0, NULL}};
+static const struct row no_rows[] = {{0}};
 
 static const struct row *const tables[] = {
     [OF_APPLICATION] = application_rows,
     [OF_NETWORK] = network_rows,
     [OF_APPLICATION_GROUP] = application_group_rows,
     [OF_NETWORK_GROUP] = network_group_rows,
-    [OF_UDP_GROUP] = udp_group_rows,
+    [OF_UDP_GROUP] = network_group_rows,
     [OF_HTTP_LISTENER] = http_listener_rows,
     [OF_HTTPS_LISTENER] = https_listener_rows,
     [OF_TCP_LISTENER] = tcp_listener_rows,
@@ -212,40 +183,22 @@ static const struct row *row_of(enum attribute_owner owner, const char *key)
     return NULL;
 }
 
+/* UDP target groups differ from other network target groups in one default: their flows end with
+ * the target. */
+static const char *default_of(enum attribute_owner owner, const struct row *row)
+{
+    return owner == OF_UDP_GROUP && strcmp(row->key, TERMINATE_ON_DEREGISTRATION) == 0 ? ON
+                                                                                       : row->value;
+}
+
 /* ---- values */
 
 static bool is_number(const char *value, uint32_t low, uint32_t high)
 {
     enum { DIGITS_MAX = 9 };
-    size_t len = strlen(value);
-    unsigned long number;
+    uint32_t number;
 
-    if (len == 0 || len > DIGITS_MAX || strspn(value, "0123456789") != len)
-        return false;
-    number = strtoul(value, NULL, 10);
-    return number >= low && number <= high;
-}
-
-static bool is_choice(const char *value, const char *choices)
-{
-    size_t len = strlen(value);
-
-    while (len > 0 && *choices) {
-        size_t choice_len = strcspn(choices, " ");
-
-        if (choice_len == len && memcmp(choices, value, len) == 0)
-            return true;
-        choices += choice_len + (choices[choice_len] == ' ');
-    }
-    return false;
-}
-
-static bool is_printable(const char *value, size_t max_len)
-{
-    for (const char *at = value; *at; at++)
-        if (*at < ' ' || *at > '~')
-            return false;
-    return strlen(value) <= max_len;
+    return strlen(value) <= DIGITS_MAX && number_parse_u32(value, low, high, &number);
 }
 
 enum attribute_outcome attribute_check(enum attribute_owner owner, const char *key,
@@ -258,7 +211,7 @@ enum attribute_outcome attribute_check(enum attribute_owner owner, const char *k
         return ATTRIBUTE_IS_UNKNOWN;
     if (!value)
         return ATTRIBUTE_IS_INVALID;
-    if (strcmp(value, row->value) == 0)
+    if (strcmp(value, default_of(owner, row)) == 0)
         return ATTRIBUTE_IS_VALID;
     if (row->form == BOOLEAN_FROM_LEVEL_3 && level < 3)
         return ATTRIBUTE_IS_UNSUPPORTED;
@@ -267,17 +220,17 @@ enum attribute_outcome attribute_check(enum attribute_owner owner, const char *k
         return ATTRIBUTE_IS_UNSUPPORTED;
     case BOOLEAN:
     case BOOLEAN_FROM_LEVEL_3:
-        is_valid = is_choice(value, ON " " OFF);
+        is_valid = word_is_among(value, ON " " OFF);
         break;
     case NUMBER:
     case NUMBER_OR_DEFAULT:
         is_valid = is_number(value, row->low, row->high);
         break;
     case CHOICE:
-        is_valid = is_choice(value, row->choices);
+        is_valid = word_is_among(value, row->choices);
         break;
     case TEXT:
-        is_valid = is_printable(value, row->high);
+        is_valid = text_is_plain(value, row->high);
         break;
     }
     return is_valid ? ATTRIBUTE_IS_VALID : ATTRIBUTE_IS_INVALID;
@@ -297,7 +250,7 @@ const char *attribute_value(enum attribute_owner owner, Elbv2__Attribute *const 
     const struct row *row = row_of(owner, key);
     const char *value = row ? changed_value(changed, count, key) : NULL;
 
-    return value || !row ? value : row->value;
+    return value || !row ? value : default_of(owner, row);
 }
 
 uint64_t attribute_number(enum attribute_owner owner, Elbv2__Attribute *const *changed,
@@ -305,7 +258,7 @@ uint64_t attribute_number(enum attribute_owner owner, Elbv2__Attribute *const *c
 {
     const char *value = attribute_value(owner, changed, count, key);
 
-    return value ? strtoull(value, NULL, 10) : 0;
+    return value ? number_prefix(value) : 0;
 }
 
 bool attribute_is_on(enum attribute_owner owner, Elbv2__Attribute *const *changed, size_t count,
@@ -313,7 +266,7 @@ bool attribute_is_on(enum attribute_owner owner, Elbv2__Attribute *const *change
 {
     const char *value = attribute_value(owner, changed, count, key);
 
-    return value && strcmp(value, ON) == 0;
+    return text_equals(value, ON);
 }
 
 void attributes_append(enum attribute_owner owner, Elbv2__Attribute *const *changed, size_t count,
@@ -325,7 +278,7 @@ void attributes_append(enum attribute_owner owner, Elbv2__Attribute *const *chan
 
         elbv2__attribute__init(attribute);
         attribute->key = mem_string(row->key);
-        attribute->value = mem_string(value ? value : row->value);
+        attribute->value = mem_string(value ? value : default_of(owner, row));
         *list = mem_resize(*list, *list_count + 1, sizeof **list);
         (*list)[(*list_count)++] = attribute;
     }
@@ -333,30 +286,25 @@ void attributes_append(enum attribute_owner owner, Elbv2__Attribute *const *chan
 
 /* ---- resource types */
 
-static bool is_one_of(const char *word, const char *words)
-{
-    return word && is_choice(word, words);
-}
-
 enum attribute_owner attributes_of_balancer(const char *type)
 {
-    return is_one_of(type, BALANCER_NETWORK) ? OF_NETWORK : OF_APPLICATION;
+    return text_equals(type, BALANCER_NETWORK) ? OF_NETWORK : OF_APPLICATION;
 }
 
 enum attribute_owner attributes_of_group(const char *protocol)
 {
     if (protocol_has_udp(protocol))
         return OF_UDP_GROUP;
-    return is_one_of(protocol, "HTTP HTTPS") ? OF_APPLICATION_GROUP : OF_NETWORK_GROUP;
+    return word_is_among(protocol, "HTTP HTTPS") ? OF_APPLICATION_GROUP : OF_NETWORK_GROUP;
 }
 
 enum attribute_owner attributes_of_listener(const char *protocol)
 {
-    if (is_one_of(protocol, "HTTP"))
+    if (text_equals(protocol, "HTTP"))
         return OF_HTTP_LISTENER;
-    if (is_one_of(protocol, "HTTPS"))
+    if (text_equals(protocol, "HTTPS"))
         return OF_HTTPS_LISTENER;
-    if (is_one_of(protocol, "UDP"))
+    if (text_equals(protocol, "UDP"))
         return OF_UDP_LISTENER;
-    return is_one_of(protocol, "TLS") ? OF_TLS_LISTENER : OF_TCP_LISTENER;
+    return text_equals(protocol, "TLS") ? OF_TLS_LISTENER : OF_TCP_LISTENER;
 }

@@ -12,8 +12,25 @@ struct balancing_check {
     const State__LoadBalancer *balancer; /* The load balancer whose listeners are being walked. */
     const State__TargetGroup *group;     /* The target group being searched for. */
     bool is_referenced;
-    uint64_t listeners;
 };
+
+/* Walk the target groups in all actions of a load balancer's listeners, like action_groups(). */
+static int walk_groups(struct balancing_check *b, uint64_t balancer_seq,
+                       int (*each)(void *context, Elbv2__TargetGroupTuple *tuple))
+{
+    scope(scan_fini) struct scan scan = scan_listeners(b->c->txn, balancer_seq);
+    const State__Listener *record;
+    int r = 0;
+
+    while (r == 0 && scan_next(&scan, &record)) {
+        for (size_t i = 0; i < record->spec->n_default_actions && r == 0; i++)
+            r = action_groups(record->spec->default_actions[i], each, b);
+        for (size_t i = 0; i < record->n_rules && r == 0; i++)
+            for (size_t j = 0; j < record->rules[i]->spec->n_actions && r == 0; j++)
+                r = action_groups(record->rules[i]->spec->actions[j], each, b);
+    }
+    return r > 0 ? r : err_up(r < 0 ? r : scan.error);
+}
 
 /* ---- target groups */
 
@@ -26,19 +43,8 @@ static int match_group(void *context, Elbv2__TargetGroupTuple *tuple)
     return 0;
 }
 
-static int search_listener(void *context, const State__Listener *record)
+static int check_group(struct balancing_check *b, const State__TargetGroup *record)
 {
-    for (size_t i = 0; i < record->spec->n_default_actions; i++)
-        (void)action_groups(record->spec->default_actions[i], match_group, context);
-    for (size_t i = 0; i < record->n_rules; i++)
-        for (size_t j = 0; j < record->rules[i]->spec->n_actions; j++)
-            (void)action_groups(record->rules[i]->spec->actions[j], match_group, context);
-    return 0;
-}
-
-static int each_group(void *context, const State__TargetGroup *record)
-{
-    struct balancing_check *b = context;
     scope(target_group_record_free) State__TargetGroup *found = NULL;
     int r = table_target_group_by_name(b->c->txn, record->spec->name, &found);
 
@@ -51,7 +57,7 @@ static int each_group(void *context, const State__TargetGroup *record)
     b->group = record;
     b->is_referenced = false;
     if (record->load_balancer_seq != 0)
-        r = table_listeners(b->c->txn, record->load_balancer_seq, search_listener, b);
+        r = walk_groups(b, record->load_balancer_seq, match_group);
     if (r < 0)
         return err_up(r);
     return b->is_referenced == (record->load_balancer_seq != 0)
@@ -63,7 +69,7 @@ static int each_group(void *context, const State__TargetGroup *record)
 /* ---- load balancers */
 
 /* Check that a listener's target group points back to the load balancer. */
-static int check_group(void *context, Elbv2__TargetGroupTuple *tuple)
+static int check_forward(void *context, Elbv2__TargetGroupTuple *tuple)
 {
     struct balancing_check *b = context;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
@@ -77,24 +83,10 @@ static int check_group(void *context, Elbv2__TargetGroupTuple *tuple)
                                b->balancer->spec->name, tuple->target_group_arn);
 }
 
-static int each_listener(void *context, const State__Listener *record)
+static int check_balancer(struct balancing_check *b, const State__LoadBalancer *record)
 {
-    struct balancing_check *b = context;
-    int r = 0;
-
-    b->listeners++;
-    for (size_t i = 0; i < record->spec->n_default_actions && r == 0; i++)
-        r = action_groups(record->spec->default_actions[i], check_group, b);
-    for (size_t i = 0; i < record->n_rules && r == 0; i++)
-        for (size_t j = 0; j < record->rules[i]->spec->n_actions && r == 0; j++)
-            r = action_groups(record->rules[i]->spec->actions[j], check_group, b);
-    return r < 0 ? err_up(r) : r;
-}
-
-static int each_balancer(void *context, const State__LoadBalancer *record)
-{
-    struct balancing_check *b = context;
     scope(load_balancer_record_free) State__LoadBalancer *found = NULL;
+    size_t listeners = 0;
     int r = table_load_balancer_by_name(b->c->txn, record->spec->name, &found);
 
     if (r < 0)
@@ -104,17 +96,25 @@ static int each_balancer(void *context, const State__LoadBalancer *record)
                              record->spec->name);
     b->c->keys[TABLE_BALANCING_NAME]++;
     b->balancer = record;
-    r = table_listeners(b->c->txn, record->seq, each_listener, b);
-    return r < 0 ? err_up(r) : b->c->text != NULL;
+    r = table_count(b->c->txn, &listener_table, key_number(record->seq), &listeners);
+    b->c->keys[TABLE_LISTENER] += listeners; /* Any further listeners are orphans. */
+    return r < 0 ? err_up(r) : walk_groups(b, record->seq, check_forward);
 }
 
 int check_balancing(struct tables_check *c)
 {
+    scope(scan_fini) struct scan balancers = scan_all(c->txn, &load_balancer_table);
+    const State__LoadBalancer *balancer;
+    scope(scan_fini) struct scan groups = scan_all(c->txn, &target_group_table);
+    const State__TargetGroup *group;
     struct balancing_check b = {.c = c};
-    int r = table_load_balancers(c->txn, 0, each_balancer, &b);
+    int r = 0;
 
-    if (r == 0 && !c->text)
-        r = table_target_groups(c->txn, 0, each_group, &b);
-    c->keys[TABLE_LISTENER] = b.listeners; /* Any further listeners are orphans. */
-    return err_up(r);
+    while (r == 0 && scan_next(&balancers, &balancer))
+        r = check_balancer(&b, balancer);
+    if (r == 0)
+        r = balancers.error;
+    while (r == 0 && scan_next(&groups, &group))
+        r = check_group(&b, group);
+    return err_up(r < 0 ? r : groups.error);
 }

@@ -4,8 +4,6 @@
 
 #include "proto/codec/message.h"
 
-enum { ATTRIBUTES_MAX = 20 }; /* Per request, as in AWS. */
-
 void check_word(struct check *check, const char *member, const char *value, const char *words,
                 const char *unsupported)
 {
@@ -34,7 +32,7 @@ void check_balancing_name(struct check *check, const char *name)
         name[len - 1] == '-')
         check_invalid(check,
                       "Name '" QUOTED "' must have 1 to %d letters, digits and hyphens, and must "
-                                      "not start or end with a hyphen.",
+                      "not start or end with a hyphen.",
                       name ? name : "", BALANCING_NAME_CHARS);
 }
 
@@ -59,16 +57,10 @@ void check_arns(struct check *check, const char *member, size_t count, char *con
         check_arn(check, member, arns[i], kind);
 }
 
-void check_attributes(struct check *check, size_t count)
+void check_balancing_port(struct check *check, bool has_port, int32_t port)
 {
-    if (count == 0 || count > ATTRIBUTES_MAX)
-        check_invalid(check, "Attributes must have 1 to %d members.", ATTRIBUTES_MAX);
-}
-
-void check_paged(struct check *check, bool has_page_size, int32_t page_size)
-{
-    if (has_page_size && (page_size < 1 || page_size > BALANCING_PAGE_MAX))
-        check_invalid(check, "PageSize must be a number from 1 to %d.", BALANCING_PAGE_MAX);
+    if (has_port && (port < 1 || port > BALANCING_PORT_MAX))
+        check_invalid(check, "Port must be between 1 and %d", BALANCING_PORT_MAX);
 }
 
 /* ---- empty strings */

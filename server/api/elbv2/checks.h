@@ -8,7 +8,11 @@
 #include "server/api/elbv2/words.h"
 #include "server/api/validate_check.h"
 
-enum { BALANCING_PAGE_MAX = 400, BALANCING_PORT_MAX = 65535 };
+enum {
+    BALANCING_PAGE_MAX = 400,
+    BALANCING_PORT_MAX = 65535,
+    BALANCING_NAMED_MAX = 20, /* Resources that one request may name. */
+};
 
 #define check_invalid(check, ...)                                                                  \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
@@ -24,10 +28,7 @@ void check_balancing_name(struct check *check, const char *name);
 void check_arn(struct check *check, const char *member, const char *arn, enum balancing_kind kind);
 void check_arns(struct check *check, const char *member, size_t count, char *const *arns,
                 enum balancing_kind kind);
-/* Check only the number of attributes. Apply validates their contents, because it knows the
- * resource type. */
-void check_attributes(struct check *check, size_t count);
-void check_paged(struct check *check, bool has_page_size, int32_t page_size);
+void check_balancing_port(struct check *check, bool has_port, int32_t port);
 
 /* An operation's `prepare` hook: remove empty strings that mean the same as an absent member.
  * Terraform sends them for unset arguments. */

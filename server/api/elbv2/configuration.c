@@ -18,8 +18,7 @@ struct reading {
     const State__Worker *node;
     const char *addresses;
     Balancer__Configuration *out;
-    const State__LoadBalancer *balancer; /* The load balancer being read. */
-    struct arns groups, certificates;    /* Referenced by the node's listeners. */
+    struct arns groups, certificates; /* Referenced by the node's listeners. */
 };
 
 /* ---- ARNs that listeners reference */
@@ -32,18 +31,13 @@ void arns_add(struct arns *arns, const char *arn)
     arns->items[arns->count++] = mem_string(arn);
 }
 
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 /* Sort the ARNs and remove duplicates. */
 static void arns_sort_unique(struct arns *arns)
 {
     size_t kept = 0;
 
     if (arns->count > 0)
-        qsort(arns->items, arns->count, sizeof *arns->items, compare);
+        qsort(arns->items, arns->count, sizeof *arns->items, text_compare_indirect);
     for (size_t i = 0; i < arns->count; i++) {
         if (kept > 0 && strcmp(arns->items[kept - 1], arns->items[i]) == 0)
             free(arns->items[i]);
@@ -106,16 +100,15 @@ static void fill_protocol(struct reading *reading, Balancer__Listener *listener,
     }
 }
 
-static int each_listener(void *context, const State__Listener *record)
+static void add_listener(struct reading *reading, const State__LoadBalancer *balancer,
+                         const State__Listener *record)
 {
-    struct reading *reading = context;
-    const State__LoadBalancer *balancer = reading->balancer;
     const Elbv2__CreateListenerRequest *spec = record->spec;
     Balancer__Listener *listener;
     char address[NODE_ADDRESS_CHARS + 1], ipv6[NODE_IPV6_CHARS + 1];
 
     if (!spec || !spec->has_port || !node_address_at(reading->addresses, balancer->place, address))
-        return WALK_CONTINUE;
+        return;
     listener = mem_new(Balancer__Listener);
     balancer__listener__init(listener);
     listener->seq = record->seq;
@@ -142,17 +135,16 @@ static int each_listener(void *context, const State__Listener *record)
         ADD(reading->out, listeners, listener);
     else
         balancer__listener__free_unpacked(listener, NULL);
-    return WALK_CONTINUE;
 }
 
-static int each_balancer(void *context, const State__LoadBalancer *record)
+static int add_balancer(struct reading *reading, const State__LoadBalancer *balancer)
 {
-    struct reading *reading = context;
+    scope(scan_fini) struct scan scan = scan_listeners(reading->txn, balancer->seq);
+    const State__Listener *record;
 
-    if (!record->spec || !balancer_has_zone(record, reading->node->zone))
-        return WALK_CONTINUE;
-    reading->balancer = record;
-    return err_up(table_listeners(reading->txn, record->seq, each_listener, reading));
+    while (scan_next(&scan, &record))
+        add_listener(reading, balancer, record);
+    return err_up(scan.error);
 }
 
 static int compare_endpoints(const void *a, const void *b)
@@ -241,10 +233,14 @@ static char *cookie_key(const State__Settings *settings)
 static int read_listeners(struct reading *reading)
 {
     Balancer__Configuration *out = reading->out;
-    int r = table_load_balancers(reading->txn, 0, each_balancer, reading);
+    scope(scan_fini) struct scan scan = scan_all(reading->txn, &load_balancer_table);
+    const State__LoadBalancer *record;
 
-    if (r < 0)
-        return err_up(r);
+    while (scan_next(&scan, &record))
+        if (record->spec && balancer_has_zone(record, reading->node->zone))
+            scan.error = add_balancer(reading, record);
+    if (scan.error < 0)
+        return err_up(scan.error);
     out->n_listeners = drop_duplicates(out->listeners, out->n_listeners);
     out->n_udp_listeners = drop_duplicates(out->udp_listeners, out->n_udp_listeners);
     assign_shared_address(out->listeners, out->n_listeners, reading->addresses);

@@ -28,18 +28,15 @@ bool balancer_is_dualstack(const State__LoadBalancer *balancer)
     return text_is(balancer->spec->ip_address_type, BALANCER_DUALSTACK);
 }
 
-static int find_udp(void *context, const State__Listener *record)
-{
-    bool *found = context;
-
-    *found = protocol_has_udp(record->spec->protocol);
-    return *found ? WALK_STOP : WALK_CONTINUE;
-}
-
 int balancer_has_udp(struct txn *txn, const State__LoadBalancer *balancer, bool *out)
 {
+    scope(scan_fini) struct scan scan = scan_listeners(txn, balancer->seq);
+    const State__Listener *record;
+
     *out = false;
-    return err_up(table_listeners(txn, balancer->seq, find_udp, out));
+    while (!*out && scan_next(&scan, &record))
+        *out = protocol_has_udp(record->spec->protocol);
+    return err_up(scan.error);
 }
 
 struct vpc_names balancer_vpc_names(const State__LoadBalancer *balancer)

@@ -1,85 +1,63 @@
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/checks.h"
+#include "server/api/elbv2/tables.h"
 
-/* Table rows for operations that change, create or read. */
-#define CHANGE(Name, name, validate, render)                                                       \
-    {                                                                                              \
-        &balancing_api, "elasticloadbalancing." #Name, &elbv2__##name##_request__descriptor,       \
-            &elbv2__##name##_response__descriptor, validate, render,                               \
-            .kind = OPERATION_CHANGES, .prepare = drop_blanks, .build = build_change_balancing     \
-    }
-#define CREATION(Name, name, validate, render)                                                     \
-    {                                                                                              \
-        &balancing_api, "elasticloadbalancing." #Name, &elbv2__##name##_request__descriptor,       \
-            &elbv2__##name##_response__descriptor, validate, render,                               \
-            .kind = OPERATION_CHANGES, .prepare = drop_blanks, .build = build_change_balancing,    \
-            .grows = true                                                                          \
-    }
-#define READ(Name, name, validate, render)                                                         \
-    {                                                                                              \
-        &balancing_api, "elasticloadbalancing." #Name, &elbv2__##name##_request__descriptor,       \
-            &elbv2__##name##_response__descriptor, validate, render, .kind = OPERATION_READS,      \
-                                                                     .prepare = drop_blanks        \
-    }
+#define OPERATION(Name, name)                                                                      \
+    .prepare = drop_blanks, .api = &balancing_api, "elasticloadbalancing." #Name,                  \
+    &elbv2__##name##_request__descriptor, &elbv2__##name##_response__descriptor
+#define READ(Name, name) .kind = OPERATION_READS, OPERATION(Name, name)
+#define CHANGE(Name, name)                                                                         \
+    .kind = OPERATION_CHANGES, .build = build_change_balancing, OPERATION(Name, name)
 
 static const struct operation operations[] = {
-    CREATION(CreateLoadBalancer, create_load_balancer, validate_create_load_balancer,
-             render_create_load_balancer),
-    CHANGE(DeleteLoadBalancer, delete_load_balancer, validate_load_balancer_arn, render_done),
-    CHANGE(ModifyLoadBalancerAttributes, modify_load_balancer_attributes,
-           validate_modify_load_balancer_attributes, render_load_balancer_attributes),
-    CHANGE(SetSubnets, set_subnets, validate_set_subnets, render_set_subnets),
-    CHANGE(SetSecurityGroups, set_security_groups, validate_set_security_groups,
-           render_set_security_groups),
-    CHANGE(SetIpAddressType, set_ip_address_type, validate_set_ip_address_type,
-           render_set_ip_address_type),
-    CREATION(CreateTargetGroup, create_target_group, validate_create_target_group,
-             render_create_target_group),
-    CHANGE(ModifyTargetGroup, modify_target_group, validate_modify_target_group,
-           render_modify_target_group),
-    CHANGE(DeleteTargetGroup, delete_target_group, validate_target_group_arn, render_done),
-    CHANGE(ModifyTargetGroupAttributes, modify_target_group_attributes,
-           validate_modify_target_group_attributes, render_target_group_attributes),
-    CREATION(RegisterTargets, register_targets, validate_targets, render_done),
-    CHANGE(DeregisterTargets, deregister_targets, validate_targets, render_done),
-    CREATION(CreateListener, create_listener, validate_create_listener, render_create_listener),
-    CHANGE(ModifyListener, modify_listener, validate_modify_listener, render_modify_listener),
-    CHANGE(DeleteListener, delete_listener, validate_listener_arn, render_done),
-    CHANGE(ModifyListenerAttributes, modify_listener_attributes,
-           validate_modify_listener_attributes, render_listener_attributes),
-    CREATION(AddListenerCertificates, add_listener_certificates, validate_listener_certificates,
-             render_add_listener_certificates),
-    CHANGE(RemoveListenerCertificates, remove_listener_certificates,
-           validate_remove_listener_certificates, render_done),
-    CREATION(CreateRule, create_rule, validate_create_rule, render_create_rule),
-    CHANGE(ModifyRule, modify_rule, validate_modify_rule, render_modify_rule),
-    CHANGE(DeleteRule, delete_rule, validate_delete_rule, render_done),
-    CHANGE(SetRulePriorities, set_rule_priorities, validate_set_rule_priorities,
-           render_set_rule_priorities),
-    CREATION(AddTags, add_tags, validate_add_tags, render_done),
-    CHANGE(RemoveTags, remove_tags, validate_remove_tags, render_done),
-    READ(DescribeLoadBalancers, describe_load_balancers, validate_describe_load_balancers,
-         render_describe_load_balancers),
-    READ(DescribeLoadBalancerAttributes, describe_load_balancer_attributes,
-         validate_load_balancer_arn, render_load_balancer_attributes),
-    READ(DescribeTargetGroups, describe_target_groups, validate_describe_target_groups,
-         render_describe_target_groups),
-    READ(DescribeTargetGroupAttributes, describe_target_group_attributes, validate_target_group_arn,
-         render_target_group_attributes),
-    READ(DescribeTargetHealth, describe_target_health, validate_describe_target_health,
-         render_describe_target_health),
-    READ(DescribeListeners, describe_listeners, validate_describe_listeners,
-         render_describe_listeners),
-    READ(DescribeListenerAttributes, describe_listener_attributes, validate_listener_arn,
-         render_listener_attributes),
-    READ(DescribeListenerCertificates, describe_listener_certificates,
-         validate_describe_listener_certificates, render_describe_listener_certificates),
-    READ(DescribeRules, describe_rules, validate_describe_rules, render_describe_rules),
-    READ(DescribeTags, describe_tags, validate_describe_tags, render_balancing_tags),
-    READ(DescribeSSLPolicies, describe_ssl_policies, validate_describe_ssl_policies,
-         render_describe_ssl_policies),
-    READ(DescribeAccountLimits, describe_account_limits, validate_describe_account_limits,
-         render_describe_account_limits),
+    {CHANGE(CreateLoadBalancer, create_load_balancer), .render = render_create_load_balancer,
+     .grows = true},
+    {CHANGE(DeleteLoadBalancer, delete_load_balancer), .render = render_managed},
+    {CHANGE(ModifyLoadBalancerAttributes, modify_load_balancer_attributes),
+     .render = render_load_balancer_attributes},
+    {CHANGE(SetSubnets, set_subnets), .render = render_set_subnets},
+    {CHANGE(SetSecurityGroups, set_security_groups), .render = render_set_security_groups},
+    {CHANGE(SetIpAddressType, set_ip_address_type), .render = render_set_ip_address_type},
+    {CHANGE(CreateTargetGroup, create_target_group), .render = render_create_target_group,
+     .grows = true},
+    {CHANGE(ModifyTargetGroup, modify_target_group), .render = render_modify_target_group},
+    {CHANGE(DeleteTargetGroup, delete_target_group), .render = render_managed},
+    {CHANGE(ModifyTargetGroupAttributes, modify_target_group_attributes),
+     .render = render_target_group_attributes},
+    {CHANGE(RegisterTargets, register_targets), .render = render_managed, .grows = true},
+    {CHANGE(DeregisterTargets, deregister_targets), .render = render_managed},
+    {CHANGE(CreateListener, create_listener), .render = render_create_listener, .grows = true},
+    {CHANGE(ModifyListener, modify_listener), .render = render_modify_listener},
+    {CHANGE(DeleteListener, delete_listener), .render = render_managed},
+    {CHANGE(ModifyListenerAttributes, modify_listener_attributes),
+     .render = render_listener_attributes},
+    {CHANGE(AddListenerCertificates, add_listener_certificates),
+     .render = render_add_listener_certificates, .grows = true},
+    {CHANGE(RemoveListenerCertificates, remove_listener_certificates), .render = render_managed},
+    {CHANGE(CreateRule, create_rule), .render = render_create_rule, .grows = true},
+    {CHANGE(ModifyRule, modify_rule), .render = render_modify_rule},
+    {CHANGE(DeleteRule, delete_rule), .render = render_managed},
+    {CHANGE(SetRulePriorities, set_rule_priorities), .render = render_set_rule_priorities},
+    {CHANGE(AddTags, add_tags), .render = render_managed, .grows = true},
+    {CHANGE(RemoveTags, remove_tags), .render = render_managed},
+    {READ(DescribeLoadBalancers, describe_load_balancers),
+     .render = render_describe_load_balancers},
+    {READ(DescribeLoadBalancerAttributes, describe_load_balancer_attributes),
+     .render = render_load_balancer_attributes},
+    {READ(DescribeTargetGroups, describe_target_groups), .render = render_describe_target_groups},
+    {READ(DescribeTargetGroupAttributes, describe_target_group_attributes),
+     .render = render_target_group_attributes},
+    {READ(DescribeTargetHealth, describe_target_health), .render = render_describe_target_health},
+    {READ(DescribeListeners, describe_listeners), .render = render_describe_listeners},
+    {READ(DescribeListenerAttributes, describe_listener_attributes),
+     .render = render_listener_attributes},
+    {READ(DescribeListenerCertificates, describe_listener_certificates),
+     .render = render_describe_listener_certificates},
+    {READ(DescribeRules, describe_rules), .render = render_describe_rules},
+    {READ(DescribeTags, describe_tags), .render = render_balancing_tags},
+    {READ(DescribeSSLPolicies, describe_ssl_policies), .render = render_describe_ssl_policies},
+    {READ(DescribeAccountLimits, describe_account_limits),
+     .render = render_describe_account_limits},
 };
 
 static const struct error_row errors[] = {
@@ -111,12 +89,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CHANGE_BALANCING, apply_change_balancing},
 };
 
-static const struct record_row records[] = {
-    {TABLE_LOAD_BALANCER, &state__load_balancer__descriptor},
-    {TABLE_LISTENER, &state__listener__descriptor},
-    {TABLE_TARGET_GROUP, &state__target_group__descriptor},
-};
-
 const struct api_definition balancing_api = {
     .service = "elasticloadbalancing",
     .protocol = API_QUERY,
@@ -128,7 +100,10 @@ const struct api_definition balancing_api = {
     API_ROWS(errors, error_count),
     API_ROWS(query_errors, query_error_count),
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&load_balancer_table, &listener_table, &target_group_table),
+    .rules = balancing_rules,
+    .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
+    .bad_token = "Marker is not valid for this listing.",
     .check = check_balancing,
     .readable = true,
 };

@@ -1,19 +1,15 @@
 #include "server/api/elbv2/paging.h"
 
 #include "server/api/elbv2/checks.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 
-int paging_begin(struct paging *paging, struct render *render, const char *listing,
-                 const char *marker, bool has_page_size, int32_t page_size)
+int paging_begin(struct paging *paging, struct render *render, const char *marker,
+                 bool has_page_size, int32_t page_size)
 {
     *paging = (struct paging){.render = render,
-                              .listing = listing,
                               .page_size =
                                   has_page_size ? (size_t)page_size : (size_t)BALANCING_PAGE_MAX};
-    return page_seq(listing, marker, &paging->last) == PAGE_BAD_TOKEN
-               ? render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                               "Marker is not valid for this listing.")
-               : 0;
+    return page_number(render, marker, &paging->last);
 }
 
 bool paging_accept(struct paging *paging, uint64_t last)
@@ -29,5 +25,5 @@ bool paging_accept(struct paging *paging, uint64_t last)
 
 char *paging_marker(const struct paging *paging)
 {
-    return paging->more ? page_token_seq(paging->listing, paging->last) : NULL;
+    return paging->more ? page_number_token(paging->render, paging->last) : NULL;
 }

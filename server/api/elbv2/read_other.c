@@ -132,8 +132,8 @@ int render_describe_ssl_policies(struct render *render)
     const Elbv2__DescribeSslPoliciesRequest *request = render->request;
     Elbv2__DescribeSslPoliciesResponse *response = render->response;
     struct paging paging;
-    int r = paging_begin(&paging, render, "DescribeSSLPolicies", request->marker,
-                         request->has_page_size, request->page_size);
+    int r =
+        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
 
     for (size_t i = 0; i < request->n_names && r == 0; i++) {
         const struct ssl_policy *policy = ssl_policy_named(request->names[i]);
@@ -178,8 +178,8 @@ int render_describe_account_limits(struct render *render)
     const Elbv2__DescribeAccountLimitsRequest *request = render->request;
     Elbv2__DescribeAccountLimitsResponse *response = render->response;
     struct paging paging;
-    int r = paging_begin(&paging, render, "DescribeAccountLimits", request->marker,
-                         request->has_page_size, request->page_size);
+    int r =
+        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
 
     for (size_t i = paging.last; r == 0 && i < count && paging_accept(&paging, i + 1); i++) {
         Elbv2__Limit *limit = mem_new(Elbv2__Limit);

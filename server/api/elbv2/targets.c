@@ -24,7 +24,7 @@ int targets_are_zonal(struct txn *txn, const State__TargetGroup *group, bool *ou
     *out = value && strcmp(value, "false") == 0;
     if (value && strcmp(value, "use_load_balancer_configuration") != 0)
         return 0;
-    r = table_load_balancer(txn, group->load_balancer_seq, &balancer);
+    r = table_get(txn, &load_balancer_table, key_number(group->load_balancer_seq), &balancer);
     if (r == 0 && balancer->spec)
         *out = !attribute_is_on(attributes_of_balancer(balancer->spec->type), balancer->attributes,
                                 balancer->n_attributes, key);

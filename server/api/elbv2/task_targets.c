@@ -42,7 +42,7 @@ static int add_group_event(struct apply *a, struct loaded *service,
     int r = apply_settings(a, &settings);
 
     if (r == 0)
-        r = table_target_group(a->txn, update->about_seq, &group);
+        r = table_get(a->txn, &target_group_table, key_number(update->about_seq), &group);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     arn = target_group_arn(settings, group);
@@ -221,7 +221,8 @@ static int delay_ms(struct apply *a, const State__TaskStatus *status, uint64_t *
     *out = 0;
     for (size_t i = 0; i < status->n_targets; i++) {
         scope(target_group_record_free) State__TargetGroup *group = NULL;
-        int r = table_target_group(a->txn, status->targets[i]->group_seq, &group);
+        int r = table_get(a->txn, &target_group_table, key_number(status->targets[i]->group_seq),
+                          &group);
         uint64_t delay = 0;
 
         if (r < 0)
@@ -326,20 +327,13 @@ static int shorten_drain(struct apply *a, uint64_t task_seq, uint64_t by_ms)
     return err_up(task_change(a, &pair, &after, after.drain_until_ms == 0));
 }
 
-static int set_found(void *context, const State__TargetGroup *group)
-{
-    (void)group;
-    *(bool *)context = true;
-    return WALK_STOP;
-}
-
 int task_targets_shorten_drain(struct apply *a, uint64_t worker_seq, uint64_t by_ms)
 {
     struct draining draining = {.by_ms = by_ms};
-    bool has_groups = false;
-    int r = table_target_groups(a->txn, 0, set_found, &has_groups);
+    size_t group_count = 0;
+    int r = txn_count(a->txn, TABLE_TARGET_GROUP, &group_count);
 
-    if (r == 0 && has_groups)
+    if (r == 0 && group_count > 0)
         r = table_tasks_of_worker(a->txn, worker_seq, 0, each_draining, &draining);
     for (size_t i = 0; i < draining.count && r == 0; i++)
         r = shorten_drain(a, draining.seqs[i], by_ms);

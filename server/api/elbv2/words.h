@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "proto/base/text.h"
+
 /* Return whether `word` is in the space-separated list `words`. NULL never is. */
 bool word_is_among(const char *word, const char *words);
 bool text_is(const char *text, const char *expected); /* False if `text` is NULL. */

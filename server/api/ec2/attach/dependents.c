@@ -35,13 +35,15 @@ static int found(struct search *search, const char *noun, const char *name)
     return WALK_STOP;
 }
 
-static int each_balancer(void *context, const State__LoadBalancer *record)
+static int search_balancers(struct search *search)
 {
-    struct search *search = context;
+    scope(scan_fini) struct scan scan = scan_all(search->txn, &load_balancer_table);
+    const State__LoadBalancer *record;
 
-    return is_named(search->id, balancer_vpc_names(record))
-               ? found(search, "load balancer", record->spec->name)
-               : WALK_CONTINUE;
+    while (!search->found && scan_next(&scan, &record))
+        if (is_named(search->id, balancer_vpc_names(record)))
+            (void)found(search, "load balancer", record->spec->name);
+    return err_up(scan.error);
 }
 
 /* A deployment exists as long as it has tasks, so this also covers the tasks of services. */
@@ -115,7 +117,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 int dependent_find(struct txn *txn, const char *id, char **out)
 {
     struct search search = {.txn = txn, .id = id};
-    int r = table_load_balancers(txn, 0, each_balancer, &search);
+    int r = search_balancers(&search);
 
     if (r == 0 && !search.found)
         r = table_services(txn, 0, 0, each_service, &search);

@@ -178,7 +178,7 @@ static int append_required_rule(struct txn *txn, const Network__Attachment *atta
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(vpc_choice_fini) struct vpc_choice network = {0};
     const char *checked = group->spec->health_check_port;
-    int r = table_load_balancer(txn, group->load_balancer_seq, &balancer);
+    int r = table_get(txn, &load_balancer_table, key_number(group->load_balancer_seq), &balancer);
 
     if (r == 0)
         r = vpc_choice_read(txn, balancer_vpc_names(balancer), &network);

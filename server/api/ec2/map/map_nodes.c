@@ -32,18 +32,22 @@ static void nodes_fini(struct nodes *nodes)
     free(nodes->balancers);
 }
 
-static int each_balancer(void *context, const State__LoadBalancer *record)
+static int read_balancers(struct nodes *nodes)
 {
-    struct nodes *nodes = context;
-    struct balancer *balancer;
-    int r;
+    scope(scan_fini) struct scan scan = scan_all(nodes->txn, &load_balancer_table);
+    const State__LoadBalancer *record;
 
-    nodes->balancers = mem_resize(nodes->balancers, nodes->balancer_count + 1, sizeof *balancer);
-    balancer = &nodes->balancers[nodes->balancer_count++];
-    balancer->record = (State__LoadBalancer *)message_copy(&record->base);
-    balancer->path = balancer_path(record);
-    r = vpc_choice_read(nodes->txn, balancer_vpc_names(balancer->record), &balancer->network);
-    return err_up(r);
+    while (scan_next(&scan, &record)) {
+        struct balancer *balancer;
+
+        nodes->balancers =
+            mem_resize(nodes->balancers, nodes->balancer_count + 1, sizeof *balancer);
+        balancer = &nodes->balancers[nodes->balancer_count++];
+        balancer->record = scan_take(&scan);
+        balancer->path = balancer_path(record);
+        scan.error = vpc_choice_read(nodes->txn, balancer_vpc_names(record), &balancer->network);
+    }
+    return err_up(scan.error);
 }
 
 static void add_listener(Network__Node *node, const char *address, uint32_t port, bool udp)
@@ -132,7 +136,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 int map_add_nodes(struct txn *txn, Network__Layout *layout)
 {
     struct nodes nodes = {.txn = txn, .layout = layout};
-    int r = table_load_balancers(txn, 0, each_balancer, &nodes);
+    int r = read_balancers(&nodes);
 
     if (r == 0 && nodes.balancer_count > 0)
         r = table_all_workers(txn, 0, each_worker, &nodes);

@@ -72,22 +72,26 @@ static bool share_address(const struct nodes *nodes, uint32_t place, uint32_t ot
     return nodes->n_addresses == 0;
 }
 
-static int each_listener(void *context, const State__Listener *record)
+static int check_listeners(struct choice *choice, uint64_t balancer_seq)
 {
-    struct choice *choice = context;
+    scope(scan_fini) struct scan scan = scan_listeners(choice->txn, balancer_seq);
+    const State__Listener *record;
 
-    choice->is_taken = choice->is_taken || record->spec->port == choice->port;
-    return choice->is_taken ? WALK_STOP : WALK_CONTINUE;
+    while (!choice->is_taken && scan_next(&scan, &record))
+        choice->is_taken = record->spec->port == choice->port;
+    return err_up(scan.error);
 }
 
-static int each_balancer(void *context, const State__LoadBalancer *record)
+static int check_port_taken(struct choice *choice)
 {
-    struct choice *choice = context;
+    scope(scan_fini) struct scan scan = scan_all(choice->txn, &load_balancer_table);
+    const State__LoadBalancer *record;
 
-    if (record->seq == choice->balancer->seq ||
-        !share_address(choice->nodes, choice->balancer->place, record->place))
-        return WALK_CONTINUE;
-    return err_up(table_listeners(choice->txn, record->seq, each_listener, choice));
+    while (!choice->is_taken && scan_next(&scan, &record))
+        if (record->seq != choice->balancer->seq &&
+            share_address(choice->nodes, choice->balancer->place, record->place))
+            scan.error = check_listeners(choice, record->seq);
+    return err_up(scan.error);
 }
 
 /* A lab's nodes are on loopback and run as users who may not bind port 80. */
@@ -109,11 +113,11 @@ int address_choose_port(struct txn *txn, const State__LoadBalancer *balancer, in
     struct choice choice = {&nodes, balancer, txn, HTTP_PORT, are_lab_nodes(&nodes)};
 
     if (r == 0 && !choice.is_taken)
-        r = table_load_balancers(txn, 0, each_balancer, &choice);
+        r = check_port_taken(&choice);
     for (int32_t port = FIRST_PORT; r == 0 && choice.is_taken && port <= PORT_MAX; port++) {
         choice.port = port;
         choice.is_taken = false;
-        r = table_load_balancers(txn, 0, each_balancer, &choice);
+        r = check_port_taken(&choice);
     }
     if (r == 0)
         *out = choice.port;

@@ -55,16 +55,21 @@ bool express_is(const char *cluster, const State__Service *service)
 
 /* ---- loading the existing resources */
 
-static int each_listener(void *context, const State__Listener *record)
+/* Take the first HTTPS listener, or else the first listener. */
+static int read_listener(struct txn *txn, struct express *out)
 {
-    struct express *express = context;
-    bool is_secure = strcmp(record->spec->protocol, "HTTPS") == 0;
+    scope(scan_fini) struct scan scan = scan_listeners(txn, out->balancer->seq);
+    const State__Listener *record;
+    bool is_secure = false;
 
-    if (express->listener && !is_secure)
-        return WALK_CONTINUE;
-    listener_record_free(express->listener);
-    express->listener = (State__Listener *)message_copy(&record->base);
-    return is_secure ? WALK_STOP : WALK_CONTINUE;
+    while (!is_secure && scan_next(&scan, &record)) {
+        is_secure = strcmp(record->spec->protocol, "HTTPS") == 0;
+        if (is_secure || !out->listener) {
+            listener_record_free(out->listener);
+            out->listener = scan_take(&scan);
+        }
+    }
+    return err_up(scan.error);
 }
 
 static int read_balancing(struct txn *txn, struct express *out)
@@ -74,7 +79,7 @@ static int read_balancing(struct txn *txn, struct express *out)
     if (r >= 0)
         r = table_load_balancer_by_name(txn, out->name, &out->balancer);
     if (r == 0)
-        r = table_listeners(txn, out->balancer->seq, each_listener, out);
+        r = read_listener(txn, out);
     return r < 0 ? err_up(r) : 0;
 }
 

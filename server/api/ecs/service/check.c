@@ -20,9 +20,8 @@ static bool has_group(const State__Service *service, uint64_t group_seq)
     return false;
 }
 
-static int each_group(void *context, const State__TargetGroup *group)
+static int check_group(struct groups_check *g, const State__TargetGroup *group)
 {
-    struct groups_check *g = context;
     int r = 0;
 
     for (size_t i = 0; i < group->n_service_seqs && r == 0; i++) {
@@ -65,8 +64,14 @@ static int each_service(void *context, const State__Service *service)
 int check_target_groups(struct tables_check *c)
 {
     struct groups_check g = {.c = c};
-    int r = table_target_groups(c->txn, 0, each_group, &g);
+    scope(scan_fini) struct scan scan = scan_all(c->txn, &target_group_table);
+    const State__TargetGroup *group;
+    int r = 0;
 
+    while (r == 0 && scan_next(&scan, &group))
+        r = check_group(&g, group);
+    if (r >= 0)
+        r = scan.error;
     if (r == 0 && !c->text)
         r = table_services(c->txn, 0, 0, each_service, &g);
     if (r == 0 && !c->text && g.balance != 0)

@@ -424,7 +424,7 @@ static int update_group_services(struct apply *a, uint64_t group_seq, uint64_t s
                                  void (*update)(struct seqs *seqs, uint64_t seq))
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
-    int r = table_target_group(a->txn, group_seq, &group);
+    int r = table_get(a->txn, &target_group_table, key_number(group_seq), &group);
     struct seqs seqs;
 
     if (r != 0)
@@ -455,7 +455,7 @@ static int remove_own_group(struct apply *a, const State__Service *service, uint
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     char name[BALANCING_NAME_CHARS + 1];
-    int r = table_target_group(a->txn, group_seq, &group);
+    int r = table_get(a->txn, &target_group_table, key_number(group_seq), &group);
 
     if (r == 0)
         r = table_cluster(a->txn, service->cluster_seq, &cluster);

@@ -71,7 +71,7 @@ static int add_unhealthy_event(struct apply *a, const State__Task *task,
     if (r == 0)
         r = apply_settings(a, &settings);
     if (r == 0)
-        r = table_target_group(a->txn, target->group_seq, &group);
+        r = table_get(a->txn, &target_group_table, key_number(target->group_seq), &group);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     arn = target_group_arn(settings, group);
@@ -125,7 +125,7 @@ static int format_unhealthy_reason(struct apply *a, const State__TaskTarget *tar
     int r = apply_settings(a, &settings);
 
     if (r == 0)
-        r = table_target_group(a->txn, target->group_seq, &group);
+        r = table_get(a->txn, &target_group_table, key_number(target->group_seq), &group);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     arn = target_group_arn(settings, group);
@@ -229,7 +229,7 @@ static int update_registered_target(struct apply *a, const Command__TargetVerdic
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     const State__TargetHealth *health = health_of(verdict);
-    int r = table_target_group(a->txn, verdict->group_seq, &group);
+    int r = table_get(a->txn, &target_group_table, key_number(verdict->group_seq), &group);
     size_t at = 0;
 
     if (r != 0)

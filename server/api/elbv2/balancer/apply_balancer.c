@@ -8,11 +8,6 @@
 
 /* ---- settings */
 
-static int compare_strings(const void *one, const void *other)
-{
-    return strcmp(*(char *const *)one, *(char *const *)other);
-}
-
 static void strings_free(char **texts, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -28,7 +23,7 @@ static void set_strings(char ***list, size_t *count, char *const *texts, size_t 
 
     for (size_t i = 0; i < text_count; i++)
         sorted[i] = mem_string(texts[i] ? texts[i] : "");
-    qsort(sorted, text_count, sizeof *sorted, compare_strings);
+    qsort(sorted, text_count, sizeof *sorted, text_compare_indirect);
     for (size_t i = 0; i < text_count; i++) {
         if (kept > 0 && strcmp(sorted[kept - 1], sorted[i]) == 0)
             free(sorted[i]);
@@ -85,32 +80,22 @@ spec_with_defaults(const Elbv2__CreateLoadBalancerRequest *request)
 /* ---- CreateLoadBalancer */
 
 /* A load balancer's place (its address slot on the nodes) is a number below LOAD_BALANCERS_MAX. */
-struct places {
-    bool taken[LOAD_BALANCERS_MAX];
-    size_t count;
-};
-
-static int each_place(void *context, const State__LoadBalancer *record)
-{
-    struct places *places = context;
-
-    if (record->place < LOAD_BALANCERS_MAX)
-        places->taken[record->place] = true;
-    places->count++;
-    return 0;
-}
-
 static int choose_place(struct apply *a, uint32_t *out)
 {
-    struct places places = {0};
-    int r = table_load_balancers(a->txn, 0, each_place, &places);
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &load_balancer_table);
+    const State__LoadBalancer *record;
+    bool taken[LOAD_BALANCERS_MAX] = {false};
+    size_t count = 0;
 
-    if (r < 0)
-        return err_up(r);
-    if (places.count >= LOAD_BALANCERS_MAX)
+    for (; scan_next(&scan, &record); count++)
+        if (record->place < LOAD_BALANCERS_MAX)
+            taken[record->place] = true;
+    if (scan.error < 0)
+        return err_up(scan.error);
+    if (count >= LOAD_BALANCERS_MAX)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "The limit of %d load balancers has been reached.", LOAD_BALANCERS_MAX);
-    for (*out = 0; places.taken[*out];)
+    for (*out = 0; taken[*out];)
         ++*out;
     return 0;
 }
@@ -165,36 +150,17 @@ int change_create_load_balancer(struct apply *a, const char *id,
 
 /* ---- DeleteLoadBalancer */
 
-struct listener_seqs {
-    uint64_t items[BALANCER_LISTENERS_MAX];
-    size_t count;
-};
-
-static int each_listener(void *context, const State__Listener *record)
-{
-    struct listener_seqs *seqs = context;
-
-    if (seqs->count == BALANCER_LISTENERS_MAX)
-        return 1;
-    seqs->items[seqs->count++] = record->seq;
-    return 0;
-}
-
 static int delete_listeners(struct apply *a, const State__LoadBalancer *balancer)
 {
-    struct listener_seqs seqs = {.count = 0};
-    int r = table_listeners(a->txn, balancer->seq, each_listener, &seqs);
+    scope(scan_fini) struct scan scan = scan_listeners(a->txn, balancer->seq);
+    const State__Listener *listener;
 
-    for (size_t i = 0; i < seqs.count && r == 0; i++) {
-        scope(listener_record_free) State__Listener *listener = NULL;
+    while (scan_next(&scan, &listener)) {
+        int r = table_del(a->txn, &listener_table, listener);
 
-        r = table_listener(a->txn, balancer->seq, seqs.items[i], &listener);
-        if (r == 0)
-            r = table_del_listener(a->txn, listener);
-        if (r == 0)
-            r = forwards_changed(a, balancer, listener, NULL);
+        scan.error = r < 0 ? r : forwards_changed(a, balancer, listener, NULL);
     }
-    return err_up(r);
+    return err_up(scan.error);
 }
 
 /* Deleting a load balancer that does not exist succeeds, as in AWS. */

@@ -99,22 +99,32 @@ int render_create_load_balancer(struct render *render)
 
 /* ---- DescribeLoadBalancers */
 
-static int each_balancer(void *context, const State__LoadBalancer *record)
+/* Add a load balancer unless the page is full. */
+static int add_balancer(struct view_state *view_state, const State__LoadBalancer *record)
 {
-    struct view_state *view_state = context;
     Elbv2__DescribeLoadBalancersResponse *response = view_state->render->response;
     bool has_udp = false;
     int r = 0;
 
     if (!paging_accept(&view_state->paging, record->seq))
-        return WALK_STOP;
+        return 0;
     /* Otherwise UDP makes no difference. */
     if (view_state->balancing.udp.count < view_state->balancing.any.count)
         r = balancer_has_udp(view_state->render->txn, record, &has_udp);
-    if (r < 0)
-        return err_up(r);
-    ADD(response, load_balancers, balancer_of(view_state, record, has_udp));
-    return WALK_CONTINUE;
+    if (r == 0)
+        ADD(response, load_balancers, balancer_of(view_state, record, has_udp));
+    return err_up(r);
+}
+
+static int add_all(struct view_state *view_state)
+{
+    scope(scan_fini) struct scan scan = scan_all(view_state->render->txn, &load_balancer_table);
+    const State__LoadBalancer *record;
+
+    scan.key = key_number(view_state->paging.last);
+    while (!view_state->paging.more && scan_next(&scan, &record))
+        scan.error = add_balancer(view_state, record);
+    return err_up(scan.error);
 }
 
 /* Add the load balancers named by ARN or by name. Refuse if any is missing. */
@@ -124,7 +134,9 @@ static int add_named(struct view_state *view_state)
     const Elbv2__DescribeLoadBalancersRequest *request = render->request;
     int r = 0;
 
-    for (size_t i = 0; i < request->n_load_balancer_arns + request->n_names && r == 0; i++) {
+    for (size_t i = 0;
+         i < request->n_load_balancer_arns + request->n_names && r == 0 && !view_state->paging.more;
+         i++) {
         scope(load_balancer_record_free) State__LoadBalancer *record = NULL;
 
         if (i < request->n_load_balancer_arns) {
@@ -139,7 +151,7 @@ static int add_named(struct view_state *view_state)
         }
         if (r != 0)
             return render_up(r);
-        r = each_balancer(view_state, record);
+        r = add_balancer(view_state, record);
     }
     return r < 0 ? err_up(r) : 0;
 }
@@ -152,13 +164,11 @@ int render_describe_load_balancers(struct render *render)
     int r = view_state_init(&view_state, render);
 
     if (r == 0)
-        r = paging_begin(&view_state.paging, render, "DescribeLoadBalancers", request->marker,
-                         request->has_page_size, request->page_size);
+        r = paging_begin(&view_state.paging, render, request->marker, request->has_page_size,
+                         request->page_size);
     if (r == 0)
-        r = request->n_load_balancer_arns + request->n_names > 0
-                ? add_named(&view_state)
-                : table_load_balancers(render->txn, view_state.paging.last, each_balancer,
-                                       &view_state);
+        r = request->n_load_balancer_arns + request->n_names > 0 ? add_named(&view_state)
+                                                                 : add_all(&view_state);
     if (r == 0)
         response->next_marker = paging_marker(&view_state.paging);
     return render_up(r);
@@ -217,11 +227,5 @@ int render_set_ip_address_type(struct render *render)
     Elbv2__SetIpAddressTypeResponse *response = render->response;
 
     response->ip_address_type = mem_string(request->ip_address_type);
-    return 0;
-}
-
-int render_done(struct render *render)
-{
-    (void)render;
     return 0;
 }

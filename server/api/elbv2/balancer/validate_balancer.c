@@ -1,5 +1,4 @@
-/* Validates requests about load balancers, and those that span resource types: tags, policies and
- * limits. */
+/* Validates requests about load balancers. */
 #include <string.h>
 
 #include "proto/task/task_network.h"
@@ -7,7 +6,7 @@
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/checks.h"
 
-enum { SUBNETS_MAX = 64, GROUPS_MAX = 5, NAMED_MAX = 20 };
+enum { SUBNETS_MAX = 64, GROUPS_MAX = 5 };
 
 static void check_subnet(struct check *check, const char *subnet)
 {
@@ -66,16 +65,6 @@ void validate_create_load_balancer(struct check *check, const void *message)
     check_subnets(check, request->n_subnets, request->subnets, request->n_subnet_mappings,
                   request->subnet_mappings);
     check_security_groups(check, request->n_security_groups, request->security_groups);
-    check_plain_tags(check, request->n_tags, request->tags);
-}
-
-/* Validate the load balancer ARN of a request. Apply checks any other members. */
-void validate_load_balancer_arn(struct check *check, const void *message)
-{
-    /* The other requests start with the same field. */
-    const Elbv2__DeleteLoadBalancerRequest *request = message;
-
-    check_arn(check, "LoadBalancerArn", request->load_balancer_arn, BALANCING_BALANCER);
 }
 
 void validate_describe_load_balancers(struct check *check, const void *message)
@@ -87,24 +76,16 @@ void validate_describe_load_balancers(struct check *check, const void *message)
                              "the same time");
     check_arns(check, "LoadBalancerArns", request->n_load_balancer_arns,
                request->load_balancer_arns, BALANCING_BALANCER);
-    if (request->n_load_balancer_arns > NAMED_MAX || request->n_names > NAMED_MAX)
-        check_invalid(check, "At most %d load balancer names or ARNs can be specified.", NAMED_MAX);
-    check_paged(check, request->has_page_size, request->page_size);
-}
-
-void validate_modify_load_balancer_attributes(struct check *check, const void *message)
-{
-    const Elbv2__ModifyLoadBalancerAttributesRequest *request = message;
-
-    validate_load_balancer_arn(check, message);
-    check_attributes(check, request->n_attributes);
+    if (request->n_load_balancer_arns > BALANCING_NAMED_MAX ||
+        request->n_names > BALANCING_NAMED_MAX)
+        check_invalid(check, "At most %d load balancer names or ARNs can be specified.",
+                      BALANCING_NAMED_MAX);
 }
 
 void validate_set_subnets(struct check *check, const void *message)
 {
     const Elbv2__SetSubnetsRequest *request = message;
 
-    validate_load_balancer_arn(check, message);
     check_given(check, "Subnets", request->n_subnets > 0 || request->n_subnet_mappings > 0);
     check_subnets(check, request->n_subnets, request->subnets, request->n_subnet_mappings,
                   request->subnet_mappings);
@@ -115,7 +96,6 @@ void validate_set_security_groups(struct check *check, const void *message)
 {
     const Elbv2__SetSecurityGroupsRequest *request = message;
 
-    validate_load_balancer_arn(check, message);
     check_security_groups(check, request->n_security_groups, request->security_groups);
 }
 
@@ -123,59 +103,6 @@ void validate_set_ip_address_type(struct check *check, const void *message)
 {
     const Elbv2__SetIpAddressTypeRequest *request = message;
 
-    validate_load_balancer_arn(check, message);
     check_given(check, "IpAddressType", request->ip_address_type != NULL);
     check_address_type(check, request->ip_address_type);
-}
-
-/* ---- tags */
-
-static void check_resources(struct check *check, size_t count, char *const *arns)
-{
-    check_given(check, "ResourceArns", count > 0);
-    if (count > NAMED_MAX)
-        check_invalid(check, "ResourceArns must have at most %d members.", NAMED_MAX);
-    check_arns(check, "ResourceArns", count, arns, BALANCING_NONE);
-}
-
-void validate_add_tags(struct check *check, const void *message)
-{
-    const Elbv2__AddTagsRequest *request = message;
-
-    check_resources(check, request->n_resource_arns, request->resource_arns);
-    check_given(check, "Tags", request->n_tags > 0);
-    check_plain_tags(check, request->n_tags, request->tags);
-}
-
-void validate_remove_tags(struct check *check, const void *message)
-{
-    const Elbv2__RemoveTagsRequest *request = message;
-
-    check_resources(check, request->n_resource_arns, request->resource_arns);
-    check_given(check, "TagKeys", request->n_tag_keys > 0);
-}
-
-void validate_describe_tags(struct check *check, const void *message)
-{
-    const Elbv2__DescribeTagsRequest *request = message;
-
-    check_resources(check, request->n_resource_arns, request->resource_arns);
-}
-
-/* ---- policies and limits */
-
-void validate_describe_ssl_policies(struct check *check, const void *message)
-{
-    const Elbv2__DescribeSslPoliciesRequest *request = message;
-
-    check_word(check, "LoadBalancerType", request->load_balancer_type,
-               BALANCER_APPLICATION " " BALANCER_NETWORK, "gateway");
-    check_paged(check, request->has_page_size, request->page_size);
-}
-
-void validate_describe_account_limits(struct check *check, const void *message)
-{
-    const Elbv2__DescribeAccountLimitsRequest *request = message;
-
-    check_paged(check, request->has_page_size, request->page_size);
 }

@@ -6,7 +6,6 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
-#include "server/api/elbv2/group/codes.h"
 
 enum {
     PATH_CHARS = 1024,
@@ -23,9 +22,45 @@ enum {
     NETWORK_TIMEOUT = 6,
     TCP_CHECK_TIMEOUT = 10,
     GRPC_CODE_MAX = 99,
+    CODES_CHARS = 128,
+    CODE_DIGITS = 3,
 };
 
 #define TRAFFIC_PORT "traffic-port"
+
+/* Parse one code and advance *text. Return UINT32_MAX if there is no valid code. */
+static uint32_t parse_code(const char **text)
+{
+    uint32_t code = 0;
+    size_t len = strspn(*text, "0123456789");
+
+    if (len == 0 || len > CODE_DIGITS)
+        return UINT32_MAX;
+    for (size_t i = 0; i < len; i++)
+        code = code * 10 + (uint32_t)((*text)[i] - '0');
+    *text += len;
+    return code;
+}
+
+/* Return whether `text` lists status codes from `low` to `high`: "200", "200,202", "200-299", or a
+ * comma-separated mix of these. */
+static bool codes_are_valid(const char *text, uint32_t low, uint32_t high)
+{
+    if (strlen(text) > CODES_CHARS)
+        return false;
+    for (;; text++) {
+        uint32_t from = parse_code(&text), to = from;
+
+        if (*text == '-') {
+            text++;
+            to = parse_code(&text);
+        }
+        if (from < low || to < from || to > high)
+            return false;
+        if (*text != ',')
+            return *text == '\0';
+    }
+}
 
 static bool is_http(const char *protocol)
 {
@@ -42,8 +77,9 @@ static bool is_port(const char *text)
                                            strtol(text, NULL, 10) <= BALANCING_PORT_MAX);
 }
 
-void check_group_health(struct check *check, const Elbv2__ModifyTargetGroupRequest *requested)
+void check_group_health(struct check *check, const void *message)
 {
+    const Elbv2__ModifyTargetGroupRequest *requested = message;
     const char *path = requested->health_check_path;
 
     check_word(check, "HealthCheckProtocol", requested->health_check_protocol, "HTTP HTTPS TCP",

@@ -7,7 +7,7 @@
 #include "server/api/elbv2/checks.h"
 
 /* Validate each health check setting of a create or modify request on its own. */
-void check_group_health(struct check *check, const Elbv2__ModifyTargetGroupRequest *requested);
+void check_group_health(struct check *check, const void *message);
 
 /* Return the health check of a create request in the form of a modify request. The result borrows
  * from `spec`. */

@@ -15,7 +15,9 @@ static char *copy(const char *text)
 static int add_balancer(struct render *render, uint64_t balancer_seq, Elbv2__TargetGroup *item)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    int r = balancer_seq ? table_load_balancer(render->txn, balancer_seq, &balancer) : TABLE_ABSENT;
+    int r = balancer_seq
+                ? table_get(render->txn, &load_balancer_table, key_number(balancer_seq), &balancer)
+                : TABLE_ABSENT;
 
     if (r == 0)
         ADD(item, load_balancer_arns, balancer_arn(render->settings, balancer));
@@ -103,21 +105,33 @@ struct group_listing {
     uint64_t balancer_seq; /* List only this load balancer's groups; 0 for all. */
 };
 
-static int each_group(void *context, const State__TargetGroup *record)
+static int add_group(struct group_listing *group_listing, const State__TargetGroup *record)
 {
-    struct group_listing *group_listing = context;
     struct render *render = group_listing->paging.render;
     Elbv2__DescribeTargetGroupsResponse *response = render->response;
     Elbv2__TargetGroup *item;
     int r;
 
     if (group_listing->balancer_seq && record->load_balancer_seq != group_listing->balancer_seq)
-        return WALK_CONTINUE;
+        return 0;
     if (!paging_accept(&group_listing->paging, record->seq))
         return WALK_STOP;
     r = group_of(render, record, &item);
     ADD(response, target_groups, item);
-    return r < 0 ? err_up(r) : WALK_CONTINUE;
+    return r < 0 ? err_up(r) : 0;
+}
+
+static int add_all(struct group_listing *group_listing)
+{
+    scope(scan_fini) struct scan scan =
+        scan_all(group_listing->paging.render->txn, &target_group_table);
+    const State__TargetGroup *record;
+    int r = 0;
+
+    scan.key = key_number(group_listing->paging.last);
+    while (r == 0 && scan_next(&scan, &record))
+        r = add_group(group_listing, record);
+    return err_up(r < 0 ? r : scan.error);
 }
 
 /* Add the target groups named by ARN or by name. Refuse if any is missing. */
@@ -141,7 +155,7 @@ static int add_named(struct group_listing *group_listing)
                                   "One or more target groups not found: %.100s", name);
         }
         if (r == 0)
-            r = each_group(group_listing, record);
+            r = add_group(group_listing, record);
     }
     return render_up(r);
 }
@@ -152,18 +166,16 @@ int render_describe_target_groups(struct render *render)
     Elbv2__DescribeTargetGroupsResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     struct group_listing group_listing = {.balancer_seq = 0};
-    int r = paging_begin(&group_listing.paging, render, "DescribeTargetGroups", request->marker,
-                         request->has_page_size, request->page_size);
+    int r = paging_begin(&group_listing.paging, render, request->marker, request->has_page_size,
+                         request->page_size);
 
     if (r == 0 && request->load_balancer_arn)
         r = render_find_balancer(render, request->load_balancer_arn, &balancer);
     if (r != 0)
         return render_up(r);
     group_listing.balancer_seq = balancer ? balancer->seq : 0;
-    r = request->n_target_group_arns + request->n_names > 0
-            ? add_named(&group_listing)
-            : table_target_groups(render->txn, group_listing.paging.last, each_group,
-                                  &group_listing);
+    r = request->n_target_group_arns + request->n_names > 0 ? add_named(&group_listing)
+                                                            : add_all(&group_listing);
     if (r == 0)
         response->next_marker = paging_marker(&group_listing.paging);
     return render_up(r);

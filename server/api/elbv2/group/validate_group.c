@@ -15,12 +15,6 @@ static void check_vpc(struct check *check, const char *vpc)
         check_invalid(check, "The VPC ID '" QUOTED "' is not valid", vpc);
 }
 
-static void check_group_port(struct check *check, bool has, int32_t port)
-{
-    if (has && (port < 1 || port > BALANCING_PORT_MAX))
-        check_invalid(check, "Port must be between 1 and %d", BALANCING_PORT_MAX);
-}
-
 void validate_create_target_group(struct check *check, const void *message)
 {
     const Elbv2__CreateTargetGroupRequest *request = message;
@@ -35,34 +29,10 @@ void validate_create_target_group(struct check *check, const void *message)
     if (request->protocol_version && !word_is_among(request->protocol, "HTTP HTTPS"))
         check_invalid(check, "ProtocolVersion is only valid for HTTP and HTTPS target groups.");
     check_given(check, "Port", request->has_port);
-    check_group_port(check, request->has_port, request->port);
+    check_balancing_port(check, request->has_port, request->port);
     check_vpc(check, request->vpc_id);
     check_word(check, "IpAddressType", request->ip_address_type, "ipv4", "ipv6");
     check_group_health(check, &health);
-    check_plain_tags(check, request->n_tags, request->tags);
-}
-
-/* Validate the target group ARN of a request. */
-void validate_target_group_arn(struct check *check, const void *message)
-{
-    /* The other requests start with the same field. */
-    const Elbv2__DeleteTargetGroupRequest *request = message;
-
-    check_arn(check, "TargetGroupArn", request->target_group_arn, BALANCING_GROUP);
-}
-
-void validate_modify_target_group(struct check *check, const void *message)
-{
-    validate_target_group_arn(check, message);
-    check_group_health(check, message);
-}
-
-void validate_modify_target_group_attributes(struct check *check, const void *message)
-{
-    const Elbv2__ModifyTargetGroupAttributesRequest *request = message;
-
-    validate_target_group_arn(check, message);
-    check_attributes(check, request->n_attributes);
 }
 
 void validate_describe_target_groups(struct check *check, const void *message)
@@ -78,38 +48,18 @@ void validate_describe_target_groups(struct check *check, const void *message)
         check_arn(check, "LoadBalancerArn", request->load_balancer_arn, BALANCING_BALANCER);
     check_arns(check, "TargetGroupArns", request->n_target_group_arns, request->target_group_arns,
                BALANCING_GROUP);
-    check_paged(check, request->has_page_size, request->page_size);
 }
 
 /* ---- targets */
 
-static void check_target(struct check *check, const Elbv2__TargetDescription *target)
+void validate_target(struct check *check, const void *message)
 {
+    const Elbv2__TargetDescription *target = message;
     const char *id = target->id ? target->id : "";
 
     if (!*id || !text_is_plain(id, TARGET_CHARS))
         check_invalid(check, "A target's Id must have 1 to %d printable characters.", TARGET_CHARS);
-    check_group_port(check, target->has_port, target->port);
+    check_balancing_port(check, target->has_port, target->port);
     if (target->availability_zone && !text_is_plain(target->availability_zone, ZONE_CHARS))
         check_invalid(check, "AvailabilityZone must be all, or a zone name.");
-}
-
-void validate_targets(struct check *check, const void *message)
-{
-    /* DeregisterTargets has the same layout. */
-    const Elbv2__RegisterTargetsRequest *request = message;
-
-    validate_target_group_arn(check, message);
-    check_given(check, "Targets", request->n_targets > 0);
-    for (size_t i = 0; i < request->n_targets && !check->problem; i++)
-        check_target(check, request->targets[i]);
-}
-
-void validate_describe_target_health(struct check *check, const void *message)
-{
-    const Elbv2__DescribeTargetHealthRequest *request = message;
-
-    validate_target_group_arn(check, message);
-    for (size_t i = 0; i < request->n_targets && !check->problem; i++)
-        check_target(check, request->targets[i]);
 }

@@ -61,7 +61,7 @@ int change_add_listener_certificates(struct apply *a, const char *id,
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "A listener can have at most %d certificates besides the default one.",
                             LISTENER_CERTIFICATES_MAX);
-    return err_up(table_put_listener(a->txn, record));
+    return err_up(table_put(a->txn, &listener_table, record));
 }
 
 /* Removing a certificate that the listener does not have is not an error. */
@@ -91,5 +91,5 @@ int change_remove_listener_certificates(struct apply *a, const char *id,
         memmove(spec->certificates + at, spec->certificates + at + 1,
                 (spec->n_certificates - at) * sizeof *spec->certificates);
     }
-    return err_up(table_put_listener(a->txn, record));
+    return err_up(table_put(a->txn, &listener_table, record));
 }

@@ -145,10 +145,15 @@ static void each_group(const State__Listener *listener, struct arn_set *arn_set,
             (void)action_groups(listener->rules[i]->spec->actions[j], each, arn_set);
 }
 
-static int drop_all(void *context, const State__Listener *record)
+/* Remove from the set each group that a listener of the load balancer references. */
+static int drop_referenced(struct txn *txn, uint64_t balancer_seq, struct arn_set *arn_set)
 {
-    each_group(record, context, drop);
-    return 0;
+    scope(scan_fini) struct scan scan = scan_listeners(txn, balancer_seq);
+    const State__Listener *record;
+
+    while (scan_next(&scan, &record))
+        each_group(record, arn_set, drop);
+    return err_up(scan.error);
 }
 
 static int set_group_balancer(struct apply *a, const char *arn, uint64_t balancer_seq)
@@ -176,7 +181,7 @@ int forwards_changed(struct apply *a, const State__LoadBalancer *balancer,
     for (size_t i = 0; i < current.count && r == 0; i++)
         r = set_group_balancer(a, current.arns[i], balancer->seq);
     if (r == 0 && removed.count > 0)
-        r = table_listeners(a->txn, balancer->seq, drop_all, &removed);
+        r = drop_referenced(a->txn, balancer->seq, &removed);
     for (size_t i = 0; i < removed.count && r == 0; i++)
         r = set_group_balancer(a, removed.arns[i], 0);
     return err_up(r);

@@ -82,22 +82,20 @@ static int resolve_spec(struct apply *a, const State__LoadBalancer *balancer,
 
 /* ---- the port */
 
-struct siblings {
-    uint64_t seq; /* The listener's own seq, or 0 if it is new. */
-    int32_t port;
-    State__Listener *same_port; /* Another listener with the same port, or NULL. */
-    size_t count;
-};
-
-static int each_sibling(void *context, const State__Listener *record)
+/* Find another listener of the load balancer with this port. `own_seq` is 0 for a new listener.
+ * *out is untouched if there is none; the caller frees it. */
+static int find_on_port(struct txn *txn, uint64_t balancer_seq, uint64_t own_seq, int32_t port,
+                        State__Listener **out)
 {
-    struct siblings *siblings = context;
+    scope(scan_fini) struct scan scan = scan_listeners(txn, balancer_seq);
+    const State__Listener *record;
 
-    siblings->count++;
-    if (!siblings->same_port && record->seq != siblings->seq &&
-        record->spec->port == siblings->port)
-        siblings->same_port = (State__Listener *)message_copy(&record->base);
-    return 0;
+    while (scan_next(&scan, &record))
+        if (record->seq != own_seq && record->spec->port == port) {
+            *out = scan_take(&scan);
+            break;
+        }
+    return err_up(scan.error);
 }
 
 static int refuse_port_in_use(struct apply *a)
@@ -120,7 +118,7 @@ static int add(struct apply *a, const char *id, const State__LoadBalancer *balan
     record->id = mem_string(id);
     record->created_ms = a->now_ms;
     record->spec = spec;
-    r = table_put_listener(a->txn, record);
+    r = table_put(a->txn, &listener_table, record);
     return r < 0 ? err_up(r) : err_up(forwards_changed(a, balancer, NULL, record));
 }
 
@@ -130,8 +128,8 @@ int change_create_listener(struct apply *a, const char *id,
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(message_free) ProtobufCMessage *copy = message_copy(&request->base);
     Elbv2__CreateListenerRequest *spec = (Elbv2__CreateListenerRequest *)copy;
-    struct siblings others = {.port = request->port};
-    bool same;
+    scope(listener_record_free) State__Listener *other = NULL;
+    size_t count = 0;
     int r = check_new_id(a, id);
 
     if (r == 0)
@@ -142,17 +140,14 @@ int change_create_listener(struct apply *a, const char *id,
     if (r == 0)
         r = resolve_spec(a, balancer, spec);
     if (r == 0)
-        r = table_listeners(a->txn, balancer->seq, each_sibling, &others);
+        r = find_on_port(a->txn, balancer->seq, 0, request->port, &other);
+    if (r == 0)
+        r = table_count(a->txn, &listener_table, key_number(balancer->seq), &count);
     if (r != 0)
         return out_up(r);
-    same = others.same_port && message_equals(&others.same_port->spec->base, copy);
-    if (others.same_port) {
-        listener_record_free(others.same_port);
-        return same
-                   ? 0
-                   : refuse_port_in_use(a); /* Identical settings: a retry after a lost response. */
-    }
-    if (others.count >= BALANCER_LISTENERS_MAX)
+    if (other) /* Identical settings are a retry after a lost response. */
+        return message_equals(&other->spec->base, copy) ? 0 : refuse_port_in_use(a);
+    if (count >= BALANCER_LISTENERS_MAX)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "A load balancer can have at most %d listeners.",
                             BALANCER_LISTENERS_MAX);
@@ -218,8 +213,7 @@ int change_modify_listener(struct apply *a, const char *id,
                            const Elbv2__ModifyListenerRequest *request)
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    scope(listener_record_free) State__Listener *record = NULL, *before = NULL;
-    struct siblings others = {0};
+    scope(listener_record_free) State__Listener *record = NULL, *before = NULL, *other = NULL;
     int r = find_listener(a, request->listener_arn, &balancer, &record);
 
     (void)id;
@@ -235,15 +229,12 @@ int change_modify_listener(struct apply *a, const char *id,
         r = resolve_spec(a, balancer, record->spec);
     if (r == 0)
         r = resolve_rules(a, balancer, record);
-    others.seq = record->seq;
-    others.port = record->spec->port;
     if (r == 0)
-        r = table_listeners(a->txn, balancer->seq, each_sibling, &others);
-    if (r == 0 && others.same_port)
+        r = find_on_port(a->txn, balancer->seq, record->seq, record->spec->port, &other);
+    if (r == 0 && other)
         r = refuse_port_in_use(a);
-    listener_record_free(others.same_port);
     if (r == 0)
-        r = table_put_listener(a->txn, record);
+        r = table_put(a->txn, &listener_table, record);
     return r != 0 ? out_up(r) : err_up(forwards_changed(a, balancer, before, record));
 }
 
@@ -256,7 +247,7 @@ int change_delete_listener(struct apply *a, const char *id,
 
     (void)id;
     if (r == 0)
-        r = table_del_listener(a->txn, record);
+        r = table_del(a->txn, &listener_table, record);
     return r != 0 ? out_up(r) : err_up(forwards_changed(a, balancer, record, NULL));
 }
 
@@ -272,5 +263,5 @@ int change_modify_listener_attributes(struct apply *a, const char *id,
         r = attributes_change(a, attributes_of_listener(record->spec->protocol), "Listener",
                               request->attributes, request->n_attributes, &record->attributes,
                               &record->n_attributes);
-    return r != 0 ? out_up(r) : err_up(table_put_listener(a->txn, record));
+    return r != 0 ? out_up(r) : err_up(table_put(a->txn, &listener_table, record));
 }

@@ -29,19 +29,16 @@ static int refuse_priority_in_use(struct apply *a, int32_t priority)
                         "Priority '%d' is currently in use", priority);
 }
 
-static int count_rules(void *context, const State__Listener *record)
-{
-    *(size_t *)context += record->n_rules;
-    return 0;
-}
-
 static int check_quota(struct apply *a, const State__LoadBalancer *balancer)
 {
+    scope(scan_fini) struct scan scan = scan_listeners(a->txn, balancer->seq);
+    const State__Listener *record;
     size_t count = 0;
-    int r = table_listeners(a->txn, balancer->seq, count_rules, &count);
 
-    if (r < 0)
-        return err_up(r);
+    while (scan_next(&scan, &record))
+        count += record->n_rules;
+    if (scan.error < 0)
+        return err_up(scan.error);
     return count < BALANCER_RULES_MAX
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
@@ -88,7 +85,7 @@ int change_create_rule(struct apply *a, const char *id, const Elbv2__CreateRuleR
     message_set_text(&spec->listener_arn, NULL); /* It is implied by the record. */
     (void)steal(copy);
     insert(record, at, id, spec);
-    r = table_put_listener(a->txn, record);
+    r = table_put(a->txn, &listener_table, record);
     return r < 0 ? err_up(r) : err_up(forwards_changed(a, balancer, before, record));
 }
 
@@ -123,7 +120,7 @@ int change_modify_rule(struct apply *a, const char *id, const Elbv2__ModifyRuleR
         free(spec->actions);
         MOVE_LIST(spec, actions, requested, actions);
     }
-    r = table_put_listener(a->txn, record);
+    r = table_put(a->txn, &listener_table, record);
     return r < 0 ? err_up(r) : err_up(forwards_changed(a, balancer, before, record));
 }
 
@@ -142,7 +139,7 @@ int change_delete_rule(struct apply *a, const char *id, const Elbv2__DeleteRuleR
     record->n_rules--;
     memmove(record->rules + at, record->rules + at + 1,
             (record->n_rules - at) * sizeof *record->rules);
-    r = table_put_listener(a->txn, record);
+    r = table_put(a->txn, &listener_table, record);
     return r < 0 ? err_up(r) : err_up(forwards_changed(a, balancer, before, record));
 }
 
@@ -185,5 +182,5 @@ int change_set_rule_priorities(struct apply *a, const char *id,
     for (size_t i = 1; i < record->n_rules; i++)
         if (record->rules[i - 1]->spec->priority == record->rules[i]->spec->priority)
             return refuse_priority_in_use(a, record->rules[i]->spec->priority);
-    return err_up(table_put_listener(a->txn, record));
+    return err_up(table_put(a->txn, &listener_table, record));
 }

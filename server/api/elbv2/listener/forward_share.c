@@ -202,7 +202,7 @@ int forward_set_share(struct apply *a, const struct forward *forward, const char
             weight_for(text_is(config->target_groups[i]->target_group_arn, to)
                            ? share
                            : SHARE_ALL - share));
-    r = table_put_listener(a->txn, forward->listener);
+    r = table_put(a->txn, &listener_table, forward->listener);
     return r < 0 ? err_up(r)
                  : err_up(forwards_changed(a, forward->balancer, (const State__Listener *)before,
                                            forward->listener));

@@ -35,38 +35,24 @@ static Elbv2__Listener *listener_of(const struct render *render,
 
 /* ---- responses to changes */
 
-struct by_port {
-    int32_t port;
-    uint64_t seq; /* 0 if not found. */
-};
-
-static int find_port(void *context, const State__Listener *record)
-{
-    struct by_port *by_port = context;
-
-    if (record->spec->port != by_port->port)
-        return WALK_CONTINUE;
-    by_port->seq = record->seq;
-    return WALK_STOP;
-}
-
 int render_create_listener(struct render *render)
 {
     const Elbv2__CreateListenerRequest *request = render->request;
     Elbv2__CreateListenerResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    scope(listener_record_free) State__Listener *record = NULL;
-    struct by_port by_port = {.port = request->port};
+    scope(scan_fini) struct scan scan = {0};
+    State__Listener *record;
     int r = render_find_balancer(render, request->load_balancer_arn, &balancer);
 
-    if (r == 0)
-        r = table_listeners(render->txn, balancer->seq, find_port, &by_port);
-    if (r == 0)
-        r = table_listener(render->txn, balancer->seq, by_port.seq, &record);
     if (r != 0)
-        return r == TABLE_ABSENT && balancer ? render_gone(render) : render_up(r);
-    ADD(response, listeners, listener_of(render, balancer, record));
-    return 0;
+        return render_up(r);
+    scan = scan_listeners(render->txn, balancer->seq);
+    while (scan_next(&scan, &record))
+        if (record->spec->port == request->port) {
+            ADD(response, listeners, listener_of(render, balancer, record));
+            return 0;
+        }
+    return scan.error < 0 ? err_up(scan.error) : render_gone(render);
 }
 
 int render_modify_listener(struct render *render)
@@ -100,25 +86,16 @@ int render_listener_attributes(struct render *render)
 
 /* ---- DescribeListeners */
 
-struct listener_listing {
-    struct paging paging;
-    const State__LoadBalancer *balancer;
-};
-
-static int each_listener(void *context, const State__Listener *record)
+static int add_all(struct paging *paging, const State__LoadBalancer *balancer)
 {
-    struct listener_listing *listener_listing = context;
-    Elbv2__DescribeListenersResponse *response = listener_listing->paging.render->response;
-    scope(listener_record_free) State__Listener *copy = NULL;
+    Elbv2__DescribeListenersResponse *response = paging->render->response;
+    scope(scan_fini) struct scan scan = scan_listeners(paging->render->txn, balancer->seq);
+    State__Listener *record;
 
-    if (record->seq <= listener_listing->paging.last)
-        return WALK_CONTINUE;
-    if (!paging_accept(&listener_listing->paging, record->seq))
-        return WALK_STOP;
-    copy = (State__Listener *)message_copy(&record->base);
-    ADD(response, listeners,
-        listener_of(listener_listing->paging.render, listener_listing->balancer, copy));
-    return WALK_CONTINUE;
+    scan.key = key_numbers(balancer->seq, paging->last);
+    while (scan_next(&scan, &record) && paging_accept(paging, record->seq))
+        ADD(response, listeners, listener_of(paging->render, balancer, record));
+    return err_up(scan.error);
 }
 
 static int add_named(struct render *render)
@@ -143,18 +120,17 @@ int render_describe_listeners(struct render *render)
     const Elbv2__DescribeListenersRequest *request = render->request;
     Elbv2__DescribeListenersResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    struct listener_listing listener_listing;
-    int r = paging_begin(&listener_listing.paging, render, "DescribeListeners", request->marker,
-                         request->has_page_size, request->page_size);
+    struct paging paging;
+    int r =
+        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
 
     if (r != 0 || request->n_listener_arns > 0)
         return r != 0 ? render_up(r) : render_up(add_named(render));
     r = render_find_balancer(render, request->load_balancer_arn, &balancer);
-    listener_listing.balancer = balancer;
     if (r == 0)
-        r = table_listeners(render->txn, balancer->seq, each_listener, &listener_listing);
+        r = add_all(&paging, balancer);
     if (r == 0)
-        response->next_marker = paging_marker(&listener_listing.paging);
+        response->next_marker = paging_marker(&paging);
     return render_up(r);
 }
 
@@ -186,8 +162,8 @@ int render_describe_listener_certificates(struct render *render)
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *record = NULL;
     struct paging paging;
-    int r = paging_begin(&paging, render, "DescribeListenerCertificates", request->marker,
-                         request->has_page_size, request->page_size);
+    int r =
+        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
 
     if (r == 0)
         r = render_find_listener(render, request->listener_arn, &balancer, &record);

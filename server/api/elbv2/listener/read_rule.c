@@ -153,8 +153,8 @@ int render_describe_rules(struct render *render)
     Elbv2__DescribeRulesResponse *response = render->response;
     scope(parent_fini) struct parent parent = {0};
     struct paging paging;
-    int r = paging_begin(&paging, render, "DescribeRules", request->marker, request->has_page_size,
-                         request->page_size);
+    int r =
+        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
 
     if (r != 0 || request->n_rule_arns > 0)
         return r != 0 ? render_up(r) : render_up(add_named(render));

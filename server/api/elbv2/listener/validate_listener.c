@@ -67,29 +67,21 @@ static void check_mutual(struct check *check, const Elbv2__MutualAuthentication 
                       "MutualAuthentication.Mode");
 }
 
-static void check_listener_port(struct check *check, bool has_port, int32_t port)
-{
-    if (has_port && (port < 1 || port > BALANCING_PORT_MAX))
-        check_invalid(check, "Port must be between 1 and %d", BALANCING_PORT_MAX);
-}
-
 void validate_create_listener(struct check *check, const void *message)
 {
     const Elbv2__CreateListenerRequest *request = message;
     bool is_network = balancing_arn_parse(request->load_balancer_arn).is_network;
 
-    check_arn(check, "LoadBalancerArn", request->load_balancer_arn, BALANCING_BALANCER);
     check_mutual(check, request->mutual_authentication);
     check_given(check, "Protocol", request->protocol != NULL);
     check_given(check, "Port", request->has_port);
     check_listener_protocol(check, request->protocol, is_network);
-    check_listener_port(check, request->has_port, request->port);
+    check_balancing_port(check, request->has_port, request->port);
     check_ssl_policy(check, request->ssl_policy);
     check_certificates(check, request->n_certificates, request->certificates);
     check_alpn(check, request->n_alpn_policy, request->alpn_policy);
     check_actions(check, "DefaultActions", request->n_default_actions, request->default_actions,
                   is_network);
-    check_plain_tags(check, request->n_tags, request->tags);
 }
 
 void validate_modify_listener(struct check *check, const void *message)
@@ -97,33 +89,15 @@ void validate_modify_listener(struct check *check, const void *message)
     const Elbv2__ModifyListenerRequest *request = message;
     bool is_network = balancing_arn_parse(request->listener_arn).is_network;
 
-    check_arn(check, "ListenerArn", request->listener_arn, BALANCING_LISTENER);
     check_mutual(check, request->mutual_authentication);
     check_listener_protocol(check, request->protocol, is_network);
-    check_listener_port(check, request->has_port, request->port);
+    check_balancing_port(check, request->has_port, request->port);
     check_ssl_policy(check, request->ssl_policy);
     check_certificates(check, request->n_certificates, request->certificates);
     check_alpn(check, request->n_alpn_policy, request->alpn_policy);
     if (request->n_default_actions > 0)
         check_actions(check, "DefaultActions", request->n_default_actions, request->default_actions,
                       is_network);
-}
-
-/* Validate the listener ARN of a request. */
-void validate_listener_arn(struct check *check, const void *message)
-{
-    /* The other requests start with the same field. */
-    const Elbv2__DeleteListenerRequest *request = message;
-
-    check_arn(check, "ListenerArn", request->listener_arn, BALANCING_LISTENER);
-}
-
-void validate_modify_listener_attributes(struct check *check, const void *message)
-{
-    const Elbv2__ModifyListenerAttributesRequest *request = message;
-
-    validate_listener_arn(check, message);
-    check_attributes(check, request->n_attributes);
 }
 
 void validate_describe_listeners(struct check *check, const void *message)
@@ -136,14 +110,12 @@ void validate_describe_listeners(struct check *check, const void *message)
         check_arn(check, "LoadBalancerArn", request->load_balancer_arn, BALANCING_BALANCER);
     check_arns(check, "ListenerArns", request->n_listener_arns, request->listener_arns,
                BALANCING_LISTENER);
-    check_paged(check, request->has_page_size, request->page_size);
 }
 
 void validate_listener_certificates(struct check *check, const void *message)
 {
     const Elbv2__AddListenerCertificatesRequest *request = message;
 
-    validate_listener_arn(check, message);
     check_given(check, "Certificates", request->n_certificates > 0);
     check_certificates(check, request->n_certificates, request->certificates);
 }
@@ -153,18 +125,9 @@ void validate_remove_listener_certificates(struct check *check, const void *mess
 {
     const Elbv2__RemoveListenerCertificatesRequest *request = message;
 
-    validate_listener_arn(check, message);
     check_given(check, "Certificates", request->n_certificates > 0);
     for (size_t i = 0; i < request->n_certificates; i++)
         check_given(check, "CertificateArn", request->certificates[i]->certificate_arn != NULL);
-}
-
-void validate_describe_listener_certificates(struct check *check, const void *message)
-{
-    const Elbv2__DescribeListenerCertificatesRequest *request = message;
-
-    validate_listener_arn(check, message);
-    check_paged(check, request->has_page_size, request->page_size);
 }
 
 /* ---- rules */
@@ -180,31 +143,21 @@ void validate_create_rule(struct check *check, const void *message)
 {
     const Elbv2__CreateRuleRequest *request = message;
 
-    check_arn(check, "ListenerArn", request->listener_arn, BALANCING_LISTENER);
     if (balancing_arn_parse(request->listener_arn).is_network)
         check_invalid(check, "Only listeners of application load balancers can have rules.");
     check_given(check, "Conditions", request->n_conditions > 0);
     check_conditions(check, request->n_conditions, request->conditions);
     check_priority(check, request->has_priority, request->priority);
     check_actions(check, "Actions", request->n_actions, request->actions, false);
-    check_plain_tags(check, request->n_tags, request->tags);
 }
 
 void validate_modify_rule(struct check *check, const void *message)
 {
     const Elbv2__ModifyRuleRequest *request = message;
 
-    check_arn(check, "RuleArn", request->rule_arn, BALANCING_RULE);
     check_conditions(check, request->n_conditions, request->conditions);
     if (request->n_actions > 0)
         check_actions(check, "Actions", request->n_actions, request->actions, false);
-}
-
-void validate_delete_rule(struct check *check, const void *message)
-{
-    const Elbv2__DeleteRuleRequest *request = message;
-
-    check_arn(check, "RuleArn", request->rule_arn, BALANCING_RULE);
 }
 
 void validate_describe_rules(struct check *check, const void *message)
@@ -216,7 +169,6 @@ void validate_describe_rules(struct check *check, const void *message)
     if (request->listener_arn)
         check_arn(check, "ListenerArn", request->listener_arn, BALANCING_LISTENER);
     check_arns(check, "RuleArns", request->n_rule_arns, request->rule_arns, BALANCING_RULE);
-    check_paged(check, request->has_page_size, request->page_size);
 }
 
 void validate_set_rule_priorities(struct check *check, const void *message)

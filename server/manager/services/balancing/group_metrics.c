@@ -57,22 +57,31 @@ static char *labels_of(const State__LoadBalancer *balancer, const State__TargetG
     return mem_string(buffer_text(&text));
 }
 
-static int each_group(void *context, const State__TargetGroup *record)
+static int add_group(struct reading *reading, const State__TargetGroup *record)
 {
-    struct reading *reading = context;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     struct group *group;
-    int r = record->load_balancer_seq
-                ? table_load_balancer(reading->txn, record->load_balancer_seq, &balancer)
-                : TABLE_ABSENT;
+    int r = record->load_balancer_seq ? table_get(reading->txn, &load_balancer_table,
+                                                  key_number(record->load_balancer_seq), &balancer)
+                                      : TABLE_ABSENT;
 
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
+        return r < 0 ? err_up(r) : 0;
     reading->groups = mem_resize(reading->groups, reading->count + 1, sizeof *reading->groups);
     group = &reading->groups[reading->count++];
     *group = (struct group){.labels = labels_of(balancer, record),
                             .sums = group_traffic_sums(reading->traffic, record->seq)};
     return err_up(target_counts_read(reading->txn, record, &group->targets));
+}
+
+static int read_groups(struct reading *reading)
+{
+    scope(scan_fini) struct scan scan = scan_all(reading->txn, &target_group_table);
+    const State__TargetGroup *record;
+
+    while (scan_next(&scan, &record))
+        scan.error = add_group(reading, record);
+    return err_up(scan.error);
 }
 
 /* ---- output */
@@ -125,7 +134,7 @@ int group_metrics(struct group_traffic *traffic, struct env *env, struct buffer 
 
     reading.txn = txn;
     if (r == 0)
-        r = table_target_groups(txn, 0, each_group, &reading);
+        r = read_groups(&reading);
     if (r == 0 && reading.count > 0)
         add_all(&reading, out);
     for (size_t i = 0; i < reading.count; i++)

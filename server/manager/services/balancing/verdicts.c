@@ -295,21 +295,13 @@ static int each_target(void *context, const struct target *target)
     return decision->out->n_verdicts < VERDICTS_MAX ? WALK_CONTINUE : WALK_STOP;
 }
 
-struct groups {
-    struct txn *txn;
-    struct decision *decision;
-};
-
-static int each_group(void *context, const State__TargetGroup *group)
+static int decide_groups(struct decision *decision, struct txn *txn)
 {
-    struct groups *groups = context;
-    int r;
+    scope(scan_fini) struct scan scan = scan_all(txn, &target_group_table);
 
-    groups->decision->group = group;
-    r = targets_read(groups->txn, group, each_target, groups->decision);
-    if (r < 0)
-        return err_up(r);
-    return groups->decision->out->n_verdicts < VERDICTS_MAX ? WALK_CONTINUE : WALK_STOP;
+    while (decision->out->n_verdicts < VERDICTS_MAX && scan_next(&scan, &decision->group))
+        scan.error = targets_read(txn, decision->group, each_target, decision);
+    return err_up(scan.error);
 }
 
 static void forget_silent(struct verdicts *verdicts, uint64_t now_ms)
@@ -326,13 +318,12 @@ int verdicts_decide(struct verdicts *verdicts, struct txn *txn, struct verdict_t
                     Command__ReportTargets **out, bool *out_waits)
 {
     struct decision decision = {.verdicts = verdicts, .time = time};
-    struct groups groups = {txn, &decision};
     int r;
 
     forget_silent(verdicts, time.now_ms);
     decision.out = mem_new(Command__ReportTargets);
     command__report_targets__init(decision.out);
-    r = table_target_groups(txn, 0, each_group, &groups);
+    r = decide_groups(&decision, txn);
     *out_waits = decision.waits;
     *out = NULL;
     if (r < 0 || decision.out->n_verdicts == 0) {

@@ -134,9 +134,8 @@ static int each_target(void *context, const struct target *target)
 }
 
 /* A group never excludes the last nodes; they forward its traffic to other zones. */
-static int each_group(void *context, const State__TargetGroup *group)
+static int filter_by_group(struct node_filter *node_filter, const State__TargetGroup *group)
 {
-    struct node_filter *node_filter = context;
     size_t count = node_filter->nodes->count;
     bool is_zonal = false;
     int r = group->load_balancer_seq == node_filter->balancer_seq
@@ -144,12 +143,12 @@ static int each_group(void *context, const State__TargetGroup *group)
                 : 0;
 
     if (r < 0 || !is_zonal)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
+        return r < 0 ? err_up(r) : 0;
     memset(node_filter->has_target, false, count);
     r = targets_read(node_filter->txn, group, each_target, node_filter);
     if (r == 0 && memchr(node_filter->has_target, true, count))
         memcpy(node_filter->is_included, node_filter->has_target, count);
-    return r < 0 ? err_up(r) : WALK_CONTINUE;
+    return r < 0 ? err_up(r) : 0;
 }
 
 /* Nodes of 0.2.0 serve no UDP listeners. They are kept, for the TCP listeners, only if there are no
@@ -177,6 +176,8 @@ static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
                         const State__LoadBalancer *balancer, const bool **out)
 {
     struct node_filter node_filter = {.nodes = nodes, .txn = txn, .balancer_seq = balancer->seq};
+    scope(scan_fini) struct scan scan = scan_all(txn, &target_group_table);
+    const State__TargetGroup *group;
     int r;
 
     for (size_t i = 0; i < nodes->chosen_count; i++) {
@@ -190,8 +191,10 @@ static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
     for (size_t i = 0; i < nodes->count; i++)
         node_filter.is_included[i] = balancer_has_zone(balancer, nodes->items[i].zone);
     r = drop_older_nodes(&node_filter, balancer);
+    while (r == 0 && scan_next(&scan, &group))
+        r = filter_by_group(&node_filter, group);
     if (r == 0)
-        r = table_target_groups(txn, 0, each_group, &node_filter);
+        r = scan.error;
     worker_record_free(node_filter.worker);
     free(node_filter.has_target);
     if (r < 0) {

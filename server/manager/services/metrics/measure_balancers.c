@@ -124,21 +124,20 @@ static void add_connections(Balancer__Measurement *to, const Balancer__Measureme
     to->new_connections += from->new_connections;
 }
 
-static int each_group(void *context, const State__TargetGroup *record)
+static int add_group(struct sampling *sampling, const State__TargetGroup *record)
 {
-    struct sampling *sampling = context;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(text_free) char *balancer_name = NULL, *group_name = NULL;
     const Balancer__Measurement *group = measurements_group(sampling->measurements, record->seq);
     struct measured_name name = {.dimensions = {{"LoadBalancer"}, {"TargetGroup"}}};
     struct target_counts targets;
     struct traffic_sums sums;
-    int r = record->load_balancer_seq
-                ? table_load_balancer(sampling->txn, record->load_balancer_seq, &balancer)
-                : TABLE_ABSENT;
+    int r = record->load_balancer_seq ? table_get(sampling->txn, &load_balancer_table,
+                                                  key_number(record->load_balancer_seq), &balancer)
+                                      : TABLE_ABSENT;
 
     if (r != 0)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
+        return r < 0 ? err_up(r) : 0;
     r = target_counts_read(sampling->txn, record, &targets);
     if (r < 0)
         return err_up(r);
@@ -151,11 +150,11 @@ static int each_group(void *context, const State__TargetGroup *record)
     add_gauge(sampling, &name, "HealthyHostCount", (double)targets.healthy);
     add_gauge(sampling, &name, "UnHealthyHostCount", (double)targets.unhealthy);
     if (is_network(balancer))
-        return WALK_CONTINUE;
+        return 0;
     add_traffic(sampling, &name, &sums, &targets);
     add_response_times(sampling, &name, group);
     add_connections(measurements_group(sampling->targets, balancer->seq), group);
-    return WALK_CONTINUE;
+    return 0;
 }
 
 /* ---- load balancers */
@@ -167,16 +166,14 @@ struct listeners {
     uint64_t own_answers[LOCAL_RESPONSE_KINDS];
 };
 
-static int each_listener(void *context, const State__Listener *record)
+static void add_listener(struct listeners *sum, const State__Listener *record)
 {
-    struct listeners *sum = context;
     const Balancer__Measurement *listener = measurements_listener(sum->measurements, record->seq);
 
     add_connections(&sum->connections, listener);
     sum->bytes += listener->bytes;
     for (size_t i = 0; i < listener->n_own_answers; i++)
         sum->own_answers[i] += listener->own_answers[i];
-    return WALK_CONTINUE;
 }
 
 static void add_connection_metrics(struct sampling *sampling, const State__LoadBalancer *balancer,
@@ -213,21 +210,40 @@ static void add_status_counts(struct sampling *sampling, const char *path,
     }
 }
 
-static int each_balancer(void *context, const State__LoadBalancer *record)
+static int add_balancer(struct sampling *sampling, const State__LoadBalancer *record)
 {
-    struct sampling *sampling = context;
     struct listeners sum = {.measurements = sampling->measurements};
     scope(text_free) char *path = NULL;
-    int r = table_listeners(sampling->txn, record->seq, each_listener, &sum);
+    scope(scan_fini) struct scan scan = scan_listeners(sampling->txn, record->seq);
+    const State__Listener *listener;
 
-    if (r < 0)
-        return err_up(r);
+    while (scan_next(&scan, &listener))
+        add_listener(&sum, listener);
+    if (scan.error < 0)
+        return err_up(scan.error);
     add_connections(&sum.connections, measurements_group(sampling->targets, record->seq));
     path = balancer_path(record);
     add_connection_metrics(sampling, record, path, &sum);
     if (!is_network(record))
         add_status_counts(sampling, path, &sum);
-    return WALK_CONTINUE;
+    return 0;
+}
+
+/* Target groups come first, because they add up the connections to each load balancer's targets. */
+static int add_all(struct sampling *sampling)
+{
+    scope(scan_fini) struct scan groups = scan_all(sampling->txn, &target_group_table);
+    const State__TargetGroup *group;
+    scope(scan_fini) struct scan balancers = scan_all(sampling->txn, &load_balancer_table);
+    const State__LoadBalancer *balancer;
+
+    while (scan_next(&groups, &group))
+        groups.error = add_group(sampling, group);
+    if (groups.error < 0)
+        return err_up(groups.error);
+    while (scan_next(&balancers, &balancer))
+        balancers.error = add_balancer(sampling, balancer);
+    return err_up(balancers.error);
 }
 
 /* ---- entry points */
@@ -248,9 +264,7 @@ int measure_balancers(const struct measure_sources *sources, struct measured_gro
 
     sampling.txn = txn;
     if (r == 0)
-        r = table_target_groups(txn, 0, each_group, &sampling);
-    if (r == 0)
-        r = table_load_balancers(txn, 0, each_balancer, &sampling);
+        r = add_all(&sampling);
     measured_groups_fini(groups);
     *groups = sampling.now;
     return err_up(r);
