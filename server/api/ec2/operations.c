@@ -1,5 +1,7 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
+#include "server/api/ec2/map/map.h"
+#include "server/api/ec2/tables.h"
 
 #define OPERATION(Name, name)                                                                      \
     &ec2_api, "ec2." #Name, &ec2__##name##_request__descriptor, &ec2__##name##_response__descriptor
@@ -40,13 +42,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_REPORT_HOST, apply_report_host},
 };
 
-static const struct record_row records[] = {
-    {TABLE_NETWORK_RESOURCE, &vpc__resource__descriptor},
-    {TABLE_NETWORK_MEMBER, &network__member__descriptor},
-    {TABLE_NETWORK_PEER, &network__peer__descriptor},
-    {TABLE_NETWORK_CHANGE, &network__change__descriptor},
-};
-
 /* EC2-specific errors carry their own names (check_named). */
 static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "InvalidParameterValue"},
@@ -74,7 +69,7 @@ const struct api_definition ec2_api = {
     API_ROWS(errors, error_count),
     API_ROWS(statuses, status_count),
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&network_resource_table, &map_member_table, &map_peer_table, &map_change_table),
     .check = check_resources,
     .readable = true,
 };

@@ -6,7 +6,10 @@
 
 #include "proto/codec/arena.h"
 #include "proto/vpc.pb-c.h"
+#include "server/api/kit/table.h"
 #include "storage/record.h"
+
+extern const struct record_table network_resource_table;
 
 /* *out is allocated in `arena`. Return TABLE_ABSENT if there is no such resource. */
 int table_resource(struct txn *txn, struct arena *arena, const char *id, Vpc__Resource **out);

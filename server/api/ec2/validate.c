@@ -1,6 +1,5 @@
 /* Validates EC2 requests (ec2.proto). */
-#include <string.h>
-
+#include "proto/base/text.h"
 #include "server/api/ec2/api.h"
 
 enum { IDS_MAX = 1000 };
@@ -18,12 +17,9 @@ void validate_describe_vpc_attribute(struct check *check, const void *message)
 {
     const Ec2__DescribeVpcAttributeRequest *request = message;
     static const char *const known[] = {"enableDnsSupport", "enableDnsHostnames",
-                                        "enableNetworkAddressUsageMetrics"};
+                                        "enableNetworkAddressUsageMetrics", NULL};
     const char *attribute = request->attribute ? request->attribute : "";
-    size_t i = 0;
 
-    while (i < sizeof known / sizeof *known && strcmp(known[i], attribute) != 0)
-        i++;
-    if (i == sizeof known / sizeof *known)
+    if (!text_in_list(attribute, known))
         check_parameter(check, "Value (" QUOTED ") for parameter attribute is invalid.", attribute);
 }

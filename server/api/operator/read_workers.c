@@ -72,7 +72,7 @@ static int describe_seq(struct txn *txn, uint64_t seq, State__Cluster **cluster,
     scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
     scope(message_free) ProtobufCMessage *peer = NULL;
-    int r = table_peer(txn, seq, (Network__Peer **)&peer);
+    int r = table_get(txn, &map_peer_table, key_number(seq), &peer);
 
     if (r >= 0)
         r = table_worker(txn, seq, &worker);

@@ -279,7 +279,7 @@ static bool has_changed(struct txn *txn, const State__Worker *worker, const Netw
         table_settings(txn, &settings) != 0 || settings->level < 2 ||
         map_host_granted(txn, worker->seq, host, &granted) < 0)
         return false;
-    r = table_peer(txn, worker->seq, &peer);
+    r = table_get(txn, &map_peer_table, key_number(worker->seq), &peer);
     if (r != 0)
         return r == TABLE_ABSENT;
     differs = !peer->host || !message_equals(&peer->host->base, &granted.base);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/network/worker_groups.h"
 #include "server/api/ecs/instance/search.h"
 #include "server/api/ecs/service/service.h"
@@ -15,18 +16,10 @@ struct search {
     char *found;
 };
 
-static bool is_among(const char *id, size_t count, char *const *ids)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(ids[i], id) == 0)
-            return true;
-    return false;
-}
-
 static bool is_named(const char *id, struct vpc_names names)
 {
-    return is_among(id, names.subnet_count, names.subnets) ||
-           is_among(id, names.group_count, names.groups);
+    return text_in_array(id, names.subnets, names.subnet_count) ||
+           text_in_array(id, names.groups, names.group_count);
 }
 
 static int found(struct search *search, const char *noun, const char *name)
@@ -91,7 +84,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
     attachment = task->attachment;
     return strcmp(attachment->subnet_id, search->id) == 0 ||
-                   is_among(search->id, attachment->n_group_ids, attachment->group_ids)
+                   text_in_array(search->id, attachment->group_ids, attachment->n_group_ids)
                ? found(search, "task", task->id)
                : WALK_CONTINUE;
 }

@@ -6,7 +6,8 @@
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/ec2/map/layout.h"
 #include "server/api/ec2/map/map_write.h"
-#include "server/api/ec2/tables_write.h"
+#include "server/api/ec2/tables.h"
+#include "server/api/kit/tables_write.h"
 
 enum {
     /* Workers receive the layout in one message with the rest of the map. */
@@ -140,13 +141,13 @@ static int write_difference(struct txn *txn, const struct inventory *stored,
 
     for (size_t i = 0; i < stored->count && r == 0; i++)
         if (!inventory_find(after, stored->items[i]->id))
-            r = table_del_resource(txn, stored->items[i]->id);
+            r = table_del(txn, &network_resource_table, stored->items[i]);
     for (size_t i = 0; i < after->count && r == 0; i++) {
         const Vpc__Resource *resource = after->items[i];
         const Vpc__Resource *record = inventory_find(stored, resource->id);
 
         if (!record || !message_equals(&record->base, &resource->base))
-            r = table_put_resource(txn, resource);
+            r = table_put(txn, &network_resource_table, resource);
     }
     return err_up(r);
 }

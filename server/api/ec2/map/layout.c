@@ -6,12 +6,14 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "proto/task/service_connect.h"
 #include "proto/task/task_network.h"
+#include "server/api/cloudmap/tables.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/rules.h"
-#include "server/api/ec2/map/layout_domains.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/elbv2/names.h"
 #include "server/api/render.h"
 #include "storage/record.h"
 
@@ -200,6 +202,38 @@ static int add_packed(const struct inventory *inventory, Network__Layout *layout
     return 0;
 }
 
+/* ---- domains */
+
+static Network__VpcDomain *vpc_domain_new(const State__Namespace *record)
+{
+    Network__VpcDomain *domain =
+        (Network__VpcDomain *)message_new(&network__vpc_domain__descriptor);
+
+    domain->name = mem_string(record->name);
+    domain->vpc_id = mem_string(record->vpc_id);
+    return domain;
+}
+
+/* Add the domains that the managers' DNS serves. Workers query the managers for them, never an
+ * outside server. */
+static int add_domains(struct txn *txn, Network__Layout *layout)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &namespace_table);
+    const State__Namespace *record;
+
+    ADD(layout, domains, mem_string(BALANCER_DOMAIN));
+    ADD(layout, domains, mem_string(CONNECT_DOMAIN));
+    /* An HTTP namespace has no DNS zone, so it does not shadow any outside name. */
+    while (scan_next(&scan, &record))
+        if (record->dns && *record->vpc_id)
+            ADD(layout, vpc_domains, vpc_domain_new(record));
+        else if (record->dns)
+            ADD(layout, domains, mem_string(record->name));
+    return err_up(scan.error);
+}
+
+/* ---- the whole layout */
+
 int layout_read(struct txn *txn, Network__Layout **out)
 {
     static const State__Settings none = STATE__SETTINGS__INIT;
@@ -214,8 +248,9 @@ int layout_read(struct txn *txn, Network__Layout **out)
         return err_up(r);
     layout = (Network__Layout *)message_copy(&layout_of(&inventory)->base);
     r = add_packed(&inventory, layout);
-    if (r == 0)
-        r = layout_add_domains(txn, layout);
+    /* Below this level, workers would not be notified of changes to domains. */
+    if (r == 0 && settings && settings->level >= MAP_FIRST_LEVEL)
+        r = add_domains(txn, layout);
     if (r < 0) {
         message_free(&layout->base);
         return err_up(r);

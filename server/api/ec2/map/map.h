@@ -10,12 +10,15 @@
 
 #include "proto/network.pb-c.h"
 #include "proto/state.pb-c.h"
-#include "storage/env/env.h"
+#include "server/api/kit/table.h"
 
 enum {
     MAP_FIRST_LEVEL = 2,
     MAP_CHANGES_KEPT = 20000, /* A worker that is further behind gets the whole map. */
 };
+
+/* Keyed by the task's sequence number, the worker's, and the number of the change. */
+extern const struct record_table map_member_table, map_peer_table, map_change_table;
 
 /* Get the current version. Its number is 0 if nothing has changed yet. */
 int map_version(struct txn *txn, Network__Version *out);
@@ -61,7 +64,3 @@ bool map_nodes_differ(const State__Worker *before, const State__Worker *after, u
 /* Get a task's member address. Return false if it has none yet or any more, or if it is a plain
  * process, whose loopback address is never filtered. */
 bool map_task_address(const State__TaskStatus *status, uint32_t *out);
-
-/* The caller frees *out. Return TABLE_ABSENT if there is no such record. */
-int table_member(struct txn *txn, uint64_t task_seq, Network__Member **out);
-int table_peer(struct txn *txn, uint64_t worker_seq, Network__Peer **out);

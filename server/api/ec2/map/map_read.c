@@ -10,6 +10,13 @@
 #include "server/api/ec2/map/map.h"
 #include "storage/record.h"
 
+const struct record_table map_member_table = {.id = TABLE_NETWORK_MEMBER,
+                                              .type = &network__member__descriptor};
+const struct record_table map_peer_table = {.id = TABLE_NETWORK_PEER,
+                                            .type = &network__peer__descriptor};
+const struct record_table map_change_table = {.id = TABLE_NETWORK_CHANGE,
+                                              .type = &network__change__descriptor};
+
 #define APPEND(message, member, item)                                                              \
     do {                                                                                           \
         (message)->member = message_array_grow((message)->member, (message)->n_##member,           \
@@ -21,22 +28,6 @@ bool map_task_address(const State__TaskStatus *status, uint32_t *out)
 {
     return status->interface && status->state != STATE__TASK_STATE__TASK_STOPPED &&
            ipv4_parse(status->interface->address, out) && vpc_has_address(*out);
-}
-
-int table_member(struct txn *txn, uint64_t task_seq, Network__Member **out)
-{
-    struct key key;
-
-    key_seq(&key, task_seq);
-    return record_get(txn, TABLE_NETWORK_MEMBER, &key, &network__member__descriptor, out);
-}
-
-int table_peer(struct txn *txn, uint64_t worker_seq, Network__Peer **out)
-{
-    struct key key;
-
-    key_seq(&key, worker_seq);
-    return record_get(txn, TABLE_NETWORK_PEER, &key, &network__peer__descriptor, out);
 }
 
 int map_change_unpack(struct bytes key, struct bytes value, Network__Change **out)
@@ -63,10 +54,9 @@ static int read_version(void *context, struct txn *txn, struct bytes key, struct
 
 int map_version(struct txn *txn, Network__Version *out)
 {
-    struct key end;
+    const struct key end = key_number(UINT64_MAX);
 
     network__version__init(out);
-    key_seq(&end, UINT64_MAX);
     return err_up(record_walk_down(txn, TABLE_NETWORK_CHANGE, &end, read_version, out));
 }
 
@@ -77,7 +67,7 @@ static int add_member(void *context, struct txn *txn, uint64_t seq)
     Network__Map *map = context;
     Network__Member *member;
     Network__Cohort *cohort;
-    int r = table_member(txn, seq, &member);
+    int r = table_get(txn, &map_member_table, key_number(seq), &member);
 
     if (r == TABLE_ABSENT)
         APPEND(map, tasks_gone, seq);
@@ -98,7 +88,7 @@ static int add_peer(void *context, struct txn *txn, uint64_t seq)
 {
     Network__Map *map = context;
     Network__Peer *peer;
-    int r = table_peer(txn, seq, &peer);
+    int r = table_get(txn, &map_peer_table, key_number(seq), &peer);
 
     if (r == 0)
         APPEND(map, peers, peer);

@@ -10,13 +10,12 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_subnets.h"
-#include "storage/record.h"
+#include "server/api/kit/tables_write.h"
 
 static int append_to_journal(struct apply *a, Network__ChangeKind kind, uint64_t seq)
 {
     Network__Change change = NETWORK__CHANGE__INIT;
     Network__Version last;
-    struct key key;
     int r = map_version(a->txn, &last);
 
     if (r < 0)
@@ -24,25 +23,22 @@ static int append_to_journal(struct apply *a, Network__ChangeKind kind, uint64_t
     change.kind = kind;
     change.seq = seq;
     change.time_ms = a->now_ms;
-    key_seq(&key, last.number + 1);
-    r = record_put(a->txn, TABLE_NETWORK_CHANGE, &key, &change.base);
+    r = table_put_at(a->txn, &map_change_table, key_number(last.number + 1), &change);
     if (r < 0 || last.number < MAP_CHANGES_KEPT)
         return err_up(r);
-    key_seq(&key, last.number + 1 - MAP_CHANGES_KEPT);
-    return err_up(record_drop(a->txn, TABLE_NETWORK_CHANGE, &key));
+    return err_up(
+        table_del_at(a->txn, &map_change_table, key_number(last.number + 1 - MAP_CHANGES_KEPT)));
 }
 
 /* Store a member or peer, or remove it if `record` is NULL, and add the change to the journal. */
 static int change(struct apply *a, Network__ChangeKind kind, uint64_t seq,
                   const ProtobufCMessage *record)
 {
-    enum table table =
-        kind == NETWORK__CHANGE_KIND__CHANGE_MEMBER ? TABLE_NETWORK_MEMBER : TABLE_NETWORK_PEER;
-    struct key key;
-    int r;
+    const struct record_table *table =
+        kind == NETWORK__CHANGE_KIND__CHANGE_MEMBER ? &map_member_table : &map_peer_table;
+    int r = record ? table_put_at(a->txn, table, key_number(seq), record)
+                   : table_del_at(a->txn, table, key_number(seq));
 
-    key_seq(&key, seq);
-    r = record ? record_put(a->txn, table, &key, record) : record_drop(a->txn, table, &key);
     return err_up(r < 0 ? r : append_to_journal(a, kind, seq));
 }
 
@@ -99,7 +95,7 @@ int map_update_task(struct apply *a, const State__Task *task, const State__TaskS
     r = apply_level(a, &level);
     if (r < 0 || level < MAP_FIRST_LEVEL)
         return err_up(r);
-    r = table_member(a->txn, task->seq, (Network__Member **)&member);
+    r = table_get(a->txn, &map_member_table, key_number(task->seq), &member);
     if (r < 0)
         return err_up(r);
     if (joins)
@@ -171,7 +167,7 @@ static int put_peer(struct apply *a, const State__Worker *worker, Network__Host 
 static int update_peer(struct apply *a, const State__Worker *worker)
 {
     Network__Peer *current;
-    int r = table_peer(a->txn, worker->seq, &current);
+    int r = table_get(a->txn, &map_peer_table, key_number(worker->seq), &current);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
@@ -208,7 +204,7 @@ int apply_report_host(struct apply *a, const void *message)
                             "The report is empty, or is not from a worker's current session.");
     r = map_host_granted(a->txn, worker->seq, body->host, &granted);
     if (r == 0)
-        r = table_peer(a->txn, worker->seq, &current);
+        r = table_get(a->txn, &map_peer_table, key_number(worker->seq), &current);
     if (r >= 0)
         r = put_peer(a, worker, &granted, current);
     if (current)
