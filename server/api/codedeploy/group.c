@@ -40,8 +40,8 @@ static void check_rollback(struct check *check,
 
 static void check_style(struct check *check, const Codedeploy__DeploymentStyle *style)
 {
-    if (style && (!text_is(style->deployment_type, "BLUE_GREEN") ||
-                  !text_is(style->deployment_option, "WITH_TRAFFIC_CONTROL")))
+    if (style && (!text_equals(style->deployment_type, "BLUE_GREEN") ||
+                  !text_equals(style->deployment_option, "WITH_TRAFFIC_CONTROL")))
         check_refuse(check, INVALID(DEPLOYMENT_STYLE),
                      "For ECS deployment, the deployment type must be BLUE_GREEN, and deployment "
                      "option must be WITH_TRAFFIC_CONTROL.");
@@ -83,7 +83,7 @@ static void check_blue_green(struct check *check,
     if (ready)
         check_wait(check, "waitTimeInMinutes", ready->has_wait_time_in_minutes,
                    ready->wait_time_in_minutes);
-    if (ready && text_is(ready->action_on_timeout, "STOP_DEPLOYMENT") &&
+    if (ready && text_equals(ready->action_on_timeout, "STOP_DEPLOYMENT") &&
         ready->wait_time_in_minutes == 0)
         check_refuse(check, INVALID(BLUE_GREEN),
                      "waitTimeInMinutes must be at least 1 with STOP_DEPLOYMENT.");
@@ -284,7 +284,7 @@ deployment_group_strategy(const Codedeploy__CreateDeploymentGroupRequest *spec)
     SET(out, bake_time_in_minutes,
         configuration->terminate_blue_instances_on_deployment_success
             ->termination_wait_time_in_minutes);
-    if (text_is(ready->action_on_timeout, "STOP_DEPLOYMENT"))
+    if (text_equals(ready->action_on_timeout, "STOP_DEPLOYMENT"))
         ADD(out, lifecycle_hooks, pause_new(ready->wait_time_in_minutes));
     out->deployment_circuit_breaker = mem_new(Ecs__DeploymentCircuitBreaker);
     ecs__deployment_circuit_breaker__init(out->deployment_circuit_breaker);

@@ -25,7 +25,7 @@ const char *node_ipv6_of(const State__Worker *worker)
 
 bool balancer_is_dualstack(const State__LoadBalancer *balancer)
 {
-    return text_is(balancer->spec->ip_address_type, BALANCER_DUALSTACK);
+    return text_equals(balancer->spec->ip_address_type, BALANCER_DUALSTACK);
 }
 
 int balancer_has_udp(struct txn *txn, const State__LoadBalancer *balancer, bool *out)

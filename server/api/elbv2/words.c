@@ -16,11 +16,6 @@ bool word_is_among(const char *word, const char *words)
     return false;
 }
 
-bool text_is(const char *text, const char *expected)
-{
-    return text && strcmp(text, expected) == 0;
-}
-
 bool text_is_plain(const char *text, size_t max_len)
 {
     size_t len = 0;
@@ -32,7 +27,7 @@ bool text_is_plain(const char *text, size_t max_len)
 
 bool protocol_has_tcp(const char *protocol)
 {
-    return !text_is(protocol, "UDP");
+    return !text_equals(protocol, "UDP");
 }
 
 bool protocol_has_udp(const char *protocol)

@@ -10,7 +10,6 @@
 
 /* Return whether `word` is in the space-separated list `words`. NULL never is. */
 bool word_is_among(const char *word, const char *words);
-bool text_is(const char *text, const char *expected); /* False if `text` is NULL. */
 /* Return whether `text` is printable ASCII of at most `max_len` bytes. */
 bool text_is_plain(const char *text, size_t max_len);
 

@@ -87,7 +87,7 @@ static int next_health(struct composing *c)
 {
     const char *path = c->is_new ? express_desired_path(&c->desired) : c->desired.health_check_path;
 
-    if (!path || text_is(c->current.group->spec->health_check_path, path))
+    if (!path || text_equals(c->current.group->spec->health_check_path, path))
         return 0;
     REQUEST(Elbv2, elbv2, ModifyTargetGroup, modify_target_group);
     request->target_group_arn = target_group_arn(c->render->settings, c->current.group);
@@ -325,12 +325,13 @@ static int check_same(struct composing *c)
                              "Unable to Start a service that is still Draining.");
     if (!express_is_active(current))
         return 0;
-    is_same = express_is(c->cluster, service) && current->definition && c->revision &&
-              c->revision->revision == current->definition->revision &&
-              strcmp(c->revision->family, current->definition->family) == 0 && current->group &&
-              text_is(current->group->spec->health_check_path, express_desired_path(&c->desired)) &&
-              (!current->scaling || bounds_match(current->scaling, &c->desired)) &&
-              (!express_policy(current->scaling) || policy_matches(current->scaling, &c->desired));
+    is_same =
+        express_is(c->cluster, service) && current->definition && c->revision &&
+        c->revision->revision == current->definition->revision &&
+        strcmp(c->revision->family, current->definition->family) == 0 && current->group &&
+        text_equals(current->group->spec->health_check_path, express_desired_path(&c->desired)) &&
+        (!current->scaling || bounds_match(current->scaling, &c->desired)) &&
+        (!express_policy(current->scaling) || policy_matches(current->scaling, &c->desired));
     return is_same ? 0
                    : render_refuse(c->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                                    "Creation of service was not idempotent.");

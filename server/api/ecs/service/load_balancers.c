@@ -127,7 +127,7 @@ static int check_advanced(struct apply *a, const Ecs__AdvancedConfiguration *adv
     scope(target_group_record_free) State__TargetGroup *other = NULL;
     int r = check_group(a, advanced->alternate_target_group_arn, spec, &other);
 
-    if (r == 0 && !text_is(other->spec->protocol, first->spec->protocol))
+    if (r == 0 && !text_equals(other->spec->protocol, first->spec->protocol))
         return apply_refuse(a, INVALID,
                             "The target group %.300s has a different protocol than the group that "
                             "it alternates with.",
@@ -207,7 +207,7 @@ static int check_container(struct apply *a, const Ecs__LoadBalancer *balancer,
         tcp = mapping_of(container, (uint32_t)balancer->container_port, false);
         udp = mapping_of(container, (uint32_t)balancer->container_port, true);
         if (tcp || udp)
-            return text_is(network_mode(spec), "bridge")
+            return text_equals(network_mode(spec), "bridge")
                        ? out_up(check_udp_mappings(a, balancer, tcp, udp))
                        : 0;
         return apply_refuse(a, INVALID,

@@ -226,7 +226,7 @@ static int put_network(struct apply *a, State__LoadBalancer *record)
 static int set_address_type(struct apply *a, State__LoadBalancer *record, const char *type)
 {
     bool has_udp = false;
-    int r = text_is(type, BALANCER_DUALSTACK) ? balancer_has_udp(a->txn, record, &has_udp) : 0;
+    int r = text_equals(type, BALANCER_DUALSTACK) ? balancer_has_udp(a->txn, record, &has_udp) : 0;
 
     if (r < 0)
         return err_up(r);
@@ -273,7 +273,7 @@ int change_set_ip_address_type(struct apply *a, const char *id,
     int r = find_load_balancer(a, request->load_balancer_arn, &record);
 
     (void)id;
-    if (r != 0 || text_is(request->ip_address_type, record->spec->ip_address_type))
+    if (r != 0 || text_equals(request->ip_address_type, record->spec->ip_address_type))
         return out_up(r);
     r = set_address_type(a, record, request->ip_address_type);
     return out_up(r != 0 ? r : table_put_load_balancer(a->txn, record));

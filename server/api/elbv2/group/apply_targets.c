@@ -21,7 +21,7 @@ static size_t index_of(const State__TargetGroup *group, const Elbv2__TargetDescr
 
     while (at < group->n_targets &&
            (group->targets[at]->drain_until_ms != 0 || group->targets[at]->port != port ||
-            !text_is(requested->id, group->targets[at]->id)))
+            !text_equals(requested->id, group->targets[at]->id)))
         at++;
     return at;
 }
@@ -37,7 +37,7 @@ static int check_target(struct apply *a, const State__TargetGroup *group, const 
     int r = 0;
 
     *out_worker_seq = 0;
-    if (text_is(group->spec->target_type, "ip"))
+    if (text_equals(group->spec->target_type, "ip"))
         return id && inet_pton(AF_INET, id, address) == 1
                    ? 0
                    : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
@@ -61,8 +61,8 @@ static int check_zone(struct apply *a, const char *zone, struct zones *zones)
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || settings->level < LEVEL_TARGET_ZONES || !zone || !*zone || text_is(zone, "all") ||
-        strncmp(zone, settings->region, strlen(settings->region)) == 0)
+    if (r < 0 || settings->level < LEVEL_TARGET_ZONES || !zone || !*zone ||
+        text_equals(zone, "all") || strncmp(zone, settings->region, strlen(settings->region)) == 0)
         return err_up(r);
     if (zones->count == 0)
         r = zones_read(a->txn, zones, NULL);

@@ -73,8 +73,9 @@ static bool is_port(const char *text)
 {
     size_t len = strspn(text, "0123456789");
 
-    return text_is(text, TRAFFIC_PORT) || (len > 0 && len <= 5 && !text[len] && text[0] != '0' &&
-                                           strtol(text, NULL, 10) <= BALANCING_PORT_MAX);
+    return text_equals(text, TRAFFIC_PORT) ||
+           (len > 0 && len <= 5 && !text[len] && text[0] != '0' &&
+            strtol(text, NULL, 10) <= BALANCING_PORT_MAX);
 }
 
 void check_group_health(struct check *check, const void *message)
@@ -201,7 +202,7 @@ static int32_t default_timeout(const Elbv2__CreateTargetGroupRequest *spec)
 
 static bool is_grpc(const Elbv2__CreateTargetGroupRequest *spec)
 {
-    return text_is(spec->protocol_version, "GRPC");
+    return text_equals(spec->protocol_version, "GRPC");
 }
 
 /* Fill in the defaults of an HTTP health check. */

@@ -55,7 +55,7 @@ static Elbv2__TargetHealthDescription *target_of(const struct report *report, ch
     item->target->id = id;
     SET(item->target, port, (int32_t)port);
     item->health_check_port =
-        text_is(check_port, "traffic-port") ? mem_format("%u", port) : mem_string(check_port);
+        text_equals(check_port, "traffic-port") ? mem_format("%u", port) : mem_string(check_port);
     item->target_health = mem_new(Elbv2__TargetHealth);
     elbv2__target_health__init(item->target_health);
     item->target_health->state = mem_string(health_status.state);
@@ -72,7 +72,7 @@ static bool is_same(const struct report *report, const Elbv2__TargetDescription 
 {
     uint32_t wanted = (uint32_t)(requested->has_port ? requested->port : report->group->spec->port);
 
-    return text_is(requested->id, id) && wanted == port;
+    return text_equals(requested->id, id) && wanted == port;
 }
 
 /* A request without targets selects all of them. */
@@ -122,7 +122,7 @@ static bool is_hidden(const State__TargetGroup *group, const State__Target *targ
 static int is_gone(const struct report *report, const State__Target *target, bool *out)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
-    int r = text_is(report->group->spec->target_type, "instance")
+    int r = text_equals(report->group->spec->target_type, "instance")
                 ? table_target_worker(report->render->txn, target, &worker)
                 : 0;
 
@@ -167,8 +167,9 @@ static int each_target(void *context, const struct target *target)
     if (r != 0)
         return r < 0 ? err_up(r) : WALK_CONTINUE;
     add_target(report,
-               mem_string(text_is(report->group->spec->target_type, "instance") ? worker->name
-                                                                                : target->address),
+               mem_string(text_equals(report->group->spec->target_type, "instance")
+                              ? worker->name
+                              : target->address),
                target->port, worker->zone,
                health_status_of(report, target->drain_until_ms, target->health));
     return WALK_CONTINUE;

@@ -49,12 +49,12 @@ static void check_forward(struct check *check, const Elbv2__Action *action)
         if (tuple->has_weight && (tuple->weight < 0 || tuple->weight > WEIGHT_MAX))
             check_invalid(check, "Weight must be a number from 0 to %d.", WEIGHT_MAX);
         for (size_t j = 0; j < i; j++)
-            if (text_is(tuple->target_group_arn, config->target_groups[j]->target_group_arn))
+            if (text_equals(tuple->target_group_arn, config->target_groups[j]->target_group_arn))
                 check_invalid(check, "A target group can appear only once in an action.");
     }
     if (!check->problem && count > 0 && action->target_group_arn &&
         (count > 1 ||
-         !text_is(action->target_group_arn, config->target_groups[0]->target_group_arn)))
+         !text_equals(action->target_group_arn, config->target_groups[0]->target_group_arn)))
         check_invalid(check, "TargetGroupArn and ForwardConfig name different target groups.");
     check_sticky(check, config ? config->target_group_stickiness_config : NULL);
 }
@@ -147,7 +147,7 @@ static void check_redirect(struct check *check, const Elbv2__RedirectActionConfi
     check_given(check, "RedirectConfig.StatusCode", config->status_code != NULL);
     check_word(check, "StatusCode", config->status_code, "HTTP_301 HTTP_302", "");
     check_word(check, "Protocol", config->protocol, "HTTP HTTPS #{protocol}", "");
-    if (config->port && !text_is(config->port, "#{port}") && !is_port(config->port))
+    if (config->port && !text_equals(config->port, "#{port}") && !is_port(config->port))
         check_invalid(check, "RedirectConfig: Port must be #{port}, or a number from 1 to %d.",
                       BALANCING_PORT_MAX);
     check_part(check, "Host", config->host);
@@ -249,7 +249,7 @@ void check_actions(struct check *check, const char *member, size_t count,
 
 void action_set_defaults(Elbv2__Action *action)
 {
-    if (text_is(action->type, "forward"))
+    if (text_equals(action->type, "forward"))
         set_forward_defaults(action);
     else if (action->redirect_config)
         set_redirect_defaults(action->redirect_config);

@@ -24,7 +24,7 @@ static size_t index_of(const Elbv2__CreateListenerRequest *spec, const char *arn
 {
     size_t at = 0;
 
-    while (at < spec->n_certificates && !text_is(spec->certificates[at]->certificate_arn, arn))
+    while (at < spec->n_certificates && !text_equals(spec->certificates[at]->certificate_arn, arn))
         at++;
     return at;
 }

@@ -21,11 +21,11 @@ static const char *target_protocols(const char *protocol)
 {
     if (word_is_among(protocol, "HTTP HTTPS"))
         return "HTTP HTTPS";
-    if (text_is(protocol, "TLS"))
+    if (text_equals(protocol, "TLS"))
         return "TCP TLS";
-    if (text_is(protocol, "TCP_UDP"))
+    if (text_equals(protocol, "TCP_UDP"))
         return "TCP_UDP";
-    return text_is(protocol, "UDP") ? "UDP TCP_UDP" : "TCP TCP_UDP";
+    return text_equals(protocol, "UDP") ? "UDP TCP_UDP" : "TCP TCP_UDP";
 }
 
 /* Check the target group, and replace its ARN with the canonical one. */

@@ -29,7 +29,7 @@ static void normalize_security(Elbv2__CreateListenerRequest *spec)
     if (spec->mutual_authentication) /* It can only be "off" or empty. */
         elbv2__mutual_authentication__free_unpacked(spec->mutual_authentication, NULL);
     spec->mutual_authentication = NULL;
-    if (!text_is(spec->protocol, "TLS"))
+    if (!text_equals(spec->protocol, "TLS"))
         drop_alpn(spec);
     if (!word_is_among(spec->protocol, "HTTPS TLS")) {
         drop_certificates(spec);
@@ -50,7 +50,7 @@ static int check_security(struct apply *a, const char *protocol, size_t certific
         return apply_refuse(
             a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
             "Certificates and SslPolicy are only valid for HTTPS and TLS listeners.");
-    if (!text_is(protocol, "TLS") && alpn_count > 0)
+    if (!text_equals(protocol, "TLS") && alpn_count > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "AlpnPolicy is only valid for TLS listeners.");
     if (certificate_count > 1)
@@ -186,7 +186,7 @@ static void set_default_certificate(Elbv2__CreateListenerRequest *spec,
                                     const Elbv2__Certificate *requested)
 {
     for (size_t i = 1; i < spec->n_certificates; i++)
-        if (text_is(spec->certificates[i]->certificate_arn, requested->certificate_arn)) {
+        if (text_equals(spec->certificates[i]->certificate_arn, requested->certificate_arn)) {
             elbv2__certificate__free_unpacked(spec->certificates[i], NULL);
             spec->certificates[i] = spec->certificates[--spec->n_certificates];
         }

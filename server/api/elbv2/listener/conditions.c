@@ -35,7 +35,7 @@ static void check_host(struct check *check, const char *value)
     if (strspn(value, LETTERS DIGITS "-.*?") < strlen(value) || !strchr(value, '.'))
         check_invalid(check,
                       "'" QUOTED "' is not a valid host name: use only letters, digits, hyphens, "
-                                 "dots, * and ?, with at least one dot.",
+                      "dots, * and ?, with at least one dot.",
                       value);
 }
 
@@ -218,7 +218,7 @@ static void check_structures(struct check *check, const Elbv2__RuleCondition *co
     };
 
     for (size_t i = 0; i < sizeof configs / sizeof *configs; i++)
-        if (configs[i].config && !text_is(condition->field, configs[i].field))
+        if (configs[i].config && !text_equals(condition->field, configs[i].field))
             check_invalid(check, "A condition on " QUOTED " cannot have values for %s.",
                           condition->field ? condition->field : "nothing", configs[i].field);
 }
@@ -265,10 +265,10 @@ static char **copy_of(char *const *values, size_t count)
 
 void condition_normalize(Elbv2__RuleCondition *condition)
 {
-    if (text_is(condition->field, "host-header"))
+    if (text_equals(condition->field, "host-header"))
         BOTH_FORMS(condition, host_header_config, Elbv2__HostHeaderConditionConfig,
                    elbv2__host_header_condition_config);
-    else if (text_is(condition->field, "path-pattern"))
+    else if (text_equals(condition->field, "path-pattern"))
         BOTH_FORMS(condition, path_pattern_config, Elbv2__PathPatternConditionConfig,
                    elbv2__path_pattern_condition_config);
 }

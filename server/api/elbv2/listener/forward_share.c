@@ -11,7 +11,7 @@ enum { FULL_WEIGHT = 100 };
 
 static Elbv2__Action *only_forward(size_t count, Elbv2__Action *const *actions)
 {
-    return count == 1 && text_is(actions[0]->type, "forward") && actions[0]->forward_config
+    return count == 1 && text_equals(actions[0]->type, "forward") && actions[0]->forward_config
                ? actions[0]
                : NULL;
 }
@@ -49,7 +49,7 @@ int forward_find(struct txn *txn, const char *arn, struct forward *out)
 static bool has_group(const Elbv2__ForwardActionConfig *config, const char *arn)
 {
     for (size_t i = 0; i < config->n_target_groups; i++)
-        if (text_is(config->target_groups[i]->target_group_arn, arn))
+        if (text_equals(config->target_groups[i]->target_group_arn, arn))
             return true;
     return false;
 }
@@ -145,9 +145,9 @@ bool forward_has_share(const struct forward *forward, const char *from, const ch
         uint64_t weight = weight_of(config->target_groups[i]);
 
         total += weight;
-        if (text_is(config->target_groups[i]->target_group_arn, to))
+        if (text_equals(config->target_groups[i]->target_group_arn, to))
             to_weight += weight;
-        else if (text_is(config->target_groups[i]->target_group_arn, from))
+        else if (text_equals(config->target_groups[i]->target_group_arn, from))
             from_weight += weight;
     }
     return total > 0 && to_weight + from_weight == total && to_weight * SHARE_ALL == share * total;
@@ -199,7 +199,7 @@ int forward_set_share(struct apply *a, const struct forward *forward, const char
     set_groups(forward->action, from, to);
     for (size_t i = 0; i < config->n_target_groups; i++)
         SET(config->target_groups[i], weight,
-            weight_for(text_is(config->target_groups[i]->target_group_arn, to)
+            weight_for(text_equals(config->target_groups[i]->target_group_arn, to)
                            ? share
                            : SHARE_ALL - share));
     r = table_put(a->txn, &listener_table, forward->listener);

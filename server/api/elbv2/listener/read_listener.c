@@ -25,7 +25,7 @@ static Elbv2__Listener *listener_of(const struct render *render,
         ADD(item, certificates, (void *)message_copy(&spec->certificates[0]->base));
     MOVE_LIST(item, default_actions, spec, default_actions);
     MOVE_LIST(item, alpn_policy, spec, alpn_policy);
-    if (text_is(spec->protocol, "HTTPS")) {
+    if (text_equals(spec->protocol, "HTTPS")) {
         item->mutual_authentication = mem_new(Elbv2__MutualAuthentication);
         elbv2__mutual_authentication__init(item->mutual_authentication);
         item->mutual_authentication->mode = mem_string("off");

@@ -63,7 +63,7 @@ static void check_mutual(struct check *check, const Elbv2__MutualAuthentication 
         return;
     check_unsupported_fields(check, &mutual->base, "MutualAuthentication.", unsupported,
                              sizeof unsupported / sizeof *unsupported);
-    check_unsupported(check, mutual->mode && *mutual->mode && !text_is(mutual->mode, "off"),
+    check_unsupported(check, mutual->mode && *mutual->mode && !text_equals(mutual->mode, "off"),
                       "MutualAuthentication.Mode");
 }
 
