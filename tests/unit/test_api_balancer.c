@@ -303,6 +303,19 @@ TEST(pages_follow_each_other)
 }
 
 /* Each load balancer gets its own address as long as the node has enough. */
+TEST(target_groups_that_are_named_are_all_listed_whatever_the_page_size)
+{
+    json_t *json;
+
+    free(make_group("a", ""));
+    free(make_group("b", ""));
+    json = balancing_ok("DescribeTargetGroups", "{'Names':['b','a'],'PageSize':1}");
+    ck_assert_text(json, "TargetGroups.0.TargetGroupName", "b");
+    ck_assert_text(json, "TargetGroups.1.TargetGroupName", "a");
+    ck_assert_text(json, "NextMarker", "(absent)");
+    json_decref(json);
+}
+
 TEST(a_place_is_taken_again_when_it_is_free)
 {
     static const char *const names[] = {"a", "b", "c", "d"};

@@ -100,44 +100,34 @@ int render_target_group_attributes(struct render *render)
 
 /* ---- DescribeTargetGroups */
 
-struct group_listing {
-    struct paging paging;
-    uint64_t balancer_seq; /* List only this load balancer's groups; 0 for all. */
-};
-
-static int add_group(struct group_listing *group_listing, const State__TargetGroup *record)
+static int add_group(struct render *render, const State__TargetGroup *record)
 {
-    struct render *render = group_listing->paging.render;
     Elbv2__DescribeTargetGroupsResponse *response = render->response;
     Elbv2__TargetGroup *item;
-    int r;
+    int r = group_of(render, record, &item);
 
-    if (group_listing->balancer_seq && record->load_balancer_seq != group_listing->balancer_seq)
-        return 0;
-    if (!paging_accept(&group_listing->paging, record->seq))
-        return WALK_STOP;
-    r = group_of(render, record, &item);
     ADD(response, target_groups, item);
-    return r < 0 ? err_up(r) : 0;
+    return err_up(r);
 }
 
-static int add_all(struct group_listing *group_listing)
+/* Add a page of the load balancer's target groups, or of all if `balancer` is NULL. */
+static int add_page(struct paging *paging, const State__LoadBalancer *balancer)
 {
-    scope(scan_fini) struct scan scan =
-        scan_all(group_listing->paging.render->txn, &target_group_table);
+    scope(scan_fini) struct scan scan = scan_all(paging->render->txn, &target_group_table);
     const State__TargetGroup *record;
-    int r = 0;
 
-    scan.key = key_number(group_listing->paging.last);
-    while (r == 0 && scan_next(&scan, &record))
-        r = add_group(group_listing, record);
-    return err_up(r < 0 ? r : scan.error);
+    scan.key = key_number(paging->last);
+    while (!paging->more && scan_next(&scan, &record))
+        if ((!balancer || record->load_balancer_seq == balancer->seq) &&
+            paging_accept(paging, record->seq))
+            scan.error = add_group(paging->render, record);
+    return err_up(scan.error);
 }
 
-/* Add the target groups named by ARN or by name. Refuse if any is missing. */
-static int add_named(struct group_listing *group_listing)
+/* Add the target groups named by ARN or by name, whatever the page size. Refuse if any is missing.
+ */
+static int add_named(struct render *render)
 {
-    struct render *render = group_listing->paging.render;
     const Elbv2__DescribeTargetGroupsRequest *request = render->request;
     int r = 0;
 
@@ -155,7 +145,7 @@ static int add_named(struct group_listing *group_listing)
                                   "One or more target groups not found: %.100s", name);
         }
         if (r == 0)
-            r = add_group(group_listing, record);
+            r = add_group(render, record);
     }
     return render_up(r);
 }
@@ -165,18 +155,17 @@ int render_describe_target_groups(struct render *render)
     const Elbv2__DescribeTargetGroupsRequest *request = render->request;
     Elbv2__DescribeTargetGroupsResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    struct group_listing group_listing = {.balancer_seq = 0};
-    int r = paging_begin(&group_listing.paging, render, request->marker, request->has_page_size,
-                         request->page_size);
+    struct paging paging;
+    int r =
+        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
 
     if (r == 0 && request->load_balancer_arn)
         r = render_find_balancer(render, request->load_balancer_arn, &balancer);
     if (r != 0)
         return render_up(r);
-    group_listing.balancer_seq = balancer ? balancer->seq : 0;
-    r = request->n_target_group_arns + request->n_names > 0 ? add_named(&group_listing)
-                                                            : add_all(&group_listing);
+    r = request->n_target_group_arns + request->n_names > 0 ? add_named(render)
+                                                            : add_page(&paging, balancer);
     if (r == 0)
-        response->next_marker = paging_marker(&group_listing.paging);
+        response->next_marker = paging_marker(&paging);
     return render_up(r);
 }
