@@ -34,7 +34,8 @@ __attribute__((format(printf, 2, 3))) static inline json_t *balancing_ok(const c
     for (char *at = body; *at; at++)
         *at = *at == '\'' ? '"' : *at;
     reply = balancing_call(operation, body);
-    ck_assert_msg(reply.status == 200, "%s %s: %d %s", operation, body, reply.status, reply.body);
+    ck_assert_msg(reply.status == 200, "%s %.1000s: %d %.1000s", operation, body, reply.status,
+                  reply.body);
     json = json_loads(reply.body, 0, NULL);
     ck_assert_ptr_nonnull(json);
     free(reply.body);

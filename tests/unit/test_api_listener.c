@@ -374,17 +374,6 @@ static void ck_assert_rules(const char *listener, const char *expected)
     json_decref(json);
 }
 
-/* Apply reads the listener once per entry, and entries may repeat, so the list is limited. */
-static void assert_long_list_refused(const char *rule)
-{
-    scope(buffer_fini) struct buffer entries = {0};
-
-    for (int i = 0; i <= BALANCER_RULES_MAX; i++)
-        buffer_append_format(&entries, "%s{'RuleArn':'%s','Priority':7}", i ? "," : "", rule);
-    ck_assert_refuses("SetRulePriorities", "ValidationException", "more than 100",
-                      "{'RulePriorities':[%s]}", buffer_text(&entries));
-}
-
 TEST(rules_are_in_the_order_of_their_priority)
 {
     char *listener = make_listener(balancer, 80, group);
@@ -397,7 +386,6 @@ TEST(rules_are_in_the_order_of_their_priority)
                       listener);
     ck_assert_refuses("SetRulePriorities", "PriorityInUse", "'5'",
                       "{'RulePriorities':[{'RuleArn':'%s','Priority':5}]}", one);
-    assert_long_list_refused(one);
     balancing_do("SetRulePriorities",
                  "{'RulePriorities':[{'RuleArn':'%s','Priority':5},{'RuleArn':'%s','Priority':2}]}",
                  one, five);
@@ -408,6 +396,58 @@ TEST(rules_are_in_the_order_of_their_priority)
     free(listener);
     free(five);
     free(one);
+}
+
+/* 0.2.0 accepted a list of any length. */
+TEST(priorities_may_repeat_a_rule_any_number_of_times_and_the_last_wins)
+{
+    enum { ENTRIES = 10 * BALANCER_RULES_MAX };
+    scope(text_free) char *listener = make_listener(balancer, 80, group);
+    scope(text_free) char *one = make_rule(listener, 1, FIXED),
+                          *two = make_rule(listener, 2, FIXED);
+    scope(buffer_fini) struct buffer entries = {0};
+    json_t *json;
+
+    for (int i = 1; i <= ENTRIES; i++)
+        buffer_append_format(&entries, "%s{'RuleArn':'%s','Priority':%d}", i > 1 ? "," : "",
+                             i % 2 ? two : one, i);
+    json = balancing_ok("SetRulePriorities", "{'RulePriorities':[%s]}", buffer_text(&entries));
+    ck_assert_uint_eq(count_at(json, "Rules"), ENTRIES);
+    ck_assert_text(json, "Rules.0.Priority", "999");
+    ck_assert_text(json, "Rules.999.RuleArn", one);
+    ck_assert_text(json, "Rules.999.Actions.0.Type", "fixed-response");
+    ck_assert_text(json, "Rules.999.Conditions.0.Field", "path-pattern");
+    json_decref(json);
+    ck_assert_rules(listener, "999 1000 default ");
+}
+
+#define TWO_PRIORITIES                                                                             \
+    "{'RulePriorities':[{'RuleArn':'%s','Priority':7},{'RuleArn':'%s','Priority':8}]}"
+
+TEST(a_later_priority_is_looked_up_like_the_first)
+{
+    scope(text_free) char *listener = make_listener(balancer, 80, group);
+    scope(text_free) char *other = make_listener(balancer, 81, group);
+    scope(text_free) char *rule = make_rule(listener, 1, FIXED),
+                          *foreign = make_rule(other, 1, FIXED);
+    scope(text_free) char *deleted = make_rule(listener, 2, FIXED), *altered = mem_string(rule);
+    scope(text_free) char *default_rule = extract_text(
+        balancing_ok("DescribeRules", "{'ListenerArn':'%s'}", listener), "Rules.2.RuleArn");
+    char *name = strstr(altered, "/web/") + 1;
+
+    balancing_do("DeleteRule", "{'RuleArn':'%s'}", deleted);
+    ck_assert_refuses("SetRulePriorities", "ValidationException", "same listener", TWO_PRIORITIES,
+                      rule, foreign);
+    ck_assert_refuses("SetRulePriorities", "RuleNotFound", "not found", TWO_PRIORITIES, rule,
+                      deleted);
+    ck_assert_refuses("SetRulePriorities", "OperationNotPermitted", "default rule", TWO_PRIORITIES,
+                      rule, default_rule);
+    *name = 'x';
+    ck_assert_refuses("SetRulePriorities", "RuleNotFound", "not found", TWO_PRIORITIES, rule,
+                      altered);
+    *name = 'W';
+    balancing_do("SetRulePriorities", TWO_PRIORITIES, rule, altered);
+    ck_assert_rules(listener, "8 default ");
 }
 
 TEST(the_default_rule_is_the_listeners)

@@ -49,21 +49,13 @@ static int refuse_rule_not_found(struct apply *a, const char *arn)
                         arn ? arn : "");
 }
 
-int find_rule(struct apply *a, const char *arn, State__LoadBalancer **out_balancer,
-              State__Listener **out, size_t *out_index)
+int find_rule_in(struct apply *a, const char *arn, const State__Listener *listener,
+                 size_t *out_index)
 {
     struct balancing_arn parsed = balancing_arn_parse(arn);
-    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    scope(listener_record_free) State__Listener *listener = NULL;
-    scope(text_free) char *default_id = NULL;
+    scope(text_free) char *default_id = default_rule_id(listener);
     size_t at = 0;
-    int r = parsed.kind == BALANCING_RULE
-                ? table_listener_by_arn(a->txn, &parsed, &balancer, &listener)
-                : TABLE_ABSENT;
 
-    if (r != 0)
-        return r > 0 ? refuse_rule_not_found(a, arn) : err_up(r);
-    default_id = default_rule_id(listener);
     if (strcmp(parsed.rule_id, default_id) == 0)
         return apply_refuse(
             a, COMMAND__ERROR_CODE__ERROR_OPERATION_NOT_PERMITTED,
@@ -72,9 +64,27 @@ int find_rule(struct apply *a, const char *arn, State__LoadBalancer **out_balanc
         at++;
     if (at == listener->n_rules)
         return refuse_rule_not_found(a, arn);
+    *out_index = at;
+    return 0;
+}
+
+int find_rule(struct apply *a, const char *arn, State__LoadBalancer **out_balancer,
+              State__Listener **out, size_t *out_index)
+{
+    struct balancing_arn parsed = balancing_arn_parse(arn);
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    scope(listener_record_free) State__Listener *listener = NULL;
+    int r = parsed.kind == BALANCING_RULE
+                ? table_listener_by_arn(a->txn, &parsed, &balancer, &listener)
+                : TABLE_ABSENT;
+
+    if (r != 0)
+        return r > 0 ? refuse_rule_not_found(a, arn) : err_up(r);
+    r = find_rule_in(a, arn, listener, out_index);
+    if (r != 0)
+        return out_up(r);
     *out_balancer = steal(balancer);
     *out = steal(listener);
-    *out_index = at;
     return 0;
 }
 

@@ -19,6 +19,9 @@ int find_listener(struct apply *a, const char *arn, State__LoadBalancer **out_ba
 /* Find a rule and its index in the listener. The default rule is refused as not permitted. */
 int find_rule(struct apply *a, const char *arn, State__LoadBalancer **out_balancer,
               State__Listener **out, size_t *out_index);
+/* Like find_rule(), in the rule's listener, which the caller has already read. */
+int find_rule_in(struct apply *a, const char *arn, const State__Listener *listener,
+                 size_t *out_index);
 
 /* ---- new resources */
 

@@ -110,6 +110,15 @@ int table_listener_by_arn(struct txn *txn, const struct balancing_arn *arn,
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
+bool rule_arn_is_under(const char *arn, const State__LoadBalancer *balancer,
+                       const State__Listener *listener)
+{
+    struct balancing_arn parsed = balancing_arn_parse(arn);
+
+    return parsed.kind == BALANCING_RULE && strcasecmp(parsed.name, balancer->spec->name) == 0 &&
+           strcmp(parsed.id, balancer->id) == 0 && strcmp(parsed.listener_id, listener->id) == 0;
+}
+
 /* ---- writes */
 
 int table_put_load_balancer(struct txn *txn, const State__LoadBalancer *record)

@@ -31,3 +31,7 @@ struct scan scan_listeners(struct txn *txn, uint64_t balancer_seq);
  * balancer. */
 int table_listener_by_arn(struct txn *txn, const struct balancing_arn *arn,
                           State__LoadBalancer **out_balancer, State__Listener **out);
+/* Return whether `arn` is that of a rule for which table_listener_by_arn() would find this
+ * listener. */
+bool rule_arn_is_under(const char *arn, const State__LoadBalancer *balancer,
+                       const State__Listener *listener);

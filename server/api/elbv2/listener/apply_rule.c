@@ -153,26 +153,38 @@ static int by_priority(const void *one, const void *other)
     return (left > right) - (left < right);
 }
 
-/* All rules must belong to the same listener as the first. */
+/* Refuse a rule of another listener. That it does not exist is reported first. */
+static int refuse_other_listener(struct apply *a, const char *arn)
+{
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    scope(listener_record_free) State__Listener *listener = NULL;
+    size_t at;
+    int r = find_rule(a, arn, &balancer, &listener, &at);
+
+    return r != 0 ? out_up(r)
+                  : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                                 "RulePriorities: all rules must belong to the same listener.");
+}
+
+/* All rules must belong to the same listener as the first. A rule may repeat, and its last entry
+ * wins, so only the size of a request limits the list. The listener is therefore read only once. */
 int change_set_rule_priorities(struct apply *a, const char *id,
                                const Elbv2__SetRulePrioritiesRequest *request)
 {
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *record = NULL;
 
     (void)id;
     for (size_t i = 0; i < request->n_rule_priorities; i++) {
-        scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-        scope(listener_record_free) State__Listener *listener = NULL;
+        const char *arn = request->rule_priorities[i]->rule_arn;
         size_t at;
-        int r = find_rule(a, request->rule_priorities[i]->rule_arn, &balancer, &listener, &at);
+        int r;
 
+        if (record && !rule_arn_is_under(arn, balancer, record))
+            return out_up(refuse_other_listener(a, arn));
+        r = record ? find_rule_in(a, arn, record, &at) : find_rule(a, arn, &balancer, &record, &at);
         if (r != 0)
             return out_up(r);
-        if (record && record->seq != listener->seq)
-            return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                                "RulePriorities: all rules must belong to the same listener.");
-        if (!record)
-            record = steal(listener);
         record->rules[at]->spec->has_priority = true;
         record->rules[at]->spec->priority = request->rule_priorities[i]->priority;
     }

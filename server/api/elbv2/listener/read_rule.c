@@ -26,17 +26,21 @@ static void parent_fini_scoped(struct parent *parent)
     parent_fini(parent);
 }
 
+/* Find the listener with this ARN, or that of the rule with this ARN. It is not read again for
+ * another of its rules. */
 static int parent_find(struct parent *parent, struct render *render, const char *arn)
 {
-    parent->render = render;
+    if (parent->listener && rule_arn_is_under(arn, parent->balancer, parent->listener))
+        return 0;
+    parent_fini(parent);
+    *parent = (struct parent){.render = render};
     return render_up(render_find_listener(render, arn, &parent->balancer, &parent->listener));
 }
 
-/* Build a rule's description, moving its contents out of the listener's record. Index n_rules means
- * the default rule. */
+/* Build a rule's description. Index n_rules means the default rule. */
 static Elbv2__Rule *rule_of(const struct parent *parent, size_t index)
 {
-    State__Listener *listener = parent->listener;
+    const State__Listener *listener = parent->listener;
     bool is_default = index == listener->n_rules;
     scope(text_free) char *id =
         is_default ? default_rule_id(listener) : mem_string(listener->rules[index]->id);
@@ -47,9 +51,13 @@ static Elbv2__Rule *rule_of(const struct parent *parent, size_t index)
     SET(item, is_default, is_default);
     if (is_default) {
         item->priority = mem_string("default");
-        MOVE_LIST(item, actions, listener->spec, default_actions);
+        for (size_t i = 0; i < listener->spec->n_default_actions; i++)
+            ADD(item, actions,
+                (Elbv2__Action *)message_copy(&listener->spec->default_actions[i]->base));
     } else {
-        Elbv2__CreateRuleRequest *spec = listener->rules[index]->spec;
+        scope(message_free) ProtobufCMessage *copy =
+            message_copy(&listener->rules[index]->spec->base);
+        Elbv2__CreateRuleRequest *spec = (Elbv2__CreateRuleRequest *)copy;
 
         item->priority = mem_format("%d", spec->priority);
         MOVE_LIST(item, conditions, spec, conditions);
@@ -115,10 +123,10 @@ int render_set_rule_priorities(struct render *render)
 {
     const Elbv2__SetRulePrioritiesRequest *request = render->request;
     Elbv2__SetRulePrioritiesResponse *response = render->response;
+    scope(parent_fini) struct parent parent = {0};
     int r = 0;
 
     for (size_t i = 0; i < request->n_rule_priorities && r == 0; i++) {
-        scope(parent_fini) struct parent parent = {0};
         size_t at = 0;
 
         r = rule_find(&parent, render, request->rule_priorities[i]->rule_arn, &at);
@@ -134,10 +142,10 @@ static int add_named(struct render *render)
 {
     const Elbv2__DescribeRulesRequest *request = render->request;
     Elbv2__DescribeRulesResponse *response = render->response;
+    scope(parent_fini) struct parent parent = {0};
     int r = 0;
 
     for (size_t i = 0; i < request->n_rule_arns && r == 0; i++) {
-        scope(parent_fini) struct parent parent = {0};
         size_t at = 0;
 
         r = rule_find(&parent, render, request->rule_arns[i], &at);

@@ -6,7 +6,6 @@
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/listener/actions.h"
 #include "server/api/elbv2/listener/conditions.h"
-#include "server/api/elbv2/quotas.h"
 
 enum { PRIORITY_MAX = 50000, ARN_CHARS = 2048 };
 
@@ -176,7 +175,6 @@ void validate_set_rule_priorities(struct check *check, const void *message)
     const Elbv2__SetRulePrioritiesRequest *request = message;
 
     check_given(check, "RulePriorities", request->n_rule_priorities > 0);
-    check_count(check, "RulePriorities", request->n_rule_priorities, BALANCER_RULES_MAX);
     for (size_t i = 0; i < request->n_rule_priorities && !check->problem; i++) {
         const Elbv2__RulePriorityPair *pair = request->rule_priorities[i];
 
