@@ -1,4 +1,7 @@
 /* Test how alarm states determine a service's desired count. */
+#include <inttypes.h>
+
+#include "proto/limits/cloudwatch.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
 #include "server/api/cloudwatch/alarms/tables.h"
@@ -66,7 +69,7 @@ static void tear_down(void)
 
 /* ---- policies and alarms */
 
-static void put(Scaling__PutScalingPolicyRequest *request)
+static void try_put(Scaling__PutScalingPolicyRequest *request)
 {
     Command__ChangeScaling body = COMMAND__CHANGE_SCALING__INIT;
 
@@ -74,7 +77,6 @@ static void put(Scaling__PutScalingPolicyRequest *request)
     body.request_case = COMMAND__CHANGE_SCALING__REQUEST_PUT_SCALING_POLICY;
     body.put_scaling_policy = request;
     APPLY(CHANGE_SCALING, change_scaling, &body);
-    ck_assert_done();
 }
 
 /* Create a policy with one step up to a breach of 10, and another step above that. */
@@ -98,7 +100,8 @@ static void put_steps(const char *name, const char *kind, int small, int large, 
     config.cooldown = cooldown_s;
     request.policy_name = (char *)name;
     request.step_scaling_policy_configuration = &config;
-    put(&request);
+    try_put(&request);
+    ck_assert_done();
 }
 
 static char *policy_arn(const char *name)
@@ -256,7 +259,7 @@ TEST(of_several_policies_the_largest_count_wins)
 
 /* ---- customised metrics */
 
-static void put_tracking(double target, bool disable_in)
+static void try_put_tracking(double target, bool disable_in)
 {
     Scaling__CustomizedMetricSpecification metric = SCALING__CUSTOMIZED_METRIC_SPECIFICATION__INIT;
     Scaling__TargetTrackingScalingPolicyConfiguration config =
@@ -272,7 +275,13 @@ static void put_tracking(double target, bool disable_in)
     config.disable_scale_in = disable_in;
     request.policy_name = "own";
     request.target_tracking_scaling_policy_configuration = &config;
-    put(&request);
+    try_put(&request);
+}
+
+static void put_tracking(double target, bool disable_in)
+{
+    try_put_tracking(target, disable_in);
+    ck_assert_done();
 }
 
 /* Return the name of the policy's high or low alarm. */
@@ -321,3 +330,76 @@ TEST(scaling_in_may_be_left_to_others)
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);
+
+/* ---- the limit on alarms */
+
+/* Bypasses APPLY(), which would check all tables after each alarm. */
+static void add_alarms(unsigned count)
+{
+    Cloudwatch__PutMetricAlarmRequest request = CLOUDWATCH__PUT_METRIC_ALARM_REQUEST__INIT;
+    Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
+    Command__Command command = COMMAND__COMMAND__INIT;
+
+    request.namespace_ = "App";
+    request.metric_name = "Depth";
+    body.request_case = COMMAND__CHANGE_ALARM__REQUEST_PUT_METRIC_ALARM;
+    body.put_metric_alarm = &request;
+    command.body_case = COMMAND__COMMAND__BODY_CHANGE_ALARM;
+    command.change_alarm = &body;
+    command.time_ms = w.now_ms;
+    while (count-- > 0) {
+        scope(text_free) char *name = mem_format("filler-%" PRIu64, w.index);
+        uint8_t packed[100];
+        size_t len;
+
+        request.alarm_name = name;
+        len = command__command__pack(&command, packed);
+        w.changes.count = 0;
+        command__command_result__free_unpacked(steal(w.result), NULL);
+        ck_assert_int_eq(
+            apply(w.txn, ++w.index, (struct bytes){packed, len}, &w.changes, &w.result), 0);
+        ck_assert_done();
+    }
+}
+
+static void delete_alarm(char *name)
+{
+    Cloudwatch__DeleteAlarmsRequest request = CLOUDWATCH__DELETE_ALARMS_REQUEST__INIT;
+    Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
+
+    request.alarm_names = &name;
+    request.n_alarm_names = 1;
+    body.request_case = COMMAND__CHANGE_ALARM__REQUEST_DELETE_ALARMS;
+    body.delete_alarms = &request;
+    APPLY(CHANGE_ALARM, change_alarm, &body);
+    ck_assert_done();
+}
+
+static void assert_no_space(void)
+{
+    ck_assert_refused(COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
+                      "There are already 5000 alarms, and the limit is 5000.");
+}
+
+TEST(from_level_3_a_policy_needs_space_only_for_its_missing_alarms)
+{
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    scope(text_free) char *low = NULL;
+
+    put_tracking(10, false);
+    low = own_alarm(false);
+    add_alarms(LIMIT_ALARMS - 2);
+    try_put_tracking(20, false);
+    assert_no_space(); /* As in 0.2.0. */
+
+    raise.level = 3;
+    APPLY(RAISE_LEVEL, raise_level, &raise);
+    ck_assert_done();
+    put_tracking(20, false);
+    delete_alarm(low);
+    put_tracking(30, false);
+    delete_alarm(low);
+    add_alarms(1);
+    try_put_tracking(40, false);
+    assert_no_space(); /* And the high alarm is unchanged, as APPLY() checks. */
+}

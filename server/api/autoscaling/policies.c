@@ -123,6 +123,26 @@ static int put_alarms(struct apply *a, const State__Scaling *scaling,
     return r != 0 || !customized(policy) ? out_up(r) : out_up(put_alarm(a, scaling, policy, false));
 }
 
+/* Refuse unless there is space for the policy's alarms. `policy` is NULL if it is new. An existing
+ * one may lack alarms too, since users can delete them. */
+static int check_alarm_space(struct apply *a, const State__Scaling *scaling,
+                             const State__ScalingPolicy *policy)
+{
+    enum { LEVEL_COUNTS_MISSING_ALARMS = 3 };
+    size_t missing = 2;
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    for (int i = 0; i < 2 && r >= 0 && policy && level >= LEVEL_COUNTS_MISSING_ALARMS; i++) {
+        scope(text_free) char *name = scaling_alarm_name(scaling, policy, i == 0);
+        State__AlarmState state;
+
+        r = table_alarm_state(a->txn, name, &state);
+        missing -= r == 0;
+    }
+    return out_up(r < 0 ? r : alarm_check_limit(a, missing));
+}
+
 /* ---- PutScalingPolicy */
 
 static int respond_put(struct apply *a, const State__Scaling *scaling,
@@ -212,7 +232,7 @@ int apply_put_scaling_policy(struct apply *a, const Scaling__PutScalingPolicyReq
     if (r == 0 && tracking)
         r = check_resource_label(a, scaling, tracking->predefined_metric_specification);
     if (r == 0 && tracking && tracking->customized_metric_specification)
-        r = alarm_check_limit(a, 2);
+        r = check_alarm_space(a, scaling, policy_named(scaling, request->policy_name));
     if (r != 0)
         return out_up(r);
     policy = policy_named(scaling, request->policy_name);
