@@ -14,7 +14,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/random.h"
 #include "proto/base/scope.h"
-#include "proto/cluster_query/query.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/command.pb-c.h"

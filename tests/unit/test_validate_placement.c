@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/problem.h"
+#include "server/api/ecs/checks.h"
 #include "server/api/validate_check.h"
 #include "tests/unit/cases.h"
 

@@ -10,6 +10,7 @@
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
 #include "server/api/autoscaling/targets.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
 

@@ -5,6 +5,7 @@
 
 #include "server/api/autoscaling/tables.h"
 #include "server/api/state/apply_internal.h"
+#include "server/api/state/record_cache.h"
 
 /* Find the target that a request's ResourceId names. Return APPLY_REFUSED if there is none. The
  * caller frees *out. */

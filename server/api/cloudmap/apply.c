@@ -13,6 +13,7 @@
 #include "server/api/cloudmap/tables_write.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/ec2/map/map_write.h"
+#include "server/api/ecs/connect/apply.h"
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
 

@@ -5,6 +5,7 @@
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/cloudmap/tables_write.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 

@@ -7,6 +7,7 @@
 #include "proto/limits/cloud_map.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/names.h"
+#include "server/api/ecs/checks.h"
 
 enum {
     PAGE_MAX = 100,

@@ -9,6 +9,7 @@
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
+#include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/state/quota.h"
 

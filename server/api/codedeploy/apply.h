@@ -6,6 +6,7 @@
 #include "server/api/codedeploy/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
+#include "server/api/state/record_cache.h"
 
 /* Load a group that the caller frees, or refuse with CodeDeploy's error. */
 int find_deployment_group(struct apply *a, const State__CodeApplication *application,

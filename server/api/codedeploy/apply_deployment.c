@@ -11,6 +11,8 @@
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
 #include "server/api/codedeploy/progress.h"
+#include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/elbv2/listener/forward_share.h"
 

@@ -12,6 +12,7 @@
 #include "server/api/codedeploy/configurations.h"
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
+#include "server/api/ecs/deployment/apply.h"
 
 #define ROLLBACK_ID_BASE                                                                           \
     (UINT64_C(2) << 32) /* Other callers of service_uuid() use smaller numbers. */

@@ -12,6 +12,7 @@
 #include "server/api/codedeploy/app_spec.h"
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
+#include "server/api/ecs/checks.h"
 
 #define INVALID(NAME) COMMAND__ERROR_CODE__ERROR_INVALID_##NAME
 

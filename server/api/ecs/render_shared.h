@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "proto/cluster_query/query.h"
 #include "server/api/render.h"
 
 /* Create a failures[] entry. Takes ownership of `arn` and copies `reason`. */

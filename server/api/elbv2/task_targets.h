@@ -10,6 +10,7 @@
  */
 #pragma once
 
+#include "server/api/ecs/task/apply.h"
 #include "server/api/state/apply_internal.h"
 
 /* Return whether the task's targets, if it has any, receive requests. */

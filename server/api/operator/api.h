@@ -71,3 +71,8 @@ command_applier apply_set_zone;
 command_applier apply_report_backup;
 command_applier apply_create_access_key;
 command_applier apply_delete_access_key;
+
+/* Delete at most `limit` join tokens that expired or were revoked before `before_ms`. */
+int join_tokens_expire(struct apply *a, uint64_t before_ms, uint32_t limit);
+int join_tokens_revoke(struct apply *a); /* Revokes all tokens. */
+int access_keys_delete_all(struct apply *a);

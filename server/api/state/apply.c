@@ -10,7 +10,6 @@
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/limits/consensus.h"
-#include "proto/task/target_health.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/events/flow/bus_write.h"
 #include "server/api/operation.h"
@@ -51,25 +50,9 @@ void apply_changed(struct apply *a, enum change_kind kind, uint64_t seq)
     changes_add(&a->changes, (struct change){.kind = kind, .seq = seq});
 }
 
-void apply_changed_task(struct apply *a, const State__Task *task, const State__TaskStatus *status)
+void apply_add_change(struct apply *a, struct change change)
 {
-    changes_add(&a->changes, (struct change){
-                                 .kind = CHANGE_TASK,
-                                 .seq = task->seq,
-                                 .task = {.worker_seq = task->worker_seq,
-                                          .service_seq = task->service_seq,
-                                          .deployment_seq = task->deployment_seq,
-                                          .version = status->version,
-                                          .state = (int)status->state,
-                                          .health = status->health,
-                                          .targets = targets_health(status),
-                                          .started_ms = status->started_ms,
-                                          .protected_until_ms = status->protected_until_ms,
-                                          .desired_stopped = status->desired_stopped,
-                                          .leaving = status->leaving,
-                                          .is_order = status->changed_index == a->index},
-                             });
-    state_changes_add_task(a, task, status);
+    changes_add(&a->changes, change);
 }
 
 static int compare_changes(const void *left, const void *right)
@@ -124,28 +107,6 @@ void apply_result_name(struct apply *a, const char *name)
     text_set(&a->result->name, name);
 }
 
-void apply_result_task(struct apply *a, const char *task_id)
-{
-    Command__CommandResult *result = a->result;
-
-    result->task_ids = mem_resize(result->task_ids, result->n_task_ids + 1, sizeof(char *));
-    result->task_ids[result->n_task_ids++] = mem_string(task_id);
-}
-
-void apply_result_failure(struct apply *a, const char *arn, const char *reason, const char *detail)
-{
-    Command__CommandResult *result = a->result;
-    Ecs__Failure *failure = mem_new(Ecs__Failure);
-
-    ecs__failure__init(failure);
-    failure->arn = mem_string(arn);
-    failure->reason = mem_string(reason);
-    failure->detail = mem_string(detail);
-    result->failures =
-        mem_resize(result->failures, result->n_failures + 1, sizeof *result->failures);
-    result->failures[result->n_failures++] = failure;
-}
-
 int apply_settings(struct apply *a, const State__Settings **out)
 {
     static const State__Settings none = STATE__SETTINGS__INIT;
@@ -176,6 +137,21 @@ int apply_next_seq(struct apply *a, int counter, uint64_t *out)
         return err_up(r);
     *out = ++a->last[counter];
     return 0;
+}
+
+/* The UUID (version 8, custom) is the same on every manager, because apply cannot use
+ * randomness. */
+char *service_uuid(const struct apply *a, uint64_t service_seq, uint64_t number)
+{
+    uint64_t high = (a->index + 1) * UINT64_C(0x9e3779b97f4a7c15) ^ service_seq;
+    uint64_t low = (number + 1) * UINT64_C(0xbf58476d1ce4e5b9) ^ (high >> 31);
+
+    high = high * UINT64_C(0x94d049bb133111eb) ^ (low >> 29);
+    low = low * UINT64_C(0x9e3779b97f4a7c15) ^ (high >> 32);
+    return mem_format("%08x-%04x-8%03x-%04x-%012llx", (unsigned)(high >> 32),
+                      (unsigned)(high >> 16 & 0xffff), (unsigned)(high & 0xfff),
+                      (unsigned)(0x8000 | (low >> 48 & 0x3fff)),
+                      (unsigned long long)(low & UINT64_C(0xffffffffffff)));
 }
 
 static int write_counters(struct apply *a)

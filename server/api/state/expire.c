@@ -1,6 +1,7 @@
 /* Expire: deletes the records of things that have ended, in small batches. */
 #include <errno.h>
 
+#include "server/api/ecs/task/apply.h"
 #include "server/api/operator/api.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/quota.h"

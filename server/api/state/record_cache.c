@@ -1,11 +1,13 @@
-/* The per-command record cache: each record is read once and written once. */
+#include "server/api/state/record_cache.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/api/ec2/map/map_write.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/connect/apply.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/state/tables_write.h"
 
 static size_t slot_of(const struct record_cache *set, enum loaded_kind kind, uint64_t seq)

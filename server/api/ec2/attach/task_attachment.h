@@ -7,6 +7,7 @@
 
 #include "server/api/ec2/attach/vpc_choice.h"
 #include "server/api/ecs/service/load_balancers.h"
+#include "server/api/state/record_cache.h"
 
 /* Refuse, with ECS's error messages, subnets and groups that do not exist or are not all in one
  * VPC. `network` may be NULL. */

@@ -7,6 +7,7 @@
 #include "proto/task/task_network.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ec2/lookup.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/nodes.h"
 

@@ -11,6 +11,7 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_subnets.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/state/record_cache.h"
 
 static int append_to_journal(struct apply *a, Network__ChangeKind kind, uint64_t seq)
 {

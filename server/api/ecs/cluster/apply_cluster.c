@@ -8,6 +8,8 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
+#include "server/api/ecs/connect/apply.h"
+#include "server/api/operator/api.h"
 #include "server/api/state/tables_write.h"
 
 int apply_bootstrap(struct apply *a, const void *message)

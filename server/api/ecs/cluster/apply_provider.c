@@ -9,8 +9,8 @@
 #include "proto/limits/names.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
-#include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
 static int invalid(struct apply *a, const char *text)

@@ -7,6 +7,7 @@
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
+#include "server/api/ecs/task/task_tags.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 

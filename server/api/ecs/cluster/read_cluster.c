@@ -5,8 +5,8 @@
 #include "proto/base/err.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
-#include "server/api/listing.h"
 #include "server/api/render.h"
 
 /* Members that DescribeClusters returns only if they are in `include`. */

@@ -4,8 +4,8 @@
 #include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/checks.h"
 #include "server/api/ecs/cluster/account_setting.h"
-#include "server/api/validate_check.h"
 
 /* A cluster's containerInsights accepts the same values as the account setting of that name. */
 static bool is_insights_value(const char *value)

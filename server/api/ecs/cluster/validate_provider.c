@@ -8,7 +8,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 /* ---- strategies */
 

@@ -6,9 +6,9 @@
 #include "proto/limits/cloud_map.h"
 #include "proto/task/service_connect.h"
 #include "server/api/cloudmap/names.h"
+#include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/service/service.h"
-#include "server/api/state/apply_internal.h"
 
 #define invalid(a, ...) apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, __VA_ARGS__)
 

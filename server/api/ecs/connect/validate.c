@@ -4,8 +4,8 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/service_connect.h"
 #include "server/api/cloudmap/names.h"
+#include "server/api/ecs/checks.h"
 #include "server/api/ecs/connect/connect.h"
-#include "server/api/validate_check.h"
 
 #define SERVICES_PREFIX "serviceConnectConfiguration.services."
 

@@ -7,7 +7,7 @@
 #include "proto/task/task_definition.h"
 #include "proto/task/task_network.h"
 #include "server/api/ecs/api.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/apply_shared.h"
 #include "server/api/state/tables_write.h"
 
 enum {

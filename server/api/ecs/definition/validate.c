@@ -10,7 +10,7 @@
 #include "proto/task/quantity.h"
 #include "proto/task/task_definition.h"
 #include "server/api/ecs/api.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 static const char *const unsupported_fields[] = {
     "proxy_configuration",

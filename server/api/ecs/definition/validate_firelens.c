@@ -9,7 +9,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/logs/firelens.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 enum {
     KEY_BYTES = 255,

@@ -12,7 +12,7 @@
 #include "proto/limits/names.h"
 #include "proto/task/capability.h"
 #include "proto/task/volume.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 /* ---- volumes */
 

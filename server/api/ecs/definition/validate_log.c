@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/logs/log_events.h"
 #include "proto/logs/log_options.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 enum { OPTIONS_MAX = 12 };
 

@@ -11,7 +11,7 @@
 #include "proto/limits/names.h"
 #include "proto/task/health_command.h"
 #include "proto/task/task_network.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 enum { IGNORED_EXIT_CODES_MAX = 50 };
 

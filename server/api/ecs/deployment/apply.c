@@ -9,6 +9,8 @@
 #include "proto/task/task_network.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"

@@ -5,8 +5,9 @@
 #include "server/api/cloudwatch/alarms/plan.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/ecs/deployment/alarms.h"
+#include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/render.h"
-#include "server/api/state/apply_internal.h"
 
 enum {
     BAKE_MAX_MS = 5 * 60 * 1000,

@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/task/apply.h"
 #include "server/api/state/tables_write.h"
 
 enum { LEVEL_IMAGES = 2 };

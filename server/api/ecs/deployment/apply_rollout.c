@@ -12,8 +12,9 @@
 #include "proto/base/mem.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/deployment/alarms.h"
+#include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/task/task_role.h"
-#include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
 static int load_primary(struct apply *a, const State__Service *service, struct loaded **out)

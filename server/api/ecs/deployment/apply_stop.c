@@ -4,7 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/deployment/apply.h"
 
 static int refuse_not_found(struct apply *a)
 {

@@ -10,7 +10,8 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/service/apply.h"
 
 enum {
     FAILURES_TO_AVOID = 3, /* Number of failures after which a worker is avoided. */

@@ -9,8 +9,8 @@
  */
 #include <errno.h>
 
+#include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/deployment/breaker_limits.h"
-#include "server/api/state/apply_internal.h"
 
 enum {
     BACK_OFF_FIRST_MS = 1000,

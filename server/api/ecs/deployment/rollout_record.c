@@ -4,8 +4,9 @@
 
 #include "proto/base/mem.h"
 #include "proto/limits/ecs.h"
+#include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/connect/connect.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/deployment/apply.h"
 #include "server/api/state/tables_write.h"
 
 /* ---- service deployments */

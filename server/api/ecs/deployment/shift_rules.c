@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/elbv2/listener/forward_share.h"
 

@@ -1,5 +1,6 @@
 #include "server/api/ecs/deployment/shift_source.h"
 
+#include "server/api/ecs/apply_shared.h"
 #include "server/api/elbv2/listener/forward_share.h"
 
 enum { LEVEL_UNFINISHED_SOURCE = 2 };

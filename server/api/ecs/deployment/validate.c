@@ -1,7 +1,7 @@
 #include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 static void check_rollout(struct check *check, const char *kind, const char *arn)
 {

@@ -1,6 +1,6 @@
 /* Validates the deployment strategies that shift traffic: BLUE_GREEN, LINEAR, CANARY. */
 #include "proto/limits/ecs.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 enum {
     BAKE_MINUTES_MAX = 1440,

@@ -6,8 +6,8 @@
 #include "proto/limits/ecs.h"
 #include "proto/limits/scaling.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/checks.h"
 #include "server/api/ecs/express/desired.h"
-#include "server/api/validate_check.h"
 
 enum { ROLE_CHARS = 2048 };
 

@@ -9,7 +9,7 @@
 #include "proto/task/attributes.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/ecs/api.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/apply_shared.h"
 
 static int find_target(struct apply *a, uint64_t cluster_seq, const char *target,
                        struct loaded **out)

@@ -1,6 +1,7 @@
 /* ReportHealth: a worker reports that it cannot start tasks, or that it can again. */
 #include "server/api/ecs/api.h"
 #include "server/api/state/apply_internal.h"
+#include "server/api/state/record_cache.h"
 
 int apply_report_health(struct apply *a, const void *message)
 {

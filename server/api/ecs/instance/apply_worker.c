@@ -11,7 +11,9 @@
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/instance/apply.h"
+#include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/task/apply.h"
 #include "server/api/state/tables_write.h"
 
 static int invalid(struct apply *a, const char *text)

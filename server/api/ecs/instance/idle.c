@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/service/apply.h"
 
 static int is_daemon(struct txn *txn, uint64_t service_seq, bool *out)
 {

@@ -7,8 +7,8 @@
 #include "proto/task/provider.h"
 #include "proto/task/quantity.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
-#include "server/api/listing.h"
 #include "server/api/render.h"
 
 const char *render_worker_status(State__WorkerStatus status)

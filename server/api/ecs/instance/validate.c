@@ -1,6 +1,6 @@
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 void validate_list_container_instances(struct check *check, const void *message)
 {

@@ -3,7 +3,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 /* Check a target. Its type may be omitted if it is an ARN, which implies the type. */
 static void check_target(struct check *check, const Ecs__Attribute *attribute)

@@ -1,7 +1,7 @@
 /* Checks and defaults of services whose scheduling strategy is DAEMON. */
 #include <errno.h>
 
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/service/apply.h"
 
 static int invalid(struct apply *a, const char *text)
 {

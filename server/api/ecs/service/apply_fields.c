@@ -5,8 +5,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/cleared_fields.h"
-#include "server/api/state/apply_internal.h"
 
 #define OVERLAY_POINTER(member)                                                                    \
     do {                                                                                           \

@@ -13,9 +13,10 @@
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
+#include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
-#include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
 static int invalid(struct apply *a, const char *text)

@@ -8,6 +8,7 @@
 #include "proto/task/task_network.h"
 #include "server/api/ecs/deployment/shift_source.h"
 #include "server/api/ecs/express/express.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/cleared_fields.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/listener/forward_share.h"

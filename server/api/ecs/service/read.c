@@ -5,8 +5,8 @@
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
+#include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
-#include "server/api/listing.h"
 #include "server/api/render.h"
 
 enum { SERVICES_PER_PAGE = 10 }; /* Default page size of ECS ListServices; the maximum is 100. */

@@ -6,7 +6,7 @@
 #include "proto/arn/arn.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ecs/api.h"
-#include "server/api/listing.h"
+#include "server/api/ecs/listing.h"
 #include "server/api/render.h"
 
 enum { SERVICES_PER_PAGE = 10 }; /* Default page size; the maximum is 100. */

@@ -3,8 +3,8 @@
 
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
+#include "server/api/ecs/checks.h"
 #include "server/api/elbv2/names.h"
-#include "server/api/validate_check.h"
 
 static bool has_text(const char *text)
 {

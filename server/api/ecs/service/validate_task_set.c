@@ -4,7 +4,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 static void check_task_set(struct check *check, const char *task_set)
 {

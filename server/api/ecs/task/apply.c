@@ -10,6 +10,7 @@
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
+#include "server/api/ecs/task/apply.h"
 #include "server/api/state/tables_write.h"
 
 static int invalid(struct apply *a, const char *text)

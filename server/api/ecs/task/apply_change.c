@@ -13,7 +13,9 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/task/quantity.h"
+#include "proto/task/target_health.h"
 #include "server/api/ec2/map/map_write.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
 
@@ -238,6 +240,27 @@ static int count(struct apply *a, const State__Task *task, const State__TaskStat
 
 /* ---- adding and changing tasks */
 
+static void report_change(struct apply *a, const State__Task *task, const State__TaskStatus *status)
+{
+    apply_add_change(a, (struct change){
+                            .kind = CHANGE_TASK,
+                            .seq = task->seq,
+                            .task = {.worker_seq = task->worker_seq,
+                                     .service_seq = task->service_seq,
+                                     .deployment_seq = task->deployment_seq,
+                                     .version = status->version,
+                                     .state = (int)status->state,
+                                     .health = status->health,
+                                     .targets = targets_health(status),
+                                     .started_ms = status->started_ms,
+                                     .protected_until_ms = status->protected_until_ms,
+                                     .desired_stopped = status->desired_stopped,
+                                     .leaving = status->leaving,
+                                     .is_order = status->changed_index == a->index},
+                        });
+    state_changes_add_task(a, task, status);
+}
+
 int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status)
 {
     int r;
@@ -249,7 +272,7 @@ int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status
         r = table_add_task(a->txn, task, status);
     if (r < 0)
         return err_up(r);
-    apply_changed_task(a, task, status);
+    report_change(a, task, status);
     return 0;
 }
 
@@ -269,7 +292,7 @@ int task_change(struct apply *a, const struct task_pair *pair, State__TaskStatus
         r = table_put_task_status(a->txn, pair->task, pair->status, after);
     if (r < 0)
         return err_up(r);
-    apply_changed_task(a, pair->task, after);
+    report_change(a, pair->task, after);
     return 0;
 }
 

@@ -1,5 +1,6 @@
 /* MoveTasks: marks tasks for replacement on other workers. */
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/elbv2/task_targets.h"
 
 /* Mark one task, unless it is stopping or belongs to another service. */

@@ -8,6 +8,7 @@
 #include "proto/task/task_override.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
+#include "server/api/ecs/task/apply.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables_write.h"
 

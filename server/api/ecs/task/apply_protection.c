@@ -4,7 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/task/apply.h"
 
 #define MINUTE_MS                  60000u
 #define DEFAULT_PROTECTION_MINUTES 120 /* ECS's default. */

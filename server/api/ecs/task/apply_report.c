@@ -15,6 +15,8 @@
 #include "proto/task/task_state.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/service/apply.h"
 #include "server/api/elbv2/task_targets.h"
 
 enum {

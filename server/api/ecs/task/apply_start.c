@@ -11,7 +11,7 @@
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
-#include "server/api/state/apply_internal.h"
+#include "server/api/ecs/task/apply.h"
 
 static int invalid(struct apply *a, const char *text)
 {

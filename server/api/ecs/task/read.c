@@ -3,8 +3,8 @@
 
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
-#include "server/api/listing.h"
 #include "server/api/render.h"
 
 /* Render the task with this id if it is in the cluster; otherwise *out stays NULL. */

@@ -5,7 +5,7 @@
 #include "proto/limits/names.h"
 #include "proto/task/task_definition.h"
 #include "server/api/ecs/api.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 static void check_container_override(struct check *check, const Ecs__ContainerOverride *override)
 {

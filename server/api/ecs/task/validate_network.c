@@ -4,7 +4,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_network.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 enum { PORT_NAME_CHARS = 64 };
 

@@ -5,7 +5,7 @@
 #include "proto/cluster_query/query.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/attributes.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 void check_expression(struct check *check, const char *member, const char *expression)
 {

@@ -1,6 +1,6 @@
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
-#include "server/api/validate_check.h"
+#include "server/api/ecs/checks.h"
 
 static void check_tasks(struct check *check, const char *cluster, size_t count, char *const *tasks,
                         size_t max_count)

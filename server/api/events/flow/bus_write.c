@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "server/api/events/content/event_json.h"
+#include "server/api/state/record_cache.h"
 
 struct held_bus {
     State__Bus *record; /* NULL if it does not exist yet. */

@@ -3,7 +3,8 @@
 
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
-#include "server/api/ecs/instance/status.h"
+#include "server/api/ecs/instance/apply.h"
+#include "server/api/ecs/task/apply.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/run/experiment_log.h"
 

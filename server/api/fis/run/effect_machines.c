@@ -3,6 +3,7 @@
 
 #include "proto/task/attributes.h"
 #include "proto/task/fault_injection.h"
+#include "server/api/ecs/task/apply.h"
 #include "server/api/fis/machines/inject.h"
 #include "server/api/fis/machines/injections.h"
 #include "server/api/fis/machines/sources.h"

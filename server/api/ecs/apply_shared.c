@@ -1,7 +1,6 @@
-/* Looks up the cluster, service, etc. that a request names, and refuses as ECS does if it is
- * missing. */
+#include "server/api/ecs/apply_shared.h"
+
 #include "proto/arn/arn.h"
-#include "server/api/state/apply_internal.h"
 
 int find_cluster(struct apply *a, const char *text, State__Cluster **out)
 {
@@ -84,4 +83,26 @@ int find_definition(struct apply *a, const char *text, State__TaskDefinition **o
     if (r < 0)
         return err_up(r);
     return out_up(find_revision(a, family, revision, out));
+}
+
+void apply_result_task(struct apply *a, const char *task_id)
+{
+    Command__CommandResult *result = a->result;
+
+    result->task_ids = mem_resize(result->task_ids, result->n_task_ids + 1, sizeof(char *));
+    result->task_ids[result->n_task_ids++] = mem_string(task_id);
+}
+
+void apply_result_failure(struct apply *a, const char *arn, const char *reason, const char *detail)
+{
+    Command__CommandResult *result = a->result;
+    Ecs__Failure *failure = mem_new(Ecs__Failure);
+
+    ecs__failure__init(failure);
+    failure->arn = mem_string(arn);
+    failure->reason = mem_string(reason);
+    failure->detail = mem_string(detail);
+    result->failures =
+        mem_resize(result->failures, result->n_failures + 1, sizeof *result->failures);
+    result->failures[result->n_failures++] = failure;
 }
