@@ -19,7 +19,7 @@ static void ck_assert_zone(const char *name, State__ZoneStatus status, uint64_t 
 {
     State__Zone *zone;
 
-    ck_assert_int_eq(table_zone(w.txn, name, &zone), 0);
+    ck_assert_int_eq(table_get(w.txn, &zone_table, key_text(name), &zone), 0);
     ck_assert_int_eq(zone->status, status);
     ck_assert_uint_eq(zone->changed_ms, changed_ms);
     state__zone__free_unpacked(zone, NULL);

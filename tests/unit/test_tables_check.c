@@ -1,7 +1,8 @@
 /* Test that tables_check() detects inconsistencies, including any lost record or key. */
 #include <errno.h>
 
-#include "server/api/operator/tables_write.h"
+#include "server/api/kit/tables_write.h"
+#include "server/api/operator/tables.h"
 #include "server/api/state/tables_write.h"
 #include "storage/key.h"
 #include "tests/unit/apply_world.h"
@@ -148,7 +149,7 @@ TEST(a_token_under_another_id_is_found)
 
     token.id = 7;
     token.secret_digest = (ProtobufCBinaryData){1, (uint8_t *)"x"};
-    ck_assert_int_eq(table_put_join_token(w.txn, &token), 0);
+    ck_assert_int_eq(table_put(w.txn, &join_token_table, &token), 0);
     ck_assert_ptr_null(verdict());
     key_add_u32(&key, 7);
     ck_assert_int_eq(txn_get(w.txn, TABLE_JOIN_TOKEN, key_bytes(&key), &record), 0);

@@ -55,19 +55,12 @@ static int check(uint32_t id)
     return tokens_check(w.txn, id, secret_of(id), ROLE, w.now_ms);
 }
 
-static int count_one(void *context, const State__JoinToken *token)
-{
-    (void)token;
-    ++*(unsigned *)context;
-    return 0;
-}
-
 static unsigned count(void)
 {
-    unsigned n = 0;
+    size_t n;
 
-    ck_assert_int_eq(table_join_tokens(w.txn, 0, count_one, &n), 0);
-    return n;
+    ck_assert_int_eq(txn_count(w.txn, TABLE_JOIN_TOKEN, &n), 0);
+    return (unsigned)n;
 }
 
 TEST(a_token_lets_in_until_it_expires)
@@ -119,7 +112,7 @@ TEST(revoking_again_does_not_move_the_time)
     revoke_token(5);
     ck_assert_done();
     ck_assert_uint_eq(world_hash(), hash);
-    ck_assert_int_eq(table_join_token(w.txn, 5, &token), 0);
+    ck_assert_int_eq(table_get(w.txn, &join_token_table, join_token_key(5), &token), 0);
     ck_assert_uint_eq(token->revoked_ms, w.now_ms - 1);
     state__join_token__free_unpacked(token, NULL);
 }

@@ -89,15 +89,13 @@ int render_create_access_key(struct render *render)
     return 0;
 }
 
-static int each_key(void *context, const State__AccessKey *key)
-{
-    Operator__ListAccessKeysResponse *response = context;
-
-    ADD(response, keys, describe(key));
-    return WALK_CONTINUE;
-}
-
 int render_list_access_keys(struct render *render)
 {
-    return err_up(table_access_keys(render->txn, each_key, render->response));
+    Operator__ListAccessKeysResponse *response = render->response;
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &access_key_table);
+    State__AccessKey *key;
+
+    while (scan_next(&scan, &key))
+        ADD(response, keys, describe(key));
+    return err_up(scan.error);
 }

@@ -4,32 +4,11 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition operator_api;
-
-/* Request validators (validate_check.h). */
-validate_operation validate_list_managers;
-validate_operation validate_remove_manager;
-validate_operation validate_transfer_leadership;
-validate_operation validate_promote_manager;
-validate_operation validate_demote_manager;
-validate_operation validate_create_token;
-validate_operation validate_rotate_token;
-validate_operation validate_revoke_token;
-validate_operation validate_list_tokens;
-validate_operation validate_create_access_key;
-validate_operation validate_delete_access_key;
-validate_operation validate_list_access_keys;
-validate_operation validate_backup;
-validate_operation validate_list_backups;
-validate_operation validate_list_workers;
-validate_operation validate_drain_worker;
-validate_operation validate_activate_worker;
-validate_operation validate_remove_worker;
-validate_operation validate_list_zones;
-validate_operation validate_set_zone;
-validate_operation validate_list_events;
+extern const struct field_rule operator_rules[];
 
 /* Renderers fill the response from the tables (render.h). */
 int render_create_token(struct render *render);

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/backups.h"
-#include "server/api/operator/tables_write.h"
 #include "server/api/state/apply_internal.h"
 
 static bool is_valid_text(const char *text)
@@ -148,5 +148,5 @@ int apply_report_backup(struct apply *a, const void *message)
         set_failure(&backups->copy_failure, a->now_ms, report->manager, report->copy_failed);
     }
     prune_records(backups);
-    return err_up(table_put_backups(a->txn, backups));
+    return err_up(table_put(a->txn, &backups_table, backups));
 }

@@ -5,10 +5,9 @@
 
 #include "proto/limits/names.h"
 #include "server/api/elbv2/task_targets.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
-#include "server/api/operator/tables_write.h"
-#include "server/api/state/tables_write.h"
 
 /* Marks every worker in the zone as changed, because the scheduler must re-evaluate them all. */
 struct touch {
@@ -40,15 +39,13 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 static int touch_workers(struct apply *a, const char *zone, bool fence)
 {
     struct touch touch = {.a = a, .zone = zone};
-    State__Zone *known = NULL;
     int r = table_all_workers(a->txn, 0, each_worker, &touch);
 
     if (r == 0 && touch.count == 0)
-        r = table_zone(a->txn, zone, &known);
+        r = table_has(a->txn, &zone_table, key_text(zone));
     for (size_t i = 0; i < touch.count && fence && r == 0; i++)
         r = task_targets_shorten_drain(a, touch.seqs[i], a->now_ms);
     free(touch.seqs);
-    state__zone__free_unpacked(known, NULL);
     if (r > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                             "there are no workers in zone \"%.64s\"", zone);
@@ -77,5 +74,5 @@ int apply_set_zone(struct apply *a, const void *message)
     zone.name = body->name;
     zone.status = body->status;
     zone.changed_ms = a->now_ms;
-    return err_up(table_put_zone(a->txn, &zone));
+    return err_up(table_put(a->txn, &zone_table, &zone));
 }

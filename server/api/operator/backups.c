@@ -3,8 +3,6 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "server/api/operator/tables_write.h"
-#include "storage/record.h"
 
 enum { CLOCK_SKEW_MS = 3600 * 1000 };
 
@@ -45,24 +43,18 @@ const State__Backup *backups_find(const State__Backups *backups, const char *nam
 
 /* ---- the single record */
 
-int table_backups(struct txn *txn, State__Backups **out)
+static struct key only_key(const void *record)
 {
-    struct key key = {0};
-    int r;
-
-    key_add_text(&key, "*");
-    r = record_get(txn, TABLE_BACKUPS, &key, &state__backups__descriptor, out);
-    if (r > 0)
-        *out = (State__Backups *)message_new(&state__backups__descriptor);
-    return r > 0 ? 0 : err_up(r);
+    (void)record;
+    return key_text("*");
 }
 
-int table_put_backups(struct txn *txn, const State__Backups *backups)
-{
-    struct key key = {0};
+const struct record_table backups_table = {TABLE_BACKUPS, &state__backups__descriptor,
+                                           .key_of = only_key};
 
-    key_add_text(&key, "*");
-    return err_up(record_put(txn, TABLE_BACKUPS, &key, &backups->base));
+int table_backups(struct txn *txn, State__Backups **out)
+{
+    return err_up(table_get_or_new(txn, &backups_table, only_key(NULL), out));
 }
 
 /* ---- the command */

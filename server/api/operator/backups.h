@@ -5,6 +5,7 @@
 #pragma once
 
 #include "proto/cron/schedule.h"
+#include "server/api/kit/table.h"
 #include "server/api/operation.h"
 
 enum {
@@ -36,6 +37,8 @@ uint64_t backups_done_until(const State__Backups *backups, uint64_t now_ms);
 
 /* Return the borrowed backup with this file name, or NULL. */
 const State__Backup *backups_find(const State__Backups *backups, const char *name);
+
+extern const struct record_table backups_table; /* It has one record. */
 
 /* Read the record, which is empty before the first report. The caller frees *out. */
 int table_backups(struct txn *txn, State__Backups **out);

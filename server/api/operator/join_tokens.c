@@ -66,13 +66,13 @@ static Operator__Token *describe(const State__JoinToken *token, uint64_t now_ms)
 
 static int describe_result(struct render *render, Operator__Token **out)
 {
-    State__JoinToken *token;
-    int r = table_join_token(render->txn, (uint32_t)render->result->seq, &token);
+    scope(join_token_record_free) State__JoinToken *token = NULL;
+    int r = table_get(render->txn, &join_token_table, join_token_key((uint32_t)render->result->seq),
+                      &token);
 
     if (r != 0)
         return r > 0 ? render_gone(render) : err_up(r);
     *out = describe(token, render->now_ms);
-    state__join_token__free_unpacked(token, NULL);
     return 0;
 }
 
@@ -106,16 +106,13 @@ int render_revoke_token(struct render *render)
     return describe_result(render, &response->description);
 }
 
-static int each_token(void *context, const State__JoinToken *token)
-{
-    const struct render *render = context;
-    Operator__ListTokensResponse *response = render->response;
-
-    ADD(response, tokens, describe(token, render->now_ms));
-    return WALK_CONTINUE;
-}
-
 int render_list_tokens(struct render *render)
 {
-    return err_up(table_join_tokens(render->txn, 0, each_token, render));
+    Operator__ListTokensResponse *response = render->response;
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &join_token_table);
+    State__JoinToken *token;
+
+    while (scan_next(&scan, &token))
+        ADD(response, tokens, describe(token, render->now_ms));
+    return err_up(scan.error);
 }

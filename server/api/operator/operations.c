@@ -4,13 +4,20 @@
 #include "server/api/logs/api.h"
 #include "server/api/operation.h"
 #include "server/api/operator/api.h"
+#include "server/api/operator/backups.h"
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/cost/api.h"
+#include "server/api/operator/cost/prices.h"
 #include "server/api/operator/sessions.h"
+#include "server/api/operator/tables.h"
 
 #define OPERATION(Name, name)                                                                      \
-    &operator_api, #Name, &operator__##name##_request__descriptor,                                 \
-        &operator__##name##_response__descriptor
+    .api = &operator_api, #Name, &operator__##name##_request__descriptor,                          \
+    &operator__##name##_response__descriptor
+#define READ(Name, name)   .kind = OPERATION_READS, OPERATION(Name, name)
+#define CHANGE(Name, name) .kind = OPERATION_CHANGES, OPERATION(Name, name)
+#define MANAGE(Name, name)                                                                         \
+    .kind = OPERATION_MANAGES, .render = render_managed, OPERATION(Name, name)
 
 #define SESSION(Name, name)                                                                        \
     &operator_api, #Name, &operator__##name##_request__descriptor,                                 \
@@ -21,77 +28,56 @@
 #define GRANTS_FULL_ACCESS .reach = REACH_PRIVATE, .access = access_whole_cluster
 
 static const struct operation operations[] = {
-    {OPERATION(ListManagers, list_managers), validate_list_managers, render_managed,
-     .kind = OPERATION_MANAGES, .record = RECORD_NEVER},
-    {OPERATION(RemoveManager, remove_manager), validate_remove_manager, render_managed,
-     .kind = OPERATION_MANAGES},
-    {OPERATION(TransferLeadership, transfer_leadership), validate_transfer_leadership,
-     render_managed, .kind = OPERATION_MANAGES},
-    {OPERATION(PromoteManager, promote_manager), validate_promote_manager, render_managed,
-     .kind = OPERATION_MANAGES},
-    {OPERATION(DemoteManager, demote_manager), validate_demote_manager, render_managed,
-     .kind = OPERATION_MANAGES},
-    {OPERATION(CreateToken, create_token), validate_create_token, render_create_token,
-     .kind = OPERATION_CHANGES, .build = build_create_token, .prepare = prepare_create_token,
-     GRANTS_FULL_ACCESS},
-    {OPERATION(RotateToken, rotate_token), validate_rotate_token, render_rotate_token,
-     .kind = OPERATION_CHANGES, .build = build_rotate_token, .prepare = prepare_rotate_token,
-     GRANTS_FULL_ACCESS},
-    {OPERATION(RevokeToken, revoke_token), validate_revoke_token, render_revoke_token,
-     .kind = OPERATION_CHANGES, .build = build_revoke_token},
-    {OPERATION(ListTokens, list_tokens), validate_list_tokens, render_list_tokens,
-     .kind = OPERATION_READS},
-    {OPERATION(CreateAccessKey, create_access_key), validate_create_access_key,
-     render_create_access_key, .kind = OPERATION_CHANGES, .build = build_create_access_key,
-     .prepare = prepare_create_access_key, GRANTS_FULL_ACCESS},
-    {OPERATION(DeleteAccessKey, delete_access_key), validate_delete_access_key, render_managed,
-     .kind = OPERATION_CHANGES, .build = build_delete_access_key,
-     .access = access_delete_access_key},
-    {OPERATION(ListAccessKeys, list_access_keys), validate_list_access_keys,
-     render_list_access_keys, .kind = OPERATION_READS},
-    {OPERATION(ListWorkers, list_workers), validate_list_workers, render_list_workers,
-     .kind = OPERATION_READS},
-    {OPERATION(DrainWorker, drain_worker), validate_drain_worker, render_drain_worker,
-     .kind = OPERATION_CHANGES, .build = build_drain_worker},
-    {OPERATION(ActivateWorker, activate_worker), validate_activate_worker, render_activate_worker,
-     .kind = OPERATION_CHANGES, .build = build_activate_worker},
-    {OPERATION(RemoveWorker, remove_worker), validate_remove_worker, render_remove_worker,
-     .kind = OPERATION_CHANGES, .build = build_remove_worker},
-    {OPERATION(ListZones, list_zones), validate_list_zones, render_list_zones,
-     .kind = OPERATION_READS},
-    {OPERATION(SetZone, set_zone), validate_set_zone, render_set_zone, .kind = OPERATION_CHANGES,
-     .build = build_set_zone},
-    {OPERATION(ListEvents, list_events), validate_list_events, render_list_events,
-     .kind = OPERATION_READS},
-    {OPERATION(GetOverview, get_overview), validate_get_overview, render_get_overview,
-     .kind = OPERATION_READS},
-    {OPERATION(ListTaskSummaries, list_task_summaries), validate_list_task_summaries,
-     render_list_task_summaries, .kind = OPERATION_READS},
-    {OPERATION(CheckAccess, check_access), validate_check_access, NULL, .kind = OPERATION_READS,
+    {MANAGE(ListManagers, list_managers), .record = RECORD_NEVER},
+    {MANAGE(RemoveManager, remove_manager)},
+    {MANAGE(TransferLeadership, transfer_leadership)},
+    {MANAGE(PromoteManager, promote_manager)},
+    {MANAGE(DemoteManager, demote_manager)},
+    {CHANGE(CreateToken, create_token), .render = render_create_token, .build = build_create_token,
+     .prepare = prepare_create_token, GRANTS_FULL_ACCESS},
+    {CHANGE(RotateToken, rotate_token), .render = render_rotate_token, .build = build_rotate_token,
+     .prepare = prepare_rotate_token, GRANTS_FULL_ACCESS},
+    {CHANGE(RevokeToken, revoke_token), .render = render_revoke_token, .build = build_revoke_token},
+    {READ(ListTokens, list_tokens), .render = render_list_tokens},
+    {CHANGE(CreateAccessKey, create_access_key), .render = render_create_access_key,
+     .build = build_create_access_key, .prepare = prepare_create_access_key, GRANTS_FULL_ACCESS},
+    {CHANGE(DeleteAccessKey, delete_access_key), .render = render_managed,
+     .build = build_delete_access_key, .access = access_delete_access_key},
+    {READ(ListAccessKeys, list_access_keys), .render = render_list_access_keys},
+    {READ(ListWorkers, list_workers), .render = render_list_workers},
+    {CHANGE(DrainWorker, drain_worker), .render = render_drain_worker, .build = build_drain_worker},
+    {CHANGE(ActivateWorker, activate_worker), .render = render_activate_worker,
+     .build = build_activate_worker},
+    {CHANGE(RemoveWorker, remove_worker), .render = render_remove_worker,
+     .build = build_remove_worker},
+    {READ(ListZones, list_zones), .render = render_list_zones},
+    {CHANGE(SetZone, set_zone), .render = render_set_zone, .build = build_set_zone},
+    {READ(ListEvents, list_events), .render = render_list_events},
+    {READ(GetOverview, get_overview), .validate = validate_get_overview,
+     .render = render_get_overview},
+    {READ(ListTaskSummaries, list_task_summaries), .validate = validate_list_task_summaries,
+     .render = render_list_task_summaries},
+    {READ(CheckAccess, check_access), .validate = validate_check_access,
      .access = access_unrestricted},
-    {OPERATION(GetTaskOutput, get_task_output), validate_get_task_output, NULL,
-     .kind = OPERATION_READS, .reach = REACH_PRIVATE, .access = access_get_task_output},
+    {READ(GetTaskOutput, get_task_output), .validate = validate_get_task_output,
+     .reach = REACH_PRIVATE, .access = access_get_task_output},
     {&operator_api, "RecordImage", &ecr__record_image_request__descriptor,
      &ecr__record_image_response__descriptor, validate_record_image, render_managed,
      .kind = OPERATION_CHANGES, .grows = true, .reach = REACH_SOCKET},
-    {OPERATION(GetCost, get_cost), validate_get_cost, render_get_cost,
-     .kind = OPERATION_READS_LOCAL, .finding = &operator__cost_finding__descriptor},
-    {OPERATION(GetPrices, get_prices), validate_get_prices, render_get_prices,
-     .kind = OPERATION_READS},
-    {OPERATION(PutPrices, put_prices), validate_put_prices, render_managed,
-     .kind = OPERATION_CHANGES},
-    {OPERATION(FindTaskLogs, find_task_logs), validate_find_task_logs, render_find_task_logs,
-     .kind = OPERATION_READS_LOCAL},
+    {OPERATION(GetCost, get_cost), .kind = OPERATION_READS_LOCAL, .validate = validate_get_cost,
+     .render = render_get_cost, .finding = &operator__cost_finding__descriptor},
+    {READ(GetPrices, get_prices), .render = render_get_prices},
+    {CHANGE(PutPrices, put_prices), .validate = validate_put_prices, .render = render_managed},
+    {OPERATION(FindTaskLogs, find_task_logs), .kind = OPERATION_READS_LOCAL,
+     .validate = validate_find_task_logs, .render = render_find_task_logs},
     {SESSION(ReadTaskLogs, read_task_logs), .reach = REACH_PRIVATE,
      .access = access_read_task_logs},
     {SESSION(ExecInTask, exec_in_task), .reach = REACH_PRIVATE, .access = access_exec_in_task,
      .record = RECORD_ALWAYS},
     {SESSION(ListTaskUsage, list_task_usage)},
     {SESSION(CheckWorker, check_worker)},
-    {OPERATION(ListBackups, list_backups), validate_list_backups, render_list_backups,
-     .kind = OPERATION_READS},
-    {OPERATION(Backup, backup), validate_backup, NULL, .kind = OPERATION_READS,
-     .record = RECORD_ALWAYS, GRANTS_FULL_ACCESS},
+    {READ(ListBackups, list_backups), .render = render_list_backups},
+    {READ(Backup, backup), .record = RECORD_ALWAYS, GRANTS_FULL_ACCESS},
 };
 
 static const struct command_row commands[] = {
@@ -106,14 +92,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_DELETE_ACCESS_KEY, apply_delete_access_key},
 };
 
-static const struct record_row records[] = {
-    {TABLE_JOIN_TOKEN, &state__join_token__descriptor},
-    {TABLE_ZONE, &state__zone__descriptor},
-    {TABLE_PRICES, &operator__get_prices_response__descriptor},
-    {TABLE_BACKUPS, &state__backups__descriptor},
-    {TABLE_ACCESS_KEY, &state__access_key__descriptor},
-};
-
 const struct api_definition operator_api = {
     .service = "cais",
     .target = "Cais.",
@@ -122,5 +100,7 @@ const struct api_definition operator_api = {
     .operators = true,
     .readable = true,
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&join_token_table, &zone_table, &prices_table, &backups_table, &access_key_table),
+    .rules = operator_rules,
+    .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
 };

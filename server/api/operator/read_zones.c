@@ -32,7 +32,7 @@ static int zone_new(struct txn *txn, const char *name, Operator__Zone **out)
 {
     State__Zone *stored = NULL;
     Operator__Zone *zone;
-    int r = table_zone(txn, name, &stored);
+    int r = table_get(txn, &zone_table, key_text(name), &stored);
 
     if (r < 0)
         return err_up(r);

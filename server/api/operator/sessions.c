@@ -159,7 +159,9 @@ static int need_containers(struct access *access, const struct task_info *task_i
 
 /* The owner of a removed task's lines is no longer known, so reading them needs access to all
  * resources. */
-int access_task_logs(struct access *access, const char *id, const char *container)
+/* Collect the permissions needed to read the logs of the task with this full id. `container` is ""
+ * for all containers. */
+static int access_task_logs(struct access *access, const char *id, const char *container)
 {
     scope(task_info_fini) struct task_info task_info = {0};
     int r = read_task_info(access->txn, id, &task_info);
@@ -194,6 +196,17 @@ int access_read_task_logs(struct access *access)
 
     for (size_t i = 0; question && i < question->logs->n_tasks && r == 0; i++)
         r = access_task_logs(access, question->logs->tasks[i], question->container);
+    return err_up(r);
+}
+
+/* GetTaskOutput needs the same permissions as a session that reads the same lines. */
+int access_get_task_output(struct access *access)
+{
+    const Operator__GetTaskOutputRequest *request = (const void *)access->request;
+    int r = 0;
+
+    for (size_t i = 0; i < request->n_tasks && r == 0; i++)
+        r = access_task_logs(access, request->tasks[i]->task, "");
     return err_up(r);
 }
 

@@ -15,9 +15,6 @@ Ask__Question *session_question(const ProtobufCMessage *request);
 
 validate_operation validate_session;
 
-/* Collect the permissions needed to read the logs of the task with this full id. `container` is ""
- * for all containers. */
-int access_task_logs(struct access *access, const char *id, const char *container);
-
 access_collector access_read_task_logs;
+access_collector access_get_task_output;
 access_collector access_exec_in_task;

@@ -12,7 +12,6 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "server/api/operator/tables.h"
-#include "server/api/state/tables.h"
 
 void tokens_digest(struct bytes secret, uint8_t out[TOKEN_DIGEST_BYTES])
 {
@@ -37,7 +36,7 @@ int tokens_check(struct txn *txn, uint32_t id, struct bytes secret, State__Token
                  uint64_t now_ms)
 {
     State__JoinToken *token;
-    int r = table_join_token(txn, id, &token);
+    int r = table_get(txn, &join_token_table, join_token_key(id), &token);
 
     if (r != 0)
         return r > 0 ? TOKENS_UNKNOWN : err_up(r);

@@ -24,5 +24,3 @@ validate_operation validate_get_task_output;
 
 int render_get_overview(struct render *render);
 int render_list_task_summaries(struct render *render);
-
-access_collector access_get_task_output;

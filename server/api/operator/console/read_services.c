@@ -1,4 +1,4 @@
-/* The services of an overview, and the condition of each. */
+/* GetOverview: its services, and the condition of each. read_zones.c adds zones and workers. */
 #include <stdlib.h>
 
 #include "proto/codec/message.h"
@@ -141,8 +141,8 @@ static int compare(const void *a, const void *b)
     return order ? order : strcmp(first->summary->cluster, second->summary->cluster);
 }
 
-int summarize_services(struct txn *txn, const Operator__GetOverviewRequest *request,
-                       Operator__GetOverviewResponse *response)
+static int summarize_services(struct txn *txn, const Operator__GetOverviewRequest *request,
+                              Operator__GetOverviewResponse *response)
 {
     struct rows rows = {.txn = txn, .request = request, .response = response};
     size_t max_rows =
@@ -162,4 +162,27 @@ int summarize_services(struct txn *txn, const Operator__GetOverviewRequest *requ
     free(rows.all);
     cluster_record_free(rows.cluster);
     return err_up(r);
+}
+
+int summary_cluster(struct txn *txn, uint64_t cluster_seq, State__Cluster **cached, char **out)
+{
+    int r = 0;
+
+    if (!*cached || (*cached)->seq != cluster_seq) {
+        cluster_record_free(steal(*cached));
+        r = table_cluster(txn, cluster_seq, cached);
+    }
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    *out = mem_string((*cached)->name);
+    return 0;
+}
+
+int render_get_overview(struct render *render)
+{
+    int r = summarize_zones(render->txn, render->request, render->response);
+
+    if (r < 0)
+        return err_up(r);
+    return err_up(summarize_services(render->txn, render->request, render->response));
 }

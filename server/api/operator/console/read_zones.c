@@ -177,7 +177,7 @@ static int add_tasks(struct txn *txn, const Operator__ZoneSummary *zone, size_t 
 static int add_status(struct txn *txn, Operator__ZoneSummary *zone)
 {
     State__Zone *stored = NULL;
-    int r = table_zone(txn, zone->name, &stored);
+    int r = table_get(txn, &zone_table, key_text(zone->name), &stored);
 
     if (r < 0)
         return err_up(r);

@@ -9,8 +9,6 @@
 #include "proto/operator.pb-c.h"
 #include "server/api/render.h"
 
-int summarize_services(struct txn *txn, const Operator__GetOverviewRequest *request,
-                       Operator__GetOverviewResponse *response);
 int summarize_zones(struct txn *txn, const Operator__GetOverviewRequest *request,
                     Operator__GetOverviewResponse *response);
 

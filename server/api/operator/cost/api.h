@@ -1,7 +1,7 @@
 /*
  * The operator's cost operations: GetCost, GetPrices and PutPrices (docs/reference/cost.md). Each
- * manager computes GetCost from its own usage store (server/manager/services/cost), and this module merges
- * the results.
+ * manager computes GetCost from its own usage store (server/manager/services/cost), and this module
+ * merges the results.
  */
 #pragma once
 
@@ -9,7 +9,6 @@
 #include "server/api/operation.h"
 
 validate_operation validate_get_cost;
-validate_operation validate_get_prices;
 validate_operation validate_put_prices;
 
 int render_get_cost(struct render *render);

@@ -3,7 +3,23 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/operator/cost/api.h"
+#include "server/api/state/apply_internal.h"
+
+static struct key only_key(const void *record)
+{
+    (void)record;
+    return key_text("all");
+}
+
+const struct record_table prices_table = {TABLE_PRICES, &operator__get_prices_response__descriptor,
+                                          .key_of = only_key};
+
+int table_prices(struct txn *txn, Operator__GetPricesResponse **out)
+{
+    return err_up(table_get_or_new(txn, &prices_table, only_key(NULL), out));
+}
 
 void prices_free(Operator__GetPricesResponse *prices)
 {
@@ -43,17 +59,29 @@ struct hourly_rates prices_find(const Operator__GetPricesResponse *prices, const
     return rates;
 }
 
-int render_get_prices(struct render *render)
+int apply_put_prices(struct apply *a, const void *message)
 {
-    Operator__GetPricesResponse *response = render->response;
-    scope(prices_free) Operator__GetPricesResponse *prices = NULL;
-    int r = table_prices(render->txn, &prices);
+    const Operator__PutPricesRequest *request = ((const Command__PutPrices *)message)->request;
+    Operator__GetPricesResponse after = OPERATOR__GET_PRICES_RESPONSE__INIT;
+    Operator__PutPricesResponse response = OPERATOR__PUT_PRICES_RESPONSE__INIT;
+    scope(prices_free) Operator__GetPricesResponse *before = NULL;
+    int r;
 
+    if (!request || request->n_prices > PRICES_MAX)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                            "The price list is missing or too long.");
+    r = table_prices(a->txn, &before);
     if (r < 0)
         return err_up(r);
-    response->currency = steal(prices->currency);
-    MOVE_LIST(response, prices, prices, prices);
-    SET(response, version, prices->version);
-    SET_TIME(response, changed_at, prices->changed_at);
-    return 0;
+    if (request->has_version && request->version != before->version)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
+                            "the prices were changed concurrently: review them and try again");
+    after.currency = request->n_prices > 0 ? request->currency : NULL;
+    after.prices = request->prices;
+    after.n_prices = request->n_prices;
+    SET(&after, version, before->version + 1);
+    SET(&after, changed_at, (int64_t)a->now_ms);
+    SET(&response, version, after.version);
+    apply_answer(a, &response.base);
+    return err_up(table_put(a->txn, &prices_table, &after));
 }

@@ -5,9 +5,11 @@
 
 #include "proto/base/scope.h"
 #include "proto/operator.pb-c.h"
-#include "storage/env/env.h"
+#include "server/api/kit/table.h"
 
 enum { PRICES_MAX = 200 };
+
+extern const struct record_table prices_table;
 
 /* Read the prices, which are empty if they were never set. The caller frees *out. */
 int table_prices(struct txn *txn, Operator__GetPricesResponse **out);

@@ -1,11 +1,12 @@
 /*
- * Renders GetCost from the reports of all managers. Their usage stores are copies of each other,
- * some with gaps, so nothing is summed: each period comes from the manager that recorded the most
- * of it.
+ * Renders GetPrices, and GetCost from the reports of all managers. Their usage stores are copies of
+ * each other, some with gaps, so nothing is summed: each period comes from the manager that
+ * recorded the most of it.
  */
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
 #include "server/api/operator/cost/api.h"
+#include "server/api/operator/cost/prices.h"
 #include "server/api/operator/cost/range.h"
 
 /* The usage store is written every minute. Anything missing for longer than this is a gap. */
@@ -150,4 +151,19 @@ int render_get_cost(struct render *render)
     if (r == 0 && reports.count > 0)
         merge(render, &reports);
     return r;
+}
+
+int render_get_prices(struct render *render)
+{
+    Operator__GetPricesResponse *response = render->response;
+    scope(prices_free) Operator__GetPricesResponse *prices = NULL;
+    int r = table_prices(render->txn, &prices);
+
+    if (r < 0)
+        return err_up(r);
+    response->currency = steal(prices->currency);
+    MOVE_LIST(response, prices, prices, prices);
+    SET(response, version, prices->version);
+    SET_TIME(response, changed_at, prices->changed_at);
+    return 0;
 }

@@ -40,11 +40,6 @@ void validate_get_cost(struct check *check, const void *request)
                 body->advice_after_seconds, 0, INT32_MAX);
 }
 
-void validate_get_prices(struct check *check, const void *request)
-{
-    (void)check, (void)request;
-}
-
 static void check_rate(struct check *check, const char *member, double rate)
 {
     if (!(rate >= 0 && rate <= RATE_MAX))

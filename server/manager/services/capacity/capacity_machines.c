@@ -38,7 +38,7 @@ static uint64_t since(uint64_t then_ms, uint64_t wall_ms)
 static int find_closed_ms(struct txn *txn, const char *name, uint64_t *out_ms)
 {
     State__Zone *zone;
-    int r = table_zone(txn, name, &zone);
+    int r = table_get(txn, &zone_table, key_text(name), &zone);
 
     *out_ms = 0;
     if (r != 0)
