@@ -145,7 +145,6 @@ RECORD(Task, task);
 RECORD(TaskStatus, task_status);
 RECORD(Worker, worker);
 RECORD(WorkerUsage, worker_usage);
-RECORD(CapacityProvider, capacity_provider);
 
 /* The renderer for operations whose response is built by apply or the leader. If they built none,
  * the response is empty. */

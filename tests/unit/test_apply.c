@@ -1,6 +1,7 @@
 /* Test the state machine's command handling, clusters and task definitions. */
 #include <errno.h>
 
+#include "server/api/ecs/tables.h"
 #include "tests/unit/apply_world.h"
 
 TEST(bytes_that_are_no_command_are_refused)
@@ -272,15 +273,6 @@ TEST(deregistering_names_one_revision_and_may_be_repeated)
     ck_assert_done();
 }
 
-static int collect_definition(void *context, const State__TaskDefinition *definition)
-{
-    char *list = context;
-    size_t used = strlen(list);
-
-    snprintf(list + used, 128 - used, " %s:%u", definition->family, definition->revision);
-    return 0;
-}
-
 TEST(task_definitions_are_walked_by_family_and_revision)
 {
     static const struct {
@@ -302,11 +294,15 @@ TEST(task_definitions_are_walked_by_family_and_revision)
     register_definition("web", 1, 1, 0);
     register_definition("api", 1, 1, 0);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        scope(scan_fini) struct scan scan = scan_all(w.txn, &task_definition_table);
+        State__TaskDefinition *definition;
         char list[128] = "";
 
-        ck_assert_int_eq(table_task_definitions(w.txn, cases[i].family, cases[i].revision,
-                                                collect_definition, list),
-                         0);
+        scan.key = task_definition_key(cases[i].family, cases[i].revision);
+        while (scan_next(&scan, &definition))
+            snprintf(list + strlen(list), sizeof list - strlen(list), " %s:%u", definition->family,
+                     definition->revision);
+        ck_assert_int_eq(scan.error, 0);
         ck_assert_str_eq(list, cases[i].expected);
     }
 }

@@ -1,5 +1,6 @@
 /* Test rollouts: their revisions and records, how they finish, and rollbacks. */
 #include "proto/task/task_network.h"
+#include "server/api/ecs/tables.h"
 #include "tests/unit/apply_world.h"
 
 static uint64_t worker;
@@ -227,31 +228,17 @@ TEST(a_deleted_service_ends_its_rollout)
     ck_assert_deployment_status(2, STATE__COURSE__COURSE_STOPPED, "The service was deleted.");
 }
 
-static int count_revision(void *context, const State__ServiceRevision *revision)
-{
-    (void)revision;
-    ++*(unsigned *)context;
-    return 0;
-}
-
-static int count_record(void *context, const State__ServiceDeployment *record)
-{
-    (void)record;
-    ++*(unsigned *)context;
-    return 0;
-}
-
 TEST(old_ones_are_forgotten_but_for_those_in_use)
 {
-    unsigned revisions = 0, records = 0;
+    size_t revisions, records;
 
     start_second_rollout();
     for (int i = 0; i < 50; i++)
         update_service("web", -1, NULL, true);
     ck_assert_uint_eq(primary(), 52);
-    ck_assert_int_eq(
-        table_service_revisions(w.txn, service, UINT64_MAX, count_revision, &revisions), 0);
-    ck_assert_int_eq(table_service_deployments(w.txn, service, UINT64_MAX, count_record, &records),
+    ck_assert_int_eq(table_count(w.txn, &service_revision_table, key_number(service), &revisions),
+                     0);
+    ck_assert_int_eq(table_count(w.txn, &service_deployment_table, key_number(service), &records),
                      0);
     ck_assert_uint_eq(records, 20);
     ck_assert_uint_le(revisions, 21 + 1);

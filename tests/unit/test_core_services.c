@@ -6,6 +6,7 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/deployment/alarms.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/tables.h"
 #include "tests/unit/cases.h"
@@ -55,21 +56,15 @@ static State__Deployment *newest_deployment(void)
     return newest;
 }
 
-static int save_record(void *context, const State__ServiceDeployment *record)
-{
-    *(ProtobufCMessage **)context = message_copy(&record->base);
-    return 1;
-}
-
 static State__ServiceDeployment *newest_record(void)
 {
     scope(service_record_free) State__Service *service = web();
     scope(txn_abort) struct txn *txn = begin_read();
-    ProtobufCMessage *newest = NULL;
+    State__ServiceDeployment *newest = NULL;
 
-    ck_assert_int_eq(table_service_deployments(txn, service->seq, UINT64_MAX, save_record, &newest),
-                     0);
-    return (State__ServiceDeployment *)newest;
+    ck_assert_int_ge(
+        table_newest_rollout(txn, &service_deployment_table, service->seq, NULL, &newest), 0);
+    return newest;
 }
 
 /* Expand "$" plus `letter` in a request: the newest Deployment or task Set, the blue or the green

@@ -15,6 +15,7 @@
 #include "server/api/ecs/access_internal.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
 
@@ -221,7 +222,7 @@ static int need_provider(struct access *access, const char *text)
     struct access_need *need =
         access_need(access, access_arn(access, "ecs", "capacity-provider/%s", name));
     State__CapacityProvider *record;
-    int r = table_capacity_provider(access->txn, name, &record);
+    int r = table_get(access->txn, &capacity_provider_table, key_text(name), &record);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;

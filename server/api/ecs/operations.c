@@ -1,5 +1,6 @@
 #include "proto/ecs.pb-c.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/operation.h"
 
 #define OPERATION(Name, name)                                                                      \
@@ -205,23 +206,6 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_UPDATE_TASK_PROTECTION, apply_update_task_protection},
 };
 
-static const struct record_row records[] = {
-    {TABLE_CLUSTER, &state__cluster__descriptor},
-    {TABLE_CLUSTER_COUNT, &state__cluster_count__descriptor},
-    {TABLE_TASK_DEFINITION, &state__task_definition__descriptor},
-    {TABLE_SERVICE, &state__service__descriptor},
-    {TABLE_DEPLOYMENT, &state__deployment__descriptor},
-    {TABLE_SERVICE_EVENT, &state__service_event__descriptor},
-    {TABLE_TASK, &state__task__descriptor},
-    {TABLE_TASK_STATUS, &state__task_status__descriptor},
-    {TABLE_WORKER, &state__worker__descriptor},
-    {TABLE_WORKER_USAGE, &state__worker_usage__descriptor},
-    {TABLE_TOKEN, &state__client_token__descriptor},
-    {TABLE_SERVICE_REVISION, &state__service_revision__descriptor},
-    {TABLE_SERVICE_DEPLOYMENT, &state__service_deployment__descriptor},
-    {TABLE_CAPACITY_PROVIDER, &state__capacity_provider__descriptor},
-};
-
 const struct api_definition ecs_api = {
     .service = "ecs",
     .target = "AmazonEC2ContainerServiceV20141113.",
@@ -231,6 +215,10 @@ const struct api_definition ecs_api = {
     .access = access_ecs,
     .readable = true,
     API_ROWS(commands, command_count),
-    API_ROWS(records, record_count),
+    API_TABLES(&cluster_table, &cluster_count_table, &capacity_provider_table,
+               &task_definition_table, &ecs_service_table, &ecs_deployment_table,
+               &service_event_table, &service_revision_table, &service_deployment_table,
+               &worker_table, &worker_usage_table, &ecs_task_table, &task_status_table,
+               &run_task_token_table),
     .check = check_target_groups,
 };

@@ -4,8 +4,12 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
+
+const struct record_table run_task_token_table = {.id = TABLE_TOKEN,
+                                                  &state__client_token__descriptor};
 
 static void token_key(struct key *key, uint64_t cluster_seq, enum token_kind kind,
                       const char *token)

@@ -8,6 +8,8 @@
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
 static size_t slot_of(const struct record_cache *set, enum loaded_kind kind, uint64_t seq)
@@ -198,7 +200,7 @@ static int write_one(struct apply *a, struct loaded *loaded)
         apply_changed(a, loaded->changed ? CHANGE_WORKER : CHANGE_USAGE, loaded->seq);
         return err_up(table_put_worker_usage(a->txn, loaded->seq, loaded->usage));
     case LOADED_SERVICE_DEPLOYMENT: /* No view includes this record, so no change is reported. */
-        return err_up(table_put_service_deployment(a->txn, loaded->service_deployment));
+        return err_up(table_put(a->txn, &service_deployment_table, loaded->service_deployment));
     }
     return 0;
 }

@@ -5,6 +5,8 @@
  * pages in order. storage/format.md lists the keys and values. Writes are in tables_write.h, which
  * only apply may include.
  *
+ * ECS's tables are also rows of the resource kit (ecs/tables.h), which most scans and writes use.
+ *
  * The caller owns every message that a read returns, and frees it with the generated
  * *__free_unpacked(message, NULL). TABLE_ABSENT leaves *out untouched. A record that cannot be
  * unpacked yields -EUCLEAN.
@@ -58,34 +60,16 @@ int table_worker(struct txn *txn, uint64_t worker_seq, State__Worker **out);
 int table_worker_seq(struct txn *txn, const char *worker_id, uint64_t *out);
 int table_worker_usage(struct txn *txn, uint64_t worker_seq, State__WorkerUsage **out);
 
-int table_capacity_provider(struct txn *txn, const char *name, State__CapacityProvider **out);
 /* Get the pool of an ACTIVE capacity provider, or of one of the two Fargate providers, which always
  * exist. *out stays NULL if there is none. The caller frees *out. */
 int table_provider_pool(struct txn *txn, const char *name, char **out);
 
 /* Walks, in ascending order. `each` borrows the record and returns 0 to continue, 1 to stop (the
- * walk then returns 0), or -errno, which is passed up. The starting point is exclusive: pass 0, or
- * "" and 0, to start at the first record. */
+ * walk then returns 0), or -errno, which is passed up. The starting point is exclusive: pass 0 to
+ * start at the first record. */
 
-/* In name order. */
-int table_capacity_providers(struct txn *txn, const char *after_name,
-                             int (*each)(void *context, const State__CapacityProvider *provider),
-                             void *context);
 int table_clusters(struct txn *txn, uint64_t after_seq,
                    int (*each)(void *context, const State__Cluster *cluster), void *context);
-/* Walk, in name order, the task definition families that start with `prefix` and sort after
- * `after`, which must be "" or start with `prefix` too. `active` is true if the family has an
- * ACTIVE revision. */
-int table_families(struct txn *txn, const char *prefix, const char *after,
-                   int (*each)(void *context, const char *family, bool active), void *context);
-/* Ordered by family, then by ascending revision. */
-int table_task_definitions(struct txn *txn, const char *after_family, uint32_t after_revision,
-                           int (*each)(void *context, const State__TaskDefinition *definition),
-                           void *context);
-/* Walk backwards from just before the given revision, or from the end if `before_family` is "". */
-int table_task_definitions_reverse(
-    struct txn *txn, const char *before_family, uint32_t before_revision,
-    int (*each)(void *context, const State__TaskDefinition *definition), void *context);
 /* All services when cluster_seq is 0. */
 int table_services(struct txn *txn, uint64_t cluster_seq, uint64_t after_seq,
                    int (*each)(void *context, const State__Service *service), void *context);
@@ -99,14 +83,6 @@ int table_service_revision(struct txn *txn, uint64_t service_seq, uint64_t deplo
                            State__ServiceRevision **out);
 int table_service_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq,
                              State__ServiceDeployment **out);
-/* Walk the records older than `before_seq`, newest first. Pass UINT64_MAX for all. */
-int table_service_revisions(struct txn *txn, uint64_t service_seq, uint64_t before_seq,
-                            int (*each)(void *context, const State__ServiceRevision *revision),
-                            void *context);
-int table_service_deployments(struct txn *txn, uint64_t service_seq, uint64_t before_seq,
-                              int (*each)(void *context,
-                                          const State__ServiceDeployment *deployment),
-                              void *context);
 /* Newest first. */
 int table_service_events(struct txn *txn, uint64_t service_seq,
                          int (*each)(void *context, const State__ServiceEvent *event),

@@ -14,6 +14,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/operation.h"
 #include "server/api/state/state_changes.h"
 #include "server/api/state/tables_check_internal.h"
@@ -155,32 +156,25 @@ static int check_primary(struct tables_check *c, const State__Service *service)
     return 0;
 }
 
-static int each_revision(void *context, const State__ServiceRevision *revision)
+static int count_rollouts(struct tables_check *c, const struct record_table *table,
+                          uint64_t service_seq)
 {
-    struct tables_check *c = context;
+    scope(scan_fini) struct scan scan = scan_rollouts(c->txn, table, service_seq);
+    ProtobufCMessage *record;
 
-    (void)revision;
-    c->keys[TABLE_SERVICE_REVISION]++;
-    return 0;
-}
-
-static int each_record(void *context, const State__ServiceDeployment *record)
-{
-    struct tables_check *c = context;
-
-    (void)record;
-    c->keys[TABLE_SERVICE_DEPLOYMENT]++;
-    return 0;
+    while (scan_next(&scan, &record))
+        c->keys[table->id]++;
+    return err_up(scan.error);
 }
 
 /* Check that rollout records belong to existing services, and that the rollback revision exists. */
 static int check_rollouts(struct tables_check *c, const State__Service *service)
 {
     State__ServiceRevision *revision;
-    int r = table_service_revisions(c->txn, service->seq, UINT64_MAX, each_revision, c);
+    int r = count_rollouts(c, &service_revision_table, service->seq);
 
     if (r == 0)
-        r = table_service_deployments(c->txn, service->seq, UINT64_MAX, each_record, c);
+        r = count_rollouts(c, &service_deployment_table, service->seq);
     if (r < 0 || service->completed_deployment_seq == 0)
         return err_up(r);
     r = table_service_revision(c->txn, service->seq, service->completed_deployment_seq, &revision);
@@ -438,9 +432,15 @@ static int check_family(struct tables_check *c, const State__TaskDefinition *def
     return 0;
 }
 
-static int each_definition(void *context, const State__TaskDefinition *definition)
+static int check_definitions(struct tables_check *c)
 {
-    return check_family(context, definition);
+    scope(scan_fini) struct scan scan = scan_all(c->txn, &task_definition_table);
+    State__TaskDefinition *definition;
+    int r = 0;
+
+    while (r == 0 && scan_next(&scan, &definition))
+        r = check_family(c, definition);
+    return err_up(r < 0 ? r : scan.error);
 }
 
 /* Every token has an entry in the age index, and vice versa. */
@@ -513,7 +513,7 @@ static int check_all(struct tables_check *c)
     if (r == 0)
         r = check_tasks(c);
     if (r == 0)
-        r = table_task_definitions(c->txn, "", 0, each_definition, c);
+        r = check_definitions(c);
     if (r == 0)
         r = record_walk(c->txn, TABLE_TOKEN_AGE, &first, 0, each_age, c);
     if (r == 0)

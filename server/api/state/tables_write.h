@@ -30,7 +30,6 @@ int table_put_counter(struct txn *txn, enum counter counter, uint64_t last);
 int table_put_settings(struct txn *txn, const State__Settings *settings);
 
 int table_add_cluster(struct txn *txn, const State__Cluster *cluster);
-int table_put_cluster(struct txn *txn, const State__Cluster *cluster);
 int table_put_cluster_count(struct txn *txn, uint64_t cluster_seq,
                             const State__ClusterCount *count);
 
@@ -49,11 +48,6 @@ int table_put_task_definition(struct txn *txn, const State__TaskDefinition *defi
 int table_add_service(struct txn *txn, const State__Service *service);
 int table_put_service(struct txn *txn, const State__Service *service);
 int table_put_deployment(struct txn *txn, const State__Deployment *deployment);
-int table_del_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq);
-int table_put_service_revision(struct txn *txn, const State__ServiceRevision *revision);
-int table_del_service_revision(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq);
-int table_put_service_deployment(struct txn *txn, const State__ServiceDeployment *deployment);
-int table_del_service_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq);
 /* `number` counts the service's events from 1. Also removes the event that falls out of the
  * retained window. */
 int table_add_service_event(struct txn *txn, uint64_t service_seq, uint64_t number,
@@ -89,6 +83,3 @@ int table_add_token(struct txn *txn, uint64_t cluster_seq, enum token_kind kind,
                     const State__ClientToken *token);
 /* Remove at most `limit` of the oldest tokens created before `before_ms`. */
 int table_del_tokens(struct txn *txn, uint64_t before_ms, uint32_t limit);
-
-/* Add or overwrite a capacity provider. */
-int table_put_capacity_provider(struct txn *txn, const State__CapacityProvider *provider);

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
-#include "server/api/state/tables.h"
+#include "server/api/ecs/tables.h"
 #include "server/manager/consensus/core/core_internal.h"
 
 enum { EVERY_MS = 15 * 1000 };
@@ -16,7 +16,6 @@ struct pool_list {
     struct core *core;
     struct managed_pool *pools;
     size_t count;
-    bool any; /* There is a provider with managed scaling. */
 };
 
 static bool is_managed(const State__CapacityProvider *provider)
@@ -51,14 +50,6 @@ static struct pool_rules rules_of(const Ecs__AutoScalingGroupProvider *group)
     };
 }
 
-static int each_provider(void *context, const State__CapacityProvider *provider)
-{
-    struct pool_list *pool_list = context;
-
-    pool_list->any = is_managed(provider);
-    return pool_list->any;
-}
-
 static void add_managed(struct pool_list *pool_list, const State__Cluster *cluster,
                         const State__CapacityProvider *provider)
 {
@@ -77,7 +68,7 @@ static void add_managed(struct pool_list *pool_list, const State__Cluster *clust
 static int add(struct pool_list *pool_list, const State__Cluster *cluster, const char *name)
 {
     State__CapacityProvider *provider;
-    int r = table_capacity_provider(pool_list->core->txn, name, &provider);
+    int r = table_get(pool_list->core->txn, &capacity_provider_table, key_text(name), &provider);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r); /* Fargate's providers have no record. */
@@ -96,6 +87,18 @@ static int each_cluster(void *context, const State__Cluster *cluster)
     for (size_t i = 0; i < cluster->n_capacity_providers && r == 0; i++)
         r = add(context, cluster, cluster->capacity_providers[i]);
     return err_up(r);
+}
+
+/* Clusters are read only if some provider has managed scaling. */
+static int find_pools(struct pool_list *pool_list)
+{
+    scope(scan_fini) struct scan scan = scan_all(pool_list->core->txn, &capacity_provider_table);
+    State__CapacityProvider *provider;
+
+    while (scan_next(&scan, &provider))
+        if (is_managed(provider))
+            return err_up(table_clusters(pool_list->core->txn, 0, each_cluster, pool_list));
+    return err_up(scan.error);
 }
 
 /* Takes ownership of `pools`. */
@@ -119,9 +122,7 @@ int reservations_turn(struct core *core)
     if (core->now_ms < core->planning.reservations_at_ms)
         return 0;
     core->planning.reservations_at_ms = core->now_ms + (every_ms ? every_ms : EVERY_MS);
-    r = table_capacity_providers(core->txn, "", each_provider, &pool_list);
-    if (r == 0 && pool_list.any)
-        r = table_clusters(core->txn, 0, each_cluster, &pool_list);
+    r = find_pools(&pool_list);
     publish(core, pool_list.pools, pool_list.count);
     return err_up(r);
 }

@@ -5,8 +5,8 @@
 
 #include "proto/base/text.h"
 #include "proto/network/worker_groups.h"
-#include "server/api/ecs/instance/search.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/nodes.h"
 
 struct search {

@@ -9,6 +9,8 @@
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/connect/apply.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/operator/api.h"
 #include "server/api/state/tables_write.h"
 
@@ -235,7 +237,7 @@ int apply_delete_cluster(struct apply *a, const void *message)
         if (r != 0)
             return out_up(r);
         cluster->status = STATE__CLUSTER_STATUS__CLUSTER_INACTIVE;
-        r = table_put_cluster(a->txn, cluster);
+        r = table_put(a->txn, &cluster_table, cluster);
         if (r < 0)
             return err_up(r);
         apply_changed(a, CHANGE_CLUSTER, cluster->seq);
@@ -280,7 +282,7 @@ int apply_update_cluster(struct apply *a, const void *message)
     overlay(&spec, body->request);
     after = *cluster;
     after.spec = &spec;
-    r = table_put_cluster(a->txn, &after);
+    r = table_put(a->txn, &cluster_table, &after);
     if (r < 0)
         return err_up(r);
     apply_changed(a, CHANGE_CLUSTER, cluster->seq);

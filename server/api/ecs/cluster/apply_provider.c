@@ -11,6 +11,8 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
 static int invalid(struct apply *a, const char *text)
@@ -29,7 +31,7 @@ static int in_use(struct apply *a)
 /* Load the ACTIVE provider with this name or ARN. The caller frees *out. */
 static int find_provider(struct apply *a, const char *text, State__CapacityProvider **out)
 {
-    scope(provider_free) State__CapacityProvider *provider = NULL;
+    scope(capacity_provider_record_free) State__CapacityProvider *provider = NULL;
     char *name = NULL;
     int r = text ? provider_parse(text, &name) : PROVIDER_MALFORMED;
 
@@ -39,7 +41,7 @@ static int find_provider(struct apply *a, const char *text, State__CapacityProvi
                           "deleted.");
     }
     if (r == 0)
-        r = table_capacity_provider(a->txn, name, &provider);
+        r = table_get(a->txn, &capacity_provider_table, key_text(name), &provider);
     free(name);
     if (r < 0)
         return err_up(r);
@@ -53,33 +55,19 @@ static int find_provider(struct apply *a, const char *text, State__CapacityProvi
 static int put_provider(struct apply *a, const State__CapacityProvider *provider)
 {
     apply_result_name(a, provider->name);
-    return err_up(table_put_capacity_provider(a->txn, provider));
+    return err_up(table_put(a->txn, &capacity_provider_table, provider));
 }
 
 /* ---- CreateCapacityProvider */
 
-struct conflicts {
-    const char *pool;
-    bool taken;
-    size_t count;
-};
-
-static int each_other_provider(void *context, const State__CapacityProvider *provider)
-{
-    struct conflicts *conflicts = context;
-
-    conflicts->count++;
-    conflicts->taken |=
-        provider->active && strcmp(provider_pool(provider->spec), conflicts->pool) == 0;
-    return 0;
-}
-
 /* Refuse a name or pool that another provider uses, or exceeding the provider limit. */
 static int check_conflicts(struct apply *a, const Ecs__CreateCapacityProviderRequest *request)
 {
-    scope(provider_free) State__CapacityProvider *existing = NULL;
-    struct conflicts conflicts = {.pool = provider_pool(request)};
-    int r = table_capacity_provider(a->txn, request->name, &existing);
+    scope(capacity_provider_record_free) State__CapacityProvider *existing = NULL;
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &capacity_provider_table);
+    State__CapacityProvider *other;
+    size_t count = 0;
+    int r = table_get(a->txn, &capacity_provider_table, key_text(request->name), &existing);
 
     if (r < 0)
         return err_up(r);
@@ -88,15 +76,17 @@ static int check_conflicts(struct apply *a, const Ecs__CreateCapacityProviderReq
                             "The specified capacity provider already exists. To change the "
                             "configuration of an existing capacity provider, update the capacity "
                             "provider.");
-    r = table_capacity_providers(a->txn, "", each_other_provider, &conflicts);
-    if (r < 0)
-        return err_up(r);
-    if (conflicts.taken)
+    while (scan_next(&scan, &other) &&
+           !(other->active && strcmp(provider_pool(other->spec), provider_pool(request)) == 0))
+        count++;
+    if (scan.error < 0)
+        return err_up(scan.error);
+    if (other)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CLIENT,
                             "The specified Auto Scaling group ARN is already being used by another "
                             "capacity provider. Specify a unique Auto Scaling group ARN and try "
                             "again.");
-    if (!existing && conflicts.count >= LIMIT_PROVIDERS_ALL)
+    if (!existing && count >= LIMIT_PROVIDERS_ALL)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "There are too many capacity providers, deleted ones included.");
     return 0;
@@ -158,7 +148,7 @@ static void overlay_group(Ecs__AutoScalingGroupProvider *to,
 int apply_update_capacity_provider(struct apply *a, const void *message)
 {
     const Command__UpdateCapacityProvider *body = message;
-    scope(provider_free) State__CapacityProvider *provider = NULL;
+    scope(capacity_provider_record_free) State__CapacityProvider *provider = NULL;
     const Ecs__UpdateCapacityProviderRequest *request = body->request;
     int r;
 
@@ -176,40 +166,32 @@ int apply_update_capacity_provider(struct apply *a, const void *message)
 
 /* ---- DeleteCapacityProvider */
 
-struct usage_search {
-    const char *name;
-    bool found;
-};
-
-static int each_cluster(void *context, const State__Cluster *cluster)
-{
-    struct usage_search *search = context;
-
-    search->found = cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE &&
-                    cluster_has_provider(cluster, search->name);
-    return search->found;
-}
-
 int apply_delete_capacity_provider(struct apply *a, const void *message)
 {
     const Command__DeleteCapacityProvider *body = message;
-    scope(provider_free) State__CapacityProvider *provider = NULL;
-    struct usage_search search = {0};
+    scope(capacity_provider_record_free) State__CapacityProvider *provider = NULL;
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &cluster_table);
+    State__Cluster *cluster;
     int r = find_provider(a, body->request ? body->request->capacity_provider : NULL, &provider);
 
     if (r != 0)
         return out_up(r);
-    search.name = provider->name;
-    r = table_clusters(a->txn, 0, each_cluster, &search);
-    if (r < 0)
-        return err_up(r);
-    if (search.found)
-        return in_use(a);
+    while (scan_next(&scan, &cluster))
+        if (cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE &&
+            cluster_has_provider(cluster, provider->name))
+            return in_use(a);
+    if (scan.error < 0)
+        return err_up(scan.error);
     provider->active = false;
     return err_up(put_provider(a, provider));
 }
 
 /* ---- PutClusterCapacityProviders */
+
+struct usage_search {
+    const char *name;
+    bool found;
+};
 
 static bool strategy_has_provider(Ecs__CapacityProviderStrategyItem *const *items, size_t count,
                                   const char *name)
@@ -339,7 +321,7 @@ int apply_put_cluster_capacity_providers(struct apply *a, const void *message)
     if (r == 0)
         r = check_removed(a, cluster, &after);
     if (r == 0)
-        r = table_put_cluster(a->txn, &after);
+        r = table_put(a->txn, &cluster_table, &after);
     if (r != 0)
         return out_up(r);
     apply_changed(a, CHANGE_CLUSTER, cluster->seq);

@@ -7,7 +7,9 @@
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/task_tags.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
@@ -90,7 +92,7 @@ static int put_record(struct txn *txn, const struct tagged *tagged)
 {
     switch (tagged->kind) {
     case ARN_CLUSTER:
-        return err_up(table_put_cluster(txn, (const State__Cluster *)tagged->record));
+        return err_up(table_put(txn, &cluster_table, (const State__Cluster *)tagged->record));
     case ARN_TASK_DEFINITION:
         return err_up(
             table_put_task_definition(txn, (const State__TaskDefinition *)tagged->record));

@@ -41,9 +41,3 @@ int network_check_definition(struct apply *a, const Ecs__NetworkConfiguration *n
  * borrows the strategy. */
 int service_choose_capacity(struct apply *a, const State__Cluster *cluster,
                             Ecs__CreateServiceRequest *request);
-
-static inline void provider_free(State__CapacityProvider *provider)
-{
-    state__capacity_provider__free_unpacked(provider, NULL);
-}
-SCOPED(State__CapacityProvider *, provider_free);

@@ -7,6 +7,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 
 /* Members that DescribeClusters returns only if they are in `include`. */
@@ -239,22 +240,12 @@ int render_describe_clusters(struct render *render)
 
 /* ---- ECS ListClusters */
 
-static int list_cluster(void *context, const State__Cluster *cluster)
-{
-    struct listing *listing = context;
-    bool active = cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE;
-
-    if (!listing_can_continue(listing))
-        return WALK_STOP;
-    listing_add(listing, cluster->seq,
-                active ? arn_cluster(listing->render->settings, cluster->name) : NULL);
-    return WALK_CONTINUE;
-}
-
 int render_list_clusters(struct render *render)
 {
     const Ecs__ListClustersRequest *request = render->request;
     Ecs__ListClustersResponse *response = render->response;
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &cluster_table);
+    State__Cluster *cluster;
     struct listing listing = {.n_arns = &response->n_cluster_arns};
     int r = listing_begin(&listing, render, "ListClusters", 0, request->next_token,
                           request->max_results);
@@ -262,9 +253,12 @@ int render_list_clusters(struct render *render)
     if (r != 0)
         return r;
     response->cluster_arns = listing.arns;
-    r = table_clusters(render->txn, listing.after, list_cluster, &listing);
-    if (r < 0)
-        return err_up(r);
+    scan.key = key_number(listing.after);
+    while (scan_next(&scan, &cluster) && listing_can_continue(&listing))
+        listing_add(&listing, cluster->seq,
+                    cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE
+                        ? arn_cluster(render->settings, cluster->name)
+                        : NULL);
     response->next_token = listing_token(&listing);
-    return 0;
+    return err_up(scan.error);
 }

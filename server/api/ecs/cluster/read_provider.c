@@ -7,6 +7,7 @@
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/page.h"
 #include "server/api/render.h"
 
@@ -92,7 +93,7 @@ static int render_by_name(const struct render *render, const char *name, bool ta
         *out = fargate_new(render, name);
         return 0;
     }
-    r = table_capacity_provider(render->txn, name, &record);
+    r = table_get(render->txn, &capacity_provider_table, key_text(name), &record);
     if (r == 0)
         *out = provider_message(render, record, tags);
     return r < 0 ? err_up(r) : 0;
@@ -172,23 +173,22 @@ static int add_named(struct providers *page, const char *name)
     return err_up(r);
 }
 
-static int each_provider(void *context, const State__CapacityProvider *record)
-{
-    return record->active ? add_named(context, record->name) : WALK_CONTINUE;
-}
-
 static int list_all(struct providers *page, const char *after)
 {
     static const char *const always[] = {PROVIDER_FARGATE, PROVIDER_SPOT};
     size_t from = strcmp(after, PROVIDER_FARGATE) == 0 ? 1 : *after ? 2 : 0;
+    scope(scan_fini) struct scan scan = scan_all(page->render->txn, &capacity_provider_table);
+    State__CapacityProvider *record;
     int r = WALK_CONTINUE;
 
     for (size_t i = from; i < 2 && r == WALK_CONTINUE; i++)
         r = add_named(page, always[i]);
-    if (r == WALK_CONTINUE)
-        r = table_capacity_providers(page->render->txn, provider_is_fargate(after) ? "" : after,
-                                     each_provider, page);
-    return r < 0 ? err_up(r) : 0;
+    if (!provider_is_fargate(after))
+        scan.key = key_text(after);
+    while (r == WALK_CONTINUE && scan_next(&scan, &record))
+        if (record->active)
+            r = add_named(page, record->name);
+    return err_up(r < 0 ? r : scan.error);
 }
 
 static int describe_requested(struct providers *page, const char *name_or_arn)
@@ -218,13 +218,11 @@ static int describe_page(struct providers *page, const char *token)
     size_t len = 0;
     int r;
 
-    if (token && page_position("DescribeCapacityProviders", token, after, &len) == PAGE_BAD_TOKEN)
+    if (token && (page_position("DescribeCapacityProviders", token, after, &len) != 0 ||
+                  len > LIMIT_NAME_CHARS))
         return render_refuse(page->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "Invalid token.");
     after[len] = '\0';
-    if (len > LIMIT_NAME_CHARS)
-        return render_refuse(page->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid token.");
     r = list_all(page, (const char *)after);
     if (page->more)
         page->response->next_token =

@@ -13,6 +13,7 @@
 #include "proto/task/task_requires.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/page.h"
 #include "server/api/render.h"
 
@@ -242,110 +243,61 @@ int render_describe_task_definition(struct render *render)
 
 enum { SCANNED_MAX = 10000 };
 
-struct entry {
-    char *family; /* NULL if the entry is unset. */
+#define LISTING "ListTaskDefinitions"
+
+/* A token's position is a family and a revision: the table's key without its NUL. */
+static char *token_of(const struct key *key)
+{
+    struct key position = key_text((const char *)key->at);
+
+    key_add(&position, key->at + key->len - 4, 4);
+    return page_token(LISTING, key_bytes(&position));
+}
+
+static int token_read(const char *token, struct key *out)
+{
+    uint8_t position[PAGE_POSITION_MAX];
     uint32_t revision;
-};
-
-/* A page starts after the token's revision, or before it in descending order. */
-struct definitions {
-    struct render *render;
-    Ecs__ListTaskDefinitionsResponse *response;
-    const char *family;                      /* NULL lists all families. */
-    Ecs__TaskDefinitionStatus__Value status; /* The status to list. */
-    struct entry token;
-    struct entry last; /* The last revision scanned. */
-    size_t max;
-    size_t scanned_count;
-    bool more;
-};
-
-static void entry_set(struct entry *entry, const State__TaskDefinition *definition)
-{
-    free(entry->family);
-    entry->family = mem_string(definition->family);
-    entry->revision = definition->revision;
-}
-
-static int list_definition(void *context, const State__TaskDefinition *definition)
-{
-    struct definitions *list = context;
-
-    if (list->family && strcmp(definition->family, list->family) != 0)
-        return WALK_STOP;
-    list->more =
-        list->response->n_task_definition_arns == list->max || list->scanned_count == SCANNED_MAX;
-    if (list->more)
-        return WALK_STOP;
-    list->scanned_count++;
-    entry_set(&list->last, definition);
-    if (status_of(definition) == list->status)
-        ADD(list->response, task_definition_arns,
-            arn_task_definition(list->render->settings, definition->family, definition->revision));
-    return WALK_CONTINUE;
-}
-
-static char *token_of(const struct entry *entry)
-{
-    uint8_t position[PAGE_POSITION_MAX];
-    size_t len = strlen(entry->family);
-
-    memcpy(position, entry->family, len);
-    be32_put(position + len, entry->revision);
-    return page_token("ListTaskDefinitions", (struct bytes){position, len + 4});
-}
-
-static int token_read(const char *token, struct entry *out)
-{
-    uint8_t position[PAGE_POSITION_MAX];
     size_t len;
 
-    if (!token)
-        return 0;
-    if (page_position("ListTaskDefinitions", token, position, &len) != 0 || len < 4 ||
-        len - 4 > LIMIT_NAME_CHARS)
+    if (page_position(LISTING, token, position, &len) != 0 || len < 4 || len - 4 > LIMIT_NAME_CHARS)
         return PAGE_BAD_TOKEN;
-    out->family = mem_zeroed(1, len - 4 + 1);
-    memcpy(out->family, position, len - 4);
-    out->revision = be32_get(position + len - 4);
+    revision = be32_get(position + len - 4);
+    position[len - 4] = '\0';
+    *out = task_definition_key((const char *)position, revision);
     return 0;
-}
-
-/* Continue from the token. Without one, start at the family's first revision, or at its last if
- * descending. */
-static int walk(struct definitions *list, bool descending)
-{
-    const char *family = list->token.family ? list->token.family : list->family ? list->family : "";
-    uint32_t revision = list->token.family ? list->token.revision : descending ? UINT32_MAX : 0;
-
-    if (descending)
-        return table_task_definitions_reverse(list->render->txn, family, revision, list_definition,
-                                              list);
-    return table_task_definitions(list->render->txn, family, revision, list_definition, list);
 }
 
 int render_list_task_definitions(struct render *render)
 {
     const Ecs__ListTaskDefinitionsRequest *request = render->request;
-    struct definitions list = {
-        .render = render,
-        .response = render->response,
-        .family = request->family_prefix, /* Despite its name, this is a complete family name. */
-        .status =
-            request->has_status ? request->status : ECS__TASK_DEFINITION_STATUS__VALUE__ACTIVE,
-        .max = request->max_results > 0 && request->max_results <= LIMIT_PAGE
-                   ? (size_t)request->max_results
-                   : LIMIT_PAGE,
-    };
-    int r;
+    Ecs__ListTaskDefinitionsResponse *response = render->response;
+    const char *family = request->family_prefix; /* Despite its name, this is a whole family. */
+    Ecs__TaskDefinitionStatus__Value status =
+        request->has_status ? request->status : ECS__TASK_DEFINITION_STATUS__VALUE__ACTIVE;
+    size_t max = request->max_results > 0 && request->max_results <= LIMIT_PAGE
+                     ? (size_t)request->max_results
+                     : LIMIT_PAGE;
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &task_definition_table);
+    State__TaskDefinition *definition;
+    struct key last = {0};
 
-    if (token_read(request->next_token, &list.token) == PAGE_BAD_TOKEN)
+    scan.reverse = request->has_sort && request->sort == ECS__SORT_ORDER__VALUE__DESC;
+    scan.key = task_definition_key(family, scan.reverse ? UINT32_MAX : 0);
+    if (request->next_token && token_read(request->next_token, &scan.key) == PAGE_BAD_TOKEN)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "Invalid token.");
-    r = walk(&list, request->has_sort && request->sort == ECS__SORT_ORDER__VALUE__DESC);
-    if (r == 0 && list.more)
-        list.response->next_token = token_of(&list.last);
-    free(list.token.family);
-    free(list.last.family);
-    return err_up(r);
+    for (size_t scanned = 0; scan_next(&scan, &definition); scanned++) {
+        if (family && strcmp(definition->family, family) != 0)
+            break;
+        if (response->n_task_definition_arns == max || scanned == SCANNED_MAX) {
+            response->next_token = token_of(&last);
+            break;
+        }
+        last = task_definition_key(definition->family, definition->revision);
+        if (status_of(definition) == status)
+            ADD(response, task_definition_arns,
+                arn_task_definition(render->settings, definition->family, definition->revision));
+    }
+    return err_up(scan.error);
 }

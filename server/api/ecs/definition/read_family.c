@@ -5,6 +5,7 @@
 #include "proto/limits/api.h"
 #include "proto/limits/names.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/page.h"
 #include "server/api/render.h"
 

@@ -1,48 +1,48 @@
 /* Task definitions, and the newest revisions of each family. */
 #include <errno.h>
 
-#include "proto/base/err.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
 
 /* A NUL terminates the family. It sorts before every byte of a name, so the revisions of "web" come
  * before those of "web-2", and no family's keys share a prefix with another's. */
-static void definition_key(struct key *key, const char *family, uint32_t revision)
+struct key task_definition_key(const char *family, uint32_t revision)
 {
-    key->len = 0;
-    key_add_text(key, family);
-    key_add_byte(key, 0);
-    key_add_u32(key, revision);
+    struct key key = {0};
+
+    if (key_name_fits(family)) {
+        key = key_under(family);
+        key_add_u32(&key, revision);
+    }
+    return key;
 }
 
-static void family_key(struct key *key, const char *family)
+static struct key key_of_definition(const void *record)
 {
-    key->len = 0;
-    key_add_text(key, family);
+    const State__TaskDefinition *definition = record;
+
+    return task_definition_key(definition->family, definition->revision);
 }
+
+const struct record_table task_definition_table = {
+    TABLE_TASK_DEFINITION, &state__task_definition__descriptor, .key_of = key_of_definition};
 
 int table_task_definition(struct txn *txn, const char *family, uint32_t revision,
                           State__TaskDefinition **out)
 {
-    struct key key;
-    int r;
-
-    if (!key_name_fits(family))
-        return TABLE_ABSENT;
-    definition_key(&key, family, revision);
-    r = record_get(txn, TABLE_TASK_DEFINITION, &key, &state__task_definition__descriptor, out);
-    return r > 0 ? TABLE_ABSENT : err_up(r);
+    return table_get(txn, &task_definition_table, task_definition_key(family, revision), out);
 }
 
 int table_family(struct txn *txn, const char *family, struct family *out)
 {
-    struct key key;
+    struct key key = key_text(family);
     struct bytes value;
     int r;
 
     if (!key_name_fits(family))
         return TABLE_ABSENT;
-    family_key(&key, family);
     r = txn_peek(txn, TABLE_FAMILY, key_bytes(&key), &value);
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
@@ -64,59 +64,6 @@ int table_task_definition_newest(struct txn *txn, const char *family, State__Tas
         return TABLE_ABSENT;
     r = table_task_definition(txn, family, revisions.newest_active, out);
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-}
-
-struct definition_walk {
-    struct key after; /* This key itself is skipped. */
-    int (*each)(void *context, const State__TaskDefinition *definition);
-    void *context;
-};
-
-static int each_definition(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    const struct definition_walk *walk = context;
-    State__TaskDefinition *definition;
-    int r;
-
-    (void)txn;
-    if (key.len == walk->after.len && memcmp(key.base, walk->after.at, key.len) == 0)
-        return 0;
-    r = record_unpack(value, &state__task_definition__descriptor, &definition);
-    if (r < 0)
-        return err_up(r);
-    r = walk->each(walk->context, definition);
-    state__task_definition__free_unpacked(definition, NULL);
-    return r;
-}
-
-int table_task_definitions(struct txn *txn, const char *after_family, uint32_t after_revision,
-                           int (*each)(void *context, const State__TaskDefinition *definition),
-                           void *context)
-{
-    struct definition_walk walk = {.each = each, .context = context};
-
-    if (*after_family) {
-        if (!key_name_fits(after_family))
-            return 0;
-        definition_key(&walk.after, after_family, after_revision);
-    }
-    return err_up(record_walk(txn, TABLE_TASK_DEFINITION, &walk.after, 0, each_definition, &walk));
-}
-
-int table_task_definitions_reverse(
-    struct txn *txn, const char *before_family, uint32_t before_revision,
-    int (*each)(void *context, const State__TaskDefinition *definition), void *context)
-{
-    struct definition_walk walk = {.each = each, .context = context};
-    struct key before = {0};
-
-    if (!*before_family)
-        key_add_byte(&before, UINT8_MAX); /* Sorts after every name. */
-    else if (key_name_fits(before_family))
-        definition_key(&before, before_family, before_revision);
-    else
-        return 0;
-    return err_up(record_walk_down(txn, TABLE_TASK_DEFINITION, &before, each_definition, &walk));
 }
 
 struct family_walk {
@@ -152,29 +99,19 @@ int table_families(struct txn *txn, const char *prefix, const char *after,
 
 static int put_family(struct txn *txn, const char *family, const struct family *revisions)
 {
-    struct key key;
+    struct key key = key_text(family);
     uint8_t value[8];
 
-    family_key(&key, family);
     be32_put(value, revisions->newest);
     be32_put(value + 4, revisions->newest_active);
     return err_up(
         txn_put_plain(txn, TABLE_FAMILY, key_bytes(&key), (struct bytes){value, sizeof value}));
 }
 
-static int put_definition(struct txn *txn, const State__TaskDefinition *definition)
-{
-    struct key key;
-
-    must(key_name_fits(definition->family));
-    definition_key(&key, definition->family, definition->revision);
-    return err_up(record_put(txn, TABLE_TASK_DEFINITION, &key, &definition->base));
-}
-
 int table_add_task_definition(struct txn *txn, const State__TaskDefinition *definition)
 {
     struct family revisions = {definition->revision, definition->revision};
-    int r = put_definition(txn, definition);
+    int r = table_put(txn, &task_definition_table, definition);
 
     if (r < 0)
         return err_up(r);
@@ -211,7 +148,7 @@ int table_put_task_definition(struct txn *txn, const State__TaskDefinition *defi
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    r = put_definition(txn, definition);
+    r = table_put(txn, &task_definition_table, definition);
     if (r < 0)
         return err_up(r);
     if (definition->active || revisions.newest_active != definition->revision)

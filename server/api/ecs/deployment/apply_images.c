@@ -7,7 +7,9 @@
 
 #include "proto/base/mem.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/apply.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
 enum { LEVEL_IMAGES = 2 };
@@ -88,7 +90,7 @@ static int record_digests(struct apply *a, const State__Task *task, State__TaskS
     }
     if (r == 0 && revision->n_images > count_before) {
         revision->images_ms = a->now_ms;
-        r = table_put_service_revision(a->txn, revision);
+        r = table_put(a->txn, &service_revision_table, revision);
     }
     if (r == 0 && differs && !after->desired_stopped && task->created_ms <= revision->images_ms)
         r = mark_for_replacement(a, task, after);

@@ -14,7 +14,9 @@
 #include "server/api/ecs/deployment/alarms.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/task_role.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
 static int load_primary(struct apply *a, const State__Service *service, struct loaded **out)
@@ -52,7 +54,7 @@ static int remove_drained(struct apply *a, const State__Service *service, uint64
     int r = table_deployments(a->txn, service->seq, each_deployment, &drained);
 
     for (size_t i = 0; i < drained.count && r == 0; i++)
-        r = table_del_deployment(a->txn, service->seq, drained.seqs[i]);
+        r = table_del_at(a->txn, &ecs_deployment_table, key_numbers(service->seq, drained.seqs[i]));
     if (r == 0 && drained.count > 0)
         apply_changed(a, CHANGE_SERVICE, service->seq);
     free(drained.seqs);

@@ -5,6 +5,7 @@
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/tables.h"
 
 static int refuse_not_found(struct apply *a)
 {
@@ -17,27 +18,12 @@ static int conflict(struct apply *a, const char *text)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT, "%s", text);
 }
 
-struct search {
-    const char *id;
-    uint64_t found_seq; /* 0 if not found. */
-};
-
-static int each_record(void *context, const State__ServiceDeployment *record)
-{
-    struct search *search = context;
-
-    if (strcmp(record->deployment_id, search->id) != 0)
-        return 0;
-    search->found_seq = record->deployment_seq;
-    return 1;
-}
-
 int find_service_deployment(struct apply *a, const char *arn, struct loaded **out_service,
                             struct loaded **out)
 {
     scope(cluster_free) State__Cluster *cluster = NULL;
     scope(arn_rollout_fini) struct arn_rollout parts = {0};
-    struct search search = {0};
+    scope(service_deployment_record_free) State__ServiceDeployment *record = NULL;
     int r;
 
     if (!arn || arn_parse_rollout(arn, "service-deployment", &parts) == ARN_MALFORMED)
@@ -48,10 +34,10 @@ int find_service_deployment(struct apply *a, const char *arn, struct loaded **ou
         r = find_service(a, cluster->seq, parts.service, out_service);
     if (r != 0)
         return r < 0 ? err_up(r) : refuse_not_found(a);
-    search.id = parts.deployment_id;
-    r = table_service_deployments(a->txn, (*out_service)->seq, UINT64_MAX, each_record, &search);
+    r = table_newest_rollout(a->txn, &service_deployment_table, (*out_service)->seq,
+                             parts.deployment_id, &record);
     if (r == 0)
-        r = load_service_deployment(a, (*out_service)->seq, search.found_seq, out);
+        r = load_service_deployment(a, (*out_service)->seq, record->deployment_seq, out);
     return r > 0 ? refuse_not_found(a) : err_up(r);
 }
 

@@ -13,6 +13,7 @@
 #include "server/api/ecs/deployment/traffic.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/page.h"
 #include "server/api/render.h"
 
@@ -44,15 +45,6 @@ static Ecs__ServiceDeploymentStatus__Value status_of(State__Course course)
 }
 
 /* ---- ECS ListServiceDeployments */
-
-struct deployments {
-    struct subject subject;
-    const Ecs__ListServiceDeploymentsRequest *request;
-    Ecs__ListServiceDeploymentsResponse *response;
-    size_t max;
-    uint64_t last; /* The last deployment listed. */
-    bool more;
-};
 
 static bool status_matches(const Ecs__ListServiceDeploymentsRequest *request, State__Course course)
 {
@@ -93,36 +85,34 @@ static Ecs__ServiceDeploymentBrief *brief_of(const struct subject *subject,
     return brief;
 }
 
-static int list_deployment(void *context, const State__ServiceDeployment *record)
+static int list_deployments(const struct subject *subject, uint64_t service_seq)
 {
-    struct deployments *list = context;
+    struct render *render = subject->render;
+    const Ecs__ListServiceDeploymentsRequest *request = render->request;
+    Ecs__ListServiceDeploymentsResponse *response = render->response;
+    size_t max = request->has_max_results ? (size_t)request->max_results : DEPLOYMENTS_PER_PAGE;
+    scope(text_free) char *name =
+        mem_format("ListServiceDeployments/%llu", (unsigned long long)service_seq);
+    scope(scan_fini) struct scan scan =
+        scan_rollouts(render->txn, &service_deployment_table, service_seq);
+    State__ServiceDeployment *record;
+    uint64_t last;
 
-    if (!deployment_matches(list->request, record))
-        return WALK_CONTINUE;
-    list->more = list->response->n_service_deployments == list->max;
-    if (list->more)
-        return WALK_STOP;
-    ADD(list->response, service_deployments, brief_of(&list->subject, record));
-    list->last = record->deployment_seq;
-    return WALK_CONTINUE;
-}
-
-static int list_deployments(struct deployments *list, uint64_t service_seq)
-{
-    struct render *render = list->subject.render;
-    char *name = mem_format("ListServiceDeployments/%llu", (unsigned long long)service_seq);
-    uint64_t before = 0;
-    int r = page_seq(name, list->request->next_token, &before);
-
-    if (r == PAGE_BAD_TOKEN)
-        r = render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Invalid token.");
-    else
-        r = table_service_deployments(render->txn, service_seq, before ? before : UINT64_MAX,
-                                      list_deployment, list);
-    if (list->more)
-        list->response->next_token = page_token_seq(name, list->last);
-    free(name);
-    return render_up(r);
+    if (page_seq(name, request->next_token, &last) == PAGE_BAD_TOKEN)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                             "Invalid token.");
+    scan.key = key_numbers(service_seq, last ? last : UINT64_MAX);
+    while (scan_next(&scan, &record)) {
+        if (!deployment_matches(request, record))
+            continue;
+        if (response->n_service_deployments == max) {
+            response->next_token = page_token_seq(name, last);
+            break;
+        }
+        ADD(response, service_deployments, brief_of(subject, record));
+        last = record->deployment_seq;
+    }
+    return err_up(scan.error);
 }
 
 static int service_named(struct render *render, const State__Cluster *cluster,
@@ -144,58 +134,30 @@ int render_list_service_deployments(struct render *render)
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     scope(service_record_free) State__Service *service = NULL;
     const Ecs__ListServiceDeploymentsRequest *request = render->request;
-    struct deployments list = {
-        .request = request,
-        .response = render->response,
-        .max = request->has_max_results ? (size_t)request->max_results : DEPLOYMENTS_PER_PAGE,
-    };
     int r = render_cluster(render, request->cluster, &cluster);
 
     if (r == 0)
         r = service_named(render, cluster, request->service, &service);
-    if (r != 0)
-        return render_up(r);
-    list.subject = (struct subject){render, cluster->name, service->name};
-    r = list_deployments(&list, service->seq);
+    if (r == 0)
+        r = list_deployments(&(struct subject){render, cluster->name, service->name}, service->seq);
     return render_up(r);
 }
 
-/* ---- looking up ARNs; *out stays NULL if nothing is found */
+/* ---- looking up ARNs */
 
-static int service_of_parts(struct render *render, const struct arn_rollout *parts,
-                            State__Service **out)
+/* Find the service, and its record in `table`. Return TABLE_ABSENT if either is missing. */
+static int find_rollout(struct render *render, const struct arn_rollout *parts,
+                        const struct record_table *table, State__Service **out_service, void *out)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r = table_cluster_by_name(render->txn, parts->cluster, &cluster);
 
     if (r == 0)
-        r = table_service_by_name(render->txn, cluster->seq, parts->service, out);
-    return r < 0 ? err_up(r) : 0;
-}
-
-struct search {
-    const char *id;
-    uint64_t seq; /* 0 if not found. */
-};
-
-static int match_deployment(void *context, const State__ServiceDeployment *record)
-{
-    struct search *search = context;
-
-    if (strcmp(record->deployment_id, search->id) != 0)
-        return WALK_CONTINUE;
-    search->seq = record->deployment_seq;
-    return WALK_STOP;
-}
-
-static int match_revision(void *context, const State__ServiceRevision *revision)
-{
-    struct search *search = context;
-
-    if (strcmp(revision->deployment_id, search->id) != 0)
-        return WALK_CONTINUE;
-    search->seq = revision->deployment_seq;
-    return WALK_STOP;
+        r = table_service_by_name(render->txn, cluster->seq, parts->service, out_service);
+    if (r == 0)
+        r = table_newest_rollout(render->txn, table, (*out_service)->seq, parts->deployment_id,
+                                 out);
+    return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
 /* ---- ECS DescribeServiceDeployments */
@@ -362,16 +324,11 @@ static int add_summaries(const struct subject *subject, const State__Service *se
 }
 
 static int describe_record(const struct subject *subject, const State__Service *service,
-                           uint64_t seq)
+                           State__ServiceDeployment *record)
 {
     Ecs__DescribeServiceDeploymentsResponse *response = subject->render->response;
-    scope(service_deployment_record_free) State__ServiceDeployment *record = NULL;
-    Ecs__ServiceDeployment *deployment;
-    int r = table_service_deployment(subject->render->txn, service->seq, seq, &record);
+    Ecs__ServiceDeployment *deployment = deployment_of(subject, record);
 
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    deployment = deployment_of(subject, record);
     ADD(response, service_deployments, deployment);
     return err_up(add_summaries(subject, service, record, deployment));
 }
@@ -381,23 +338,19 @@ static int describe_deployment(struct render *render, const char *arn)
     Ecs__DescribeServiceDeploymentsResponse *response = render->response;
     scope(arn_rollout_fini) struct arn_rollout parts = {0};
     scope(service_record_free) State__Service *service = NULL;
-    struct search search = {0};
-    int r = 0;
+    scope(service_deployment_record_free) State__ServiceDeployment *record = NULL;
+    int r;
 
     if (arn_parse_rollout(arn, "service-deployment", &parts) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "Invalid service deployment: '%s'.", arn);
-    search.id = parts.deployment_id;
-    r = service_of_parts(render, &parts, &service);
-    if (r == 0 && service)
-        r = table_service_deployments(render->txn, service->seq, UINT64_MAX, match_deployment,
-                                      &search);
-    if (r == 0 && search.seq == 0)
+    r = find_rollout(render, &parts, &service_deployment_table, &service, &record);
+    if (r > 0)
         ADD(response, failures, render_failure(mem_string(arn), "MISSING"));
     else if (r == 0)
         r = describe_record(&(struct subject){render, parts.cluster, parts.service}, service,
-                            search.seq);
-    return err_up(r);
+                            record);
+    return r < 0 ? err_up(r) : 0;
 }
 
 int render_describe_service_deployments(struct render *render)
@@ -479,17 +432,12 @@ static void add_workload(Ecs__ServiceRevision *revision, Ecs__CreateServiceReque
         revision->service_connect_configuration = steal(spec->service_connect_configuration);
 }
 
-static int describe_revision_of(const struct subject *subject, uint64_t service_seq, uint64_t seq)
+static int describe_revision_of(const struct subject *subject, State__ServiceRevision *record)
 {
     Ecs__DescribeServiceRevisionsResponse *response = subject->render->response;
     const State__Settings *settings = subject->render->settings;
-    scope(service_revision_record_free) State__ServiceRevision *record = NULL;
-    Ecs__ServiceRevision *revision;
-    int r = table_service_revision(subject->render->txn, service_seq, seq, &record);
+    Ecs__ServiceRevision *revision = mem_new(Ecs__ServiceRevision);
 
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    revision = mem_new(Ecs__ServiceRevision);
     ecs__service_revision__init(revision);
     revision->resolved_configuration = mem_new(Ecs__ResolvedConfiguration);
     ecs__resolved_configuration__init(revision->resolved_configuration);
@@ -509,22 +457,18 @@ static int describe_revision(struct render *render, const char *arn)
     Ecs__DescribeServiceRevisionsResponse *response = render->response;
     scope(arn_rollout_fini) struct arn_rollout parts = {0};
     scope(service_record_free) State__Service *service = NULL;
-    struct search search = {0};
-    int r = 0;
+    scope(service_revision_record_free) State__ServiceRevision *record = NULL;
+    int r;
 
     if (arn_parse_rollout(arn, "service-revision", &parts) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "Invalid service revision: '%s'.", arn);
-    search.id = parts.deployment_id;
-    r = service_of_parts(render, &parts, &service);
-    if (r == 0 && service)
-        r = table_service_revisions(render->txn, service->seq, UINT64_MAX, match_revision, &search);
-    if (r == 0 && search.seq == 0)
+    r = find_rollout(render, &parts, &service_revision_table, &service, &record);
+    if (r > 0)
         ADD(response, failures, render_failure(mem_string(arn), "MISSING"));
     else if (r == 0)
-        r = describe_revision_of(&(struct subject){render, parts.cluster, parts.service},
-                                 service->seq, search.seq);
-    return err_up(r);
+        r = describe_revision_of(&(struct subject){render, parts.cluster, parts.service}, record);
+    return r < 0 ? err_up(r) : 0;
 }
 
 int render_describe_service_revisions(struct render *render)

@@ -7,6 +7,8 @@
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/deployment/apply.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
 /* ---- service deployments */
@@ -164,7 +166,7 @@ int record_begin(struct apply *a, const State__Service *service,
     record.n_sources = sources.count;
     record.configuration = service->spec ? service->spec->deployment_configuration : NULL;
     if (r == 0)
-        r = table_put_service_deployment(a->txn, &record);
+        r = table_put(a->txn, &service_deployment_table, &record);
     sources_fini(&sources);
     return err_up(r);
 }
@@ -188,70 +190,47 @@ int record_revision(struct apply *a, const State__Service *service,
     revision.task_set = task_set;
     r = connect_of_revision(a, &revision, &connect);
     revision.connect = connect;
-    return err_up(r < 0 ? r : table_put_service_revision(a->txn, &revision));
+    return err_up(r < 0 ? r : table_put(a->txn, &service_revision_table, &revision));
 }
 
-struct stale {
-    struct apply *a;
-    const State__Service *service;
-    size_t seen;
-    uint64_t *seqs; /* Deployments whose records are to be removed. */
-    size_t count;
-};
-
-static void stale_add(struct stale *stale, uint64_t seq)
+static int prune_revisions(struct apply *a, const State__Service *service)
 {
-    stale->seqs = mem_resize(stale->seqs, stale->count + 1, sizeof *stale->seqs);
-    stale->seqs[stale->count++] = seq;
+    scope(scan_fini) struct scan scan =
+        scan_rollouts(a->txn, &service_revision_table, service->seq);
+    State__ServiceRevision *revision;
+
+    for (size_t seen = 1; scan_next(&scan, &revision); seen++) {
+        struct loaded *deployment;
+        int r;
+
+        if (seen <= LIMIT_SERVICE_REVISIONS ||
+            revision->deployment_seq == service->completed_deployment_seq)
+            continue;
+        r = load_deployment(a, service->seq, revision->deployment_seq, &deployment);
+        scan.error = r > 0 ? table_del(a->txn, &service_revision_table, revision) : r;
+    }
+    return err_up(scan.error);
 }
 
-static int each_old_revision(void *context, const State__ServiceRevision *revision)
+static int prune_records(struct apply *a, const State__Service *service)
 {
-    struct stale *stale = context;
-    struct loaded *deployment;
-    int r;
+    scope(scan_fini) struct scan scan =
+        scan_rollouts(a->txn, &service_deployment_table, service->seq);
+    State__ServiceDeployment *record;
 
-    if (++stale->seen <= LIMIT_SERVICE_REVISIONS ||
-        revision->deployment_seq == stale->service->completed_deployment_seq)
-        return 0;
-    r = load_deployment(stale->a, revision->service_seq, revision->deployment_seq, &deployment);
-    if (r > 0)
-        stale_add(stale, revision->deployment_seq);
-    return r < 0 ? err_up(r) : 0;
-}
-
-static int each_old_record(void *context, const State__ServiceDeployment *record)
-{
-    struct stale *stale = context;
-
-    if (++stale->seen <= LIMIT_SERVICE_REVISIONS)
-        return 0;
-    stale_add(stale, record->deployment_seq);
-    return err_up(code_deployment_delete(stale->a, record));
-}
-
-static int delete_stale(struct stale *stale,
-                        int (*del)(struct txn *txn, uint64_t service_seq, uint64_t seq))
-{
-    int r = 0;
-
-    for (size_t i = 0; i < stale->count && r == 0; i++)
-        r = del(stale->a->txn, stale->service->seq, stale->seqs[i]);
-    free(stale->seqs);
-    return err_up(r);
+    for (size_t seen = 1; scan_next(&scan, &record); seen++) {
+        if (seen <= LIMIT_SERVICE_REVISIONS)
+            continue;
+        scan.error = code_deployment_delete(a, record);
+        if (scan.error == 0)
+            scan.error = table_del(a->txn, &service_deployment_table, record);
+    }
+    return err_up(scan.error);
 }
 
 int record_prune_old(struct apply *a, const State__Service *service)
 {
-    struct stale revisions = {.a = a, .service = service}, records = revisions;
-    int r =
-        table_service_revisions(a->txn, service->seq, UINT64_MAX, each_old_revision, &revisions);
+    int r = prune_revisions(a, service);
 
-    if (r == 0)
-        r = table_service_deployments(a->txn, service->seq, UINT64_MAX, each_old_record, &records);
-    if (r == 0)
-        r = delete_stale(&revisions, table_del_service_revision);
-    if (r == 0)
-        r = delete_stale(&records, table_del_service_deployment);
-    return err_up(r);
+    return err_up(r < 0 ? r : prune_records(a, service));
 }

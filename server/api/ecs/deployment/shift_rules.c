@@ -5,7 +5,9 @@
 
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/listener/forward_share.h"
+#include "server/api/kit/tables_write.h"
 
 /* ---- choosing target groups */
 
@@ -176,7 +178,7 @@ int shift_rules_begin(struct apply *a, const State__Service *service, uint64_t d
     for (size_t i = 0; r >= 0 && i < service->spec->n_load_balancers; i++)
         r = choose_group(&b, service->spec->load_balancers[i]);
     if (r >= 0)
-        r = table_put_service_revision(a->txn, target);
+        r = table_put(a->txn, &service_revision_table, target);
     if (r == 0 && shift)
         r = reset_unowned_rules(a, shift);
     return err_up(r);

@@ -1,42 +1,42 @@
 /* Finds the next request needed to delete an Express service's resources. */
-#include <string.h>
-
 #include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
+#include "server/api/ecs/tables.h"
 
 /* Revisions of the service's family that remain to be removed. */
 struct leftovers {
-    const struct render *render;
-    const char *family;
     char *active; /* The first ACTIVE revision. */
     char **arns;  /* Inactive revisions, up to the limit of one request. */
     size_t n_arns;
 };
 
-static int each_revision(void *context, const State__TaskDefinition *record)
+static int find_leftovers(const struct render *render, const char *family, struct leftovers *out)
 {
-    struct leftovers *remaining = context;
-    char *arn;
+    scope(scan_fini) struct scan scan =
+        scan_prefix(render->txn, &task_definition_table, key_under(family));
+    State__TaskDefinition *record;
 
-    if (strcmp(record->family, remaining->family) != 0)
-        return WALK_STOP;
-    if (record->delete_requested_ms)
-        return WALK_CONTINUE;
-    arn = arn_task_definition(remaining->render->settings, record->family, record->revision);
-    if (record->active) {
-        remaining->active = arn;
-        return WALK_STOP;
+    while (!out->active && out->n_arns < LIMIT_DELETE_TASK_DEFINITIONS &&
+           scan_next(&scan, &record)) {
+        char *arn;
+
+        if (record->delete_requested_ms)
+            continue;
+        arn = arn_task_definition(render->settings, record->family, record->revision);
+        if (record->active)
+            out->active = arn;
+        else
+            ADD(out, arns, arn);
     }
-    ADD(remaining, arns, arn);
-    return remaining->n_arns < LIMIT_DELETE_TASK_DEFINITIONS ? WALK_CONTINUE : WALK_STOP;
+    return err_up(scan.error);
 }
 
 static int next_definition(const struct render *render, const char *family, ProtobufCMessage **out)
 {
-    struct leftovers remaining = {.render = render, .family = family};
-    int r = table_task_definitions(render->txn, family, 0, each_revision, &remaining);
+    struct leftovers remaining = {0};
+    int r = find_leftovers(render, family, &remaining);
 
     if (remaining.active) {
         Ecs__DeregisterTaskDefinitionRequest *request =

@@ -6,6 +6,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/address.h"
 #include "server/api/ecs/express/desired.h"
+#include "server/api/ecs/tables.h"
 
 /* ---- a revision */
 
@@ -157,21 +158,12 @@ static int each_deployment(void *context, const State__Deployment *record)
     return err_up(r);
 }
 
-static int each_rollout(void *context, const State__ServiceDeployment *record)
-{
-    struct revisions *revisions = context;
-
-    revisions->out->current_deployment =
-        arn_service_deployment(revisions->render->settings, revisions->express->cluster->name,
-                               revisions->express->service->name, record->deployment_id);
-    return WALK_STOP;
-}
-
 /* The primary deployment's revision comes first. */
 static int add_revisions(struct render *render, const struct express *express,
                          Ecs__ECSExpressGatewayService *out)
 {
     struct revisions revisions = {render, express, out};
+    scope(service_deployment_record_free) State__ServiceDeployment *newest = NULL;
     Ecs__ExpressGatewayServiceConfiguration *shown = NULL;
     int r;
 
@@ -182,9 +174,13 @@ static int add_revisions(struct render *render, const struct express *express,
     if (r == 0)
         r = table_deployments(render->txn, express->service->seq, each_deployment, &revisions);
     if (r == 0)
-        r = table_service_deployments(render->txn, express->service->seq, UINT64_MAX, each_rollout,
-                                      &revisions);
-    return err_up(r);
+        r = table_newest_rollout(render->txn, &service_deployment_table, express->service->seq,
+                                 NULL, &newest);
+    if (newest)
+        out->current_deployment =
+            arn_service_deployment(render->settings, express->cluster->name, express->service->name,
+                                   newest->deployment_id);
+    return r < 0 ? err_up(r) : 0;
 }
 
 static int service_of(struct render *render, const struct express *express, bool tags,

@@ -6,8 +6,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/instance/apply.h"
-#include "server/api/ecs/instance/idle.h"
-#include "server/api/ecs/instance/search.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/fis/api.h"
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "server/api/ecs/apply_shared.h"
+#include "server/api/ecs/service/service.h"
 
 /* What a command does to the targets of a service's tasks (elbv2/task_targets.h). */
 enum target_event { TARGETS_REGISTERED, TARGETS_DEREGISTERED, TASKS_DRAIN };
@@ -43,7 +44,6 @@ int service_deploy(struct apply *a, struct loaded *service, const char *deployme
 
 /* ---- DAEMON services (apply_daemon.c) */
 
-bool daemon_requested(const Ecs__CreateServiceRequest *spec);
 /* Refuse settings that are invalid for a DAEMON service. */
 int daemon_check(struct apply *a, bool has_desired_count, size_t strategies,
                  const Ecs__DeploymentConfiguration *configuration);

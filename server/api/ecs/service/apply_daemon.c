@@ -8,12 +8,6 @@ static int invalid(struct apply *a, const char *text)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
 }
 
-bool daemon_requested(const Ecs__CreateServiceRequest *spec)
-{
-    return spec && spec->has_scheduling_strategy &&
-           spec->scheduling_strategy == ECS__SCHEDULING_STRATEGY__VALUE__DAEMON;
-}
-
 int daemon_check(struct apply *a, bool has_desired_count, size_t strategies,
                  const Ecs__DeploymentConfiguration *configuration)
 {

@@ -17,6 +17,8 @@
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
 static int invalid(struct apply *a, const char *text)
@@ -345,9 +347,9 @@ int task_set_remove_if_drained(struct apply *a, const State__Service *service, u
     set = loaded->deployment;
     if (!set->draining || set->running_count + set->pending_count + set->stopping_count > 0)
         return 0;
-    r = table_del_deployment(a->txn, service->seq, seq);
+    r = table_del_at(a->txn, &ecs_deployment_table, key_numbers(service->seq, seq));
     if (r == 0)
-        r = table_del_service_revision(a->txn, service->seq, seq);
+        r = table_del_at(a->txn, &service_revision_table, key_numbers(service->seq, seq));
     apply_changed(a, CHANGE_SERVICE, service->seq);
     return err_up(r);
 }

@@ -14,6 +14,7 @@
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/zone_balance.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 
 /* State while building a service's response. Deployments are visited oldest first and reordered at
@@ -227,14 +228,18 @@ static int add_deployments(struct builder *builder)
 
 /* The current service deployment is the newest one; a rollback is part of the deployment that it
  * reverts. */
-static int set_current(void *context, const State__ServiceDeployment *record)
+static int set_current(const struct builder *builder)
 {
-    struct builder *builder = context;
+    scope(service_deployment_record_free) State__ServiceDeployment *newest = NULL;
+    int r = table_newest_rollout(builder->render->txn, &service_deployment_table,
+                                 builder->record->seq, NULL, &newest);
 
+    if (r != 0)
+        return r > 0 ? 0 : err_up(r);
     builder->service->current_service_deployment =
         arn_service_deployment(builder->render->settings, builder->cluster_name,
-                               builder->record->name, record->deployment_id);
-    return WALK_STOP;
+                               builder->record->name, newest->deployment_id);
+    return 0;
 }
 
 /* ---- events, newest first */
@@ -388,7 +393,7 @@ int render_service(struct render *render, const char *cluster_name, State__Servi
     int r = add_deployments(&builder);
 
     if (r == 0)
-        r = table_service_deployments(render->txn, record->seq, UINT64_MAX, set_current, &builder);
+        r = set_current(&builder);
     if (r == 0)
         r = table_service_events(render->txn, record->seq, add_event, &builder);
     if (r < 0) {

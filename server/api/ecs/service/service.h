@@ -28,6 +28,13 @@ static inline bool service_is_code_deploy(const Ecs__CreateServiceRequest *spec)
            controller->type == ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__CODE_DEPLOY;
 }
 
+/* Return whether the scheduling strategy is DAEMON. `spec` may be NULL. */
+static inline bool daemon_requested(const Ecs__CreateServiceRequest *spec)
+{
+    return spec && spec->has_scheduling_strategy &&
+           spec->scheduling_strategy == ECS__SCHEDULING_STRATEGY__VALUE__DAEMON;
+}
+
 /* Return the network configuration of a revision's tasks, or NULL. */
 static inline const Ecs__NetworkConfiguration *
 revision_network(const State__ServiceRevision *revision)

@@ -1,10 +1,25 @@
-/* Services, their deployments and events. */
+/* Services, and their deployments, events and rollout records. */
 #include <errno.h>
 
-#include "proto/base/err.h"
 #include "proto/limits/ecs.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/fields.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/api/text.h"
 #include "storage/record.h"
+
+const struct record_table ecs_service_table = {.id = TABLE_SERVICE, &state__service__descriptor};
+const struct record_table ecs_deployment_table = {.id = TABLE_DEPLOYMENT,
+                                                  &state__deployment__descriptor};
+const struct record_table service_event_table = {.id = TABLE_SERVICE_EVENT,
+                                                 &state__service_event__descriptor};
+const struct record_table service_revision_table = {TABLE_SERVICE_REVISION,
+                                                    &state__service_revision__descriptor,
+                                                    .key = {"service_seq", "deployment_seq"}};
+const struct record_table service_deployment_table = {TABLE_SERVICE_DEPLOYMENT,
+                                                      &state__service_deployment__descriptor,
+                                                      .key = {"service_seq", "deployment_seq"}};
 
 static void name_key(struct key *key, uint64_t cluster_seq, const char *name)
 {
@@ -14,12 +29,7 @@ static void name_key(struct key *key, uint64_t cluster_seq, const char *name)
 
 int table_service(struct txn *txn, uint64_t service_seq, State__Service **out)
 {
-    struct key key;
-    int r;
-
-    key_seq(&key, service_seq);
-    r = record_get(txn, TABLE_SERVICE, &key, &state__service__descriptor, out);
-    return r > 0 ? TABLE_ABSENT : err_up(r);
+    return table_get(txn, &ecs_service_table, key_number(service_seq), out);
 }
 
 int table_service_by_name(struct txn *txn, uint64_t cluster_seq, const char *name,
@@ -42,12 +52,7 @@ int table_service_by_name(struct txn *txn, uint64_t cluster_seq, const char *nam
 int table_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq,
                      State__Deployment **out)
 {
-    struct key key;
-    int r;
-
-    key_seqs(&key, service_seq, deployment_seq);
-    r = record_get(txn, TABLE_DEPLOYMENT, &key, &state__deployment__descriptor, out);
-    return r > 0 ? TABLE_ABSENT : err_up(r);
+    return table_get(txn, &ecs_deployment_table, key_numbers(service_seq, deployment_seq), out);
 }
 
 struct service_walk {
@@ -163,10 +168,7 @@ int table_service_events(struct txn *txn, uint64_t service_seq,
 
 int table_put_service(struct txn *txn, const State__Service *service)
 {
-    struct key key;
-
-    key_seq(&key, service->seq);
-    return err_up(record_put(txn, TABLE_SERVICE, &key, &service->base));
+    return err_up(table_put_at(txn, &ecs_service_table, key_number(service->seq), service));
 }
 
 int table_add_service(struct txn *txn, const State__Service *service)
@@ -187,32 +189,54 @@ int table_add_service(struct txn *txn, const State__Service *service)
 
 int table_put_deployment(struct txn *txn, const State__Deployment *deployment)
 {
-    struct key key;
-
-    key_seqs(&key, deployment->service_seq, deployment->seq);
-    return err_up(record_put(txn, TABLE_DEPLOYMENT, &key, &deployment->base));
-}
-
-int table_del_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq)
-{
-    struct key key;
-
-    key_seqs(&key, service_seq, deployment_seq);
-    return err_up(record_drop(txn, TABLE_DEPLOYMENT, &key));
+    return err_up(table_put_at(txn, &ecs_deployment_table,
+                               key_numbers(deployment->service_seq, deployment->seq), deployment));
 }
 
 int table_add_service_event(struct txn *txn, uint64_t service_seq, uint64_t number,
                             const State__ServiceEvent *event)
 {
-    struct key key;
-    int r;
+    int r = table_put_at(txn, &service_event_table, key_numbers(service_seq, number), event);
 
-    key_seqs(&key, service_seq, number);
-    r = record_put(txn, TABLE_SERVICE_EVENT, &key, &event->base);
-    if (r < 0)
+    if (r < 0 || number <= LIMIT_SERVICE_EVENTS)
         return err_up(r);
-    if (number <= LIMIT_SERVICE_EVENTS)
-        return 0;
-    key_seqs(&key, service_seq, number - LIMIT_SERVICE_EVENTS);
-    return err_up(record_drop(txn, TABLE_SERVICE_EVENT, &key));
+    return err_up(table_del_at(txn, &service_event_table,
+                               key_numbers(service_seq, number - LIMIT_SERVICE_EVENTS)));
+}
+
+/* ---- rollout records */
+
+int table_service_revision(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq,
+                           State__ServiceRevision **out)
+{
+    return table_get(txn, &service_revision_table, key_numbers(service_seq, deployment_seq), out);
+}
+
+int table_service_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_seq,
+                             State__ServiceDeployment **out)
+{
+    return table_get(txn, &service_deployment_table, key_numbers(service_seq, deployment_seq), out);
+}
+
+struct scan scan_rollouts(struct txn *txn, const struct record_table *table, uint64_t service_seq)
+{
+    struct scan scan = scan_prefix(txn, table, key_number(service_seq));
+
+    scan.reverse = true;
+    return scan;
+}
+
+int table_newest_rollout(struct txn *txn, const struct record_table *table, uint64_t service_seq,
+                         const char *deployment_id, void *out)
+{
+    scope(scan_fini) struct scan scan = scan_rollouts(txn, table, service_seq);
+    ProtobufCMessage *record;
+
+    while (scan_next(&scan, &record)) {
+        if (!deployment_id || text_same(field_text(record, "deployment_id"), deployment_id)) {
+            *(ProtobufCMessage **)out = scan_take(&scan);
+            return 0;
+        }
+    }
+    return scan.error < 0 ? err_up(scan.error) : TABLE_ABSENT;
 }

@@ -104,14 +104,12 @@ static void check_scheduling(struct check *check, const Ecs__CreateServiceReques
 {
     const Ecs__DeploymentController *controller = request->deployment_controller;
 
-    if (request->has_scheduling_strategy &&
-        request->scheduling_strategy == ECS__SCHEDULING_STRATEGY__VALUE__DAEMON && controller &&
-        controller->has_type && controller->type != ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__ECS)
+    if (daemon_requested(request) && controller && controller->has_type &&
+        controller->type != ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__ECS)
         check_parameter(check, "The daemon scheduling strategy is supported with the deployment "
                                "controller ECS only.");
-    if (request->has_scheduling_strategy &&
-        request->scheduling_strategy == ECS__SCHEDULING_STRATEGY__VALUE__DAEMON &&
-        request->has_launch_type && request->launch_type == ECS__LAUNCH_TYPE__VALUE__FARGATE)
+    if (daemon_requested(request) && request->has_launch_type &&
+        request->launch_type == ECS__LAUNCH_TYPE__VALUE__FARGATE)
         check_parameter(check, "The daemon scheduling strategy is not supported with the launch "
                                "type FARGATE.");
     check_capacity_choice(check, request->n_capacity_provider_strategy,
@@ -193,8 +191,7 @@ void validate_create_service(struct check *check, const void *message)
 {
     static const char *const unsupported[] = {"vpc_lattice_configurations"};
     const Ecs__CreateServiceRequest *request = message;
-    bool daemon = request->has_scheduling_strategy &&
-                  request->scheduling_strategy == ECS__SCHEDULING_STRATEGY__VALUE__DAEMON;
+    bool daemon = daemon_requested(request);
 
     check_cluster(check, request->cluster);
     if (!request->service_name)

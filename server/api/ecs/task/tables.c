@@ -2,8 +2,13 @@
 #include <errno.h>
 
 #include "proto/base/err.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
+
+const struct record_table ecs_task_table = {.id = TABLE_TASK, &state__task__descriptor};
+const struct record_table task_status_table = {.id = TABLE_TASK_STATUS,
+                                               &state__task_status__descriptor};
 
 static void cluster_key(struct key *key, uint64_t cluster_seq, bool desired_stopped)
 {

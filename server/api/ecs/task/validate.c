@@ -112,16 +112,22 @@ void validate_stop_task(struct check *check, const void *message)
     check_length(check, "reason", request->reason, LIMIT_REASON_CHARS);
 }
 
+static void check_tasks(struct check *check, const char *cluster, size_t count, char *const *tasks,
+                        size_t max_count)
+{
+    check_cluster(check, cluster);
+    if (count == 0)
+        check_parameter(check, "Tasks cannot be empty.");
+    check_count(check, "tasks", count, max_count);
+    for (size_t i = 0; i < count && !check->problem; i++)
+        check_task(check, tasks[i]);
+}
+
 void validate_describe_tasks(struct check *check, const void *message)
 {
     const Ecs__DescribeTasksRequest *request = message;
 
-    check_cluster(check, request->cluster);
-    if (request->n_tasks == 0)
-        check_parameter(check, "Tasks cannot be empty.");
-    check_count(check, "tasks", request->n_tasks, LIMIT_DESCRIBE_TASKS);
-    for (size_t i = 0; i < request->n_tasks && !check->problem; i++)
-        check_task(check, request->tasks[i]);
+    check_tasks(check, request->cluster, request->n_tasks, request->tasks, LIMIT_DESCRIBE_TASKS);
 }
 
 void validate_list_tasks(struct check *check, const void *message)
@@ -146,4 +152,22 @@ void validate_execute_command(struct check *check, const void *message)
     check_task(check, request->task);
     if (!request->command || !*request->command)
         check_parameter(check, "Command cannot be empty.");
+}
+
+void validate_get_task_protection(struct check *check, const void *message)
+{
+    const Ecs__GetTaskProtectionRequest *request = message;
+
+    check_tasks(check, request->cluster, request->n_tasks, request->tasks, LIMIT_DESCRIBE_TASKS);
+}
+
+void validate_update_task_protection(struct check *check, const void *message)
+{
+    const Ecs__UpdateTaskProtectionRequest *request = message;
+
+    check_tasks(check, request->cluster, request->n_tasks, request->tasks, LIMIT_PROTECT_TASKS);
+    if (!request->has_protection_enabled)
+        check_parameter(check, "protectionEnabled cannot be null.");
+    check_range(check, "expiresInMinutes", request->has_expires_in_minutes,
+                request->expires_in_minutes, 1, LIMIT_PROTECTED_MINUTES);
 }

@@ -7,7 +7,7 @@
 #include "proto/balancing/node_addresses.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "server/api/ecs/instance/idle.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables.h"
 #include "server/manager/consensus/core/visibility.h"

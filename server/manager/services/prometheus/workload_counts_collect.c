@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/manager/services/prometheus/exposition.h"
 #include "server/manager/services/prometheus/workload_counts.h"
@@ -84,17 +85,19 @@ static const char *failure_outcome(State__Course course)
     }
 }
 
-static int add_newest_deployment(void *context, const State__ServiceDeployment *deployment)
+static int add_newest_deployment(struct count *count, uint64_t service_seq)
 {
-    struct count *count = context;
-    const char *outcome = failure_outcome(deployment->course);
+    scope(service_deployment_record_free) State__ServiceDeployment *deployment = NULL;
+    int r =
+        table_newest_rollout(count->txn, &service_deployment_table, service_seq, NULL, &deployment);
+    const char *outcome = deployment ? failure_outcome(deployment->course) : NULL;
 
     if (outcome) {
         count->failed_count++;
         exposition_label(&count->labels, "outcome", outcome);
         add(count, FAILED_AT, deployment->updated_ms / 1000);
     }
-    return WALK_STOP;
+    return r < 0 ? err_up(r) : 0;
 }
 
 static int add_service(void *context, const State__Service *service)
@@ -112,8 +115,7 @@ static int add_service(void *context, const State__Service *service)
     add(count, DESIRED, service->desired_count);
     add(count, RUNNING, tasks.running);
     add(count, PENDING, tasks.pending);
-    return err_up(table_service_deployments(count->txn, service->seq, UINT64_MAX,
-                                            add_newest_deployment, count));
+    return err_up(add_newest_deployment(count, service->seq));
 }
 
 /* ---- workers */
