@@ -1,4 +1,6 @@
 /* Validates the deployment strategies that shift traffic: BLUE_GREEN, LINEAR, CANARY. */
+#include <math.h>
+
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/checks.h"
 
@@ -11,10 +13,8 @@ enum {
 static void check_percent(struct check *check, const char *member, double percent, double min)
 {
     double tenths = percent * 10;
-    bool is_multiple = tenths - (double)(int64_t)(tenths + 0.5) < 1e-6 &&
-                       (double)(int64_t)(tenths + 0.5) - tenths < 1e-6;
 
-    if (!(percent >= min && percent <= 100) || !is_multiple)
+    if (!(percent >= min && percent <= 100) || fabs(tenths - round(tenths)) >= 1e-6)
         check_parameter(check, "Invalid %s. Valid values are multiples of 0.1 from %.1f to 100.0.",
                         member, min);
 }
