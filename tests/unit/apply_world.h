@@ -6,6 +6,7 @@
 #pragma once
 
 #include <check.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +26,7 @@ struct world {
     uint64_t now_ms;
     struct changes changes;         /* Changes made by the last command. */
     Command__CommandResult *result; /* Result of the last command. */
+    int error;                      /* If set, apply must fail with it. */
 };
 
 static struct world w;
@@ -69,13 +71,22 @@ static inline void apply_raw(struct bytes bytes)
     w.changes.count = 0;
     command__command_result__free_unpacked(w.result, NULL);
     w.result = NULL;
-    ck_assert_int_eq(apply(w.txn, ++w.index, bytes, &w.changes, &w.result), 0);
+    ck_assert_int_eq(apply(w.txn, ++w.index, bytes, &w.changes, &w.result), w.error);
+    if (w.error)
+        return;
     ck_assert_ptr_nonnull(w.result);
     world_check_tables();
     if (!w.result->problem)
         return;
     ck_assert_uint_eq(world_hash(), before);
     ck_assert_uint_eq(w.changes.count, 0);
+}
+
+/* Store bytes that cannot be unpacked, and expect the next command to read them. */
+static inline void damage_record(enum table table, struct bytes key)
+{
+    ck_assert_int_eq(txn_put(w.txn, table, key, (struct bytes){"\xff", 1}), 0);
+    w.error = -EUCLEAN;
 }
 
 static inline void apply_command(Command__Command *command)

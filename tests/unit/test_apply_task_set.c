@@ -1,4 +1,5 @@
 /* Test task sets of EXTERNAL services: creating, scaling, making primary and deleting. */
+#include "proto/base/text.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
 
@@ -249,6 +250,14 @@ TEST(what_runs_is_not_deleted_without_force)
     delete_set(FIRST, true);
     ck_assert_done();
     ck_assert_uint_eq(primary_seq(), 0);
+}
+
+TEST(a_deletion_fails_if_the_settings_cannot_be_read)
+{
+    create_fixtures();
+    create_set("web", FIRST, 100, NULL);
+    damage_record(TABLE_META, text_bytes(meta_state_names[META_SETTINGS]));
+    delete_set(FIRST, true);
 }
 
 TEST(a_deleted_one_is_forgotten_once_its_tasks_have_stopped)

@@ -301,7 +301,9 @@ int apply_delete_task_set(struct apply *a, const void *message)
         return out_up(r);
     if (!set->deployment->draining) {
         set->deployment->draining = true;
-        set_scale(a, set, 0);
+        r = set_scale(a, set, NULL);
+        if (r < 0)
+            return err_up(r);
         if (service->service->primary_deployment_seq == set->seq)
             service->service->primary_deployment_seq = 0;
         reschedule(service);
