@@ -248,6 +248,19 @@ TEST(old_ones_are_forgotten_but_for_those_in_use)
 }
 
 /* Updates that never complete leave deployments without tasks, which must not accumulate. */
+/* LeakSanitizer checks the result. */
+TEST(a_failure_while_old_ones_are_forgotten_leaks_nothing)
+{
+    struct key key;
+
+    start_second_rollout();
+    for (int i = 0; i < 50; i++)
+        update_service("web", -1, NULL, true);
+    key = key_numbers(service, primary() - 5);
+    damage_record(TABLE_SERVICE_DEPLOYMENT, key_bytes(&key));
+    update_service("web", -1, NULL, true);
+}
+
 TEST(deployments_that_never_had_a_task_are_forgotten_at_the_next)
 {
     State__Deployment *deleted;
