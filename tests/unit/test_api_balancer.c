@@ -302,7 +302,6 @@ TEST(pages_follow_each_other)
     free(marker);
 }
 
-/* Each load balancer gets its own address as long as the node has enough. */
 TEST(target_groups_that_are_named_are_all_listed_whatever_the_page_size)
 {
     json_t *json;
@@ -316,6 +315,20 @@ TEST(target_groups_that_are_named_are_all_listed_whatever_the_page_size)
     json_decref(json);
 }
 
+TEST(load_balancers_that_are_named_are_all_listed_whatever_the_page_size)
+{
+    json_t *json;
+
+    free(make_balancer("a", ""));
+    free(make_balancer("b", ""));
+    json = balancing_ok("DescribeLoadBalancers", "{'Names':['b','a'],'PageSize':1}");
+    ck_assert_text(json, "LoadBalancers.0.LoadBalancerName", "b");
+    ck_assert_text(json, "LoadBalancers.1.LoadBalancerName", "a");
+    ck_assert_text(json, "NextMarker", "(absent)");
+    json_decref(json);
+}
+
+/* Each load balancer gets its own address as long as the node has enough. */
 TEST(a_place_is_taken_again_when_it_is_free)
 {
     static const char *const names[] = {"a", "b", "c", "d"};

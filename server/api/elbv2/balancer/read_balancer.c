@@ -99,15 +99,12 @@ int render_create_load_balancer(struct render *render)
 
 /* ---- DescribeLoadBalancers */
 
-/* Add a load balancer unless the page is full. */
 static int add_balancer(struct view_state *view_state, const State__LoadBalancer *record)
 {
     Elbv2__DescribeLoadBalancersResponse *response = view_state->render->response;
     bool has_udp = false;
     int r = 0;
 
-    if (!paging_accept(&view_state->paging, record->seq))
-        return 0;
     /* Otherwise UDP makes no difference. */
     if (view_state->balancing.udp.count < view_state->balancing.any.count)
         r = balancer_has_udp(view_state->render->txn, record, &has_udp);
@@ -123,20 +120,20 @@ static int add_all(struct view_state *view_state)
 
     scan.key = key_number(view_state->paging.last);
     while (!view_state->paging.more && scan_next(&scan, &record))
-        scan.error = add_balancer(view_state, record);
+        if (paging_accept(&view_state->paging, record->seq))
+            scan.error = add_balancer(view_state, record);
     return err_up(scan.error);
 }
 
-/* Add the load balancers named by ARN or by name. Refuse if any is missing. */
+/* Add the load balancers named by ARN or by name, whatever the page size. Refuse if any is missing.
+ */
 static int add_named(struct view_state *view_state)
 {
     struct render *render = view_state->render;
     const Elbv2__DescribeLoadBalancersRequest *request = render->request;
     int r = 0;
 
-    for (size_t i = 0;
-         i < request->n_load_balancer_arns + request->n_names && r == 0 && !view_state->paging.more;
-         i++) {
+    for (size_t i = 0; i < request->n_load_balancer_arns + request->n_names && r == 0; i++) {
         scope(load_balancer_record_free) State__LoadBalancer *record = NULL;
 
         if (i < request->n_load_balancer_arns) {
