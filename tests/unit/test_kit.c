@@ -111,6 +111,21 @@ TEST(a_scan_runs_in_reverse_from_the_end_or_from_a_key)
     assert_scan(some, "32");
 }
 
+TEST(a_scan_that_starts_beyond_its_prefix_is_empty)
+{
+    struct scan scan = scan_prefix(w.txn, &subscription_table, key_under("ab"));
+
+    put_some();
+    scan.key = key_text("abc");
+    assert_scan(scan, "");
+    scan.reverse = true;
+    assert_scan(scan, "432");
+    scan.key = key_text("a");
+    assert_scan(scan, "");
+    scan.reverse = false;
+    assert_scan(scan, "234");
+}
+
 TEST(a_key_that_equals_the_prefix_is_scanned_once)
 {
     put_some();

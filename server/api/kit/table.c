@@ -180,6 +180,14 @@ static bool has_prefix(struct bytes key, const struct key *prefix)
     return key.len >= prefix->len && memcmp(key.base, prefix->at, prefix->len) == 0;
 }
 
+/* Compare two keys in the order of a table. */
+static int key_compare(const struct key *a, const struct key *b)
+{
+    int order = memcmp(a->at, b->at, a->len < b->len ? a->len : b->len);
+
+    return order != 0 ? order : (a->len > b->len) - (a->len < b->len);
+}
+
 static int read_first(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     struct scan *scan = context;
@@ -197,19 +205,26 @@ static int read_first(void *context, struct txn *txn, struct bytes key, struct b
     return 1;
 }
 
-static int step(struct scan *scan)
+static int step_up(struct scan *scan)
 {
-    bool continues = scan->key.len > 0 && has_prefix(key_bytes(&scan->key), &scan->prefix);
-    struct key from = continues ? scan->key : scan->prefix;
+    struct key from = scan->key;
 
-    if (!scan->reverse) {
-        if (continues)
-            key_add_byte(&from, 0); /* The smallest key that is greater. */
-        return err_up(record_walk(scan->txn, scan->table->id, &from, 0, read_first, scan));
-    }
-    while (!continues && from.len < KEY_BYTES_MAX)
-        key_add_byte(&from, 0xff); /* Greater than every key with the prefix. */
-    return err_up(record_walk_down(scan->txn, scan->table->id, &from, read_first, scan));
+    if (from.len > 0)
+        key_add_byte(&from, 0); /* The smallest key that is greater. */
+    if (key_compare(&from, &scan->prefix) < 0)
+        from = scan->prefix;
+    return err_up(record_walk(scan->txn, scan->table->id, &from, 0, read_first, scan));
+}
+
+static int step_down(struct scan *scan)
+{
+    struct key before = scan->prefix;
+
+    while (before.len < KEY_BYTES_MAX)
+        key_add_byte(&before, 0xff); /* Greater than every key with the prefix. */
+    if (scan->key.len > 0 && key_compare(&scan->key, &before) < 0)
+        before = scan->key;
+    return err_up(record_walk_down(scan->txn, scan->table->id, &before, read_first, scan));
 }
 
 bool scan_next(struct scan *scan, void *out)
@@ -218,7 +233,7 @@ bool scan_next(struct scan *scan, void *out)
     *(ProtobufCMessage **)out = NULL;
     if (scan->done || scan->error < 0)
         return false;
-    scan->error = step(scan);
+    scan->error = scan->reverse ? step_down(scan) : step_up(scan);
     scan->done = !scan->record;
     *(ProtobufCMessage **)out = scan->record;
     return !scan->done;

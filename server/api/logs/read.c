@@ -63,8 +63,6 @@ int render_describe_log_groups(struct render *render)
     const State__LogGroup *record;
 
     page.filter = is_wanted;
-    if (memcmp(page.scan.key.at, scan.prefix.at, scan.prefix.len) > 0)
-        page.scan.done = true; /* The token is past all names with this prefix. */
     while (page_next(&page, &record))
         ADD(response, log_groups, group_new(render->settings, record));
     return page_end(&page, &response->next_token);

@@ -62,8 +62,6 @@ int render_list_queues(struct render *render)
                                                    PAGE_SIZE_OR(request, QUEUE_PAGE));
     const State__Queue *queue;
 
-    if (memcmp(page.scan.key.at, scan.prefix.at, scan.prefix.len) > 0)
-        page.scan.done = true; /* The token is past all names with this prefix. */
     while (page_next(&page, &queue))
         ADD(response, queue_urls, queue_url(render->settings, render->origin, queue->name));
     page.more = page.more && request->has_max_results; /* SQS returns no token without a limit. */
