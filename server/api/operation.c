@@ -270,14 +270,10 @@ const struct command_row *command_row_of(Command__Command__BodyCase body)
 
 const ProtobufCMessageDescriptor *record_type(enum table table)
 {
-    for (size_t i = 0; i < api_count; i++) {
-        for (size_t j = 0; j < apis[i]->record_count; j++)
-            if (apis[i]->records[j].table == table)
-                return apis[i]->records[j].type;
+    for (size_t i = 0; i < api_count; i++)
         for (size_t j = 0; apis[i]->tables && apis[i]->tables[j]; j++)
             if (apis[i]->tables[j]->id == table)
                 return apis[i]->tables[j]->type;
-    }
     return NULL;
 }
 

@@ -163,12 +163,6 @@ struct command_row {
     command_applier *apply;
 };
 
-/* The type of a table's records. */
-struct record_row {
-    enum table table;
-    const ProtobufCMessageDescriptor *type;
-};
-
 struct api_definition {
     const char *service;        /* Its name in IAM and in signatures: "ssm". */
     enum api_protocol protocol; /* Its clients' protocol; the primary one if there are several. */
@@ -185,13 +179,10 @@ struct api_definition {
     size_t status_count;
     const struct command_row *commands;
     size_t command_count;
-    const struct record_row *records;
-    size_t record_count;
-    /* Alternative to `records` (kit/table.h); NULL-terminated. */
-    const struct record_table *const *tables;
-    const struct field_rule *rules; /* Validation rules for its requests (kit/rules.h). */
-    Command__ErrorCode invalid;     /* Error code for a rule's own message and for `bad_token`. */
-    const char *bad_token;          /* Error message for an invalid page token. */
+    const struct record_table *const *tables; /* NULL-terminated (kit/table.h). May be NULL. */
+    const struct field_rule *rules;           /* Validation rules for its requests (kit/rules.h). */
+    Command__ErrorCode invalid; /* Error code for a rule's own message and for `bad_token`. */
+    const char *bad_token;      /* Error message for an invalid page token. */
     /* Checks the consistency of its tables. May be NULL. */
     int (*check)(struct tables_check *check);
     access_collector *access; /* Default for operations without their own. NULL: access_any(). */
