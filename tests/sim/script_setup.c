@@ -5,22 +5,28 @@
 
 /* ---- nodes */
 
+static uint8_t zone_named(const char *name)
+{
+    return (uint8_t)(*name - 'a');
+}
+
 /* Parse "3 in a b c": the count and each node's zone. The given zones repeat cyclically. */
 static size_t parse_count(struct script *script, const struct statement *statement, uint8_t *zones,
                           size_t max_count)
 {
     size_t count = (size_t)script_number(script, statement->words[1]);
     size_t given = statement->count > 3 ? statement->count - 3 : 0;
+    const char *const *names = statement->words + 3;
 
     if (count == 0 || count > max_count || (statement->count > 2 && !given)) {
         script_fail(script, "%s: how many, and where", statement->words[0]);
         return 1;
     }
-    for (size_t i = 0; i < max_count; i++)
-        zones[i] = given ? (uint8_t)(statement->words[3 + i % given][0] - 'a') : (uint8_t)(i % 3);
     for (size_t i = 0; i < given; i++)
-        if (zones[i] >= PLAN_ZONES)
+        if (zone_named(names[i]) >= PLAN_ZONES)
             script_fail(script, "zones are a to %c", 'a' + PLAN_ZONES - 1);
+    for (size_t i = 0; i < max_count; i++)
+        zones[i] = given ? zone_named(names[i % given]) : (uint8_t)(i % 3);
     return count;
 }
 

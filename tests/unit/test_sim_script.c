@@ -48,6 +48,7 @@ TEST(what_makes_no_sense_is_named_with_its_line)
     assert_fails("run 1s\nmanagers 5", "line 2: managers is said before time begins");
     assert_fails("kill", "line 1: kill: too few words, or too many");
     assert_fails("managers 2 in a x", "line 1: zones are a to d");
+    assert_fails("managers 2 in a a a a a a a a a a a a a a a a x", "line 1: zones are a to d");
     assert_fails("run until workers 3; stop-task t1", "line 1: t1: no such task was shown");
 }
 
