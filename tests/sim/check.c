@@ -10,16 +10,26 @@
 #include "tests/sim/check_internal.h"
 
 /* Causes come before consequences: the first checker to object to a fact names the violation. */
-static const struct checker_type *const types[] = {
-    &check_agreement,    &check_one_leader, &check_majority, &check_growth,    &check_fence,
-    &check_stopped,      &check_one_place,  &check_capacity, &check_taking,    &check_token,
-    &check_acknowledged, &check_lost_task,  &check_healthy,  &check_leader,    &check_pending,
-    &check_spread,       &check_vanished,   &check_desired,  &check_level,     &check_older,
-    &check_raised,       &check_succession, &check_drained,  &check_messages,  &check_consumed,
-    &check_published,    &check_scheduled,  &check_alarmed,  &check_delivered, &check_controlled,
+static const struct {
+    const struct checker_type *type;
+    const char *name;
+} rows[] = {
+#define ROW(type)                                                                                  \
+    {                                                                                              \
+        &(type), #type                                                                             \
+    }
+    ROW(check_agreement), ROW(check_one_leader), ROW(check_majority),     ROW(check_growth),
+    ROW(check_fence),     ROW(check_stopped),    ROW(check_one_place),    ROW(check_capacity),
+    ROW(check_taking),    ROW(check_token),      ROW(check_acknowledged), ROW(check_lost_task),
+    ROW(check_healthy),   ROW(check_leader),     ROW(check_pending),      ROW(check_spread),
+    ROW(check_vanished),  ROW(check_desired),    ROW(check_level),        ROW(check_older),
+    ROW(check_raised),    ROW(check_succession), ROW(check_drained),      ROW(check_messages),
+    ROW(check_consumed),  ROW(check_published),  ROW(check_scheduled),    ROW(check_alarmed),
+    ROW(check_delivered), ROW(check_controlled),
+#undef ROW
 };
 
-enum { TYPES = sizeof types / sizeof *types };
+enum { TYPES = sizeof rows / sizeof *rows };
 
 struct check {
     struct check_config config;
@@ -41,17 +51,18 @@ struct check *check_new(const struct check_config *config)
     check->config = *config;
     picture_init(&check->picture);
     for (size_t i = 0; i < TYPES; i++) {
-        struct checker *checker = mem_zeroed(1, types[i]->size);
+        struct checker *checker = mem_zeroed(1, rows[i].type->size);
 
         checker->check = check;
-        checker->type = types[i];
-        if (types[i]->init)
-            types[i]->init(checker);
+        checker->type = rows[i].type;
+        checker->name = rows[i].name;
+        if (rows[i].type->init)
+            rows[i].type->init(checker);
         check->checkers[i] = checker;
     }
     for (size_t kind = 0; kind < FACT_KINDS; kind++)
         for (size_t i = 0, count = 0; i < TYPES; i++)
-            if (types[i]->kinds & FACT_BIT(kind))
+            if (rows[i].type->kinds & FACT_BIT(kind))
                 check->wants[kind][count++] = check->checkers[i];
     return check;
 }
@@ -61,8 +72,8 @@ void check_free(struct check *check)
     if (!check)
         return;
     for (size_t i = 0; i < TYPES; i++) {
-        if (types[i]->fini)
-            types[i]->fini(check->checkers[i]);
+        if (rows[i].type->fini)
+            rows[i].type->fini(check->checkers[i]);
         free(check->checkers[i]);
     }
     picture_fini(&check->picture);
@@ -112,8 +123,8 @@ enum check_inspection check_wants(const struct check *check, uint32_t manager)
 void check_finish(struct check *check)
 {
     for (size_t i = 0; i < TYPES && !check->found.name; i++)
-        if (types[i]->finish)
-            types[i]->finish(check->checkers[i]);
+        if (rows[i].type->finish)
+            rows[i].type->finish(check->checkers[i]);
 }
 
 const struct check_finding *check_found(const struct check *check)
@@ -150,6 +161,7 @@ void check_fail(struct checker *checker, const char *format, ...)
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     found->name = checker->type->name;
+    found->checker = checker->name;
     found->text = mem_string(text);
     found->at_us = checker->check->picture.now_us;
 }

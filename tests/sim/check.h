@@ -79,8 +79,9 @@ void check_finish(struct check *check);
 
 /* A violation. Only the first is kept, because later ones may be its consequences. */
 struct check_finding {
-    const char *name; /* "S4" */
-    char *text;       /* What went wrong, and where. */
+    const char *name;    /* "S4" */
+    const char *checker; /* "check_one_place", which is also the name of its file. */
+    char *text;          /* What went wrong, and where. */
     uint64_t at_us;
 };
 

@@ -12,6 +12,7 @@
 struct checker {
     struct check *check;
     const struct checker_type *type;
+    const char *name; /* "check_one_place" */
 };
 
 struct checker_type {

@@ -35,25 +35,6 @@ struct run {
     uint64_t next, seeds, violations, undecided, sim_us;
 };
 
-/* The checker's source file for each invariant. */
-static const struct {
-    const char *finding, *file;
-} files[] = {
-    {"S1", "check_acknowledged"}, {"S2", "check_agreement"}, {"S3", "check_lost_task"},
-    {"S4", "check_one_place"},    {"S5", "check_capacity"},  {"S6", "check_token"},
-    {"S7", "check_growth"},       {"S8", "check_fence"},     {"S9", "check_healthy"},
-    {"S10", "check_stopped"},     {"L1", "check_leader"},    {"L2", "check_desired"},
-    {"L3", "check_spread"},       {"L4", "check_pending"},   {"L5", "check_vanished"},
-};
-
-static const char *file_of(const char *finding)
-{
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++)
-        if (strcmp(files[i].finding, finding) == 0)
-            return files[i].file;
-    return finding;
-}
-
 /* ---- findings */
 
 static void print_replay(const struct run *run, const struct trial_config *config,
@@ -95,7 +76,7 @@ static void print_finding(const struct run *run, const struct trial_config *conf
                           const struct trial *trial)
 {
     printf("sim: seed %llu commit %s: %s\n", (unsigned long long)config->seed, run->options.commit,
-           file_of(trial->finding));
+           *trial->checker ? trial->checker : trial->finding);
     printf("  %s at %llu.%06llu s: %s\n", trial->finding,
            (unsigned long long)(trial->at_us / SIM_S), (unsigned long long)(trial->at_us % SIM_S),
            trial->text);

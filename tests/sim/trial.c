@@ -66,6 +66,7 @@ static void record_finding(const struct world *world, struct trial *out)
     if (!found)
         return;
     snprintf(out->finding, sizeof out->finding, "%s", found->name);
+    snprintf(out->checker, sizeof out->checker, "%s", found->checker);
     snprintf(out->text, sizeof out->text, "%s", found->text);
     out->at_us = found->at_us;
 }

@@ -9,6 +9,7 @@ enum { TRIAL_TEXT = 600 };
 
 struct trial {
     char finding[24]; /* "S4", or "died"; "" if nothing was found. */
+    char checker[32]; /* "check_one_place"; "" if no checker found anything. */
     char text[TRIAL_TEXT];
     uint64_t at_us;
     uint64_t hash;

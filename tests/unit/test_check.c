@@ -263,5 +263,6 @@ TEST(the_first_finding_is_kept)
     check_finish(check);
     ck_assert_ptr_nonnull(check_found(check));
     ck_assert_str_eq(check_found(check)->name, "S2");
+    ck_assert_str_eq(check_found(check)->checker, "check_one_leader");
     ck_assert_uint_eq(check_found(check)->at_us, 2);
 }
