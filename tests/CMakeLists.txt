@@ -161,7 +161,7 @@ endif()
 # controllers use of the outside is replaced by tests/sim/sim_controllers.c.
 if(NOT CAIS_FUZZ)
     file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
-    list(FILTER sim_sources EXCLUDE REGEX "sim/(run|check.*|fact.*|idmap|picture|look)\\.c$")
+    list(FILTER sim_sources EXCLUDE REGEX "sim/(run|check.*|fact.*|idmap|picture|inspection)\\.c$")
     add_library(sim STATIC ${sim_sources})
     target_link_libraries(sim PUBLIC checkers look manager worker PRIVATE house schema_precompiled)
     target_link_options(sim INTERFACE -Wl,--wrap=txn_commit,--wrap=txn_sync_journal,--wrap=env_swap,--wrap=apply

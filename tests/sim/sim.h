@@ -19,6 +19,7 @@
 enum {
     SIM_MS = 1000, /* Time is in microseconds since the simulation started. */
     SIM_S = 1000000,
+    SIM_EPOCH_S = 1700000000, /* Unix time at which the simulation starts. */
 };
 
 /* A scheduled event, embedded in the object that it concerns. */

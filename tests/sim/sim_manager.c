@@ -17,7 +17,6 @@ enum {
     CRASH_WAIT_US = 1000 * SIM_MS, /* Longest time that a pending crash waits for a commit. */
     RESTART_US = 1000 * SIM_MS,    /* Delay before restarting a process that exited by itself. */
     MAP_BYTES = 64 << 20,
-    WALL_US_HIGH = 1700000000, /* Seconds since the epoch at the start of a simulation. */
 };
 
 /* ---- the turn */
@@ -329,7 +328,7 @@ struct sim_manager *sim_manager_new(const struct sim_manager_config *config)
         .drift_ppm = (int64_t)sim_between(&rng, 0, 2 * (uint64_t)config->plan->drift_ppm) -
                      config->plan->drift_ppm,
         .steady_us = (int64_t)sim_between(&rng, SIM_S, 1000 * (uint64_t)SIM_S),
-        .wall_us = (int64_t)WALL_US_HIGH * SIM_S,
+        .wall_us = (int64_t)SIM_EPOCH_S * SIM_S,
     };
     return manager;
 }

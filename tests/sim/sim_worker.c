@@ -26,7 +26,6 @@ enum {
     DELAYED_CRASH_ONE_IN = 4, /* One in this many agent deaths happens right after a commit. */
     CLOCK_NODE = 1000, /* Offset that keeps its random streams distinct from the managers'. */
 };
-#define WALL_US_HIGH 1700000000 /* In seconds; the same as the managers' clocks. */
 
 struct sim_worker {
     struct sim_worker_config config;
@@ -403,7 +402,7 @@ static void make_clock(struct sim_worker *worker)
     worker->clock = (struct sim_clock){
         .drift_ppm = (int64_t)sim_between(&rng, 0, 2 * (uint64_t)drift_ppm) - drift_ppm,
         .steady_us = (int64_t)sim_between(&rng, SIM_S, 1000 * (uint64_t)SIM_S),
-        .wall_us = (int64_t)WALL_US_HIGH * SIM_S,
+        .wall_us = (int64_t)SIM_EPOCH_S * SIM_S,
     };
 }
 

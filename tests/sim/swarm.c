@@ -6,8 +6,8 @@
 #include "proto/base/mem.h"
 
 enum {
-    NOISE_US_MIN = 600, /* Seconds. */
-    NOISE_US_MAX = 2400,
+    NOISE_MIN_S = 600,
+    NOISE_MAX_S = 2400,
     QUIET_S = 300,
     ENABLE_ONE_IN = 3, /* One in this many fault kinds is enabled. */
     SUCCESSOR_US = 30 * SIM_S,
@@ -329,7 +329,7 @@ void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct s
     draw_settings(&draw);
     draw_world(&draw);
     draw_tasks(&draw);
-    out->noise_us = between(&draw, NOISE_US_MIN, NOISE_US_MAX) * SIM_S;
+    out->noise_us = between(&draw, NOISE_MIN_S, NOISE_MAX_S) * SIM_S;
     if (overrides->noise_us)
         out->noise_us = overrides->noise_us;
     out->quiet_us = (uint64_t)QUIET_S * SIM_S;
