@@ -6,24 +6,19 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/base/timestamp.h"
-#include "proto/codec/json.h"
 #include "proto/codec/message.h"
-#include "proto/codec/problem.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/events/names.h"
 #include "server/api/events/tables.h"
-#include "server/api/operation.h"
 #include "server/api/sns/tables.h"
-#include "tests/sim/serve.h"
+#include "tests/sim/api_client.h"
 #include "tests/sim/world.h"
 
 enum {
     TICK_US = 200 * SIM_MS,
-    CONNECT_US = 2 * SIM_S,
-    RESPONSE_TIMEOUT_US = 10 * SIM_S,
     EVENT_US = 10 * SIM_S, /* Average time between two events. */
     FLIP_US = 100 * SIM_S, /* Average time between two changes of the metric. */
 };
@@ -31,11 +26,8 @@ enum {
 struct automation {
     struct world *world;
     struct rng rng;
-    size_t host;
+    struct api_client client;
     struct event tick;
-    struct pipe *pipe; /* Non-NULL while a call is in progress. */
-    uint64_t sent_us;
-    size_t steps_done;
     uint64_t event_us, flip_us; /* When the next event and the next metric change are due. */
     uint64_t events;
     bool breaches, is_quiet;
@@ -50,7 +42,7 @@ static uint64_t now_us(const struct automation *automation)
     return automation->world->sim.now_us;
 }
 
-/* ---- setup. In these strings ' stands for ", ` for \", and $ for the result of lookup(). */
+/* ---- setup */
 
 #define TOPIC  "'arn:aws:sns:us-east-1:000000000000:sim'"
 #define ROLE   "'arn:aws:iam::000000000000:role/sim'"
@@ -62,12 +54,9 @@ static uint64_t now_us(const struct automation *automation)
     SCALED ",'PolicyName':'" name "','PolicyType':'StepScaling','StepScalingPolicyConfiguration':" \
            "{'AdjustmentType':'ChangeInCapacity','Cooldown':90,'StepAdjustments':"                 \
            "[{'MetricInterval" bound "Bound':0,'ScalingAdjustment':" step "}]}"
-#define ALLOW(members) "'{`Version`:`2012-10-17`,`Statement`:{`Effect`:`Allow`," members "}}'"
-#define SERVICES       "`Principal`:{`Service`:[`events.amazonaws.com`,`scheduler.amazonaws.com`]}"
+#define SERVICES "`Principal`:{`Service`:[`events.amazonaws.com`,`scheduler.amazonaws.com`]}"
 
 _Static_assert(FACT_COOLDOWN_MS == 90 * 1000, "as in POLICY");
-
-/* The lookups return NULL until the tables contain what an earlier step created. */
 
 static char *lookup_connection(struct txn *txn, const State__Settings *settings)
 {
@@ -102,10 +91,7 @@ static char *lookup_actions(struct txn *txn, const State__Settings *settings)
     return mem_format("'OKActions':['%s',%s],'AlarmActions':['%s',%s]", in, TOPIC, out, TOPIC);
 }
 
-static const struct step {
-    const char *action, *members;
-    char *(*lookup)(struct txn *txn, const State__Settings *settings);
-} steps[] = {
+static const struct api_step steps[] = {
     {.action = "iam.CreateRole",
      "'RoleName':'sim','AssumeRolePolicyDocument':" ALLOW("`Action`:`sts:AssumeRole`," SERVICES)},
     {.action = "iam.PutRolePolicy",
@@ -151,97 +137,17 @@ static const struct step {
      lookup_actions},
 };
 
-enum { STEPS = sizeof steps / sizeof *steps };
-
-/* ---- calls */
-
-/* A step that is retried after a lost response may find that it was already done. */
-static bool is_done(const struct sim_response *answer)
-{
-    const Command__Problem *problem = answer->result ? answer->result->problem : NULL;
-
-    return answer->outcome == CALL_DONE && (!problem || strstr(problem->text, "already exists") ||
-                                            strstr(problem->text, "not idempotent"));
-}
-
-static void on_response(void *context, struct packet *packet)
-{
-    struct automation *automation = context;
-    const struct sim_response *answer = packet->message;
-    const Command__CommandResult *result = answer->result;
-
-    sim_trace(&automation->world->sim, "automation -> outcome=%d problem=\"%s\"",
-              (int)answer->outcome, result && result->problem ? result->problem->text : "");
-    if (automation->steps_done < STEPS && is_done(answer))
-        automation->steps_done++;
-    pipe_close(steal(automation->pipe));
-}
-
-static void on_closed(void *context, enum net_reason reason)
-{
-    (void)reason;
-    ((struct automation *)context)->pipe = NULL;
-}
-
-static void append_json(const char *text, const char *value, struct buffer *out)
-{
-    for (; *text; text++) {
-        if (*text == '\'' || *text == '`')
-            buffer_append_text(out, *text == '`' ? "\\\"" : "\"");
-        else if (*text == '$' && text[1] != '$')
-            append_json(value, "", out);
-        else
-            buffer_append(out, text += *text == '$', 1);
-    }
-}
-
-static void call(struct automation *automation, struct sim_manager *leader, const struct step *step,
-                 const char *value)
-{
-    struct pipe_owner owner = {.received = on_response, .ended = on_closed, .context = automation};
-    scope(problem_free) Command__Problem *problem = NULL;
-    scope(buffer_fini) struct buffer json = {0};
-    struct sim_request *ask = mem_new(struct sim_request);
-
-    buffer_append_text(&json, "{");
-    append_json(step->members, value, &json);
-    buffer_append_text(&json, "}");
-    sim_trace(&automation->world->sim, "automation asks %s", step->action);
-    *ask = (struct sim_request){.action = step->action, .write = true};
-    must_succeed(json_parse(operation_named(step->action)->request,
-                            (struct bytes){json.base, json.len}, &ask->request, &problem));
-    must_succeed(validate_request(ask->request, &problem));
-    automation->sent_us = now_us(automation);
-    automation->pipe = net_dial(automation->world->net, automation->host, sim_manager_host(leader),
-                                NET_API, CONNECT_US, &owner);
-    pipe_send(automation->pipe, &(struct parcel){.message = ask, .message_free = sim_request_free});
-}
-
-static void set_up(struct automation *automation, struct sim_manager *leader)
-{
-    const struct step *step = &steps[automation->steps_done];
-    scope(settings_record_free) State__Settings *settings = NULL;
-    scope(txn_abort) struct txn *txn = NULL;
-    scope(text_free) char *value = NULL;
-
-    if (sim_manager_read(leader, &txn) < 0 || table_settings(txn, &settings) != 0)
-        return;
-    value = step->lookup ? step->lookup(txn, settings) : NULL;
-    if (value || !step->lookup)
-        call(automation, leader, step, value);
-}
-
 /* ---- events and the metric */
 
-static void put_event(struct automation *automation, struct sim_manager *leader)
+static void put_event(struct automation *automation)
 {
-    static const struct step put = {
+    static const struct api_step put = {
         .action = "AWSEvents.PutEvents",
         "'Entries':[{'Source':'sim','DetailType':'t','Resources':['one'],'Detail':'{`n`:$}'}]"};
     scope(text_free) char *number = mem_format("%" PRIu64, ++automation->events);
 
     automation->event_us = now_us(automation) + sim_around(&automation->rng, EVENT_US);
-    call(automation, leader, &put, number);
+    api_client_send(&automation->client, &put, number);
 }
 
 static void flip_metric(struct automation *automation)
@@ -255,22 +161,15 @@ static void flip_metric(struct automation *automation)
 static void tick_due(struct event *event)
 {
     struct automation *automation = list_entry(event, struct automation, tick);
-    struct sim_manager *leader = world_leader(automation->world);
     const uint64_t at_us = now_us(automation);
 
     if (automation->is_quiet)
         return;
     sim_set(&automation->world->sim, event, at_us + TICK_US);
-    if (automation->steps_done == STEPS && at_us >= automation->flip_us)
+    if (api_client_is_set_up(&automation->client) && at_us >= automation->flip_us)
         flip_metric(automation);
-    if (automation->pipe && at_us > automation->sent_us + RESPONSE_TIMEOUT_US)
-        pipe_close(steal(automation->pipe));
-    if (automation->pipe || !leader)
-        return;
-    if (automation->steps_done < STEPS)
-        set_up(automation, leader);
-    else if (at_us >= automation->event_us)
-        put_event(automation, leader);
+    if (api_client_poll(&automation->client) && at_us >= automation->event_us)
+        put_event(automation);
 }
 
 /* ---- facts from applied commands */
@@ -415,10 +314,9 @@ struct automation *automation_new(struct world *world)
     struct automation *automation = mem_new(struct automation);
 
     automation->world = world;
-    automation->host = net_add_host(world->net, "automation", world_zone(world, 0));
+    api_client_init(&automation->client, world, "automation", steps, sizeof steps / sizeof *steps);
     automation->tick.due = tick_due;
     sim_stream(&world->sim, SIM_AUTOMATION, 0, &automation->rng);
-    net_listen(world->net, automation->host, NULL, NULL);
     sim_set(&world->sim, &automation->tick, TICK_US);
     return automation;
 }

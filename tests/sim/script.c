@@ -169,6 +169,7 @@ static void on_fact(void *context, const struct fact *fact)
         trace_voters(&script->world->sim, fact);
     }
     transcript_learn(&script->transcript, fact);
+    script->has_seen[fact->kind] = true;
     if (fact->kind == FACT_START)
         script->starts++;
     if (fact->kind == FACT_RETURN &&
@@ -222,6 +223,7 @@ static void run_until(struct script *script, const struct statement *statement)
     size_t end = 2;
     bool holds;
 
+    memset(script->has_seen, 0, sizeof script->has_seen);
     holds = script_holds(script, statement, 2, &end);
     if (!*script->failure && statement->count == end + 2)
         within_us = script_duration_us(script, statement->words[end + 1]);

@@ -238,6 +238,15 @@ static bool leader_is_new(struct script *script)
     return leader && sim_manager_status(leader, &status) && status.term > script->term;
 }
 
+static bool has_seen_fact(struct script *script, const char *name)
+{
+    for (enum fact_kind kind = 0; kind < FACT_KINDS; kind++)
+        if (!strcmp(fact_name(kind), name))
+            return script->has_seen[kind];
+    script_fail(script, "there is no such fact: %s", name);
+    return false;
+}
+
 static bool is_task(const char *word)
 {
     return *word == 't' && word[1] && strspn(word + 1, "0123456789") == strlen(word + 1);
@@ -263,6 +272,8 @@ bool script_holds(struct script *script, const struct statement *statement, size
     *out_end = at + 2;
     if (!strcmp(word, "new") && !strcmp(next, "leader"))
         return leader_is_new(script);
+    if (!strcmp(word, "fact"))
+        return has_seen_fact(script, next);
     if (is_counter_name(word))
         return number_is(script, word, script_number(script, next));
     if (!strcmp(word, "balancers"))

@@ -44,6 +44,7 @@ struct script {
     uint64_t term;   /* The highest term at the time of the last action. */
     size_t old;      /* The manager that `leader` last referred to. */
     bool is_hindered;
+    bool has_seen[FACT_KINDS]; /* Facts reported since the current `run until` began. */
 };
 
 /* Record a failure. Only the first is kept. */

@@ -66,6 +66,13 @@ TEST(what_is_waited_for_must_come_in_time)
                  "line 3: it did not come: run until leader within 5s");
 }
 
+TEST(a_fact_counts_from_the_start_of_the_wait)
+{
+    assert_fails("run until fact LEADS; run 5s\nrun until fact LEADS within 5s",
+                 "line 2: it did not come: run until fact LEADS within 5s");
+    assert_fails("run until fact RAIN", "line 1: there is no such fact: RAIN");
+}
+
 TEST(the_same_script_gives_the_same_lines)
 {
     static const char script[] = "show m1 m2 m3 w1 w2 w3\nrun until workers 3\n"
