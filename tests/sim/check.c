@@ -25,7 +25,7 @@ static const struct {
     ROW(check_vanished),  ROW(check_desired),    ROW(check_level),        ROW(check_older),
     ROW(check_raised),    ROW(check_succession), ROW(check_drained),      ROW(check_messages),
     ROW(check_consumed),  ROW(check_published),  ROW(check_scheduled),    ROW(check_alarmed),
-    ROW(check_delivered), ROW(check_controlled),
+    ROW(check_delivered), ROW(check_controlled), ROW(check_map_copies),
 #undef ROW
 };
 
@@ -122,9 +122,14 @@ enum check_inspection check_wants(const struct check *check, uint32_t manager)
 
 void check_finish(struct check *check)
 {
-    for (size_t i = 0; i < TYPES && !check->found.name; i++)
-        if (rows[i].type->finish)
-            rows[i].type->finish(check->checkers[i]);
+    for (size_t i = 0; i < TYPES && !check->found.name; i++) {
+        const struct checker_type *type = rows[i].type;
+
+        if (type->finish)
+            type->finish(check->checkers[i]);
+        if (check->found.name && type->finish_name)
+            check->found.name = type->finish_name;
+    }
 }
 
 const struct check_finding *check_found(const struct check *check)
@@ -177,6 +182,18 @@ bool check_is_undisturbed(const struct checker *checker, uint64_t since_us)
 
     return check->config.controlled_ms > 0 && check->picture.quiet && since_us > check->leads_us &&
            since_us > check->picture.quiet_us + check->config.leader_ms * 1000;
+}
+
+bool check_is_older(const struct checker *checker, uint64_t at_us, uint64_t ms)
+{
+    return check_picture(checker)->now_us - at_us > ms * 1000;
+}
+
+bool check_is_quiet_for(const struct checker *checker, uint64_t bound_ms)
+{
+    const struct picture *picture = check_picture(checker);
+
+    return bound_ms > 0 && picture->quiet && check_is_older(checker, picture->quiet_us, bound_ms);
 }
 
 bool check_overdue(const struct checker *checker, uint64_t *since_us, bool wrong, uint64_t bound_ms)

@@ -1,6 +1,6 @@
 /*
- * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S18 must hold at every
- * step, L1 to L9 within a time bound after the last fault. Each has its own file,
+ * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S19 must hold at every
+ * step, L1 to L10 within a time bound after the last fault. Each has its own file,
  * check_<invariant>.c.
  *
  * Checkers use no clock and no I/O, and do not know where facts come from: the same code checks a
@@ -27,6 +27,7 @@
  *   S16 a schedule runs once for each scheduled time
  *   S17 alarms follow their metrics, and policies their alarms and cooldowns
  *   S18 a topic's message stays until each subscription has it, and is not resent without cause
+ *   S19 a version of the network map is the same in all tables and copies
  *   L1  there is a leader
  *   L2  services have as many tasks as desired, and those tasks really run
  *   L3  a deployment created in the quiet phase is spread over zones, within one task
@@ -36,6 +37,7 @@
  *   L7  the cluster rises to the level that all managers know
  *   L8  every message of a queue reaches a client
  *   L9  the controllers do all work that is due
+ *   L10 workers' copies of the network map reach the leader's version
  */
 #pragma once
 

@@ -99,16 +99,15 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 static void finish(struct checker *checker)
 {
     const struct controlled *c = (struct controlled *)checker;
-    const struct picture *picture = check_picture(checker);
-    const uint64_t bound_us = check_configuration(checker)->controlled_ms * 1000;
+    const uint64_t bound_ms = check_configuration(checker)->controlled_ms;
 
-    if (bound_us == 0 || !picture->quiet || picture->now_us - picture->quiet_us <= bound_us)
+    if (!check_is_quiet_for(checker, bound_ms))
         return;
     for (size_t i = 0; i < c->duties.count; i++) {
         struct fact_id duty;
         const uint64_t *since_us = idmap_at(&c->duties, i, &duty);
 
-        if (*since_us != 0 && picture->now_us - *since_us > bound_us)
+        if (*since_us != 0 && check_is_older(checker, *since_us, bound_ms))
             check_fail(checker, "%s, since %" PRIu64 " us", duty_texts[duty.high], *since_us);
     }
 }

@@ -16,7 +16,8 @@ struct checker {
 };
 
 struct checker_type {
-    const char *name; /* "S4" */
+    const char *name;        /* "S4" */
+    const char *finish_name; /* The name for what finish() finds, if that is another: "L10". */
     size_t size;
     uint64_t kinds;                        /* The facts that it wants, as a mask of FACT_BIT. */
     void (*init)(struct checker *checker); /* May be NULL. */
@@ -58,6 +59,7 @@ extern const struct checker_type check_level;                        /* L6 */
 extern const struct checker_type check_raised;                       /* L7 */
 extern const struct checker_type check_consumed;                     /* L8 */
 extern const struct checker_type check_controlled;                   /* L9 */
+extern const struct checker_type check_map_copies;                          /* S19, L10 */
 
 /* Accessors for checkers. */
 const struct check_config *check_configuration(const struct checker *checker);
@@ -73,6 +75,12 @@ void check_give_up(struct checker *checker);
 /* Return whether one leader has worked unimpeded since `since_us`: in the quiet phase, after the
  * effects of the last fault have passed. */
 bool check_is_undisturbed(const struct checker *checker, uint64_t since_us);
+
+/* Return whether more than `ms` have passed since `at_us`. */
+bool check_is_older(const struct checker *checker, uint64_t at_us, uint64_t ms);
+
+/* Return whether the quiet phase has lasted for more than `bound_ms`; never if that is 0. */
+bool check_is_quiet_for(const struct checker *checker, uint64_t bound_ms);
 
 /* Track how long a condition has been wrong. Initialize *since_us to 0 and call this at each
  * inspection. Return true once it has been wrong for more than bound_ms, all within the quiet

@@ -127,6 +127,8 @@ static const struct {
     [FACT_SCALED] = {"SCALED", {N(output, time_ms), N(output, value)}},
     [FACT_POSTED] = {"POSTED",
                      {N(posted, receiver), N(posted, id), N(posted, term), N(posted, taken)}},
+    [FACT_MAP] = {"MAP", {N(map, version), N(map, hash)}},
+    [FACT_MAP_COPY] = {"MAP_COPY", {N(map, version), N(map, hash)}},
 };
 
 const char *fact_name(enum fact_kind kind)

@@ -28,6 +28,8 @@ enum fact_source { SOURCE_EVENT, SOURCE_SCHEDULE, SOURCE_ALARM, SOURCE_ACTION, S
 enum { FACT_DESTINATION = 2, FACT_RECEIVERS };
 /* The period of schedules, and the cooldown of policies. */
 enum { FACT_PERIOD_MS = 60000, FACT_COOLDOWN_MS = 90000 };
+/* An undisturbed worker gets a new version of the network map within this time. */
+enum { FACT_MAP_DELAY_MS = 10000 };
 
 enum fact_kind {
     /* Facts about a manager; node is its number. Below, a name before a colon is the member of the
@@ -108,6 +110,10 @@ enum fact_kind {
     FACT_REMOVED,   /* output: a command removed the message seq from the topic. */
     FACT_SCALED,    /* output: a command scaled the service out (1) or in (0). */
     FACT_POSTED,    /* posted: a receiver got a request from the manager `node`. */
+
+    /* The network map (workload_map.h). */
+    FACT_MAP,      /* map: the whole map in the tables of the manager `node`. */
+    FACT_MAP_COPY, /* map: the copy of the worker `node`, after an update. */
     FACT_KINDS,
 };
 
@@ -291,6 +297,10 @@ struct fact {
             uint64_t term; /* The term in which the sender believes it is the leader. */
             uint64_t taken;
         } posted;
+        struct {
+            uint64_t version;
+            uint64_t hash; /* Of its contents. */
+        } map;
     };
 };
 

@@ -82,6 +82,7 @@ enum sim_stream {
     SIM_OTHERS,
     SIM_QUEUES,
     SIM_AUTOMATION,
+    SIM_WORKLOAD,
 };
 
 /* Seed `out` with the stream for one concern and one node. */

@@ -16,6 +16,7 @@
 
 struct automation;
 struct sim_manager;
+struct workloads;
 
 struct sim_manager_config {
     struct sim *sim;
@@ -38,6 +39,7 @@ struct sim_manager_config {
      * reports. */
     uint64_t *queues_index;
     struct automation *automation; /* NULL: it runs no controllers. */
+    struct workloads *workloads;   /* May be NULL. */
 };
 
 struct sim_manager *sim_manager_new(const struct sim_manager_config *config);

@@ -14,6 +14,7 @@
 #include "tests/sim/command_text.h"
 #include "tests/sim/queue_facts.h"
 #include "tests/sim/sim_manager_internal.h"
+#include "tests/sim/workload.h"
 
 void manager_report_fact(struct sim_manager *manager, struct fact fact)
 {
@@ -139,7 +140,7 @@ static void report_level(struct sim_manager *manager, uint64_t index,
         fact.kind = FACT_RAISED;
         fact.level.level = command->raise_level->level;
     }
-    if (fact.level.level > 0)
+    if (fact.level.level > manager->config.plan->level) /* The cluster starts at that level. */
         manager_report_fact(manager, fact);
 }
 
@@ -218,6 +219,7 @@ void manager_applied(void *context, uint64_t index, struct bytes bytes,
         report_queue_facts(manager, index, bytes, result, txn);
     if (manager->config.automation)
         automation_applied(manager->config.automation, index, bytes, result, txn);
+    workloads_applied(manager->config.workloads, index, bytes, result, txn);
     if (!is_reported(manager, kind))
         return;
     command = command__command__unpack(&unpacking, bytes.len, bytes.base);

@@ -1,5 +1,5 @@
 /*
- * Shared by the parts of a simulated manager; for sim_manager*.c only.
+ * Shared by the parts of a simulated manager: sim_manager*.c, its controllers and the workloads.
  */
 #pragma once
 

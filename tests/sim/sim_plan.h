@@ -109,6 +109,9 @@ struct sim_plan {
 
     bool has_controllers; /* Managers run controllers, which have work to do (automation.h). */
 
+    /* Workloads (workload.h). */
+    bool has_map; /* Workers follow the network map. */
+
     /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */
     size_t services, families;

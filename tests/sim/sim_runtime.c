@@ -5,13 +5,17 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/codec/message.h"
+#include "proto/network/cidr.h"
 #include "server/worker/session/report.h"
 #include "tests/sim/idmap.h"
+#include "tests/sim/workload_map.h"
 
 enum {
     STOP_US = 100 * SIM_MS,    /* Mean duration of a stop. */
     SLOW_STOP_US = 10 * SIM_S, /* Mean duration of a slow stop, one in SLOW_STOPS. */
     SLOW_STOPS = 10,
+    ADDRESSES = 1000,        /* Per worker; they are used in turn. */
     KILLED_US = 30 * SIM_S,  /* A stopping task is killed after this long. */
     HEALTHY_US = 60 * SIM_S, /* Mean time until a task that will become unhealthy does so. */
 };
@@ -34,6 +38,7 @@ struct sim_runtime {
     struct rng rng;
     struct list tasks;
     struct list updates;
+    uint32_t addresses; /* How many were assigned. */
     bool is_muted;
 };
 
@@ -116,12 +121,24 @@ static void exit_by_itself(struct sim_task *task)
                            : "Essential container in task exited");
 }
 
+static void assign_address(struct sim_task *task)
+{
+    struct sim_runtime *runtime = task->runtime;
+    uint32_t address = worker_subnet(runtime->config.number) + 2 + runtime->addresses++ % ADDRESSES;
+    char text[CIDR_TEXT_BYTES];
+
+    task->report->interface = (void *)message_new(&state__network_interface__descriptor);
+    task->report->interface->address = mem_string(ipv4_print(address, text));
+}
+
 static void run(struct sim_task *task)
 {
     struct sim_runtime *runtime = task->runtime;
     const struct sim_plan *plan = runtime->config.plan;
 
     task->report->started_ms = runtime->config.wall_ms(runtime->config.context);
+    if (plan->has_map)
+        assign_address(task);
     enter(task, STATE__TASK_STATE__TASK_RUNNING);
     report_fact(task, FACT_START, END_ORDERED);
     queue_update(task);

@@ -376,6 +376,11 @@ const char *sim_worker_name(const struct sim_worker *worker)
     return worker->name;
 }
 
+const char *sim_worker_id(const struct sim_worker *worker)
+{
+    return store_worker_id(worker->store);
+}
+
 struct disk *sim_worker_disk(struct sim_worker *worker)
 {
     return &worker->disk;

@@ -317,6 +317,13 @@ static void draw_controllers(struct draw *draw, const struct sim *sim)
     draw->plan->has_controllers = rng_below(&draw->rng, 4) == 0;
 }
 
+/* Give a quarter of the clusters the network map. Uses a separate random stream. */
+static void draw_map(struct draw *draw, const struct sim *sim)
+{
+    sim_stream(sim, SIM_PLAN, 6, &draw->rng);
+    draw->plan->has_map = rng_below(&draw->rng, 4) == 0;
+}
+
 void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct sim_plan *out)
 {
     struct sim sim;
@@ -340,6 +347,7 @@ void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct s
     draw_balancers(&draw, &sim);
     draw_queues(&draw, &sim);
     draw_controllers(&draw, &sim);
+    draw_map(&draw, &sim);
 }
 
 /* ---- reducing a plan */
@@ -435,6 +443,8 @@ void swarm_print(const struct sim_plan *plan, FILE *to)
         fprintf(to, "clients of queues %zu\n", plan->queue_clients);
     if (plan->has_controllers)
         fprintf(to, "controllers\n");
+    if (plan->has_map)
+        fprintf(to, "network-map\n");
     if (plan->balanced)
         fprintf(to, "load balancers; sick targets %uppm\n", plan->targets_sick_ppm);
     for (size_t i = 0; i < plan->fault_count; i++) {

@@ -185,6 +185,7 @@ static struct sim_manager *add_manager(struct world *world, bool is_first)
         .context = world,
         .queues_index = world->plan.queue_clients > 0 ? &world->queues_index : NULL,
         .automation = world->automation,
+        .workloads = world->workloads,
     };
 
     world->managers[index] = sim_manager_new(&config);
@@ -283,6 +284,7 @@ void world_run(struct world *world, uint64_t until_us)
 
 void world_calm(struct world *world)
 {
+    world->is_calm = true;
     for (size_t i = 0; i < client_count(world); i++)
         sim_client_calm(world->clients[i]);
     if (world->automation)
@@ -417,6 +419,12 @@ static void add_clients(struct world *world)
     }
 }
 
+/* Some workloads need level 2. The map also starts in a cluster that is upgraded to it. */
+static unsigned first_level(const struct sim_plan *plan)
+{
+    return plan->has_map && plan->level == 0 ? 2 : plan->level;
+}
+
 static void on_log_event(void *context, enum log_level level, const char *event)
 {
     struct world *world = context;
@@ -430,6 +438,7 @@ struct world *world_new(const struct world_config *config)
     struct world *world = mem_new(struct world);
 
     world->plan = *config->plan;
+    world->plan.level = first_level(config->plan);
     world->facts_to = config->facts;
     world->on_fact = config->on_fact;
     world->on_fact_context = config->context;
@@ -443,6 +452,7 @@ struct world *world_new(const struct world_config *config)
     make_check(world);
     if (world->plan.has_controllers)
         world->automation = automation_new(world);
+    world->workloads = workloads_new(world);
     for (size_t i = 0; i < world->plan.managers; i++)
         sim_manager_describe((uint32_t)i + 1, manager_zone(world, i), &world->first[i]);
     for (size_t i = 0; i < world->plan.managers; i++)
@@ -474,6 +484,7 @@ void world_free(struct world *world)
         sim_client_free(world->clients[i]);
     others_free(world->others);
     operate_free(world->operate);
+    workloads_free(world->workloads);
     automation_free(world->automation);
     balance_free(world->balance);
     net_free(world->net);

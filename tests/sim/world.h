@@ -13,6 +13,7 @@
 #include "tests/sim/sim_client.h"
 #include "tests/sim/sim_manager.h"
 #include "tests/sim/sim_worker.h"
+#include "tests/sim/workload.h"
 
 enum { WORLD_FATAL = 8 }; /* Maximum number of entries that kill managers. */
 
@@ -31,6 +32,7 @@ struct world {
     struct faults *faults; /* Active and scheduled faults. */
     struct operate *operate;
     struct automation *automation; /* NULL: there are no controllers. */
+    struct workloads *workloads;   /* NULL: there are none. */
     struct balance *balance;       /* NULL: there are no load balancers. */
     char group[160];               /* The ARN of their target group; empty until it exists. */
     struct {
@@ -46,7 +48,7 @@ struct world {
     uint64_t inspections;
     uint64_t calls;
     uint64_t facts;
-    bool is_quiet;
+    bool is_calm, is_quiet;
     FILE *facts_to; /* Receives one line per fact, or NULL. */
     void (*on_fact)(void *context, const struct fact *fact); /* May be NULL. */
     void *on_fact_context;

@@ -1,0 +1,88 @@
+#include "tests/sim/workload.h"
+
+#include "proto/base/mem.h"
+#include "proto/base/must.h"
+#include "proto/codec/message.h"
+#include "proto/codec/unpacking.h"
+#include "tests/sim/workload_map.h"
+#include "tests/sim/world.h"
+
+struct workloads {
+    struct list items;
+    uint64_t count;
+    uint64_t index; /* Of the last command that was passed on. */
+};
+
+static struct workload *workload_of(struct list *link)
+{
+    return list_entry(link, struct workload, link);
+}
+
+bool workload_injects(struct workload *workload, uint64_t ppm)
+{
+    return !workload->world->is_calm && sim_chance(&workload->rng, ppm);
+}
+
+static void tick_due(struct event *event)
+{
+    struct workload *workload = list_entry(event, struct workload, tick);
+    struct sim *sim = &workload->world->sim;
+
+    sim_set(sim, event, sim->now_us + workload->type->tick(workload));
+}
+
+void workloads_applied(struct workloads *all, uint64_t index, struct bytes bytes,
+                       const Command__CommandResult *result, struct txn *txn)
+{
+    scope(message_free) ProtobufCMessage *command = NULL;
+
+    if (!all || index <= all->index)
+        return;
+    all->index = index;
+    if (result->problem)
+        return;
+    command =
+        protobuf_c_message_unpack(&command__command__descriptor, &unpacking, bytes.len, bytes.base);
+    must(command);
+    list_each (link, &all->items)
+        if (workload_of(link)->type->applied)
+            workload_of(link)->type->applied(workload_of(link), (Command__Command *)command, txn);
+}
+
+/* ---- lifecycle */
+
+static void add(struct workloads **all, struct world *world, struct workload *workload)
+{
+    if (!*all) {
+        *all = mem_new(struct workloads);
+        list_init(&(*all)->items);
+    }
+    workload->world = world;
+    workload->tick.due = tick_due;
+    sim_stream(&world->sim, SIM_WORKLOAD, (*all)->count++, &workload->rng);
+    if (workload->type->tick)
+        sim_set(&world->sim, &workload->tick, 0);
+    list_append(&(*all)->items, &workload->link);
+}
+
+struct workloads *workloads_new(struct world *world)
+{
+    struct workloads *all = NULL;
+
+    if (world->plan.has_map)
+        add(&all, world, workload_map_new(world));
+    return all;
+}
+
+void workloads_free(struct workloads *all)
+{
+    if (!all)
+        return;
+    list_each (link, &all->items) {
+        struct workload *workload = workload_of(link);
+
+        sim_unset(&workload->world->sim, &workload->tick);
+        workload->type->free(workload);
+    }
+    free(all);
+}

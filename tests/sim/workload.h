@@ -1,0 +1,47 @@
+/*
+ * A workload is an optional part of a simulated cluster: it gives one mechanism work to do,
+ * simulates what that mechanism uses outside the cluster, and reports facts about the result. The
+ * plan says which workloads a cluster has.
+ */
+#pragma once
+
+#include "proto/command.pb-c.h"
+#include "storage/env/env.h"
+#include "tests/sim/sim.h"
+
+struct workload;
+struct workloads;
+struct world;
+
+/* Only free() is required. */
+struct workload_type {
+    /* Called first when the simulation starts. Returns the time until the next call. */
+    uint64_t (*tick)(struct workload *workload);
+    /* Called once for each command that is not refused, in log order. `txn` shows its effects. */
+    void (*applied)(struct workload *workload, const Command__Command *command, struct txn *txn);
+    void (*free)(struct workload *workload);
+};
+
+/* The first member of each workload's own struct, whose constructor sets `type`. */
+struct workload {
+    const struct workload_type *type;
+    struct world *world;
+    struct rng rng;
+    struct event tick;
+    struct list link;
+};
+
+/* Return true `ppm` times in a million, but never once the calm phase has begun. */
+bool workload_injects(struct workload *workload, uint64_t ppm);
+
+/* Create the workloads of the world's plan, or return NULL if it has none. Borrows `world` until
+ * workloads_free(). */
+struct workloads *workloads_new(struct world *world);
+
+/* The functions below accept NULL. */
+
+void workloads_free(struct workloads *all);
+
+/* Call whenever a manager has applied a command. */
+void workloads_applied(struct workloads *all, uint64_t index, struct bytes command,
+                       const Command__CommandResult *result, struct txn *txn);

@@ -1,0 +1,23 @@
+/* Test the checkers of the simulator's workloads (check_world.h): S19 and L10 onwards. */
+#include "tests/unit/check_world.h"
+
+#define QUIET    "3 QUIET 0\n"
+#define TOO_LATE QUIET "20000000 FREE 1\n"
+
+#define AGENT               "1 AGENT 1 id=" W1 "\n"
+#define MAP(version, hash)  "1 MAP 1 version=" #version " hash=" #hash "\n"
+#define COPY(version, hash) "2 MAP_COPY 1 version=" #version " hash=" #hash "\n"
+
+static const struct history histories[] = {
+    {"a copy follows", NULL, "", AGENT MAP(1, 5) COPY(1, 5) MAP(2, 6) COPY(2, 6) TOO_LATE},
+    {"a copy differs", "S19", "version 1 of the map on w1", MAP(1, 5) COPY(1, 6)},
+    {"a change without a version", "S19", "version 1 of the map on m1", MAP(1, 5) MAP(1, 6)},
+    {"a copy stays behind", "L10", "w1 has version 1", AGENT COPY(1, 5) MAP(2, 6) TOO_LATE},
+    {"its worker is down", NULL, "", AGENT MAP(2, 6) "2 GONE 1\n" TOO_LATE},
+    {"the version is new", NULL, "", AGENT QUIET "20000000 MAP 1 version=2\n"},
+};
+
+TEST(workloads_are_judged, .rows = ROWS(histories))
+{
+    check_history(&histories[_i]);
+}
