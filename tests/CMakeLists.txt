@@ -158,7 +158,7 @@ if(NOT CAIS_FUZZ)
 endif()
 
 # The simulator: the real core over the real storage, whose commits pass through tests/sim/disk.c. What
-# controllers use of the outside is replaced by tests/sim/sim_controllers.c.
+# controllers use of the outside is replaced by tests/sim/sim_controllers.c and the workloads.
 if(NOT CAIS_FUZZ)
     file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
     list(FILTER sim_sources EXCLUDE REGEX "sim/(run|check.*|fact.*|idmap|picture|inspection)\\.c$")
@@ -167,7 +167,8 @@ if(NOT CAIS_FUZZ)
     target_link_options(sim INTERFACE -Wl,--wrap=txn_commit,--wrap=txn_sync_journal,--wrap=env_swap,--wrap=apply
                         -Wl,--wrap=env_space,--wrap=env_reserve,--wrap=env_release_reserve
                         -Wl,--wrap=sender_open,--wrap=sender_free,--wrap=sender_count,--wrap=sender_send
-                        -Wl,--wrap=sender_request,--wrap=sender_ended,--wrap=metrics_read,--wrap=metrics_are_caught_up)
+                        -Wl,--wrap=sender_request,--wrap=sender_ended,--wrap=metrics_read,--wrap=metrics_are_caught_up
+                        -Wl,--wrap=call_wait,--wrap=program_run,--wrap=core_loop_now_ms,--wrap=core_loop_wall_ms)
     add_executable(sim_run sim/run.c)
     target_link_libraries(sim_run PRIVATE sim house)
     file(GLOB stories CONFIGURE_DEPENDS sim/stories/*.sim)

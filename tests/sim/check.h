@@ -1,6 +1,6 @@
 /*
- * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S19 must hold at every
- * step, L1 to L10 within a time bound after the last fault. Each has its own file,
+ * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S20 must hold at every
+ * step, L1 to L11 within a time bound after the last fault. Each has its own file,
  * check_<invariant>.c.
  *
  * Checkers use no clock and no I/O, and do not know where facts come from: the same code checks a
@@ -28,6 +28,7 @@
  *   S17 alarms follow their metrics, and policies their alarms and cooldowns
  *   S18 a topic's message stays until each subscription has it, and is not resent without cause
  *   S19 a version of the network map is the same in all tables and copies
+ *   S20 managed scaling drains an idle worker, stops its machine and deregisters it, in that order
  *   L1  there is a leader
  *   L2  services have as many tasks as desired, and those tasks really run
  *   L3  a deployment created in the quiet phase is spread over zones, within one task
@@ -38,6 +39,7 @@
  *   L8  every message of a queue reaches a client
  *   L9  the controllers do all work that is due
  *   L10 workers' copies of the network map reach the leader's version
+ *   L11 a pool has as many machines as it needs
  */
 #pragma once
 

@@ -60,6 +60,7 @@ extern const struct checker_type check_raised;                       /* L7 */
 extern const struct checker_type check_consumed;                     /* L8 */
 extern const struct checker_type check_controlled;                   /* L9 */
 extern const struct checker_type check_map_copies;                          /* S19, L10 */
+extern const struct checker_type check_pool;                         /* S20, L11 */
 
 /* Accessors for checkers. */
 const struct check_config *check_configuration(const struct checker *checker);

@@ -129,6 +129,12 @@ static const struct {
                      {N(posted, receiver), N(posted, id), N(posted, term), N(posted, taken)}},
     [FACT_MAP] = {"MAP", {N(map, version), N(map, hash)}},
     [FACT_MAP_COPY] = {"MAP_COPY", {N(map, version), N(map, hash)}},
+    [FACT_DEMAND] = {"DEMAND", {N(pool, count)}},
+    [FACT_POWERED_ON] = {"POWERED_ON", {N(pool, machine), N(pool, count)}},
+    [FACT_POWERED_OFF] = {"POWERED_OFF", {N(pool, machine), N(pool, count)}},
+    [FACT_IN_SERVICE] = {"IN_SERVICE", {N(pool, machine), N(pool, count)}},
+    [FACT_SCALED_IN] = {"SCALED_IN", {N(pool, machine), N(pool, count)}},
+    [FACT_DEREGISTERED] = {"DEREGISTERED", {N(pool, machine), N(pool, count)}},
 };
 
 const char *fact_name(enum fact_kind kind)

@@ -114,6 +114,14 @@ enum fact_kind {
     /* The network map (workload_map.h). */
     FACT_MAP,      /* map: the whole map in the tables of the manager `node`. */
     FACT_MAP_COPY, /* map: the copy of the worker `node`, after an update. */
+
+    /* Managed scaling (workload_capacity.h); node 0. */
+    FACT_DEMAND,       /* pool: a command has made the service need `count` machines. */
+    FACT_POWERED_ON,   /* pool: the capacity command has started a machine; now `count` are on. */
+    FACT_POWERED_OFF,  /* pool: it has stopped a machine, or found it stopped; `count` are on. */
+    FACT_IN_SERVICE,   /* pool: a command has registered a machine's worker, or undone its drain. */
+    FACT_SCALED_IN,    /* pool: a command has drained the worker, which has `count` tasks. */
+    FACT_DEREGISTERED, /* pool: a command has deregistered the worker. */
     FACT_KINDS,
 };
 
@@ -301,6 +309,10 @@ struct fact {
             uint64_t version;
             uint64_t hash; /* Of its contents. */
         } map;
+        struct {
+            uint64_t machine;
+            uint64_t count;
+        } pool;
     };
 };
 

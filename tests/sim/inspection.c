@@ -21,6 +21,7 @@ enum {
 struct walk {
     struct inspector *inspector;
     uint64_t at_us;
+    uint64_t hidden_seq; /* Of inspector.hidden_cluster; 0 if there is none. */
 };
 
 static void report_fact(struct inspector *inspector, uint64_t at_us, struct fact *fact)
@@ -248,7 +249,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 
     if (r == 0)
         r = table_worker_usage(txn, seq, &usage);
-    if (r == 0) {
+    if (r == 0 && worker->cluster_seq != walk->hidden_seq) {
         fact.worker.seq = seq;
         fact_id_parse(worker->id, &fact.worker.id);
         fact.worker.zone = worker->zone;
@@ -313,6 +314,8 @@ static int each_service(void *context, const State__Service *service)
 
     if (service->primary_deployment_seq == 0) /* EXTERNAL: the managers start no tasks. */
         return 0;
+    if (service->cluster_seq == services->walk.hidden_seq)
+        return 0;
     fact.service.seq = service->seq;
     fact.service.name = service->name;
     fact.service.status = service->status;
@@ -355,7 +358,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
 
     if (r == 0)
         r = table_task_status(txn, seq, &status);
-    if (r == 0) {
+    if (r == 0 && task->cluster_seq != walk->hidden_seq) {
         fill_task(&fact, task, status);
         report_fact(walk->inspector, walk->at_us, &fact);
     }
@@ -384,9 +387,9 @@ static int report_hash_and_damage(struct inspector *inspector, struct txn *txn, 
     return 0;
 }
 
-static int report_rows(struct inspector *inspector, struct txn *txn, uint64_t at_us)
+static int report_rows(const struct walk *walk, struct txn *txn)
 {
-    struct service_walk services = {{inspector, at_us}, txn};
+    struct service_walk services = {*walk, txn};
     int r = table_services(txn, 0, 0, each_service, &services);
 
     if (r == 0)
@@ -394,14 +397,27 @@ static int report_rows(struct inspector *inspector, struct txn *txn, uint64_t at
     return err_up(r);
 }
 
+static int find_hidden(struct walk *walk, struct txn *txn)
+{
+    const char *name = walk->inspector->hidden_cluster;
+    State__Cluster *cluster = NULL;
+    int r = name ? table_cluster_by_name(txn, name, &cluster) : 0;
+
+    walk->hidden_seq = cluster ? cluster->seq : 0;
+    state__cluster__free_unpacked(cluster, NULL);
+    return r < 0 ? err_up(r) : 0;
+}
+
 int inspect_tables(struct inspector *inspector, struct txn *txn, uint64_t at_us,
                    enum inspect_depth depth)
 {
-    struct walk walk = {inspector, at_us};
+    struct walk walk = {inspector, .at_us = at_us};
     struct fact begin = {.kind = FACT_LOOK}, end = {.kind = FACT_LOOKED};
     struct log_applied applied;
     int r = log_applied_get(txn, &applied);
 
+    if (r == 0)
+        r = find_hidden(&walk, txn);
     if (r < 0)
         return err_up(r);
     begin.at.index = end.at.index = applied.index;
@@ -412,7 +428,7 @@ int inspect_tables(struct inspector *inspector, struct txn *txn, uint64_t at_us,
     if (r == 0)
         r = table_all_workers(txn, 0, each_worker, &walk);
     if (r == 0 && depth != INSPECT_WORKERS)
-        r = report_rows(inspector, txn, at_us);
+        r = report_rows(&walk, txn);
     if (r < 0)
         return err_up(r);
     report_fact(inspector, at_us, &end);

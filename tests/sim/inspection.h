@@ -16,6 +16,8 @@ struct inspector {
     void (*report)(void *context, const struct fact *fact);
     void *context;
     uint32_t manager;
+    /* No rows are reported for the workers, services and tasks of this cluster. May be NULL. */
+    const char *hidden_cluster;
     uint64_t committed; /* FACT_COMMITTED has been reported up to this index. */
     uint64_t applied;
     uint64_t stored_index, stored_term;

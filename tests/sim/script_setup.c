@@ -100,6 +100,7 @@ static const struct {
     SETTING("balanced", balanced, NUMBER, false),
     SETTING("controllers", has_controllers, NUMBER, false),
     SETTING("network-map", has_map, NUMBER, false),
+    SETTING("capacity", has_capacity, NUMBER, false),
     SETTING("think", think_us, US, true),
     SETTING("task-start", task_start_us, US, true),
     SETTING("task-life", task_life_us, US, true),

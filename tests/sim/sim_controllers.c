@@ -4,16 +4,21 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/codec/message.h"
+#include "server/base/program.h"
+#include "server/manager/consensus/core/call_wait.h"
+#include "server/manager/core_loop.h"
 #include "server/manager/services/alarms/alarms.h"
 #include "server/manager/services/events/events.h"
 #include "server/manager/services/metrics/metric_reader.h"
 #include "server/manager/services/notifications/notifications.h"
 #include "server/manager/services/notifications/sender.h"
 #include "server/manager/services/scaling/scaler.h"
+#include "tests/sim/fiber.h"
 #include "tests/sim/sim_manager_internal.h"
 
 enum {
-    CONTROLLERS = 4,
+    CONTROLLERS_MAX = 10,
     STEP_US = 20, /* Minimum time between two steps of one controller. */
     SCALE_AFTER_MS = 30000,
     RESPONSE_US = 300 * SIM_MS, /* On average. */
@@ -25,12 +30,16 @@ struct hosted {
     struct sim_controllers *all;
     struct controller *controller;
     struct event step;
+    uint64_t due_ms;           /* The result of the last step. */
+    struct workload *workload; /* This and `fiber` are NULL for the automation's controllers. */
+    struct fiber *fiber;
 };
 
 struct sim_controllers {
     struct sim_manager *manager;
     struct automation *automation;
-    struct hosted hosted[CONTROLLERS];
+    struct hosted hosted[CONTROLLERS_MAX];
+    size_t count;
     struct usages *usages;
     struct group_traffic *traffic;
     struct event_counts event_counts;
@@ -38,6 +47,8 @@ struct sim_controllers {
 };
 
 static struct hosted *current; /* The controller whose step is running. */
+static const struct sim_manager
+    *clock_owner; /* The manager whose controllers last ran or started. */
 
 /* ---- steps */
 
@@ -59,48 +70,167 @@ static void wake(void *context)
     step_at(hosted, manager_now_us(manager) + manager->disk.spent_us + STEP_US);
 }
 
-static uint64_t step(struct hosted *hosted)
+static void run_step(void *context)
 {
+    struct hosted *hosted = context;
     const struct sim_manager *manager = hosted->all->manager;
 
-    current = hosted;
-    manager_set_current(manager);
-    return controller_step(hosted->controller, manager_steady_ms(manager),
-                           manager_wall_ms(manager));
+    hosted->due_ms =
+        controller_step(hosted->controller, manager_steady_ms(manager), manager_wall_ms(manager));
 }
 
+static bool is_blocked(const struct hosted *hosted)
+{
+    return hosted->fiber && fiber_is_suspended(hosted->fiber);
+}
+
+/* Start a step, or continue one that is blocked. */
+static void step(struct hosted *hosted)
+{
+    current = hosted;
+    clock_owner = hosted->all->manager;
+    manager_set_current(hosted->all->manager);
+    if (hosted->fiber)
+        fiber_run(hosted->fiber);
+    else
+        run_step(hosted);
+}
+
+/* A step that was blocked may have consumed a wake-up, so another follows it. */
 static void step_due(struct event *event)
 {
     struct hosted *hosted = list_entry(event, struct hosted, step);
     const struct sim_manager *manager = hosted->all->manager;
-    uint64_t soonest_us = manager_now_us(manager) + STEP_US, due_ms;
+    const bool was_blocked = is_blocked(hosted);
 
     if (manager->paused)
         return;
-    due_ms = step(hosted);
-    step_at(hosted, due_ms <= manager_steady_ms(manager)
-                        ? soonest_us
-                        : sim_clock_when_us(&manager->clock, due_ms));
+    step(hosted);
+    if (is_blocked(hosted))
+        return;
+    step_at(hosted, was_blocked || hosted->due_ms <= manager_steady_ms(manager)
+                        ? manager_now_us(manager) + STEP_US
+                        : sim_clock_when_us(&manager->clock, hosted->due_ms));
 }
 
 void sim_controllers_notify(struct sim_controllers *all)
 {
     struct core_status status;
 
-    if (!all)
+    if (!all || all->count == 0)
         return;
     core_status(all->manager->core, &status);
-    for (size_t i = 0; i < CONTROLLERS; i++)
+    for (size_t i = 0; i < all->count; i++)
         controller_notify(all->hosted[i].controller, &status);
 }
 
 void sim_controllers_resume(struct sim_controllers *all)
 {
-    for (size_t i = 0; all && i < CONTROLLERS; i++)
+    for (size_t i = 0; all && i < all->count; i++)
         step_at(&all->hosted[i], 0);
 }
 
-/* ---- external dependencies */
+/* ---- blocking */
+
+bool sim_controller_sleep(uint64_t us)
+{
+    struct hosted *hosted = current;
+    const struct sim_manager *manager = hosted->all->manager;
+    const uint64_t until_us = manager_now_us(manager) + us;
+
+    while (manager->up && manager_now_us(manager) < until_us) {
+        step_at(hosted, until_us);
+        fiber_suspend(hosted->fiber);
+    }
+    return manager->up;
+}
+
+bool sim_program_takes(const struct program *program, uint64_t us)
+{
+    return sim_controller_sleep(us) && program->should_continue(program->context, 0);
+}
+
+/* A call that a controller waits for. A dying manager ends its controllers before its core, so the
+ * call may outlive the controller's stack. */
+struct waiter {
+    struct call call;
+    ProtobufCMessage *request;
+    struct hosted *owner; /* NULL once the controller has stopped waiting. */
+    bool is_done;
+};
+
+static void waiter_free(struct waiter *waiter)
+{
+    command__command_result__free_unpacked(waiter->call.result, NULL);
+    message_free(waiter->request);
+    free(waiter);
+}
+
+static void waiter_done(struct call *call)
+{
+    struct waiter *waiter = list_entry(call, struct waiter, call);
+
+    waiter->is_done = true;
+    if (waiter->owner)
+        wake(waiter->owner);
+    else
+        waiter_free(waiter);
+}
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names. */
+__typeof__(call_wait) __wrap_call_wait;
+__typeof__(program_run) __wrap_program_run;
+__typeof__(core_loop_now_ms) __wrap_core_loop_now_ms;
+__typeof__(core_loop_wall_ms) __wrap_core_loop_wall_ms;
+
+bool __wrap_call_wait(const struct core_handle *handle, struct call call)
+{
+    struct hosted *hosted = current;
+    const struct sim_manager *manager = hosted->all->manager;
+    struct waiter *waiter;
+    bool succeeded;
+
+    if (!manager->up)
+        return false;
+    waiter = mem_new(struct waiter);
+    *waiter =
+        (struct waiter){call, call.request ? message_copy(call.request) : NULL, .owner = hosted};
+    waiter->call.request = waiter->request;
+    waiter->call.done = waiter_done;
+    handle->submit(handle->core, &waiter->call);
+    while (manager->up && !waiter->is_done)
+        fiber_suspend(hosted->fiber);
+    waiter->owner = NULL;
+    if (!waiter->is_done)
+        return false;
+    succeeded = manager->up && waiter->call.outcome == CALL_DONE &&
+                !(waiter->call.result && waiter->call.result->problem);
+    waiter_free(waiter);
+    return succeeded;
+}
+
+int __wrap_program_run(const struct program *program, struct buffer *output, char **out_problem)
+{
+    struct workload *workload = current->workload;
+
+    if (workload->type->run_program(workload, program, output))
+        return 0;
+    *out_problem = mem_format("%s: simulated failure", program->argv[0]);
+    return PROGRAM_FAILED;
+}
+
+uint64_t __wrap_core_loop_now_ms(void)
+{
+    return manager_steady_ms(clock_owner);
+}
+
+uint64_t __wrap_core_loop_wall_ms(void)
+{
+    return manager_wall_ms(clock_owner);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+/* ---- the automation's receivers and metric */
 
 struct sender {
     struct hosted *owner;
@@ -247,46 +377,68 @@ int __wrap_metrics_read(struct metrics *metrics, const struct metric_reading *re
 
 /* ---- lifecycle */
 
-static void host(struct sim_controllers *all, size_t index, struct controller *controller)
+static struct hosted *host(struct sim_controllers *all, struct controller *controller)
 {
-    struct hosted *hosted = &all->hosted[index];
+    struct hosted *hosted = &all->hosted[all->count++];
 
+    must(all->count <= CONTROLLERS_MAX);
     *hosted = (struct hosted){all, controller, .step.due = step_due};
     controller_attach(controller,
                       &(struct controller_host){CORE_HANDLE(all->manager->core), all->manager->env,
                                                 .wake = wake, .context = hosted});
     wake(hosted);
+    return hosted;
 }
 
-struct sim_controllers *sim_controllers_new(struct sim_manager *manager,
-                                            struct automation *automation)
+void sim_controllers_add(struct sim_manager *manager, struct workload *workload,
+                         struct controller *controller)
 {
-    struct sim_controllers *all = mem_new(struct sim_controllers);
+    struct hosted *hosted = host(manager->controllers, controller);
+
+    hosted->workload = workload;
+    hosted->fiber = fiber_new(run_step, hosted);
+}
+
+static void add_automation(struct sim_controllers *all)
+{
     struct metrics *metrics = (struct metrics *)all; /* Any non-NULL pointer will do. */
     const struct notifications_config config = {.counts = &all->notification_counts, .url = ""};
     struct controller *notifications = NULL;
     char *problem = notifications_new(&config, &notifications);
 
     must(!problem);
+    host(all, alarms_new(metrics));
+    host(all, scaler_new(&(struct track_rules){SCALE_AFTER_MS, SCALE_AFTER_MS, 0},
+                         &(struct scale_sources){all->usages, all->traffic, metrics}));
+    host(all, events_new(notifications_allowed(notifications), &all->event_counts));
+    host(all, notifications);
+}
+
+void sim_controllers_start(struct sim_manager *manager)
+{
+    struct sim_controllers *all = mem_new(struct sim_controllers);
+
+    manager->controllers = all;
+    clock_owner = manager;
     all->manager = manager;
-    all->automation = automation;
+    all->automation = manager->config.automation;
     all->usages = usages_new();
     all->traffic = group_traffic_new(SCALE_AFTER_MS);
-    host(all, 0, alarms_new(metrics));
-    host(all, 1,
-         scaler_new(&(struct track_rules){SCALE_AFTER_MS, SCALE_AFTER_MS, 0},
-                    &(struct scale_sources){all->usages, all->traffic, metrics}));
-    host(all, 2, events_new(notifications_allowed(notifications), &all->event_counts));
-    host(all, 3, notifications);
-    return all;
+    if (all->automation)
+        add_automation(all);
+    workloads_add_controllers(manager->config.workloads, manager);
 }
 
 void sim_controllers_stop(struct sim_controllers *all)
 {
-    for (size_t i = 0; all && i < CONTROLLERS; i++) {
-        controller_interrupt(all->hosted[i].controller);
-        step(&all->hosted[i]);
-        sim_unset(all->manager->config.sim, &all->hosted[i].step);
+    for (size_t i = 0; all && i < all->count; i++) {
+        struct hosted *hosted = &all->hosted[i];
+
+        controller_interrupt(hosted->controller);
+        if (is_blocked(hosted))
+            step(hosted); /* Nothing blocks on a manager that is down, so this ends the step. */
+        step(hosted);
+        sim_unset(all->manager->config.sim, &hosted->step);
     }
 }
 
@@ -294,8 +446,10 @@ void sim_controllers_free(struct sim_controllers *all)
 {
     if (!all)
         return;
-    for (size_t i = 0; i < CONTROLLERS; i++)
+    for (size_t i = 0; i < all->count; i++) {
         controller_free(all->hosted[i].controller);
+        fiber_free(all->hosted[i].fiber);
+    }
     usages_free(all->usages);
     group_traffic_free(all->traffic);
     free(all);

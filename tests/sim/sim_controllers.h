@@ -1,9 +1,14 @@
 /*
- * Hosts the controllers of a simulated manager (server/manager/services/controller.h): alarms,
- * scaler, events and notifications. The real runner has a thread for each; this has an event.
+ * Hosts the controllers of a simulated manager (server/manager/services/controller.h): those of the
+ * automation (alarms, scaler, events and notifications) and those of the workloads. The real runner
+ * has a thread for each; this has an event. A workload's controller also has a fiber, so it may
+ * block.
  *
  * The linker replaces the controllers' external dependencies (tests/CMakeLists.txt):
  *
+ * - The clocks of core_loop.h, which are the manager's.
+ * - call_wait(), which suspends the controller until the core has answered.
+ * - program_run(), which the workload simulates.
  * - sender.h. No socket is opened. A request reaches its receiver at once, and the response takes
  *   up to a few seconds. Before the calm phase some requests fail, but never so often that a
  *   delivery is abandoned.
@@ -12,13 +17,27 @@
 #pragma once
 
 #include "tests/sim/automation.h"
+#include "tests/sim/workload.h"
 
+struct controller;
 struct sim_controllers;
-struct sim_manager;
 
-/* The manager's core must be open. Borrows both arguments until sim_controllers_free(). */
-struct sim_controllers *sim_controllers_new(struct sim_manager *manager,
-                                            struct automation *automation);
+/* Set manager->controllers and start them. The manager's core must be open. */
+void sim_controllers_start(struct sim_manager *manager);
+
+/* ---- for workloads */
+
+/* Takes ownership of `controller`. */
+void sim_controllers_add(struct sim_manager *manager, struct workload *workload,
+                         struct controller *controller);
+
+/* Suspend the running controller. Return false if its manager has stopped meanwhile, after which
+ * the controller must have no more effects. */
+bool sim_controller_sleep(uint64_t us);
+/* The same for a part of a program's run time. Also return false if the program is killed. */
+bool sim_program_takes(const struct program *program, uint64_t us);
+
+/* ---- for the manager */
 
 /* The functions below accept NULL. */
 

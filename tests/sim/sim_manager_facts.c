@@ -14,7 +14,7 @@
 #include "tests/sim/command_text.h"
 #include "tests/sim/queue_facts.h"
 #include "tests/sim/sim_manager_internal.h"
-#include "tests/sim/workload.h"
+#include "tests/sim/workload_capacity.h"
 
 void manager_report_fact(struct sim_manager *manager, struct fact fact)
 {
@@ -313,6 +313,7 @@ void manager_report_startup(struct sim_manager *manager)
     manager->inspector = (struct inspector){.report = forward_inspection_fact,
                                             .context = manager,
                                             .manager = manager->config.number,
+                                            .hidden_cluster = POOL_CLUSTER,
                                             .committed = fact.at.index};
     manager->reported_voters = manager->reported_term = 0;
     manager->reported_leads = false;

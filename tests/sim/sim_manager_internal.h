@@ -34,7 +34,7 @@ struct sim_manager {
     struct join *join; /* Set while it is joining. */
     struct sim_peers *peers;
     struct serve *serve;
-    struct sim_controllers *controllers; /* Set while it has a core, if the plan has controllers. */
+    struct sim_controllers *controllers; /* Set while it has a core. */
     struct core_work *work;              /* Background work in progress. */
     struct fatal_entry fatal; /* The entry that last killed the process; index 0 if none. */
     struct event turn, pending_crash, restart, work_ends;

@@ -10,6 +10,7 @@
 #include "proto/base/must.h"
 #include "proto/operator.pb-c.h"
 #include "tests/sim/sim_manager_internal.h"
+#include "tests/sim/workload_capacity.h"
 
 static const char cluster_name[] = "sim";
 
@@ -226,6 +227,7 @@ static int open_core(struct sim_manager *manager)
         .worker_heartbeat_ms = plan->worker_heartbeat_ms,
         .worker_lost_ms = plan->worker_lost_ms,
         .manager_lost_ms = plan->manager_lost_ms,
+        .reservations_ms = plan->has_capacity ? POOL_INTERVAL_MS : 0,
         .voters = plan->voters,
         .levels = manager_levels(manager),
         .highest_level = manager->program,
@@ -263,8 +265,7 @@ int manager_serve(struct sim_manager *manager)
         return err_up(r);
     config.core = manager->core;
     manager->serve = serve_new(&config);
-    if (manager->config.automation)
-        manager->controllers = sim_controllers_new(manager, manager->config.automation);
+    sim_controllers_start(manager);
     net_listen(manager->config.net, manager->host, accepted, manager);
     manager_report_startup(manager);
     manager->busy_until_us = manager_now_us(manager) + manager->disk.spent_us;

@@ -18,8 +18,9 @@ struct sim_worker_config {
     struct net *net;
     const struct sim_plan *plan; /* Like all pointers here, it must outlive the worker. */
     uint32_t number;             /* From 1, for "w1". */
-    const char *zone;
-    const char *dir; /* Parent of the worker's directory. */
+    const char *zone, *cluster;
+    const char *pool; /* Its capacity provider, or NULL. */
+    const char *dir;  /* Parent of the worker's directory. */
     /* Host indexes. The worker is configured with the initial managers, which may be gone. */
     const size_t *managers;
     const size_t *manager_count;

@@ -4,6 +4,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "tests/sim/workload_capacity.h"
 #include "tests/sim/workload_map.h"
 #include "tests/sim/world.h"
 
@@ -49,6 +50,24 @@ void workloads_applied(struct workloads *all, uint64_t index, struct bytes bytes
             workload_of(link)->type->applied(workload_of(link), (Command__Command *)command, txn);
 }
 
+void workloads_quiet(struct workloads *all)
+{
+    if (!all)
+        return;
+    list_each (link, &all->items)
+        if (workload_of(link)->type->quiet)
+            workload_of(link)->type->quiet(workload_of(link));
+}
+
+void workloads_add_controllers(struct workloads *all, struct sim_manager *manager)
+{
+    if (!all)
+        return;
+    list_each (link, &all->items)
+        if (workload_of(link)->type->add_controllers)
+            workload_of(link)->type->add_controllers(workload_of(link), manager);
+}
+
 /* ---- lifecycle */
 
 static void add(struct workloads **all, struct world *world, struct workload *workload)
@@ -71,6 +90,8 @@ struct workloads *workloads_new(struct world *world)
 
     if (world->plan.has_map)
         add(&all, world, workload_map_new(world));
+    if (world->plan.has_capacity)
+        add(&all, world, workload_capacity_new(world));
     return all;
 }
 

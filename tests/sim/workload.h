@@ -9,6 +9,8 @@
 #include "storage/env/env.h"
 #include "tests/sim/sim.h"
 
+struct program;
+struct sim_manager;
 struct workload;
 struct workloads;
 struct world;
@@ -19,7 +21,14 @@ struct workload_type {
     uint64_t (*tick)(struct workload *workload);
     /* Called once for each command that is not refused, in log order. `txn` shows its effects. */
     void (*applied)(struct workload *workload, const Command__Command *command, struct txn *txn);
+    void (*quiet)(struct workload *workload); /* Called when the quiet phase starts. */
     void (*free)(struct workload *workload);
+
+    /* Called when a manager starts; it calls sim_controllers_add(). */
+    void (*add_controllers)(struct workload *workload, struct sim_manager *manager);
+    /* Replaces program_run() for those controllers. Returns whether the program succeeded. */
+    bool (*run_program)(struct workload *workload, const struct program *program,
+                        struct buffer *output);
 };
 
 /* The first member of each workload's own struct, whose constructor sets `type`. */
@@ -41,6 +50,8 @@ struct workloads *workloads_new(struct world *world);
 /* The functions below accept NULL. */
 
 void workloads_free(struct workloads *all);
+void workloads_quiet(struct workloads *all);
+void workloads_add_controllers(struct workloads *all, struct sim_manager *manager);
 
 /* Call whenever a manager has applied a command. */
 void workloads_applied(struct workloads *all, uint64_t index, struct bytes command,

@@ -304,6 +304,7 @@ void world_quiet(struct world *world)
     quality->lost_ppm = quality->duplicated_ppm = quality->reordered_ppm = quality->resent_ppm = 0;
     calm_tasks(&world->plan);
     faults_end_all(world->faults);
+    workloads_quiet(world->workloads);
     world->is_quiet = true;
     sim_set(&world->sim, &world->deployment, world->sim.now_us + DEPLOY_US);
     world_report_fact(world, &(struct fact){.kind = FACT_QUIET});
@@ -373,22 +374,28 @@ static void make_check(struct world *world)
     world->check = check_new(&config);
 }
 
+struct sim_worker_config world_worker_config(struct world *world, size_t index)
+{
+    return (struct sim_worker_config){
+        .sim = &world->sim,
+        .net = world->net,
+        .plan = &world->plan,
+        .number = (uint32_t)index + 1,
+        .zone = worker_zone(world, index),
+        .cluster = "default",
+        .dir = world->dir,
+        .managers = world->manager_hosts,
+        .manager_count = &world->manager_count,
+        .find = find_host,
+        .report = report_fact,
+        .context = world,
+    };
+}
+
 static void add_workers(struct world *world)
 {
     for (size_t i = 0; i < world->plan.workers; i++) {
-        struct sim_worker_config config = {
-            .sim = &world->sim,
-            .net = world->net,
-            .plan = &world->plan,
-            .number = (uint32_t)i + 1,
-            .zone = worker_zone(world, i),
-            .dir = world->dir,
-            .managers = world->manager_hosts,
-            .manager_count = &world->manager_count,
-            .find = find_host,
-            .report = report_fact,
-            .context = world,
-        };
+        const struct sim_worker_config config = world_worker_config(world, i);
 
         world->workers[i] = sim_worker_new(&config);
         sim_worker_start(world->workers[i]);
@@ -422,7 +429,9 @@ static void add_clients(struct world *world)
 /* Some workloads need level 2. The map also starts in a cluster that is upgraded to it. */
 static unsigned first_level(const struct sim_plan *plan)
 {
-    return plan->has_map && plan->level == 0 ? 2 : plan->level;
+    const bool needs_level = plan->has_capacity || (plan->has_map && plan->level == 0);
+
+    return needs_level && plan->level < 2 ? 2 : plan->level;
 }
 
 static void on_log_event(void *context, enum log_level level, const char *event)

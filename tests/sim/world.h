@@ -98,6 +98,9 @@ struct sim_manager *world_leader(const struct world *world);
 /* `index` counts from 0. NULL if out of range. */
 struct sim_manager *world_manager(const struct world *world, size_t index);
 
+/* Return the settings of the worker at `index`. */
+struct sim_worker_config world_worker_config(struct world *world, size_t index);
+
 /* Add a manager that joins through the manager at index `via`. Return NULL if there are too
  * many. */
 struct sim_manager *world_join(struct world *world, size_t via);

@@ -8,6 +8,9 @@
 #define MAP(version, hash)  "1 MAP 1 version=" #version " hash=" #hash "\n"
 #define COPY(version, hash) "2 MAP_COPY 1 version=" #version " hash=" #hash "\n"
 
+#define POOL(kind, count) "1 " #kind " 0 machine=4 count=" #count "\n"
+#define DRAINED           POOL(POWERED_ON, 1) POOL(SCALED_IN, 0)
+
 static const struct history histories[] = {
     {"a copy follows", NULL, "", AGENT MAP(1, 5) COPY(1, 5) MAP(2, 6) COPY(2, 6) TOO_LATE},
     {"a copy differs", "S19", "version 1 of the map on w1", MAP(1, 5) COPY(1, 6)},
@@ -15,6 +18,14 @@ static const struct history histories[] = {
     {"a copy stays behind", "L10", "w1 has version 1", AGENT COPY(1, 5) MAP(2, 6) TOO_LATE},
     {"its worker is down", NULL, "", AGENT MAP(2, 6) "2 GONE 1\n" TOO_LATE},
     {"the version is new", NULL, "", AGENT QUIET "20000000 MAP 1 version=2\n"},
+
+    {"a machine is removed", NULL, "", DRAINED POOL(POWERED_OFF, 0) POOL(DEREGISTERED, 0) TOO_LATE},
+    {"a drain is undone", NULL, "", DRAINED "1 DEMAND 0 count=1\n" POOL(IN_SERVICE, 0) TOO_LATE},
+    {"a busy machine is drained", "S20", "it has tasks", POOL(SCALED_IN, 1)},
+    {"a machine is just stopped", "S20", "without being drained", POOL(POWERED_OFF, 0)},
+    {"a machine is leaked", "S20", "still runs", DRAINED POOL(DEREGISTERED, 0)},
+    {"a removal is forgotten", "L11", "never deregistered", DRAINED POOL(POWERED_OFF, 0) TOO_LATE},
+    {"a pool does not grow", "L11", "has 0 machines and needs 2", "1 DEMAND 0 count=2\n" TOO_LATE},
 };
 
 TEST(workloads_are_judged, .rows = ROWS(histories))

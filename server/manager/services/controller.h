@@ -119,7 +119,7 @@ void controller_submit(struct controller *controller, const struct operation *op
 void controller_broadcast(struct controller *controller, ProtobufCMessage *request, uint64_t at_ms,
                           submission_done *done, void *context);
 
-/* Like controller_submit(), but borrows `request` and blocks, so the simulator cannot use it.
+/* Like controller_submit(), but borrows `request` and blocks.
  * Returns false if the call was dropped or refused, or its outcome is unknown. */
 bool controller_call(struct controller *controller, const struct operation *operation,
                      const ProtobufCMessage *request);
