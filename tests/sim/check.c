@@ -18,14 +18,15 @@ static const struct {
     {                                                                                              \
         &(type), #type                                                                             \
     }
-    ROW(check_agreement), ROW(check_one_leader), ROW(check_majority),     ROW(check_growth),
-    ROW(check_fence),     ROW(check_stopped),    ROW(check_one_place),    ROW(check_capacity),
-    ROW(check_taking),    ROW(check_token),      ROW(check_acknowledged), ROW(check_lost_task),
-    ROW(check_healthy),   ROW(check_leader),     ROW(check_pending),      ROW(check_spread),
-    ROW(check_vanished),  ROW(check_desired),    ROW(check_level),        ROW(check_older),
-    ROW(check_raised),    ROW(check_succession), ROW(check_drained),      ROW(check_messages),
-    ROW(check_consumed),  ROW(check_published),  ROW(check_scheduled),    ROW(check_alarmed),
-    ROW(check_delivered), ROW(check_controlled), ROW(check_map_copies),          ROW(check_pool),
+    ROW(check_agreement),   ROW(check_one_leader), ROW(check_majority),     ROW(check_growth),
+    ROW(check_fence),       ROW(check_stopped),    ROW(check_one_place),    ROW(check_capacity),
+    ROW(check_taking),      ROW(check_token),      ROW(check_acknowledged), ROW(check_lost_task),
+    ROW(check_healthy),     ROW(check_leader),     ROW(check_pending),      ROW(check_spread),
+    ROW(check_vanished),    ROW(check_desired),    ROW(check_level),        ROW(check_older),
+    ROW(check_raised),      ROW(check_succession), ROW(check_drained),      ROW(check_messages),
+    ROW(check_consumed),    ROW(check_published),  ROW(check_scheduled),    ROW(check_alarmed),
+    ROW(check_delivered),   ROW(check_controlled), ROW(check_map_copies),          ROW(check_pool),
+    ROW(check_experiments),
 #undef ROW
 };
 

@@ -1,6 +1,6 @@
 /*
- * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S20 must hold at every
- * step, L1 to L11 within a time bound after the last fault. Each has its own file,
+ * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S21 must hold at every
+ * step, L1 to L12 within a time bound after the last fault. Each has its own file,
  * check_<invariant>.c.
  *
  * Checkers use no clock and no I/O, and do not know where facts come from: the same code checks a
@@ -29,6 +29,7 @@
  *   S18 a topic's message stays until each subscription has it, and is not resent without cause
  *   S19 a version of the network map is the same in all tables and copies
  *   S20 managed scaling drains an idle worker, stops its machine and deregisters it, in that order
+ *   S21 an experiment's log is stored in order, and nothing is dropped before it is stored
  *   L1  there is a leader
  *   L2  services have as many tasks as desired, and those tasks really run
  *   L3  a deployment created in the quiet phase is spread over zones, within one task
@@ -40,6 +41,7 @@
  *   L9  the controllers do all work that is due
  *   L10 workers' copies of the network map reach the leader's version
  *   L11 a pool has as many machines as it needs
+ *   L12 experiments end, and their logs are delivered
  */
 #pragma once
 

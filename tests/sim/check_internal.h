@@ -19,14 +19,15 @@ struct checker_type {
     const char *name;        /* "S4" */
     const char *finish_name; /* The name for what finish() finds, if that is another: "L10". */
     size_t size;
-    uint64_t kinds;                        /* The facts that it wants, as a mask of FACT_BIT. */
+    unsigned __int128 kinds;               /* The facts that it wants, as a mask of FACT_BIT. */
     void (*init)(struct checker *checker); /* May be NULL. */
     void (*on_fact)(struct checker *checker, const struct fact *fact);
     void (*finish)(struct checker *checker); /* Final check; may be NULL. */
     void (*fini)(struct checker *checker);   /* May be NULL. */
 };
 
-#define FACT_BIT(kind) (UINT64_C(1) << (kind))
+#define FACT_BIT(kind) ((unsigned __int128)1 << (kind))
+_Static_assert(FACT_KINDS <= 128, "a bit for each kind");
 
 /* printf format and arguments for an id. */
 #define ID_FORMAT  "%016" PRIx64 "%016" PRIx64
@@ -61,6 +62,7 @@ extern const struct checker_type check_consumed;                     /* L8 */
 extern const struct checker_type check_controlled;                   /* L9 */
 extern const struct checker_type check_map_copies;                          /* S19, L10 */
 extern const struct checker_type check_pool;                         /* S20, L11 */
+extern const struct checker_type check_experiments;                  /* S21, L12 */
 
 /* Accessors for checkers. */
 const struct check_config *check_configuration(const struct checker *checker);

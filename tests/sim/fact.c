@@ -135,6 +135,9 @@ static const struct {
     [FACT_IN_SERVICE] = {"IN_SERVICE", {N(pool, machine), N(pool, count)}},
     [FACT_SCALED_IN] = {"SCALED_IN", {N(pool, machine), N(pool, count)}},
     [FACT_DEREGISTERED] = {"DEREGISTERED", {N(pool, machine), N(pool, count)}},
+    [FACT_EXPERIMENTS] = {"EXPERIMENTS", {N(log, count)}},
+    [FACT_LOG_STORED] = {"LOG_STORED", {I(log), N(log, first), N(log, count), N(log, time_ms)}},
+    [FACT_LOG_TRIMMED] = {"LOG_TRIMMED", {I(log), N(log, count), N(log, time_ms)}},
 };
 
 const char *fact_name(enum fact_kind kind)

@@ -122,6 +122,13 @@ enum fact_kind {
     FACT_IN_SERVICE,   /* pool: a command has registered a machine's worker, or undone its drain. */
     FACT_SCALED_IN,    /* pool: a command has drained the worker, which has `count` tasks. */
     FACT_DEREGISTERED, /* pool: a command has deregistered the worker. */
+
+    /* Experiments (workload_experiments.h); node 0. */
+    FACT_EXPERIMENTS, /* log: `count` experiments have not ended, or have log lines to deliver. */
+    /* log: the store has `count` lines of this experiment, from line `first`, as of time_ms. */
+    FACT_LOG_STORED,
+    /* log: a command has dropped the first `count` lines; the experiment is time_ms old. */
+    FACT_LOG_TRIMMED,
     FACT_KINDS,
 };
 
@@ -313,6 +320,11 @@ struct fact {
             uint64_t machine;
             uint64_t count;
         } pool;
+        struct {
+            struct fact_id id; /* Identifies the experiment. */
+            uint64_t first, count;
+            uint64_t time_ms;
+        } log;
     };
 };
 

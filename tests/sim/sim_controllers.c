@@ -40,6 +40,7 @@ struct sim_controllers {
     struct automation *automation;
     struct hosted hosted[CONTROLLERS_MAX];
     size_t count;
+    struct list broadcasts; /* struct pending_broadcast */
     struct usages *usages;
     struct group_traffic *traffic;
     struct event_counts event_counts;
@@ -230,6 +231,47 @@ uint64_t __wrap_core_loop_wall_ms(void)
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
+/* ---- broadcasts */
+
+/* A broadcast is stored at once, and completes a little later. */
+struct pending_broadcast {
+    struct list link;
+    struct event response;
+    struct inquiry *inquiry;
+};
+
+static void broadcast_due(struct event *event)
+{
+    struct pending_broadcast *pending = list_entry(event, struct pending_broadcast, response);
+
+    list_remove(&pending->link);
+    pending->inquiry->done(pending->inquiry);
+    free(pending);
+}
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names. */
+__typeof__(inquiries_submit) __wrap_inquiries_submit;
+
+bool __wrap_inquiries_submit(struct inquiries *inquiries, struct inquiry *inquiry)
+{
+    struct workload *workload = current->workload;
+    const struct sim_manager *manager = current->all->manager;
+    struct pending_broadcast *pending;
+
+    (void)inquiries;
+    if (!manager->up)
+        return false;
+    pending = mem_new(struct pending_broadcast);
+    *pending = (struct pending_broadcast){.response.due = broadcast_due, .inquiry = inquiry};
+    inquiry->part_count = 1;
+    inquiry->parts[0].has_answered = workload->type->store(workload, &inquiry->query);
+    list_append(&current->all->broadcasts, &pending->link);
+    sim_set(manager->config.sim, &pending->response,
+            manager_now_us(manager) + sim_between(&workload->rng, RESPONSE_US, 2 * RESPONSE_US));
+    return true;
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
+
 /* ---- the automation's receivers and metric */
 
 struct sender {
@@ -380,12 +422,13 @@ int __wrap_metrics_read(struct metrics *metrics, const struct metric_reading *re
 static struct hosted *host(struct sim_controllers *all, struct controller *controller)
 {
     struct hosted *hosted = &all->hosted[all->count++];
+    struct inquiries *inquiries = (struct inquiries *)all; /* Any non-NULL pointer will do. */
 
     must(all->count <= CONTROLLERS_MAX);
     *hosted = (struct hosted){all, controller, .step.due = step_due};
     controller_attach(controller,
                       &(struct controller_host){CORE_HANDLE(all->manager->core), all->manager->env,
-                                                .wake = wake, .context = hosted});
+                                                inquiries, wake, hosted});
     wake(hosted);
     return hosted;
 }
@@ -422,6 +465,7 @@ void sim_controllers_start(struct sim_manager *manager)
     clock_owner = manager;
     all->manager = manager;
     all->automation = manager->config.automation;
+    list_init(&all->broadcasts);
     all->usages = usages_new();
     all->traffic = group_traffic_new(SCALE_AFTER_MS);
     if (all->automation)
@@ -446,6 +490,12 @@ void sim_controllers_free(struct sim_controllers *all)
 {
     if (!all)
         return;
+    list_each (link, &all->broadcasts) {
+        struct event *response = &list_entry(link, struct pending_broadcast, link)->response;
+
+        sim_unset(all->manager->config.sim, response);
+        broadcast_due(response);
+    }
     for (size_t i = 0; i < all->count; i++) {
         controller_free(all->hosted[i].controller);
         fiber_free(all->hosted[i].fiber);

@@ -8,7 +8,7 @@
  *
  * - The clocks of core_loop.h, which are the manager's.
  * - call_wait(), which suspends the controller until the core has answered.
- * - program_run(), which the workload simulates.
+ * - program_run() and inquiries_submit(), which the workload simulates.
  * - sender.h. No socket is opened. A request reaches its receiver at once, and the response takes
  *   up to a few seconds. Before the calm phase some requests fail, but never so often that a
  *   delivery is abandoned.

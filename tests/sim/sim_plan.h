@@ -110,8 +110,9 @@ struct sim_plan {
     bool has_controllers; /* Managers run controllers, which have work to do (automation.h). */
 
     /* Workloads (workload.h). */
-    bool has_map;      /* Workers follow the network map. */
-    bool has_capacity; /* Managed scaling starts and stops machines. */
+    bool has_map;         /* Workers follow the network map. */
+    bool has_capacity;    /* Managed scaling starts and stops machines. */
+    bool has_experiments; /* A client starts experiments. */
 
     /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */

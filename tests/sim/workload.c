@@ -5,6 +5,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "tests/sim/workload_capacity.h"
+#include "tests/sim/workload_experiments.h"
 #include "tests/sim/workload_map.h"
 #include "tests/sim/world.h"
 
@@ -92,6 +93,8 @@ struct workloads *workloads_new(struct world *world)
         add(&all, world, workload_map_new(world));
     if (world->plan.has_capacity)
         add(&all, world, workload_capacity_new(world));
+    if (world->plan.has_experiments)
+        add(&all, world, workload_experiments_new(world));
     return all;
 }
 

@@ -9,6 +9,7 @@
 #include "storage/env/env.h"
 #include "tests/sim/sim.h"
 
+struct peer_query;
 struct program;
 struct sim_manager;
 struct workload;
@@ -29,6 +30,8 @@ struct workload_type {
     /* Replaces program_run() for those controllers. Returns whether the program succeeded. */
     bool (*run_program)(struct workload *workload, const struct program *program,
                         struct buffer *output);
+    /* Receives their broadcasts. Returns whether any manager responds that it has stored it. */
+    bool (*store)(struct workload *workload, const struct peer_query *query);
 };
 
 /* The first member of each workload's own struct, whose constructor sets `type`. */

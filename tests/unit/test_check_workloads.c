@@ -11,6 +11,9 @@
 #define POOL(kind, count) "1 " #kind " 0 machine=4 count=" #count "\n"
 #define DRAINED           POOL(POWERED_ON, 1) POOL(SCALED_IN, 0)
 
+#define STORED(first, time) "1 LOG_STORED 0 first=" #first " count=2 time_ms=" #time "\n"
+#define TRIMMED(count, age) "1 LOG_TRIMMED 0 count=" #count " time_ms=" #age "\n"
+
 static const struct history histories[] = {
     {"a copy follows", NULL, "", AGENT MAP(1, 5) COPY(1, 5) MAP(2, 6) COPY(2, 6) TOO_LATE},
     {"a copy differs", "S19", "version 1 of the map on w1", MAP(1, 5) COPY(1, 6)},
@@ -26,6 +29,14 @@ static const struct history histories[] = {
     {"a machine is leaked", "S20", "still runs", DRAINED POOL(DEREGISTERED, 0)},
     {"a removal is forgotten", "L11", "never deregistered", DRAINED POOL(POWERED_OFF, 0) TOO_LATE},
     {"a pool does not grow", "L11", "has 0 machines and needs 2", "1 DEMAND 0 count=2\n" TOO_LATE},
+
+    {"a log is delivered", NULL, "", STORED(0, 5) STORED(0, 5) TRIMMED(2, 0) STORED(2, 6)},
+    {"old lines are given up", NULL, "", TRIMMED(2, 600000) STORED(2, 6)},
+    {"a gap in a log", "S21", "2 is stored before line 0", STORED(2, 6)},
+    {"lines are duplicated", "S21", "with another time", STORED(0, 5) STORED(0, 6)},
+    {"lines are lost", "S21", "line 2 is dropped", STORED(0, 5) TRIMMED(3, 0)},
+    {"an experiment hangs", "L12", "1 experiments do not end",
+     "1 EXPERIMENTS 0 count=1\n" TOO_LATE},
 };
 
 TEST(workloads_are_judged, .rows = ROWS(histories))
