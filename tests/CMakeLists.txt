@@ -169,7 +169,9 @@ if(NOT CAIS_FUZZ)
                         -Wl,--wrap=sender_open,--wrap=sender_free,--wrap=sender_count,--wrap=sender_send
                         -Wl,--wrap=sender_request,--wrap=sender_ended,--wrap=metrics_read,--wrap=metrics_are_caught_up
                         -Wl,--wrap=call_wait,--wrap=program_run,--wrap=core_loop_now_ms,--wrap=core_loop_wall_ms
-                        -Wl,--wrap=inquiries_submit)
+                        -Wl,--wrap=inquiries_submit
+                        -Wl,--wrap=runner_add,--wrap=backup_directory_check,--wrap=backup_directory_write
+                        -Wl,--wrap=backup_directory_prune,--wrap=backup_directory_remove)
     add_executable(sim_run sim/run.c)
     target_link_libraries(sim_run PRIVATE sim house)
     file(GLOB stories CONFIGURE_DEPENDS sim/stories/*.sim)

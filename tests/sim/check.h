@@ -1,6 +1,6 @@
 /*
- * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S21 must hold at every
- * step, L1 to L12 within a time bound after the last fault. Each has its own file,
+ * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S22 must hold at every
+ * step, L1 to L13 within a time bound after the last fault. Each has its own file,
  * check_<invariant>.c.
  *
  * Checkers use no clock and no I/O, and do not know where facts come from: the same code checks a
@@ -30,6 +30,7 @@
  *   S19 a version of the network map is the same in all tables and copies
  *   S20 managed scaling drains an idle worker, stops its machine and deregisters it, in that order
  *   S21 an experiment's log is stored in order, and nothing is dropped before it is stored
+ *   S22 each due time has at most one backup, and the newest backup and the last copy are kept
  *   L1  there is a leader
  *   L2  services have as many tasks as desired, and those tasks really run
  *   L3  a deployment created in the quiet phase is spread over zones, within one task
@@ -42,6 +43,7 @@
  *   L10 workers' copies of the network map reach the leader's version
  *   L11 a pool has as many machines as it needs
  *   L12 experiments end, and their logs are delivered
+ *   L13 backups keep being taken and copied
  */
 #pragma once
 

@@ -63,6 +63,7 @@ extern const struct checker_type check_controlled;                   /* L9 */
 extern const struct checker_type check_map_copies;                          /* S19, L10 */
 extern const struct checker_type check_pool;                         /* S20, L11 */
 extern const struct checker_type check_experiments;                  /* S21, L12 */
+extern const struct checker_type check_backups;                      /* S22, L13 */
 
 /* Accessors for checkers. */
 const struct check_config *check_configuration(const struct checker *checker);

@@ -26,10 +26,12 @@ enum { FACT_MAX_RECEIVES = 2 };
 /* What controllers work on (automation.h). Receivers 0 and 1 are the topic's subscriptions. */
 enum fact_source { SOURCE_EVENT, SOURCE_SCHEDULE, SOURCE_ALARM, SOURCE_ACTION, SOURCES };
 enum { FACT_DESTINATION = 2, FACT_RECEIVERS };
-/* The period of schedules, and the cooldown of policies. */
+/* The period of schedules and backups, and the cooldown of policies. */
 enum { FACT_PERIOD_MS = 60000, FACT_COOLDOWN_MS = 90000 };
 /* An undisturbed worker gets a new version of the network map within this time. */
 enum { FACT_MAP_DELAY_MS = 10000 };
+/* The node that stands for the target to which backups are copied. */
+enum { FACT_TARGET = 0 };
 
 enum fact_kind {
     /* Facts about a manager; node is its number. Below, a name before a colon is the member of the
@@ -129,6 +131,12 @@ enum fact_kind {
     FACT_LOG_STORED,
     /* log: a command has dropped the first `count` lines; the experiment is time_ms old. */
     FACT_LOG_TRIMMED,
+
+    /* Backups (workload_backups.h). */
+    FACT_WRITTEN,  /* backup: the manager `node` has created this file. */
+    FACT_BACKUP,   /* backup: a command has recorded it; node 0. */
+    FACT_COPIED,   /* backup: the target has got a complete copy, perhaps again; node 0. */
+    FACT_UNLINKED, /* backup: the manager `node`, or FACT_TARGET, no longer has the file. */
     FACT_KINDS,
 };
 
@@ -325,6 +333,11 @@ struct fact {
             uint64_t first, count;
             uint64_t time_ms;
         } log;
+        struct {
+            struct fact_id id; /* Identifies the file. */
+            uint64_t due_ms;
+            uint64_t time_ms; /* The command's time. */
+        } backup;
     };
 };
 

@@ -131,6 +131,16 @@ void sim_controllers_resume(struct sim_controllers *all)
         step_at(&all->hosted[i], 0);
 }
 
+struct sim_manager *sim_controller_manager(void)
+{
+    return current->all->manager;
+}
+
+struct workload *sim_controller_workload(void)
+{
+    return current->workload;
+}
+
 /* ---- blocking */
 
 bool sim_controller_sleep(uint64_t us)

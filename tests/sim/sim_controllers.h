@@ -31,6 +31,10 @@ void sim_controllers_start(struct sim_manager *manager);
 void sim_controllers_add(struct sim_manager *manager, struct workload *workload,
                          struct controller *controller);
 
+/* Return the manager and the workload of the running controller. */
+struct sim_manager *sim_controller_manager(void);
+struct workload *sim_controller_workload(void);
+
 /* Suspend the running controller. Return false if its manager has stopped meanwhile, after which
  * the controller must have no more effects. */
 bool sim_controller_sleep(uint64_t us);

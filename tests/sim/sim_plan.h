@@ -113,6 +113,7 @@ struct sim_plan {
     bool has_map;         /* Workers follow the network map. */
     bool has_capacity;    /* Managed scaling starts and stops machines. */
     bool has_experiments; /* A client starts experiments. */
+    bool has_backups;     /* Managers take backups and copy them. */
 
     /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */

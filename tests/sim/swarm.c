@@ -315,7 +315,8 @@ static void draw_controllers(struct draw *draw, const struct sim *sim)
 {
     sim_stream(sim, SIM_PLAN, 5, &draw->rng);
     draw->plan->has_controllers = rng_below(&draw->rng, 4) == 0;
-    draw->plan->has_capacity = draw->plan->has_experiments = draw->plan->has_controllers;
+    draw->plan->has_capacity = draw->plan->has_experiments = draw->plan->has_backups =
+        draw->plan->has_controllers;
 }
 
 /* Give a quarter of the clusters the network map. Uses a separate random stream. */
@@ -450,6 +451,8 @@ void swarm_print(const struct sim_plan *plan, FILE *to)
         fprintf(to, "capacity\n");
     if (plan->has_experiments)
         fprintf(to, "experiments\n");
+    if (plan->has_backups)
+        fprintf(to, "backups\n");
     if (plan->balanced)
         fprintf(to, "load balancers; sick targets %uppm\n", plan->targets_sick_ppm);
     for (size_t i = 0; i < plan->fault_count; i++) {

@@ -4,6 +4,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "tests/sim/workload_backups.h"
 #include "tests/sim/workload_capacity.h"
 #include "tests/sim/workload_experiments.h"
 #include "tests/sim/workload_map.h"
@@ -95,6 +96,8 @@ struct workloads *workloads_new(struct world *world)
         add(&all, world, workload_capacity_new(world));
     if (world->plan.has_experiments)
         add(&all, world, workload_experiments_new(world));
+    if (world->plan.has_backups)
+        add(&all, world, workload_backups_new(world));
     return all;
 }
 

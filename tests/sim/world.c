@@ -429,7 +429,8 @@ static void add_clients(struct world *world)
 /* Some workloads need level 2. The map also starts in a cluster that is upgraded to it. */
 static unsigned first_level(const struct sim_plan *plan)
 {
-    const bool needs_level = plan->has_capacity || (plan->has_map && plan->level == 0);
+    const bool needs_level =
+        plan->has_capacity || plan->has_backups || (plan->has_map && plan->level == 0);
 
     return needs_level && plan->level < 2 ? 2 : plan->level;
 }

@@ -14,6 +14,11 @@
 #define STORED(first, time) "1 LOG_STORED 0 first=" #first " count=2 time_ms=" #time "\n"
 #define TRIMMED(count, age) "1 LOG_TRIMMED 0 count=" #count " time_ms=" #age "\n"
 
+#define FILE_OF(kind, node, id) "1 " #kind " " #node " id=" id "\n"
+#define BACKUP(us, id, due_s)                                                                      \
+#us " WRITTEN 1 id=" id "\n" #us " BACKUP 0 id=" id " due_ms=" #due_s "000 time_ms=" #due_s    \
+        "000\n"
+
 static const struct history histories[] = {
     {"a copy follows", NULL, "", AGENT MAP(1, 5) COPY(1, 5) MAP(2, 6) COPY(2, 6) TOO_LATE},
     {"a copy differs", "S19", "version 1 of the map on w1", MAP(1, 5) COPY(1, 6)},
@@ -37,6 +42,19 @@ static const struct history histories[] = {
     {"lines are lost", "S21", "line 2 is dropped", STORED(0, 5) TRIMMED(3, 0)},
     {"an experiment hangs", "L12", "1 experiments do not end",
      "1 EXPERIMENTS 0 count=1\n" TOO_LATE},
+
+    {"backups rotate", NULL, "", BACKUP(1, T1, 60) BACKUP(1, T2, 180) FILE_OF(UNLINKED, 1, T1)},
+    {"a wrong clock is corrected", NULL, "", BACKUP(1, T1, 6000) BACKUP(2, T2, 60)},
+    {"two backups for one time", "S22", "not after the last", BACKUP(1, T1, 60) BACKUP(2, T2, 60)},
+    {"a backup without a file", "S22", "has no file", "1 BACKUP 0 due_ms=1\n"},
+    {"a backup is missed in quiet", "S22", "follows a missed one",
+     QUIET BACKUP(4, T1, 60) BACKUP(5, T2, 180)},
+    {"the newest backup is removed", "S22", "m1 removes the newest",
+     BACKUP(1, T1, 60) FILE_OF(UNLINKED, 1, T1)},
+    {"the last copy is removed", "S22", "the last copy",
+     FILE_OF(COPIED, 0, T1) FILE_OF(UNLINKED, 0, T1)},
+    {"backups stop", "L13", "no backup is recorded", BACKUP(1, T1, 60) TOO_LATE},
+    {"copies stop", "L13", "no backup is copied", QUIET BACKUP(6000000, T1, 60)},
 };
 
 TEST(workloads_are_judged, .rows = ROWS(histories))
