@@ -171,7 +171,10 @@ if(NOT CAIS_FUZZ)
                         -Wl,--wrap=call_wait,--wrap=program_run,--wrap=core_loop_now_ms,--wrap=core_loop_wall_ms
                         -Wl,--wrap=inquiries_submit
                         -Wl,--wrap=runner_add,--wrap=backup_directory_check,--wrap=backup_directory_write
-                        -Wl,--wrap=backup_directory_prune,--wrap=backup_directory_remove)
+                        -Wl,--wrap=backup_directory_prune,--wrap=backup_directory_remove
+                        -Wl,--wrap=metrics_store,--wrap=metrics_written_s,--wrap=metric_store_each,--wrap=metric_store_read
+                        -Wl,--wrap=receiver_open,--wrap=receiver_free,--wrap=receiver_write
+                        -Wl,--wrap=receiver_error,--wrap=receiver_sleep,--wrap=receiver_stop)
     add_executable(sim_run sim/run.c)
     target_link_libraries(sim_run PRIVATE sim house)
     file(GLOB stories CONFIGURE_DEPENDS sim/stories/*.sim)

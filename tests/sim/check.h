@@ -1,6 +1,6 @@
 /*
- * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S22 must hold at every
- * step, L1 to L13 within a time bound after the last fault. Each has its own file,
+ * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S23 must hold at every
+ * step, L1 to L14 within a time bound after the last fault. Each has its own file,
  * check_<invariant>.c.
  *
  * Checkers use no clock and no I/O, and do not know where facts come from: the same code checks a
@@ -31,6 +31,7 @@
  *   S20 managed scaling drains an idle worker, stops its machine and deregisters it, in that order
  *   S21 an experiment's log is stored in order, and nothing is dropped before it is stored
  *   S22 each due time has at most one backup, and the newest backup and the last copy are kept
+ *   S23 each minute is measured once, and remote write skips none
  *   L1  there is a leader
  *   L2  services have as many tasks as desired, and those tasks really run
  *   L3  a deployment created in the quiet phase is spread over zones, within one task
@@ -44,6 +45,7 @@
  *   L11 a pool has as many machines as it needs
  *   L12 experiments end, and their logs are delivered
  *   L13 backups keep being taken and copied
+ *   L14 metrics keep being measured and sent
  */
 #pragma once
 

@@ -142,6 +142,8 @@ static const struct {
     [FACT_BACKUP] = {"BACKUP", {I(backup), N(backup, due_ms), N(backup, time_ms)}},
     [FACT_COPIED] = {"COPIED", {I(backup)}},
     [FACT_UNLINKED] = {"UNLINKED", {I(backup)}},
+    [FACT_MEASURED] = {"MEASURED", {N(minute, at_s)}},
+    [FACT_EXPORTED] = {"EXPORTED", {N(minute, at_s), N(minute, has_samples)}},
 };
 
 const char *fact_name(enum fact_kind kind)

@@ -137,6 +137,10 @@ enum fact_kind {
     FACT_BACKUP,   /* backup: a command has recorded it; node 0. */
     FACT_COPIED,   /* backup: the target has got a complete copy, perhaps again; node 0. */
     FACT_UNLINKED, /* backup: the manager `node`, or FACT_TARGET, no longer has the file. */
+
+    /* Metrics (workload_metrics.h); node is a manager. */
+    FACT_MEASURED, /* minute: it has broadcast the points of this minute. */
+    FACT_EXPORTED, /* minute: Prometheus has accepted its request for this minute. */
     FACT_KINDS,
 };
 
@@ -338,6 +342,10 @@ struct fact {
             uint64_t due_ms;
             uint64_t time_ms; /* The command's time. */
         } backup;
+        struct {
+            uint64_t at_s; /* Its start, on the manager's wall clock. */
+            uint64_t has_samples;
+        } minute;
     };
 };
 

@@ -103,6 +103,7 @@ static const struct {
     SETTING("capacity", has_capacity, NUMBER, false),
     SETTING("experiments", has_experiments, NUMBER, false),
     SETTING("backups", has_backups, NUMBER, false),
+    SETTING("metrics", has_metrics, NUMBER, false),
     SETTING("think", think_us, US, true),
     SETTING("task-start", task_start_us, US, true),
     SETTING("task-life", task_life_us, US, true),

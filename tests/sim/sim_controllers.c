@@ -452,6 +452,12 @@ void sim_controllers_add(struct sim_manager *manager, struct workload *workload,
     hosted->fiber = fiber_new(run_step, hosted);
 }
 
+struct measure_sources sim_controllers_sources(const struct sim_manager *manager)
+{
+    return (struct measure_sources){manager->env, manager->controllers->usages,
+                                    manager->controllers->traffic};
+}
+
 static void add_automation(struct sim_controllers *all)
 {
     struct metrics *metrics = (struct metrics *)all; /* Any non-NULL pointer will do. */

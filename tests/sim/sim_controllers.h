@@ -12,10 +12,12 @@
  * - sender.h. No socket is opened. A request reaches its receiver at once, and the response takes
  *   up to a few seconds. Before the calm phase some requests fail, but never so often that a
  *   delivery is abandoned.
- * - The metrics. There is one metric, which has the automation's current value in every period.
+ * - The metrics that alarms read. There is one metric, which has the automation's current value in
+ * every period.
  */
 #pragma once
 
+#include "server/manager/services/metrics/measure.h"
 #include "tests/sim/automation.h"
 #include "tests/sim/workload.h"
 
@@ -30,6 +32,9 @@ void sim_controllers_start(struct sim_manager *manager);
 /* Takes ownership of `controller`. */
 void sim_controllers_add(struct sim_manager *manager, struct workload *workload,
                          struct controller *controller);
+
+/* The result is valid while the manager is up. */
+struct measure_sources sim_controllers_sources(const struct sim_manager *manager);
 
 /* Return the manager and the workload of the running controller. */
 struct sim_manager *sim_controller_manager(void);

@@ -114,6 +114,7 @@ struct sim_plan {
     bool has_capacity;    /* Managed scaling starts and stops machines. */
     bool has_experiments; /* A client starts experiments. */
     bool has_backups;     /* Managers take backups and copy them. */
+    bool has_metrics;     /* Managers measure the cluster and send the metrics to Prometheus. */
 
     /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */

@@ -310,13 +310,16 @@ static void draw_queues(struct draw *draw, const struct sim *sim)
         draw->plan->queue_clients = between(draw, 2, PLAN_QUEUE_CLIENTS);
 }
 
-/* Give a quarter of the clusters controllers. Uses a separate random stream. */
+/* Give a quarter of the clusters all controllers. Uses a separate random stream. */
 static void draw_controllers(struct draw *draw, const struct sim *sim)
 {
+    struct sim_plan *plan = draw->plan;
+
     sim_stream(sim, SIM_PLAN, 5, &draw->rng);
-    draw->plan->has_controllers = rng_below(&draw->rng, 4) == 0;
-    draw->plan->has_capacity = draw->plan->has_experiments = draw->plan->has_backups =
-        draw->plan->has_controllers;
+    if (rng_below(&draw->rng, 4) != 0)
+        return;
+    plan->has_controllers = plan->has_capacity = plan->has_experiments = true;
+    plan->has_backups = plan->has_metrics = true;
 }
 
 /* Give a quarter of the clusters the network map. Uses a separate random stream. */
@@ -453,6 +456,8 @@ void swarm_print(const struct sim_plan *plan, FILE *to)
         fprintf(to, "experiments\n");
     if (plan->has_backups)
         fprintf(to, "backups\n");
+    if (plan->has_metrics)
+        fprintf(to, "metrics\n");
     if (plan->balanced)
         fprintf(to, "load balancers; sick targets %uppm\n", plan->targets_sick_ppm);
     for (size_t i = 0; i < plan->fault_count; i++) {

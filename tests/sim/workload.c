@@ -8,6 +8,7 @@
 #include "tests/sim/workload_capacity.h"
 #include "tests/sim/workload_experiments.h"
 #include "tests/sim/workload_map.h"
+#include "tests/sim/workload_metrics.h"
 #include "tests/sim/world.h"
 
 struct workloads {
@@ -98,6 +99,8 @@ struct workloads *workloads_new(struct world *world)
         add(&all, world, workload_experiments_new(world));
     if (world->plan.has_backups)
         add(&all, world, workload_backups_new(world));
+    if (world->plan.has_metrics)
+        add(&all, world, workload_metrics_new(world));
     return all;
 }
 

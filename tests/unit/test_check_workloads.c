@@ -19,6 +19,9 @@
 #us " WRITTEN 1 id=" id "\n" #us " BACKUP 0 id=" id " due_ms=" #due_s "000 time_ms=" #due_s    \
         "000\n"
 
+#define MEASURED(us, at_s) #us " MEASURED 1 at_s=" #at_s "\n"
+#define EXPORTED(us, at_s) #us " EXPORTED 1 has_samples=1 at_s=" #at_s "\n"
+
 static const struct history histories[] = {
     {"a copy follows", NULL, "", AGENT MAP(1, 5) COPY(1, 5) MAP(2, 6) COPY(2, 6) TOO_LATE},
     {"a copy differs", "S19", "version 1 of the map on w1", MAP(1, 5) COPY(1, 6)},
@@ -55,6 +58,17 @@ static const struct history histories[] = {
      FILE_OF(COPIED, 0, T1) FILE_OF(UNLINKED, 0, T1)},
     {"backups stop", "L13", "no backup is recorded", BACKUP(1, T1, 60) TOO_LATE},
     {"copies stop", "L13", "no backup is copied", QUIET BACKUP(6000000, T1, 60)},
+
+    {"a minute is sent again in noise", NULL, "", MEASURED(1, 60) EXPORTED(1, 60) EXPORTED(2, 60)},
+    {"a minute is skipped", "S23", "the one before is missing",
+     EXPORTED(1, 60) MEASURED(1, 120) EXPORTED(2, 180)},
+    {"a minute is measured twice", "S23", "minute 60 after minute 60",
+     QUIET MEASURED(4, 60) MEASURED(5, 60)},
+    {"a minute is sent twice", "S23", "minute 60 again", QUIET EXPORTED(4, 60) EXPORTED(5, 60)},
+    {"samples are lost", "S23", "without its samples",
+     QUIET MEASURED(4, 60) "5 EXPORTED 1 at_s=60\n"},
+    {"measuring stops", "L14", "nothing is measured", MEASURED(1, 60) TOO_LATE},
+    {"sending stops", "L14", "nothing is sent", QUIET MEASURED(6000000, 60)},
 };
 
 TEST(workloads_are_judged, .rows = ROWS(histories))
