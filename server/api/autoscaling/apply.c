@@ -24,7 +24,7 @@ static int invalid(struct apply *a, const char *text)
 /* Find the ACTIVE service that a resource id names. Return TABLE_ABSENT if there is none. */
 static int find_active(struct apply *a, const char *resource_id, struct loaded **out)
 {
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     struct scaling_resource parts;
     State__Service *service;
     uint64_t seq;

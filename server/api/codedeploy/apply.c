@@ -100,7 +100,7 @@ static int delete_application(struct apply *a, const Codedeploy__DeleteApplicati
 int find_group_service(struct apply *a, const Codedeploy__CreateDeploymentGroupRequest *spec,
                        struct loaded **out)
 {
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     const Codedeploy__ECSService *service = spec->n_ecs_services > 0 ? spec->ecs_services[0] : NULL;
     int r;
 

@@ -114,7 +114,7 @@ static int check_traffic(struct apply *a, const State__Service *service,
     const char *const groups[] = {balancer->item.target_group_arn,
                                   balancer->advanced.alternate_target_group_arn};
     const char *listener = balancer->advanced.production_listener_rule, *current;
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     scope(forward_rules_fini) struct forward_rules rules = {0};
     int r =
         table_service_revision(a->txn, service->seq, service->primary_deployment_seq, &revision);

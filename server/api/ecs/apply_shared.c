@@ -5,7 +5,7 @@
 int find_cluster(struct apply *a, const char *text, State__Cluster **out)
 {
     scope(text_free) char *name = NULL;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r = arn_parse_cluster(text, &name);
 
     if (r == 0)
@@ -58,7 +58,7 @@ int find_instance(struct apply *a, uint64_t cluster_seq, const char *text, struc
 int find_revision(struct apply *a, const char *family, uint32_t revision,
                   State__TaskDefinition **out)
 {
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = revision ? table_task_definition(a->txn, family, revision, &definition)
                      : table_task_definition_newest(a->txn, family, &definition);
 

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "server/api/render.h"
 #include "server/api/state/record_cache.h"
 
 /* ---- looking up what a request names (apply_shared.c); these refuse as ECS does */
@@ -45,22 +46,3 @@ void state_changes_add_unplaced(struct apply *a, const State__Service *service,
  * NULL. */
 int cluster_create(struct apply *a, const char *name, const Ecs__CreateClusterRequest *request,
                    uint64_t *out_seq);
-
-/* For unpacked records that are local to one function. */
-static inline void cluster_free(State__Cluster *record)
-{
-    state__cluster__free_unpacked(record, NULL);
-}
-static inline void definition_free(State__TaskDefinition *record)
-{
-    state__task_definition__free_unpacked(record, NULL);
-}
-
-static inline void revision_free(State__ServiceRevision *record)
-{
-    state__service_revision__free_unpacked(record, NULL);
-}
-
-SCOPED(State__Cluster *, cluster_free);
-SCOPED(State__TaskDefinition *, definition_free);
-SCOPED(State__ServiceRevision *, revision_free);

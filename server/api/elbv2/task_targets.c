@@ -162,7 +162,7 @@ static int add_targets(struct apply *a, const State__Task *task,
 
 static int register_task(struct apply *a, const State__Task *task, State__TaskStatus *after)
 {
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     struct loaded *service;
     int r = load_service(a, task->service_seq, &service);
 
@@ -259,7 +259,7 @@ static int worker_deadline_ms(struct apply *a, uint64_t worker_seq, uint64_t *ou
  * knows for sure. */
 static int may_share_storage(struct apply *a, const State__Task *task, bool *out)
 {
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = table_task_definition(a->txn, task->family, task->revision, &definition);
 
     *out = r == 0 && definition->spec && definition->spec->n_volumes > 0;

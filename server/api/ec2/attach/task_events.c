@@ -63,7 +63,7 @@ static int report_other_vpc(struct apply *a, struct loaded *service, const char 
 
 int attachment_report_revision(struct apply *a, struct loaded *service, uint64_t deployment_seq)
 {
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     scope(attaching_fini) struct attaching attaching = {0};
     int r = table_service_revision(a->txn, service->seq, deployment_seq, &revision);
 

@@ -153,7 +153,7 @@ int cluster_create(struct apply *a, const char *name, const Ecs__CreateClusterRe
 int apply_create_cluster(struct apply *a, const void *message)
 {
     const Command__CreateCluster *body = message;
-    scope(cluster_free) State__Cluster *existing = NULL;
+    scope(cluster_record_free) State__Cluster *existing = NULL;
     const char *name = body->request ? body->request->cluster_name : NULL;
     uint64_t seq;
     int r;
@@ -227,7 +227,7 @@ static int find_deletable(struct apply *a, const char *text, State__Cluster **ou
 int apply_delete_cluster(struct apply *a, const void *message)
 {
     const Command__DeleteCluster *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r = find_deletable(a, body->request ? body->request->cluster : NULL, &cluster);
 
     if (r != 0)
@@ -264,7 +264,7 @@ static void overlay(Ecs__CreateClusterRequest *to, const Ecs__UpdateClusterReque
 int apply_update_cluster(struct apply *a, const void *message)
 {
     const Command__UpdateCluster *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     Ecs__CreateClusterRequest spec = ECS__CREATE_CLUSTER_REQUEST__INIT;
     State__Cluster after;
     int r;

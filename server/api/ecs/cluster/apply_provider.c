@@ -303,7 +303,7 @@ int apply_put_cluster_capacity_providers(struct apply *a, const void *message)
 {
     const Command__PutClusterCapacityProviders *body = message;
     const Ecs__PutClusterCapacityProvidersRequest *request = body->request;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     State__Cluster after;
     int r;
 

@@ -185,7 +185,7 @@ int connect_of_revision(struct apply *a, const State__ServiceRevision *revision,
                         State__Connect **out)
 {
     scope(namespace_record_free) State__Namespace *namespace_record = NULL;
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     const Ecs__ServiceConnectConfiguration *config;
     int r;
 

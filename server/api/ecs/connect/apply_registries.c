@@ -89,7 +89,7 @@ static int sync_endpoint(struct registry_set *registry_set, uint64_t namespace_s
 
 static int sync_deployment(struct registry_set *registry_set, uint64_t deployment_seq)
 {
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     bool is_primary = deployment_seq == registry_set->service->primary_deployment_seq;
     int r = table_service_revision(registry_set->a->txn, registry_set->service->seq, deployment_seq,
                                    &revision);

@@ -124,7 +124,7 @@ static int find_described(struct apply *a, const char *text, State__TaskDefiniti
 int apply_deregister_task_definition(struct apply *a, const void *message)
 {
     const Command__DeregisterTaskDefinition *body = message;
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = find_described(a, body->request ? body->request->task_definition : NULL, &definition);
 
     if (r != 0)
@@ -143,7 +143,7 @@ int apply_deregister_task_definition(struct apply *a, const void *message)
  * reports it as a failure. */
 static int delete_definition(struct apply *a, const char *text)
 {
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     char *family = NULL;
     uint32_t revision = 0;
     int r = TABLE_ABSENT;

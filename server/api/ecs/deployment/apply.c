@@ -112,10 +112,10 @@ static int choose_network(struct apply *a, const State__Deployment *deployment,
 static int place_for(struct apply *a, struct loaded *service, const State__Deployment *deployment,
                      const Command__PlaceTasks *body)
 {
-    scope(definition_free) State__TaskDefinition *definition = NULL;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     scope(task_tags_fini) struct task_tags tags = {0};
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     scope(attaching_fini) struct attaching attaching = {0};
     struct placing placing = {
         .cluster_seq = service->service->cluster_seq,

@@ -39,7 +39,7 @@ static void add_image(State__ServiceRevision *revision, const State__Container *
  * for the tag to be resolved at each start. */
 static int is_pinned(struct apply *a, const State__Task *task, const char *container, bool *out)
 {
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = table_task_definition(a->txn, task->family, task->revision, &definition);
 
     *out = false;
@@ -107,7 +107,7 @@ static bool has_images(const State__TaskStatus *status)
 
 int images_pin(struct apply *a, const struct task_pair *pair, State__TaskStatus *after)
 {
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     const State__Task *task = pair->task;
     const State__Settings *settings;
     int r;

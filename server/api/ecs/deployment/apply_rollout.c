@@ -66,7 +66,7 @@ static int remove_drained(struct apply *a, const State__Service *service, uint64
 int rollout_leave(struct apply *a, struct loaded *service)
 {
     State__Service *record = service->service;
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     struct loaded *primary;
     int r = shift_leave(a, service);
 
@@ -96,7 +96,7 @@ static const char *role_of(const State__TaskDefinition *definition)
 static int report_missing_role(struct apply *a, struct loaded *service, uint64_t before_seq,
                                const State__TaskDefinition *definition)
 {
-    scope(definition_free) State__TaskDefinition *previous_definition = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *previous_definition = NULL;
     scope(identity_record_free) State__Identity *role = NULL;
     scope(text_free) char *text = NULL;
     struct loaded *before;
@@ -305,7 +305,7 @@ static int set_failed(struct apply *a, struct loaded *service, struct loaded *pr
 
 int rollout_fail_now(struct apply *a, struct loaded *service, const struct rollout_failure *failure)
 {
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     const State__Deployment *failed;
     struct loaded *primary;
     int r = load_primary(a, service->service, &primary);

@@ -21,7 +21,7 @@ static int conflict(struct apply *a, const char *text)
 int find_service_deployment(struct apply *a, const char *arn, struct loaded **out_service,
                             struct loaded **out)
 {
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     scope(arn_rollout_fini) struct arn_rollout parts = {0};
     scope(service_deployment_record_free) State__ServiceDeployment *record = NULL;
     int r;

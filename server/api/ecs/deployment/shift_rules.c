@@ -163,7 +163,7 @@ static bool is_advanced(const Ecs__CreateServiceRequest *spec)
 int shift_rules_begin(struct apply *a, const State__Service *service, uint64_t deployment_seq,
                       State__Shift *shift)
 {
-    scope(revision_free) State__ServiceRevision *source = NULL, *target = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *source = NULL, *target = NULL;
     struct group_choice b = {.a = a, .shift = shift};
     int r;
 

@@ -17,7 +17,7 @@ struct search {
 static int each_deployment(void *context, const State__Deployment *deployment)
 {
     struct search *search = context;
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     const State__Shift *shift;
     struct loaded *record;
     bool has_rules;

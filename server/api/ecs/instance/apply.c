@@ -71,7 +71,7 @@ static int set_requested_status(struct apply *a, struct loaded *loaded, bool dra
 static int update_instances(struct apply *a,
                             const Ecs__UpdateContainerInstancesStateRequest *request)
 {
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     bool drain = request->status == ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING;
     int r = find_cluster(a, request->cluster, &cluster);
 
@@ -257,7 +257,7 @@ static int remove_by_name(struct apply *a, const char *name)
 int apply_deregister_container_instance(struct apply *a, const void *message)
 {
     const Command__DeregisterContainerInstance *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     const Ecs__DeregisterContainerInstanceRequest *request = body->request;
     struct loaded *loaded = NULL;
     bool busy = false;

@@ -161,7 +161,7 @@ static int delete_one(struct apply *a, const State__Cluster *cluster,
 int apply_put_attributes(struct apply *a, const void *message)
 {
     const Command__PutAttributes *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     const Ecs__PutAttributesRequest *request = body->request;
     int r = find_cluster(a, request ? request->cluster : NULL, &cluster);
 
@@ -173,7 +173,7 @@ int apply_put_attributes(struct apply *a, const void *message)
 int apply_delete_attributes(struct apply *a, const void *message)
 {
     const Command__DeleteAttributes *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     const Ecs__DeleteAttributesRequest *request = body->request;
     int r = find_cluster(a, request ? request->cluster : NULL, &cluster);
 

@@ -52,7 +52,7 @@ static const char *cluster_name(const Command__RegisterWorker *body)
 static int find_cluster_to_join(struct apply *a, const Command__RegisterWorker *body,
                                 uint64_t *out_seq)
 {
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     const char *name = cluster_name(body);
     int r = table_cluster_by_name(a->txn, name, &cluster);
 

@@ -223,8 +223,8 @@ static int check_can_run_after_update(struct apply *a, const Ecs__CreateServiceR
 int apply_create_service(struct apply *a, const void *message)
 {
     const Command__CreateService *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = check_create(a, body);
 
     if (r == 0)
@@ -326,7 +326,7 @@ static int find_rollout(struct apply *a, const State__Service *service,
             return out_up(r);
         if (!force && (*out)->revision == primary->deployment->revision &&
             strcmp((*out)->family, primary->deployment->family) == 0) {
-            definition_free(*out);
+            task_definition_record_free(*out);
             *out = NULL;
         }
     } else if (force) {
@@ -452,8 +452,8 @@ static int check_update(struct apply *a, const Command__UpdateService *body)
 int apply_update_service(struct apply *a, const void *message)
 {
     const Command__UpdateService *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
-    scope(definition_free) State__TaskDefinition *rollout = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *rollout = NULL;
     struct loaded *service;
     int r = check_update(a, body);
 
@@ -495,8 +495,8 @@ int apply_update_service(struct apply *a, const void *message)
 int service_deploy(struct apply *a, struct loaded *service, const char *deployment_id,
                    const Ecs__UpdateServiceRequest *request)
 {
-    scope(cluster_free) State__Cluster *cluster = NULL;
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = table_cluster(a->txn, service->service->cluster_seq, &cluster);
 
     if (r != 0)
@@ -556,7 +556,7 @@ int apply_delete_service(struct apply *a, const void *message)
 {
     const Command__DeleteService *body = message;
     const Ecs__DeleteServiceRequest *request = body->request;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     struct loaded *service;
     int r;
 

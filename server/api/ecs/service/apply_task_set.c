@@ -32,7 +32,7 @@ static int invalid(struct apply *a, const char *text)
 static int find_owner(struct apply *a, const char *cluster_text, const char *service_text,
                       struct loaded **out)
 {
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r = find_cluster(a, cluster_text, &cluster);
 
     if (r == 0)
@@ -132,7 +132,7 @@ struct sets {
 
 static int check_client_token_reuse(struct sets *sets, const State__Deployment *set)
 {
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     int r = table_service_revision(sets->a->txn, set->service_seq, set->seq, &revision);
 
     if (r != 0)
@@ -210,7 +210,7 @@ int apply_create_task_set(struct apply *a, const void *message)
 {
     const Command__CreateTaskSet *body = message;
     const Ecs__CreateTaskSetRequest *request = body->request;
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     scope(text_free) char *id = NULL;
     struct loaded *service;
     int r;

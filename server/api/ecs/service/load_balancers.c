@@ -304,7 +304,7 @@ static const char *abandoned_group(const State__ServiceRevision *revision, size_
 static int check_keeps_group(struct apply *a, const State__Service *service,
                              struct load_balancers balancers)
 {
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     struct loaded *primary;
     struct shift_source source;
     int r = shift_source_find(a, service, &source);
@@ -399,7 +399,7 @@ struct group_scan {
 static int each_deployment(void *context, const State__Deployment *deployment)
 {
     struct group_scan *group_scan = context;
-    scope(revision_free) State__ServiceRevision *revision = NULL;
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     struct load_balancers balancers;
     int r = table_service_revision(group_scan->a->txn, deployment->service_seq, deployment->seq,
                                    &revision);

@@ -208,8 +208,8 @@ static int check_compatibility(struct apply *a, const State__Cluster *cluster,
 int apply_run_task(struct apply *a, const void *message)
 {
     const Command__RunTask *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = check_run(a, body);
 
     if (r == 0)
@@ -254,7 +254,7 @@ static int find_task(struct apply *a, uint64_t cluster_seq, const char *text, st
 int apply_stop_task(struct apply *a, const void *message)
 {
     const Command__StopTask *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     struct task_pair pair = {0};
     const Ecs__StopTaskRequest *request = body->request;
     const char *reason;

@@ -142,7 +142,7 @@ static int protect_requested(struct apply *a, const State__Cluster *cluster, con
 int apply_update_task_protection(struct apply *a, const void *message)
 {
     const Command__UpdateTaskProtection *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     const Ecs__UpdateTaskProtectionRequest *request = body->request;
     uint64_t minutes, until_ms;
     int r;

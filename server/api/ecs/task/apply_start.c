@@ -148,8 +148,8 @@ static int check(struct apply *a, const Command__StartTask *body)
 int apply_start_task(struct apply *a, const void *message)
 {
     const Command__StartTask *body = message;
-    scope(cluster_free) State__Cluster *cluster = NULL;
-    scope(definition_free) State__TaskDefinition *definition = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = check(a, body);
 
     if (r == 0)
