@@ -3,4 +3,4 @@
 file(READ ${INPUT} hex HEX)
 string(REGEX REPLACE "(..)" "0x\\1," bytes ${hex})
 file(WRITE ${OUTPUT} "#include \"server/lab/hardware/defect_files.h\"\n\nstatic const uint8_t library[] = {${bytes}};\n"
-                     "const struct bytes sheets_library = {library, sizeof library};\n")
+                     "const struct bytes defect_library = {library, sizeof library};\n")

@@ -37,7 +37,7 @@ static int images_main(int argc, char **argv)
                         images, sizeof images / sizeof *images, argc, argv);
 }
 
-static const struct cli_command verbs[] = {
+static const struct cli_command commands[] = {
     {"setup", "manager|worker …", "make this machine a member of a cluster", setup_main},
     {"manager", "--dir DIR --name NAME …", "run a manager", manager_main},
     {"worker", "--dir DIR --name NAME …", "run a worker", worker_main},
@@ -89,10 +89,10 @@ static void parse_config_option(int *argc, char ***argv)
 /* Nodes and their helpers only write logs, which do their own escaping (server/base/log.h). */
 static bool prints_for_people(const char *name)
 {
-    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
-        if (strcmp(verbs[i].name, name) == 0)
-            return verbs[i].summary && verbs[i].main != manager_main &&
-                   verbs[i].main != worker_main;
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        if (strcmp(commands[i].name, name) == 0)
+            return commands[i].summary && commands[i].main != manager_main &&
+                   commands[i].main != worker_main;
     return true;
 }
 
@@ -108,5 +108,5 @@ int main(int argc, char **argv)
         output_guard();
     if (argc == 2 && (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0))
         return version_main(1, argv);
-    return cli_dispatch("cais", what, verbs, sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais", what, commands, sizeof commands / sizeof *commands, argc, argv);
 }

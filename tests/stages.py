@@ -121,7 +121,7 @@ def gate(run):
 def crashes(run):
     """Power cuts, failing calls and kills lose nothing, and a disk or a read that breaks a promise is noticed."""
     def check(name, program, *words, encrypted=False):
-        first = [ROOT / "tests/crash/enciphered", program] if encrypted else [ROOT / "tests/crash" / program]
+        first = [ROOT / "tests/crash/encrypted", program] if encrypted else [ROOT / "tests/crash" / program]
         run.check(name, [*first, "--build", run.build / "release", *words])
 
     check("power cuts", "run", "--images", POWER_CUTS)

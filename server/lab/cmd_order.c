@@ -25,7 +25,7 @@ enum { RESPONSE_TIMEOUT_MS = 30 * 1000, ARGS_MAX = WORDS_MAX, FLAGS_MAX = 6 };
 enum flag { FLAG_ONE_WAY = 1, FLAG_TASKS = 2, FLAG_JSON = 4 };
 
 struct spec {
-    const char *verb;
+    const char *command;
     const char *args;
     const char *doc;
     unsigned min_args, max_args; /* Number of arguments. */
@@ -77,7 +77,7 @@ struct invocation {
     const char *dir;
     const char *args[ARGS_MAX];
     unsigned count;
-    const char *fault_verb; /* "inject" or "withdraw" if the arguments are a fault statement. */
+    const char *fault_command; /* "inject" or "withdraw" if the arguments are a fault statement. */
     unsigned flags;
 };
 
@@ -95,7 +95,7 @@ static void handle_argument(struct invocation *invocation, char *text, struct ar
 {
     char *rest = NULL;
 
-    if (!text[strspn(text, " \t")] || strcmp(invocation->spec->verb, "capacity") == 0) {
+    if (!text[strspn(text, " \t")] || strcmp(invocation->spec->command, "capacity") == 0) {
         add_argument(invocation, text, state);
         return;
     }
@@ -112,27 +112,27 @@ static void join_phrase(struct invocation *invocation)
         strcmp(invocation->args[zone + 1], "leader") != 0)
         return;
     invocation->args[0] =
-        strcmp(invocation->spec->verb, "fail-zone") == 0 ? "of leader" : "zone of leader";
+        strcmp(invocation->spec->command, "fail-zone") == 0 ? "of leader" : "zone of leader";
     invocation->count = 1;
 }
 
 /* Return the request verb if the arguments are a fault statement, or NULL for a plain order. */
-static const char *fault_verb_of(const struct invocation *invocation)
+static const char *fault_command_of(const struct invocation *invocation)
 {
-    struct words words = {.all = {invocation->spec->verb}, .count = invocation->count + 1};
+    struct words words = {.all = {invocation->spec->command}, .count = invocation->count + 1};
 
     memcpy(words.all + 1, invocation->args, invocation->count * sizeof *invocation->args);
-    if (strcmp(invocation->spec->verb, "heal") == 0)
+    if (strcmp(invocation->spec->command, "heal") == 0)
         return invocation->count > 0 && fault_kind_named(invocation->args[0]) ? "withdraw" : NULL;
-    if (strcmp(invocation->spec->verb, "inject") == 0)
+    if (strcmp(invocation->spec->command, "inject") == 0)
         return invocation->count > 0 ? "inject" : NULL;
     return invocation->count > 0 && fault_kind_of(&words) ? "inject" : NULL;
 }
 
 static void check_arguments(struct invocation *invocation, struct argp_state *state)
 {
-    invocation->fault_verb = fault_verb_of(invocation);
-    if (invocation->fault_verb)
+    invocation->fault_command = fault_command_of(invocation);
+    if (invocation->fault_command)
         return;
     join_phrase(invocation);
     if (invocation->count > invocation->spec->max_args)
@@ -201,10 +201,10 @@ static void flags_of(const struct spec *spec, struct argp_option out[FLAGS_MAX])
 /* The last word of argv[0], as in "cais lab kill", names the command. */
 static const struct spec *spec_of(const char *program)
 {
-    const char *verb = strrchr(program, ' ');
+    const char *command = strrchr(program, ' ');
 
-    for (size_t i = 0; verb && i < sizeof specs / sizeof *specs; i++) {
-        if (strcmp(specs[i].verb, verb + 1) == 0)
+    for (size_t i = 0; command && i < sizeof specs / sizeof *specs; i++) {
+        if (strcmp(specs[i].command, command + 1) == 0)
             return &specs[i];
     }
     must_failed("a command without a spec", __FILE__, __LINE__);
@@ -230,14 +230,14 @@ static json_t *fault_request_of(const struct invocation *invocation)
 
     if (invocation->count > 2 && strcmp(invocation->args[invocation->count - 2], "for") == 0)
         before_for -= 2;
-    if (fault_kind_named(invocation->spec->verb))
-        buffer_append_format(&statement, "%s ", invocation->spec->verb);
+    if (fault_kind_named(invocation->spec->command))
+        buffer_append_format(&statement, "%s ", invocation->spec->command);
     for (unsigned i = 0; i < invocation->count; i++) {
         buffer_append_format(&statement, "%s%s", i ? " " : "", invocation->args[i]);
         if ((invocation->flags & FLAG_ONE_WAY) && i + 1 == before_for)
             buffer_append_text(&statement, " one-way");
     }
-    return json_pack("{s:s, s:[s]}", "verb", invocation->fault_verb, "args",
+    return json_pack("{s:s, s:[s]}", "verb", invocation->fault_command, "args",
                      buffer_text(&statement));
 }
 
@@ -245,12 +245,12 @@ static json_t *request_of(const struct invocation *invocation)
 {
     json_t *args;
 
-    if (invocation->fault_verb)
+    if (invocation->fault_command)
         return fault_request_of(invocation);
     args = json_array();
     for (unsigned i = 0; i < invocation->count; i++)
         json_array_append_new(args, json_string(invocation->args[i]));
-    return json_pack("{s:s, s:o, s:b, s:b}", "verb", invocation->spec->verb, "args", args,
+    return json_pack("{s:s, s:o, s:b, s:b}", "verb", invocation->spec->command, "args", args,
                      "one_way", (invocation->flags & FLAG_ONE_WAY) != 0, "tasks",
                      (invocation->flags & FLAG_TASKS) != 0);
 }
@@ -307,7 +307,7 @@ static void print_lines(json_t *lines, const struct invocation *invocation)
     size_t i;
 
     if (invocation->flags & FLAG_JSON) {
-        reply_print_and_free(json_pack("{s:s, s:o}", "verb", invocation->spec->verb, "said",
+        reply_print_and_free(json_pack("{s:s, s:o}", "verb", invocation->spec->command, "said",
                                        lines ? json_incref(lines) : json_array()));
         return;
     }
@@ -318,8 +318,8 @@ static void print_lines(json_t *lines, const struct invocation *invocation)
  * serves the lab's endpoint. */
 static bool prepare(const char *program, const char *dir, const struct invocation *invocation)
 {
-    bool grows =
-        strcmp(invocation->spec->verb, "capacity") == 0 && strcmp(invocation->args[0], "grow") == 0;
+    bool grows = strcmp(invocation->spec->command, "capacity") == 0 &&
+                 strcmp(invocation->args[0], "grow") == 0;
     scope(text_free) char *problem = grows ? token_renew(dir) : NULL;
 
     if (problem)

@@ -27,7 +27,7 @@ enum { ARGS_MAX = 4, DELAY_MAX_MS = 60 * 1000 };
 /* A request, and the response being built for it. */
 struct order {
     struct daemon *daemon;
-    const char *verb;
+    const char *command;
     const char *args[ARGS_MAX];
     size_t arg_count;
     bool one_way;
@@ -223,7 +223,7 @@ static void apply_to_nodes(struct order *order, node_action action)
     if (done == 0 && count == 1)
         refuse(order, "%s %s", name_of(order, last), why);
     else if (done == 0)
-        refuse(order, "%s: nothing there to %s", order->args[0], order->verb);
+        refuse(order, "%s: nothing there to %s", order->args[0], order->command);
     free(members);
 }
 
@@ -466,7 +466,7 @@ static void order_capacity(struct order *order)
 /* ---- the table of orders */
 
 static const struct {
-    const char *verb;
+    const char *command;
     size_t min_args, max_args; /* Number of arguments. */
     void (*execute)(struct order *order);
 } orders[] = {
@@ -490,10 +490,10 @@ static bool read_order(struct order *order, const json_t *request)
     const json_t *args = json_object_get(request, "args"), *arg;
     size_t i;
 
-    order->verb = json_string_value(json_object_get(request, "verb"));
+    order->command = json_string_value(json_object_get(request, "verb"));
     order->one_way = json_is_true(json_object_get(request, "one_way"));
     order->tasks = json_is_true(json_object_get(request, "tasks"));
-    if (!order->verb || json_array_size(args) > ARGS_MAX)
+    if (!order->command || json_array_size(args) > ARGS_MAX)
         return false;
     json_array_foreach(args, i, arg)
     {
@@ -507,20 +507,20 @@ static bool read_order(struct order *order, const json_t *request)
 static void execute(struct order *order)
 {
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
-        if (strcmp(orders[i].verb, order->verb) != 0)
+        if (strcmp(orders[i].command, order->command) != 0)
             continue;
         if (order->arg_count < orders[i].min_args || order->arg_count > orders[i].max_args)
-            refuse(order, "%s: wrong number of arguments", order->verb);
+            refuse(order, "%s: wrong number of arguments", order->command);
         else
             orders[i].execute(order);
         return;
     }
-    refuse(order, "%s: unknown command", order->verb);
+    refuse(order, "%s: unknown command", order->command);
 }
 
 static void log_order(const struct order *order)
 {
-    log_info("lab.order verb=%s a=\"%s\" b=\"%s\" outcome=\"%s\"", order->verb,
+    log_info("lab.order verb=%s a=\"%s\" b=\"%s\" outcome=\"%s\"", order->command,
              order->arg_count > 0 ? order->args[0] : "", order->arg_count > 1 ? order->args[1] : "",
              order->error ? order->error : "done");
 }
@@ -534,7 +534,7 @@ static void finish_order(void *context, const char *problem)
     if (problem)
         refuse(order, "%s", problem);
     log_order(order);
-    if (!order->error && strcmp(order->verb, "capacity") != 0)
+    if (!order->error && strcmp(order->command, "capacity") != 0)
         panel_note_order(order->daemon->panel, order->request);
     response = json_pack("{s:b, s:o}", "ok", !order->error, "said", order->output);
     if (order->error)
@@ -547,30 +547,30 @@ static void finish_order(void *context, const char *problem)
     free(order);
 }
 
-static bool is_verb(const json_t *request, const char *verb)
+static bool is_command(const json_t *request, const char *command)
 {
-    return text_equals(reply_text(request, "verb"), verb);
+    return text_equals(reply_text(request, "verb"), command);
 }
 
 void orders_handle(struct daemon *daemon, struct control_call *call, const json_t *request)
 {
     struct order *order;
 
-    if (!daemon->down && is_verb(request, "down")) {
+    if (!daemon->down && is_command(request, "down")) {
         daemon_shut_down(daemon, call);
         return;
     }
-    if (!daemon->down && is_verb(request, "status")) {
+    if (!daemon->down && is_command(request, "status")) {
         fault_log_update(daemon);
         control_respond(call, json_pack("{s:b, s:o}", "ok", 1, "status", status_of(daemon)));
         return;
     }
-    if (!daemon->down && is_verb(request, "admit")) {
+    if (!daemon->down && is_command(request, "admit")) {
         daemon_admit_workers(daemon, (size_t)reply_number(request, "count"));
         control_respond(call, json_pack("{s:b}", "ok", 1));
         return;
     }
-    if (!daemon->down && is_verb(request, "faultLog")) {
+    if (!daemon->down && is_command(request, "faultLog")) {
         control_respond(call,
                         json_pack("{s:b, s:o}", "ok", 1, "faultLog", fault_log_describe(daemon)));
         return;
@@ -579,7 +579,7 @@ void orders_handle(struct daemon *daemon, struct control_call *call, const json_
     *order = (struct order){
         .daemon = daemon, .call = call, .request = json_deep_copy(request), .output = json_array()};
     if (!read_order(order, order->request)) {
-        order->verb = "?";
+        order->command = "?";
         refuse(order, "malformed request");
     } else if (daemon->down) {
         refuse(order, "the lab is being taken down");

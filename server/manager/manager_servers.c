@@ -74,7 +74,7 @@ static void open_blackout(struct manager *manager)
 static struct api_config api_config(const struct manager *manager)
 {
     return (struct api_config){
-        .door = CORE_HANDLE(manager->core),
+        .handle = CORE_HANDLE(manager->core),
         .env = manager->store.env,
         .disk_key = env_keys(manager->store.env) ? manager->encryption.key : NULL,
         .operator_dir = manager->options.dir,

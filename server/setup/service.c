@@ -37,9 +37,9 @@ static char *run(const char *const *argv, struct buffer *output)
     return r < 0 ? mem_format("%s: %s", argv[0], strerror(-r)) : problem;
 }
 
-static char *systemctl(const struct node_service *service, const char *verb)
+static char *systemctl(const struct node_service *service, const char *subcommand)
 {
-    return run((const char *const[]){"systemctl", verb, service->unit, NULL}, NULL);
+    return run((const char *const[]){"systemctl", subcommand, service->unit, NULL}, NULL);
 }
 
 /* Append the unit's properties, each as "\nNAME=VALUE\n", and record whether it is running. */

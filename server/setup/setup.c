@@ -283,7 +283,7 @@ static int fail(struct setup *setup, char *problem)
     else if (setup->had_content)
         fprintf(stderr, "It is stopped. %s was not empty and has been kept.\n", setup->plan.dir);
     else
-        fprintf(stderr, "Nothing of it is left on this machine.\n");
+        fprintf(stderr, "The setup was undone, and left nothing on this machine.\n");
     if (needs_new_key(setup))
         fprintf(stderr, "It has started to encrypt %s and needs the disk key from now on%s.\n",
                 setup->plan.dir,
@@ -433,12 +433,12 @@ static int stop_main(int argc, char **argv)
 
 int setup_main(int argc, char **argv)
 {
-    static const struct cli_command verbs[] = {
+    static const struct cli_command commands[] = {
         {"manager", "[--join HOST]", "start a cluster, or join one as a manager", set_up_manager},
         {"worker", "[--join HOST]", "join a cluster as a worker", set_up_worker},
         {"stop", "manager|worker", "stop the node, and keep its settings and state", stop_main},
     };
 
-    return cli_dispatch("cais setup", "Make this machine a member of a cluster.", verbs,
-                        sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais setup", "Make this machine a member of a cluster.", commands,
+                        sizeof commands / sizeof *commands, argc, argv);
 }

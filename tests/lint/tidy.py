@@ -73,8 +73,8 @@ RETIRED = {
 RETIRED_WORD = re.compile(r"(?<![A-Za-z])(?:%s)(?![A-Za-z])" % "|".join(f"({word})" for word in RETIRED), re.I)
 # These are ordinary words in a sentence, but say nothing in the name of a function.
 VAGUE_FUNCTION = re.compile(r"^\w[\w *]*?\b((?:\w+_)?(?:look(?!_up)|looked|tell|told|say|said|hear|heard)(?:_\w+)?)\(", re.M)
-# Names that were released, and so stay: fields of the schema, and the names of two RPCs.
-RELEASED_NAME = re.compile(r"\w*__\w*|\b(?:enciphered|(?:n_)?ledger|patience_ms)\b|\w*_(?:hear|say)(?:_call|_done)?\b")
+# Names that were released, and so stay: fields of the schema and the names of two RPCs; and OpenSSL's key usages.
+RELEASED_NAME = re.compile(r"\w*__\w*|\b(?:enciphered|(?:n_)?ledger|patience_ms)\b|\bKU_\w+|\w*_(?:hear|say)(?:_call|_done)?\b")
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 C_ASSERTION = re.compile(r"\b(ck_assert\w*|ck_abort\w*|must)\b")
 TEXT = {".c", ".h", ".py", ".md", ".proto", ".txt", ".cmake", ".json", ".yml", ".lab", ".sim", ".js", ".mjs", ".ts", ".css", ".html", ""}

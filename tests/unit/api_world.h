@@ -280,7 +280,7 @@ static inline void world_await(const int *counter, int min_count)
 static inline void world_open_with(void (*submit)(struct core *, struct call *))
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    struct api_config config = {.door = {.submit = submit, .status = world_status},
+    struct api_config config = {.handle = {.submit = submit, .status = world_status},
                                 .listen = (const struct sockaddr *)&address,
                                 .name = "m2",
                                 .zone = "us-east-1b",

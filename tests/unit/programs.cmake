@@ -9,7 +9,7 @@ set(threaded visibility runner env_adopt fabric fabric_faults queue api api_take
 
 # These are no folders but headers, for what a program needs beyond the layers.
 set(marker_tests/unit/as_cais.h as_cais) # It answers to the name cais, which other programs refuse.
-set(marker_tests/sim/look.h api)
+set(marker_tests/sim/inspection.h api)
 foreach(header disk net script sim sim_clock swarm world)
     set(marker_tests/sim/${header}.h sim) # The simulator wraps storage, and has names that the lab has too.
 endforeach()

@@ -73,7 +73,7 @@ static void add_manager_address(uint16_t port)
 
 static void manager_open(struct manager *manager)
 {
-    const struct task_api_server door = {accept_connection, manager};
+    const struct task_api_server handle = {accept_connection, manager};
     struct sockaddr_storage at;
     const struct grpc_server_config config = {.listen = &at,
                                               .tls = identity,
@@ -82,7 +82,7 @@ static void manager_open(struct manager *manager)
                                               .context = manager};
 
     *manager = (struct manager){.api = -1};
-    manager->tasks = task_api_new(&loop, &door);
+    manager->tasks = task_api_new(&loop, &handle);
     ck_assert_int_eq(address_parse("127.0.0.1:0", &at, NULL), 0);
     ck_assert_int_eq(grpc_server_open(&loop, &config, &manager->grpc), 0);
     add_manager_address(grpc_server_port(manager->grpc));

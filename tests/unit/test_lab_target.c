@@ -21,7 +21,7 @@ static struct lab_task tasks[] = {
 };
 
 static struct layout *layout;
-static struct lab_inventory roster;
+static struct lab_inventory inventory;
 static struct target target;
 static struct rng rng;
 static struct target_context moment;
@@ -34,9 +34,9 @@ static void set_up(void)
 
     layout_options_default(&options);
     layout = layout_new(&options);
-    roster = (struct lab_inventory){.layout = layout, .tasks = tasks, .count = ROWS(tasks)};
+    inventory = (struct lab_inventory){.layout = layout, .tasks = tasks, .count = ROWS(tasks)};
     memset(runs, true, sizeof runs);
-    moment = (struct target_context){&roster, runs, M2, "w3", &rng};
+    moment = (struct target_context){&inventory, runs, M2, "w3", &rng};
     rng_seed(&rng, 1);
 }
 
@@ -51,7 +51,7 @@ static void tear_down(void)
 static const char *ids(void)
 {
     buffer_clear(&seen);
-    for (size_t i = 0; i < roster.count; i++)
+    for (size_t i = 0; i < inventory.count; i++)
         if (target_has_task(&target, &tasks[i]))
             buffer_append_format(&seen, "%s%s", seen.len ? " " : "", tasks[i].id);
     return buffer_text(&seen);
@@ -157,12 +157,12 @@ TEST(each_task_gets_its_turn_and_a_seed_repeats_the_choice)
 
 TEST(later_tasks_belong_to_it_unless_it_is_pinned)
 {
-    roster.count = 3;
+    inventory.count = 3;
     resolve_target("web");
-    roster.count = 4;
+    inventory.count = 4;
     ck_assert_str_eq(ids(), "a1 b1 c1");
-    target_pin(&target, &roster);
-    roster.count = ROWS(tasks);
+    target_pin(&target, &inventory);
+    inventory.count = ROWS(tasks);
     ck_assert_str_eq(ids(), "a1 b1 c1");
     ck_assert(target_drop(&target, &tasks[0]) && !target_drop(&target, &tasks[0]));
     ck_assert_str_eq(ids(), "b1 c1");
@@ -173,9 +173,9 @@ TEST(later_tasks_belong_to_it_unless_it_is_pinned)
 TEST(choosing_again_takes_as_many_as_there_are)
 {
     resolve_target("3 of web");
-    roster.count = 3;
-    target_choose_again(&target, &roster, &rng);
-    roster.count = ROWS(tasks);
+    inventory.count = 3;
+    target_choose_again(&target, &inventory, &rng);
+    inventory.count = ROWS(tasks);
     ck_assert_str_eq(ids(), "a1 b1");
 }
 
@@ -185,7 +185,7 @@ TEST(its_machines_and_its_words_are_those_of_the_moment)
     bool *machines;
 
     resolve_target("one of web in zone of leader");
-    machines = target_machines(&target, &roster);
+    machines = target_machines(&target, &inventory);
     for (size_t i = 0; i < NODES; i++)
         ck_assert(machines[i] == (i == W2));
     free(machines);

@@ -98,14 +98,14 @@ static void get_status(struct core *core, struct core_status *out)
 
 static void on_call(void *context, struct grpc_call *call, const char *path, struct bytes message)
 {
-    const struct core_handle door = {.submit = commit_for_reader, .status = get_status};
+    const struct core_handle handle = {.submit = commit_for_reader, .status = get_status};
 
     (void)context;
     ck_assert_str_eq(path, "/worker.Dispatcher/Credentials");
     if (short_lived)
         issue_short_lived(call);
     else
-        task_credentials_handle(&door, w.env, call, message);
+        task_credentials_handle(&handle, w.env, call, message);
 }
 
 static void put_settings(void)

@@ -165,11 +165,11 @@ static void note_submit(struct core *core, struct call *call)
 static void *read_web(void *context)
 {
     struct reader *reader = context;
-    const struct core_handle door = {.core = reader->server->core, .submit = note_submit};
+    const struct core_handle handle = {.core = reader->server->core, .submit = note_submit};
     scope(txn_abort) struct txn *txn = NULL;
 
-    reader->r =
-        (reader->linearizable ? read_linearizable : read_latest)(&door, reader->server->env, &txn);
+    reader->r = (reader->linearizable ? read_linearizable : read_latest)(&handle,
+                                                                         reader->server->env, &txn);
     reader->saw_web = reader->r == 0 && shows_web(txn);
     return NULL;
 }

@@ -35,7 +35,7 @@ static void count_event(struct apply *a, uint64_t service_seq, uint64_t about_se
 static int add_group_event(struct apply *a, struct loaded *service,
                            const struct target_update *update)
 {
-    static const char *const verbs[] = {"registered", "deregistered"};
+    static const char *const actions[] = {"registered", "deregistered"};
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(text_free) char *arn = NULL;
     scope(text_free) char *text = NULL;
@@ -48,7 +48,7 @@ static int add_group_event(struct apply *a, struct loaded *service,
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     arn = target_group_arn(settings, group);
     text = mem_format("(service %s) %s %u targets in (target-group %s)", service->service->name,
-                      verbs[update->event], update->count, arn);
+                      actions[update->event], update->count, arn);
     return err_up(service_add_event(a, service, "", text));
 }
 

@@ -99,12 +99,12 @@ static int list_main(int argc, char **argv)
 
 int keys_main(int argc, char **argv)
 {
-    static const struct cli_command verbs[] = {
+    static const struct cli_command commands[] = {
         {"create", "NAME [--read-only]", "create a key and print its secret once", create_main},
         {"delete", "ID", "delete a key", delete_main},
         {"list", NULL, "list the keys, without their secrets", list_main},
     };
 
     return cli_dispatch("cais keys", "Manage the access keys with which clients sign API requests.",
-                        verbs, sizeof verbs / sizeof *verbs, argc, argv);
+                        commands, sizeof commands / sizeof *commands, argc, argv);
 }

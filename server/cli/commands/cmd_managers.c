@@ -143,7 +143,7 @@ static int transfer_main(int argc, char **argv)
 
 int managers_main(int argc, char **argv)
 {
-    static const struct cli_command verbs[] = {
+    static const struct cli_command commands[] = {
         {"list", NULL, "list the managers, their roles and log positions", list_main},
         {"remove", "NAME [--force]", "remove a manager permanently", remove_main},
         {"promote", "NAME", "make a standby a voter", promote_main},
@@ -151,6 +151,6 @@ int managers_main(int argc, char **argv)
         {"transfer", "[NAME]", "transfer leadership to another manager", transfer_main},
     };
 
-    return cli_dispatch("cais managers", "Manage this cluster's managers.", verbs,
-                        sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais managers", "Manage this cluster's managers.", commands,
+                        sizeof commands / sizeof *commands, argc, argv);
 }

@@ -268,10 +268,10 @@ static int check_main(int argc, char **argv)
 
 int storage_main(int argc, char **argv)
 {
-    static const struct cli_command verbs[] = {
+    static const struct cli_command commands[] = {
         {"check", "DIR [--json|--dump]", "verify the storage and show its contents", check_main},
     };
 
-    return cli_dispatch(argv[0], "Inspect a manager's storage on disk.", verbs,
-                        sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch(argv[0], "Inspect a manager's storage on disk.", commands,
+                        sizeof commands / sizeof *commands, argc, argv);
 }

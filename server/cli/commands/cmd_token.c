@@ -107,7 +107,7 @@ static int list_main(int argc, char **argv)
 
 int token_main(int argc, char **argv)
 {
-    static const struct cli_command verbs[] = {
+    static const struct cli_command commands[] = {
         {"create", "manager|worker [--ttl TIME]", "create a token and print it once", create_main},
         {"rotate", "manager|worker [--ttl TIME]", "create a token and revoke all older ones",
          rotate_main},
@@ -116,5 +116,5 @@ int token_main(int argc, char **argv)
     };
 
     return cli_dispatch("cais token", "Manage the tokens that new nodes use to join this cluster.",
-                        verbs, sizeof verbs / sizeof *verbs, argc, argv);
+                        commands, sizeof commands / sizeof *commands, argc, argv);
 }

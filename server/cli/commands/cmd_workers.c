@@ -259,7 +259,7 @@ static int check_main(int argc, char **argv)
 
 int workers_main(int argc, char **argv)
 {
-    static const struct cli_command verbs[] = {
+    static const struct cli_command commands[] = {
         {"list", NULL, "list the workers and their task counts", list_main},
         {"drain", "NAME [--deadline TIME]", "move a worker's tasks elsewhere", drain_main},
         {"reclaim", "NAME [--notice TIME]", "reclaim a machine, like a Spot interruption",
@@ -269,6 +269,6 @@ int workers_main(int argc, char **argv)
         {"remove", "NAME", "remove a worker and revoke its key", remove_main},
     };
 
-    return cli_dispatch("cais workers", "Manage the workers, which run the tasks.", verbs,
-                        sizeof verbs / sizeof *verbs, argc, argv);
+    return cli_dispatch("cais workers", "Manage the workers, which run the tasks.", commands,
+                        sizeof commands / sizeof *commands, argc, argv);
 }

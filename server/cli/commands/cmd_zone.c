@@ -197,7 +197,7 @@ static int return_main(int argc, char **argv)
 
 int zone_main(int argc, char **argv)
 {
-    static const struct cli_command verbs[] = {
+    static const struct cli_command commands[] = {
         {"list", NULL, "list the zones with their workers and tasks", list_main},
         {"evacuate", "ZONE [--no-wait]", "replace a zone's tasks elsewhere, then stop them",
          evacuate_main},
@@ -207,5 +207,5 @@ int zone_main(int argc, char **argv)
 
     return cli_dispatch("cais zone",
                         "Manage availability zones, the groups of machines that fail together.",
-                        verbs, sizeof verbs / sizeof *verbs, argc, argv);
+                        commands, sizeof commands / sizeof *commands, argc, argv);
 }

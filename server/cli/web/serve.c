@@ -498,7 +498,7 @@ static void print_address(struct serving *serving, bool runs, long long count)
         reply_print_and_free(json_pack("{s:s, s:b, s:I, s:s}", "service", serve->name, "runs", runs,
                                        "count", count, "url", url));
     else
-        printf("%s %s %lld times: %s\n", serve->name, runs ? "runs" : "is to run", count, url);
+        printf("%s %s %lld times: %s\n", serve->name, runs ? "runs" : "should run", count, url);
 }
 
 /* Return whether connections are refused. Retries briefly, because the nodes may be about to

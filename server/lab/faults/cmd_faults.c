@@ -42,7 +42,7 @@ static error_t parse(int key, char *text, struct argp_state *state)
 static void add_orders(json_t *kinds)
 {
     static const struct {
-        const char *verb, *usage, *summary;
+        const char *command, *usage, *summary;
         bool lasts;
     } orders[] = {
         {"kill", "NODES [--tasks]", "manager or worker processes die; `start` restarts them", true},
@@ -57,7 +57,7 @@ static void add_orders(json_t *kinds)
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
         json_array_append_new(kinds,
                               json_pack("{s:s, s:s, s:s, s:b, s:b, s:n, s:n, s:b}", "kind",
-                                        orders[i].verb, "usage", orders[i].usage, "summary",
+                                        orders[i].command, "usage", orders[i].usage, "summary",
                                         orders[i].summary, "lasts", orders[i].lasts, "possible",
                                         true, "why_not", "misses", "is_order", true));
 }

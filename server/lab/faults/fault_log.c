@@ -98,23 +98,23 @@ void fault_log_update(struct daemon *daemon)
 
 /* ---- starts */
 
-static bool is_fault(const char *verb)
+static bool is_fault(const char *command)
 {
-    static const char *const verbs[] = {"kill",  "stop",      "cut",    "delay",
-                                        "reset", "fail-zone", "inject", NULL};
+    static const char *const commands[] = {"kill",  "stop",      "cut",    "delay",
+                                           "reset", "fail-zone", "inject", NULL};
 
-    return verb && text_in_list(verb, verbs);
+    return command && text_in_list(command, commands);
 }
 
-static json_t *text_of(const char *verb, const json_t *request)
+static json_t *text_of(const char *command, const json_t *request)
 {
     scope(buffer_fini) struct buffer text = {0};
     const json_t *arg;
     size_t i;
 
-    if (strcmp(verb, "inject") != 0)
-        buffer_append_text(&text,
-                           json_is_true(json_object_get(request, "tasks")) ? "fail-power" : verb);
+    if (strcmp(command, "inject") != 0)
+        buffer_append_text(&text, json_is_true(json_object_get(request, "tasks")) ? "fail-power"
+                                                                                  : command);
     json_array_foreach(json_object_get(request, "args"), i, arg)
         buffer_append_format(&text, "%s%s", text.len > 0 ? " " : "", json_string_value(arg));
     if (text.len > TEXT_BYTES_MAX)
@@ -124,7 +124,7 @@ static json_t *text_of(const char *verb, const json_t *request)
 
 static void add_fault(struct fault_log *log, const json_t *request, const json_t *current)
 {
-    const char *verb = reply_text(request, "verb");
+    const char *command = reply_text(request, "verb");
     json_t *effects = json_deep_copy(current);
 
     filter_set(effects, log->before, false);
@@ -134,8 +134,8 @@ static void add_fault(struct fault_log *log, const json_t *request, const json_t
         json_array_remove(log->faults, 0);
         log->dropped++;
     }
-    json_array_append_new(log->faults, json_pack("{s:s, s:o, s:I, s:o}", "verb", verb, "text",
-                                                 text_of(verb, request), "beganMs", log->at_ms,
+    json_array_append_new(log->faults, json_pack("{s:s, s:o, s:I, s:o}", "verb", command, "text",
+                                                 text_of(command, request), "beganMs", log->at_ms,
                                                  "amiss", effects));
 }
 

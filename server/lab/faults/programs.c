@@ -118,7 +118,7 @@ static size_t gather(struct programs programs, size_t index, const struct layout
 }
 
 void programs_report(struct programs programs, struct fault *fault, const struct layout *layout,
-                     const char *singular_verb, const char *plural_verb)
+                     const char *if_one, const char *if_several)
 {
     for (size_t i = 0; i < programs.count && fault->output; i++) {
         const struct lab_task *task = programs.tasks[i];
@@ -129,7 +129,7 @@ void programs_report(struct programs programs, struct fault *fault, const struct
         if (count > 0)
             fault_report(fault, "%zu task%s of %s in %s %s (pid%s %s)", count, plural,
                          *task->service ? task->service : "no service",
-                         layout_zone_of(layout, task->node),
-                         count > 1 ? plural_verb : singular_verb, plural, buffer_text(&pids));
+                         layout_zone_of(layout, task->node), count > 1 ? if_several : if_one,
+                         plural, buffer_text(&pids));
     }
 }

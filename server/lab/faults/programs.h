@@ -31,7 +31,7 @@ size_t programs_signal(struct programs programs, int signal);
 
 /* Report to the user, as in "1 task of web in us-east-1b hangs (pid 20435)". */
 void programs_report(struct programs programs, struct fault *fault, const struct layout *layout,
-                     const char *singular_verb, const char *plural_verb);
+                     const char *if_one, const char *if_several);
 
 /* A fault_kind.lacks callback for kinds that need tasks with real processes. */
 char *programs_lack(const struct layout_options *options);

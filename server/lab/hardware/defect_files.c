@@ -78,11 +78,11 @@ void defect_files_init(struct defect_files *files, const struct layout *layout, 
         return;
     mkdir(hardware_dir, 0700); /* The next step reports any failure. */
     chmod(hardware_dir, 0755);
-    library = map_new(files, PRELOAD_LIBRARY, sheets_library.len);
+    library = map_new(files, PRELOAD_LIBRARY, defect_library.len);
     if (!library)
         return;
-    memcpy(library, sheets_library.base, sheets_library.len);
-    munmap(library, sheets_library.len);
+    memcpy(library, defect_library.base, defect_library.len);
+    munmap(library, defect_library.len);
 }
 
 void defect_files_fini(struct defect_files *files)

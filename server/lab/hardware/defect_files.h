@@ -11,7 +11,7 @@
 #include "server/lab/layout.h"
 
 /* The library's contents, which cmake/preload.cmake links into the program. */
-extern const struct bytes sheets_library;
+extern const struct bytes defect_library;
 
 struct defect_files {
     const struct layout *layout;

@@ -81,10 +81,10 @@ static json_t *handle_order(const struct panel *panel, const json_t *request)
     static const char *const faults[] = {"kill",      "stop",         "cont",   "start",
                                          "cut",       "heal",         "delay",  "reset",
                                          "fail-zone", "restore-zone", "inject", "withdraw"};
-    const char *verb = reply_text(request, "verb");
+    const char *command = reply_text(request, "verb");
 
-    for (size_t i = 0; verb && i < sizeof faults / sizeof *faults; i++)
-        if (strcmp(verb, faults[i]) == 0)
+    for (size_t i = 0; command && i < sizeof faults / sizeof *faults; i++)
+        if (strcmp(command, faults[i]) == 0)
             return query_lab(panel, request);
     return refusal("the console may only inject and undo faults");
 }

@@ -247,10 +247,10 @@ static bool has_udp_port(const Supervise__Spec *spec)
 }
 
 static bool matches_any_peer(const struct traffic_rule *rule, const struct traffic_peer *peer,
-                             const struct lab_inventory *roster)
+                             const struct lab_inventory *inventory)
 {
-    for (size_t i = 0; i < roster->count; i++) {
-        struct traffic_peer other = traffic_peer_of_task(&roster->tasks[i]);
+    for (size_t i = 0; i < inventory->count; i++) {
+        struct traffic_peer other = traffic_peer_of_task(&inventory->tasks[i]);
 
         if (traffic_rule_applies_between(rule, peer, &other))
             return true;
@@ -264,12 +264,12 @@ static char *find_unaffected(void *owner, const struct traffic_rule *rule, bool 
     const struct relay_process *relay = owner;
 
     *out_is_all = false;
-    for (size_t i = 0; relay->channel >= 0 && i < relay->roster->count; i++) {
-        const struct lab_task *task = &relay->roster->tasks[i];
+    for (size_t i = 0; relay->channel >= 0 && i < relay->inventory->count; i++) {
+        const struct lab_task *task = &relay->inventory->tasks[i];
         struct traffic_peer peer = traffic_peer_of_task(task);
 
         if (!peer.is_container && has_udp_port(task->spec) &&
-            (rule->latencies || matches_any_peer(rule, &peer, relay->roster)))
+            (rule->latencies || matches_any_peer(rule, &peer, relay->inventory)))
             return mem_format(
                 "UDP of plain processes is not affected, and task %.8s has a UDP port", task->id);
     }
@@ -302,7 +302,7 @@ static size_t reset(void *owner, const struct traffic_rule *rule)
     return count;
 }
 
-void relay_process_attach(struct relay_process *relay, const struct lab_inventory *roster,
+void relay_process_attach(struct relay_process *relay, const struct lab_inventory *inventory,
                           struct traffic *traffic)
 {
     struct traffic_back_end back_end = {.check_support = check_support,
@@ -311,6 +311,6 @@ void relay_process_attach(struct relay_process *relay, const struct lab_inventor
                                         .reset = reset,
                                         .owner = relay};
 
-    relay->roster = roster;
+    relay->inventory = inventory;
     traffic_attach(traffic, TRAFFIC_PROCESSES, &back_end);
 }

@@ -15,7 +15,7 @@
 /* The daemon's connection to the relay. */
 struct relay_process {
     const struct layout *layout;
-    const struct lab_inventory *roster;
+    const struct lab_inventory *inventory;
     int channel;           /* -1 if the lab has no relay. */
     size_t late_responses; /* Number of responses that timed out and are still outstanding. */
 };
@@ -27,5 +27,5 @@ int relay_process_start(const struct layout *layout, const char *dir, struct rel
 
 /* Register as the traffic back end for processes; without a relay it refuses every rule. Borrows
  * `relay` and the task list until traffic_close(). */
-void relay_process_attach(struct relay_process *relay, const struct lab_inventory *roster,
+void relay_process_attach(struct relay_process *relay, const struct lab_inventory *inventory,
                           struct traffic *traffic);

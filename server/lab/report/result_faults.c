@@ -32,7 +32,7 @@ static json_int_t time_of(const struct listing *listing, size_t fault, const cha
 static size_t step_of(struct listing *listing, size_t fault, bool *out_is_own)
 {
     const struct scenario *scenario = listing->run->scenario;
-    const char *verb = reply_text(json_array_get(listing->entries, fault), "verb");
+    const char *name = reply_text(json_array_get(listing->entries, fault), "verb");
     json_int_t at_ms = time_of(listing, fault, "beganMs");
     size_t step = 0;
 
@@ -45,8 +45,8 @@ static size_t step_of(struct listing *listing, size_t fault, bool *out_is_own)
             break;
         step = i;
         *out_is_own = i >= listing->next_step && reply_number(statement, "endedMs") >= at_ms &&
-                      !report_is(statement, "outcome", "failed") && verb &&
-                      strcmp(scenario->steps[i].command, verb) == 0;
+                      !report_is(statement, "outcome", "failed") && name &&
+                      strcmp(scenario->steps[i].command, name) == 0;
     }
     if (*out_is_own)
         listing->next_step = step + 1;

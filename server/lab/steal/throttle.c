@@ -92,7 +92,7 @@ static void resume_all(struct throttle *throttle)
 static bool is_targeted(const struct target *target, const struct daemon *daemon,
                         const struct process_table *table, const struct procfs_stat *row)
 {
-    const struct lab_inventory *roster = &daemon->inventory;
+    const struct lab_inventory *inventory = &daemon->inventory;
 
     for (size_t i = 0; i < daemon->layout->node_count && !target_is_of_tasks(target); i++) {
         pid_t node = target->nodes[i] ? supervisor_pid(daemon->supervisor, i) : 0;
@@ -100,9 +100,9 @@ static bool is_targeted(const struct target *target, const struct daemon *daemon
         if (row->pid == node || process_table_is_descendant(table, row, node))
             return true;
     }
-    for (size_t i = 0; i < roster->count; i++)
-        if (process_table_is_descendant(table, row, roster->tasks[i].supervisor.pid) &&
-            target_has_task(target, &roster->tasks[i]))
+    for (size_t i = 0; i < inventory->count; i++)
+        if (process_table_is_descendant(table, row, inventory->tasks[i].supervisor.pid) &&
+            target_has_task(target, &inventory->tasks[i]))
             return true;
     return false;
 }

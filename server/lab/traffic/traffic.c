@@ -29,12 +29,12 @@ enum traffic_path traffic_path_of(const struct traffic_peer *a, const struct tra
 
 /* ---- notifying the back ends */
 
-static void list_tasks(const struct lab_inventory *roster, struct buffer *out)
+static void list_tasks(const struct lab_inventory *inventory, struct buffer *out)
 {
     buffer_clear(out);
     buffer_append_text(out, "tasks:");
-    for (size_t i = 0; i < roster->count; i++)
-        buffer_append_text(out, roster->tasks[i].id);
+    for (size_t i = 0; i < inventory->count; i++)
+        buffer_append_text(out, inventory->tasks[i].id);
 }
 
 /* Returns the first error message, which the caller frees, or NULL. */

@@ -81,7 +81,7 @@ static uint32_t spread_ms(const struct core *core)
 
 static bool may_succeed(const struct core *core, const struct member *member)
 {
-    uint64_t last_seen_ms = raft_node_heard_ms(core->raft, member->id);
+    uint64_t last_seen_ms = raft_node_last_seen_ms(core->raft, member->id);
 
     return member->role == MEMBER_VOTER && member->id != core->config.id &&
            core->now_ms < last_seen_ms + MANAGER_GONE_MS;

@@ -401,7 +401,7 @@ Command__Problem *authorize(struct http_exchange *exchange, const Sts__Session *
     if (!was_stale)
         return problem;
     problem_free(problem);
-    if (read_catch_up(&exchange->api->config.door) < 0)
+    if (read_catch_up(&exchange->api->config.handle) < 0)
         return problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
                            "This manager is stopping, or its disk is full, so it cannot check the "
                            "caller's permissions: " NOTHING_DONE ". Try again.");

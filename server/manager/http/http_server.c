@@ -278,7 +278,7 @@ bool exchange_submit(struct http_exchange *exchange, const struct operation *ope
     else if (operation->request == &operator__get_task_output_request__descriptor)
         task_output_fetch(pending);
     else
-        api->config.door.submit(api->config.door.core, &pending->call);
+        api->config.handle.submit(api->config.handle.core, &pending->call);
     return true;
 }
 

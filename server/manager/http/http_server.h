@@ -40,7 +40,7 @@ struct notification_counts;
 struct remote_write_counts;
 
 struct api_config {
-    struct core_handle door;
+    struct core_handle handle;
     struct env *env;               /* The tables; only read. */
     uint64_t state_limit_bytes;    /* For /metrics; 0 if there is no limit. */
     const struct sockaddr *listen; /* IPv4 or IPv6; port 0 picks a free port. */
@@ -72,8 +72,8 @@ struct api_config {
     const char *zone;
 };
 
-/* Listen and serve. Copies `config`; borrows door.core, env and the strings until api_close(). The
- * caller closes *out. Return -EADDRINUSE or similar if the address cannot be bound. */
+/* Listen and serve. Copies `config`; borrows handle.core, env and the strings until api_close().
+ * The caller closes *out. Return -EADDRINUSE or similar if the address cannot be bound. */
 int api_open(const struct api_config *config, struct api **out);
 
 /* Stop serving. Safe in any state of the core, and from any thread but the API's own. Returns when

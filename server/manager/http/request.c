@@ -190,7 +190,7 @@ static void mark_empty_lists(const struct api *api, ProtobufCMessage *request)
 
     if (request->descriptor != &ecs__register_task_definition_request__descriptor)
         return;
-    api->config.door.status(api->config.door.core, &status);
+    api->config.handle.status(api->config.handle.core, &status);
     if (status.level >= LEVEL_EMPTY_LISTS)
         empty_lists_record((Ecs__RegisterTaskDefinitionRequest *)request);
 }

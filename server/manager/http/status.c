@@ -23,9 +23,9 @@
 
 static void read_status(const struct http_exchange *exchange, struct core_status *out)
 {
-    const struct core_handle *door = &exchange->api->config.door;
+    const struct core_handle *handle = &exchange->api->config.handle;
 
-    door->status(door->core, out);
+    handle->status(handle->core, out);
 }
 
 static bool is_leader(const struct core_status *status)
@@ -148,15 +148,15 @@ static void add_durations(struct buffer *out, const struct api *api)
 static void add_reservations(struct buffer *out, const struct api *api,
                              const struct core_status *status)
 {
-    const struct core_handle *door = &api->config.door;
+    const struct core_handle *handle = &api->config.handle;
 
-    if (!is_leader(status) || !door->reservations)
+    if (!is_leader(status) || !handle->reservations)
         return;
     buffer_append_text(out,
                        "# HELP cais_capacity_provider_reservation ECS's "
                        "CapacityProviderReservation: machines needed, as a percentage of existing "
                        "machines.\n# TYPE cais_capacity_provider_reservation gauge\n");
-    door->reservations(door->core, out);
+    handle->reservations(handle->core, out);
 }
 
 /* Only the leader has these, because nodes report their counters to it. */

@@ -205,7 +205,7 @@ static int find_own_task(struct txn *txn, const struct task_caller *caller, Stat
     return 0;
 }
 
-int task_caller_find(const struct core_handle *door, struct env *env,
+int task_caller_find(const struct core_handle *handle, struct env *env,
                      const struct task_caller *caller, struct txn **out_txn, State__Task **out_task)
 {
     struct core_status status;
@@ -216,9 +216,9 @@ int task_caller_find(const struct core_handle *door, struct env *env,
     if (r != TABLE_ABSENT)
         return err_up(r);
     txn_abort(steal(*out_txn));
-    door->status(door->core, &status);
+    handle->status(handle->core, &status);
     if (!status.ready) /* A follower may be behind. */
         return err_new(-EAGAIN);
-    r = read_latest(door, env, out_txn);
+    r = read_latest(handle, env, out_txn);
     return r < 0 ? err_up(r) : find_own_task(*out_txn, caller, out_task);
 }

@@ -31,6 +31,6 @@ struct task_caller {
  * is committed, so this waits for the commit if it finds none. The caller ends *out_txn, even on
  * failure, and frees *out_task. Return TABLE_ABSENT if the worker has no such task in this session,
  * or -EAGAIN if none was found but only a leader could be sure. */
-int task_caller_find(const struct core_handle *door, struct env *env,
+int task_caller_find(const struct core_handle *handle, struct env *env,
                      const struct task_caller *caller, struct txn **out_txn,
                      State__Task **out_task);

@@ -79,13 +79,13 @@ static int find_role(struct txn *txn, struct requester *out)
 }
 
 /* Fills in `out`, even on failure. On TABLE_ABSENT, the caller frees *out_error. */
-static int find(const struct core_handle *door, struct env *env,
+static int find(const struct core_handle *handle, struct env *env,
                 const Worker__CredentialsRequest *request, struct requester *out, char **out_error)
 {
     const struct task_caller caller = {request->task_id, request->worker_id, request->session};
     scope(txn_abort) struct txn *txn = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
-    int r = task_caller_find(door, env, &caller, &txn, &out->task);
+    int r = task_caller_find(handle, env, &caller, &txn, &out->task);
 
     if (r == 0)
         r = table_settings(txn, &out->settings);
@@ -134,12 +134,12 @@ static int issue(const struct requester *requester, struct grpc_call *call)
     return 0;
 }
 
-static void answer(const struct core_handle *door, struct env *env, struct grpc_call *call,
+static void answer(const struct core_handle *handle, struct env *env, struct grpc_call *call,
                    const Worker__CredentialsRequest *request)
 {
     scope(asker_fini) struct requester requester = {0};
     scope(text_free) char *error = NULL;
-    int r = find(door, env, request, &requester, &error);
+    int r = find(handle, env, request, &requester, &error);
 
     if (r == 0)
         error = task_role_refusal(requester.settings, requester.role, requester.arn);
@@ -158,7 +158,7 @@ static void answer(const struct core_handle *door, struct env *env, struct grpc_
     }
 }
 
-void task_credentials_handle(const struct core_handle *door, struct env *env,
+void task_credentials_handle(const struct core_handle *handle, struct env *env,
                              struct grpc_call *call, struct bytes message)
 {
     Worker__CredentialsRequest *request =
@@ -170,7 +170,7 @@ void task_credentials_handle(const struct core_handle *door, struct env *env,
     else if (peer && strcmp(peer->worker_id, request->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
     else
-        answer(door, env, call, request);
+        answer(handle, env, call, request);
     if (request)
         worker__credentials_request__free_unpacked(request, NULL);
 }

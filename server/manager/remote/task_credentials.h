@@ -9,5 +9,5 @@
 #include "storage/env/env.h"
 
 /* Handle a call for a task that runs on the calling worker. Takes ownership of `call`. */
-void task_credentials_handle(const struct core_handle *door, struct env *env,
+void task_credentials_handle(const struct core_handle *handle, struct env *env,
                              struct grpc_call *call, struct bytes message);

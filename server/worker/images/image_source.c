@@ -269,9 +269,9 @@ static int run(const struct image_source *source, const struct arguments *argume
     return IMAGE_REFUSED;
 }
 
-static void start_arguments(struct arguments *out, const char *verb)
+static void start_arguments(struct arguments *out, const char *subcommand)
 {
-    const char *const first[] = {"setpriv", "--pdeathsig", "KILL", "skopeo", verb};
+    const char *const first[] = {"setpriv", "--pdeathsig", "KILL", "skopeo", subcommand};
 
     for (size_t i = 0; i < sizeof first / sizeof *first; i++)
         add(out, first[i]);

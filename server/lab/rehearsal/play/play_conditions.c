@@ -135,16 +135,16 @@ static const char *find_ended(const struct rehearsal *rehearsal, const struct se
 {
     const struct layout *layout = rehearsal->scenario->layout;
     const char *ended = NULL;
-    struct lab_inventory roster;
+    struct lab_inventory inventory;
 
     if (strcmp(layout->options.runtime, "hollow") == 0)
         return NULL;
-    lab_inventory_init(&roster, layout, rehearsal->options.dir);
-    lab_inventory_refresh(&roster);
+    lab_inventory_init(&inventory, layout, rehearsal->options.dir);
+    lab_inventory_refresh(&inventory);
     for (size_t i = 0; i < tasks->count && !ended; i++)
-        if (!lab_inventory_find(&roster, tasks->all[i].id))
+        if (!lab_inventory_find(&inventory, tasks->all[i].id))
             ended = tasks->all[i].id;
-    lab_inventory_fini(&roster);
+    lab_inventory_fini(&inventory);
     return ended;
 }
 

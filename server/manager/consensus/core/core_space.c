@@ -88,7 +88,7 @@ void core_note_space(struct core *core, uint64_t peer, bool is_short)
             slot->is_short = is_short;
             return;
         }
-        if (!free_slot && (slot->id == 0 || raft_node_heard_ms(core->raft, slot->id) == 0))
+        if (!free_slot && (slot->id == 0 || raft_node_last_seen_ms(core->raft, slot->id) == 0))
             free_slot = slot;
     }
     if (free_slot)

@@ -11,7 +11,7 @@ enum { CHECK_EVERY_MS = 20 };
 
 static uint64_t silence(const struct core *core, uint64_t id)
 {
-    uint64_t heard_ms = raft_node_heard_ms(core->raft, id);
+    uint64_t heard_ms = raft_node_last_seen_ms(core->raft, id);
 
     if (id == core->config.id || core->now_ms < heard_ms)
         return 0;

@@ -37,7 +37,7 @@ char *manage_names(const struct member *members, size_t count)
 char *manage_check_majority(const struct manage_view *view, size_t target,
                             enum manage_change change)
 {
-    static const char *const verbs[] = {"removing", "promoting", "demoting"};
+    static const char *const actions[] = {"removing", "promoting", "demoting"};
     size_t voters = 0, reachable = 0;
 
     for (size_t i = 0; i < view->count; i++) {
@@ -53,19 +53,20 @@ char *manage_check_majority(const struct manage_view *view, size_t target,
         return mem_format("%s does not answer: it can be promoted when it does",
                           view->members[target].name);
     if (voters == 0)
-        return mem_format("%s %s would leave no voters", verbs[change], view->members[target].name);
+        return mem_format("%s %s would leave no voters", actions[change],
+                          view->members[target].name);
     if (reachable > voters / 2)
         return NULL;
     return mem_format("%s %s would leave %zu of %zu voters reachable, fewer than a majority: bring "
                       "another back%s",
-                      verbs[change], view->members[target].name, reachable, voters,
+                      actions[change], view->members[target].name, reachable, voters,
                       change == MANAGE_PROMOTE ? "" : ", or use --force");
 }
 
 char *manage_check_leader_change(const struct manage_view *view, size_t target,
                                  enum manage_change change)
 {
-    static const char *const verbs[] = {"leave", "vote", "stop voting"};
+    static const char *const actions[] = {"leave", "vote", "stop voting"};
     size_t voters = 0;
 
     for (size_t i = 0; i < view->count; i++)
@@ -74,7 +75,7 @@ char *manage_check_leader_change(const struct manage_view *view, size_t target,
         return NULL;
     return mem_format("%s is the leader, and there is only one other voter: it may %s once that "
                       "one leads; transfer leadership first",
-                      view->members[target].name, verbs[change]);
+                      view->members[target].name, actions[change]);
 }
 
 /* ---- the leader's part */
@@ -103,7 +104,7 @@ static void finish(struct core *core, struct call *call, const ProtobufCMessage 
 
 static uint64_t silent_ms(const struct core *core, const struct member *member)
 {
-    uint64_t heard_ms = raft_node_heard_ms(core->raft, member->id);
+    uint64_t heard_ms = raft_node_last_seen_ms(core->raft, member->id);
 
     if (member->id == raft_node_id(core->raft))
         return 0;

@@ -33,7 +33,7 @@ static void set_members(struct raft_node *node, const struct raft_configuration 
 
     must(from->n <= LIMIT_MANAGERS);
     for (unsigned i = 0; i < from->n; i++) {
-        heard_ms[i] = raft_node_heard_ms(node, from->servers[i].id);
+        heard_ms[i] = raft_node_last_seen_ms(node, from->servers[i].id);
         if (heard_ms[i] == 0)
             heard_ms[i] = node->now_ms;
     }
@@ -128,7 +128,7 @@ void raft_node_record_contact(struct raft_node *node, uint64_t id)
             node->heard_ms[i] = node->now_ms;
 }
 
-uint64_t raft_node_heard_ms(const struct raft_node *node, uint64_t id)
+uint64_t raft_node_last_seen_ms(const struct raft_node *node, uint64_t id)
 {
     for (size_t i = 0; i < node->member_count; i++)
         if (node->members[i].id == id)

@@ -72,7 +72,7 @@ static int store(struct raft_node *node, uint64_t index, const struct raft_entry
  * response says how far it got. */
 static size_t append_budget(const struct raft_node *node, uint64_t to)
 {
-    bool is_reachable = node->now_ms < raft_node_heard_ms(node, to) + node->config.election_ms;
+    bool is_reachable = node->now_ms < raft_node_last_seen_ms(node, to) + node->config.election_ms;
 
     return is_reachable ? LIMIT_APPENDS_BYTES : LIMIT_PROBE_BYTES;
 }

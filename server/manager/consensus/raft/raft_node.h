@@ -187,7 +187,7 @@ uint64_t raft_node_match(const struct raft_node *node, uint64_t id);
 
 /* Return when this member's last frame arrived, on the clock of raft_node_begin(). If none has,
  * return when this node was opened or learnt of the member. 0 for a non-member. */
-uint64_t raft_node_heard_ms(const struct raft_node *node, uint64_t id);
+uint64_t raft_node_last_seen_ms(const struct raft_node *node, uint64_t id);
 
 uint64_t raft_node_id(const struct raft_node *node);
 /* Return whether this node is in the configuration in effect; false if it has never received

@@ -15,7 +15,7 @@
 #include "server/api/operator/cost/prices.h"
 #include "storage/metrics/store.h"
 
-/* The action with which a metrics.Ledger is broadcast to all managers. */
+/* The action with which a `metrics.Ledger` is broadcast to all managers. */
 #define USAGE_STORE_ACTION "cais.Ledger"
 
 enum {

@@ -315,17 +315,17 @@ static int find_group(const struct log_service *service, const ProtobufCMessage 
     const char *group_name = access_text_in(request, "log_group_name");
     scope(text_free) char *name =
         log_group_of(group_name ? group_name : access_text_in(request, "log_group_identifier"));
-    const struct core_handle door = CORE_HANDLE(service->core);
+    const struct core_handle handle = CORE_HANDLE(service->core);
     bool catches_up = should_catch_up(service, request);
     scope(txn_abort) struct txn *txn = NULL;
     int r = 0;
 
-    if (!catches_up || read_linearizable(&door, service->env, &txn) != 0)
+    if (!catches_up || read_linearizable(&handle, service->env, &txn) != 0)
         r = read_stale(service->env, &txn);
     if (r == 0)
         r = table_get(txn, &log_group_table, key_text(name), out);
     txn_abort(steal(txn));
-    if (r == TABLE_ABSENT && !catches_up && read_linearizable(&door, service->env, &txn) == 0)
+    if (r == TABLE_ABSENT && !catches_up && read_linearizable(&handle, service->env, &txn) == 0)
         r = table_get(txn, &log_group_table, key_text(name), out);
     return r == TABLE_ABSENT ? -ENOENT : err_up(r);
 }

@@ -7,7 +7,7 @@
 #include "server/lab/daemon.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/free_port.h"
-#include "tests/unit/roster_world.h"
+#include "tests/unit/inventory_world.h"
 
 static struct daemon lab;
 static struct staged web_a, web_b, db;

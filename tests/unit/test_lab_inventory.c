@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "tests/unit/cases.h"
-#include "tests/unit/roster_world.h"
+#include "tests/unit/inventory_world.h"
 
 static struct layout *layout;
-static struct lab_inventory roster;
+static struct lab_inventory inventory;
 
 static void set_up(void)
 {
@@ -17,12 +17,12 @@ static void set_up(void)
     scratch_make();
     layout_options_default(&options);
     layout = layout_new(&options);
-    lab_inventory_init(&roster, layout, scratch);
+    lab_inventory_init(&inventory, layout, scratch);
 }
 
 static void tear_down(void)
 {
-    lab_inventory_fini(&roster);
+    lab_inventory_fini(&inventory);
     layout_free(layout);
     scratch_remove();
 }
@@ -32,18 +32,18 @@ TEST(tasks_are_listed_by_worker_and_id_while_their_supervisors_live)
     struct staged late = stage_task("w2", '1', "web"), second = stage_task("w1", 'b', "");
     struct staged first = stage_task("w1", 'a', "db");
 
-    lab_inventory_refresh(&roster);
-    ck_assert_uint_eq(roster.count, 3);
-    ck_assert_str_eq(roster.tasks[0].service, "db");
-    ck_assert_str_eq(roster.tasks[1].id, second.id);
-    ck_assert_str_eq(roster.tasks[1].service, "");
-    ck_assert_str_eq(layout->nodes[roster.tasks[2].node].name, "w2");
-    ck_assert_int_eq(lab_inventory_find(&roster, late.id)->supervisor.pid, late.supervisor.pid);
+    lab_inventory_refresh(&inventory);
+    ck_assert_uint_eq(inventory.count, 3);
+    ck_assert_str_eq(inventory.tasks[0].service, "db");
+    ck_assert_str_eq(inventory.tasks[1].id, second.id);
+    ck_assert_str_eq(inventory.tasks[1].service, "");
+    ck_assert_str_eq(layout->nodes[inventory.tasks[2].node].name, "w2");
+    ck_assert_int_eq(lab_inventory_find(&inventory, late.id)->supervisor.pid, late.supervisor.pid);
     stage_end(&first);
-    lab_inventory_refresh(&roster);
-    ck_assert_uint_eq(roster.count, 2);
-    ck_assert_ptr_null(lab_inventory_find(&roster, first.id));
-    ck_assert_str_eq(lab_inventory_find(&roster, late.id)->service, "web");
+    lab_inventory_refresh(&inventory);
+    ck_assert_uint_eq(inventory.count, 2);
+    ck_assert_ptr_null(lab_inventory_find(&inventory, first.id));
+    ck_assert_str_eq(lab_inventory_find(&inventory, late.id)->service, "web");
 }
 
 static const struct {
@@ -61,13 +61,13 @@ TEST(programs_are_those_of_the_latest_state, .rows = ROWS(states))
 {
     struct staged task = stage_task("w1", 'a', "web");
 
-    lab_inventory_refresh(&roster);
-    ck_assert_int_eq(roster.tasks[0].programs[0], task.program.pid);
-    ck_assert_str_eq(roster.tasks[0].container, "main");
+    lab_inventory_refresh(&inventory);
+    ck_assert_int_eq(inventory.tasks[0].programs[0], task.program.pid);
+    ck_assert_str_eq(inventory.tasks[0].container, "main");
     stage_state("w1", &task, states[_i].state);
-    lab_inventory_refresh(&roster);
-    ck_assert(roster.tasks[0].is_running == states[_i].is_running);
-    ck_assert_uint_eq(roster.tasks[0].program_count, states[_i].programs);
+    lab_inventory_refresh(&inventory);
+    ck_assert(inventory.tasks[0].is_running == states[_i].is_running);
+    ck_assert_uint_eq(inventory.tasks[0].program_count, states[_i].programs);
 }
 
 TEST(a_task_whose_spec_is_damaged_is_left_out)
@@ -79,9 +79,9 @@ TEST(a_task_whose_spec_is_damaged_is_left_out)
     ck_assert_int_eq(write(fd, "\xff\xff\xff", 3), 3);
     close(fd);
     stage_task("w1", 'b', "web");
-    lab_inventory_refresh(&roster);
-    ck_assert_uint_eq(roster.count, 1);
-    ck_assert_ptr_null(lab_inventory_find(&roster, task.id));
+    lab_inventory_refresh(&inventory);
+    ck_assert_uint_eq(inventory.count, 1);
+    ck_assert_ptr_null(lab_inventory_find(&inventory, task.id));
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);
