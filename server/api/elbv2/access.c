@@ -29,48 +29,61 @@ static void put_rule_tags(struct access *access, struct access_need *need,
             ACCESS_TAGS(access, need, listener->rules[i]->spec);
 }
 
-/* Require access to a listener or rule. `path` is its load balancer's path. */
-static int need_listener_or_rule(struct access *access, const struct balancing_arn *arn,
-                                 const char *path)
+/* The listener that was read last. A request may name thousands of rules of one listener. */
+struct last_listener {
+    uint64_t balancer_seq;
+    State__Listener *record;
+};
+
+static int find_listener(struct txn *txn, const struct balancing_arn *arn,
+                         const State__LoadBalancer *balancer, struct last_listener *last)
 {
-    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    scope(listener_record_free) State__Listener *listener = NULL;
+    scope(load_balancer_record_free) State__LoadBalancer *owner = NULL;
+
+    if (last->record && last->balancer_seq == balancer->seq &&
+        strcmp(last->record->id, arn->listener_id) == 0)
+        return 0;
+    listener_record_free(steal(last->record));
+    last->balancer_seq = balancer->seq;
+    return table_listener_by_arn(txn, arn, &owner, &last->record);
+}
+
+/* Require access to a listener or rule of this load balancer. */
+static int need_listener_or_rule(struct access *access, const struct balancing_arn *arn,
+                                 const State__LoadBalancer *balancer, struct last_listener *last)
+{
+    scope(text_free) char *path = balancer_path(balancer);
     struct access_need *need = access_need(
         access, arn->kind == BALANCING_LISTENER
                     ? access_arn(access, SERVICE, "listener/%s/%s", path, arn->listener_id)
                     : access_arn(access, SERVICE, "listener-rule/%s/%s/%s", path, arn->listener_id,
                                  arn->rule_id));
-    int r = access_wants_tags(access)
-                ? table_listener_by_arn(access->txn, arn, &balancer, &listener)
-                : TABLE_ABSENT;
+    int r =
+        access_wants_tags(access) ? find_listener(access->txn, arn, balancer, last) : TABLE_ABSENT;
 
     if (r == 0 && arn->kind == BALANCING_LISTENER)
-        ACCESS_TAGS(access, need, listener->spec);
+        ACCESS_TAGS(access, need, last->record->spec);
     else if (r == 0)
-        put_rule_tags(access, need, listener, arn->rule_id);
+        put_rule_tags(access, need, last->record, arn->rule_id);
     if (access->request->descriptor == &elbv2__create_rule_request__descriptor)
         access->created =
             access_arn(access, SERVICE, "listener-rule/%s/%s/*", path, arn->listener_id);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int need_balancer(struct access *access, const struct balancing_arn *arn,
-                         const State__LoadBalancer *record)
+static void need_balancer(struct access *access, const State__LoadBalancer *record)
 {
     scope(text_free) char *path = balancer_path(record);
 
-    if (arn->kind != BALANCING_BALANCER)
-        return err_up(need_listener_or_rule(access, arn, path));
     ACCESS_TAGS(access, access_need(access, access_arn(access, SERVICE, "loadbalancer/%s", path)),
                 record->spec);
     if (access->request->descriptor == &elbv2__create_listener_request__descriptor)
         access->created = access_arn(access, SERVICE, "listener/%s/*", path);
-    return 0;
 }
 
 /* Require access to the resource with this ARN. The lookup ignores the case of the name, and
  * whether the ARN says app or net. */
-static int need_resource(struct access *access, const char *text)
+static int need_resource(struct access *access, const char *text, struct last_listener *last)
 {
     const struct balancing_arn arn = balancing_arn_parse(text);
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
@@ -83,9 +96,11 @@ static int need_resource(struct access *access, const char *text)
         r = table_load_balancer_by_arn(access->txn, &arn, &balancer);
     if (r < 0)
         return err_up(r);
+    if (balancer && arn.kind != BALANCING_BALANCER)
+        return err_up(need_listener_or_rule(access, &arn, balancer, last));
     if (balancer)
-        return err_up(need_balancer(access, &arn, balancer));
-    if (group)
+        need_balancer(access, balancer);
+    else if (group)
         need_group(access, group);
     else
         access_need(access, access_own_arn(access, text));
@@ -100,12 +115,14 @@ static int need_arns(struct access *access)
                                         "load_balancer_arns", "listener_arns",
                                         "rule_arns",          "target_group_arns",
                                         "resource_arns",      "rule_priorities.rule_arn"};
+    struct last_listener last = {0};
     const char *const *texts;
     int r = 0;
 
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         for (access_values(access, paths[i], &texts); *texts && r == 0; texts++)
-            r = need_resource(access, *texts);
+            r = need_resource(access, *texts, &last);
+    listener_record_free(last.record);
     return err_up(r);
 }
 
