@@ -555,13 +555,10 @@ int up_main(int argc, char **argv)
     const struct argp argp = {
         .options = options,
         .parser = parse,
-        .doc =
-            "Start a lab: real managers and workers on loopback addresses in separate zones, with "
-            "every link between them routed through a fabric that can inject faults. Returns when "
-            "a "
-            "leader is elected, all managers have joined and all workers are connected. A lab that "
-            "was "
-            "taken down restarts with its previous state."};
+        .doc = "Start a lab: real managers and workers on loopback addresses in separate zones, "
+               "with every link between them routed through a fabric that can inject faults. "
+               "Returns when a leader is elected, all managers have joined and all workers are "
+               "connected. A lab that was taken down restarts with its previous state."};
     struct up up = {.program = argv[0], .lock = -1};
     int code;
 

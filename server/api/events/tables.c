@@ -9,12 +9,16 @@
 
 struct key schedules_prefix(const char *group)
 {
-    return key_with_text(key_text(group), " ");
+    struct key key = key_text(group);
+
+    return key.len > 0 ? key_with_text(key, " ") : key;
 }
 
 struct key schedule_key(const char *group, const char *name)
 {
-    return key_with_text(schedules_prefix(group), name);
+    struct key key = schedules_prefix(group);
+
+    return key.len > 0 ? key_with_text(key, name) : key;
 }
 
 static struct key key_of_schedule(const void *record)

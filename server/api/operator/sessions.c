@@ -157,10 +157,9 @@ static int need_containers(struct access *access, const struct task_info *task_i
     return err_up(is_found ? r : need_lines(access, task_info, requested, NULL));
 }
 
-/* The owner of a removed task's lines is no longer known, so reading them needs access to all
- * resources. */
 /* Collect the permissions needed to read the logs of the task with this full id. `container` is ""
- * for all containers. */
+ * for all containers. The owner of a removed task's lines is no longer known, so reading them needs
+ * access to all resources. */
 static int access_task_logs(struct access *access, const char *id, const char *container)
 {
     scope(task_info_fini) struct task_info task_info = {0};

@@ -173,5 +173,5 @@ int open_main(int argc, char **argv)
             .min = 1,
             .missing_errors = missing_errors});
     serve.name = run.args[0];
-    return execute(argv[0], &run, &serve, serve_open);
+    return execute(argv[0], &run, &serve, serve_expose);
 }

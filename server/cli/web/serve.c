@@ -781,7 +781,7 @@ static bool open_to(struct serving *serving, const json_t *service, const json_t
     return succeeded;
 }
 
-int serve_open(const struct serve *serve)
+int serve_expose(const struct serve *serve)
 {
     struct serving serving = {.serve = serve};
     json_t *service = describe_service(&serving), *response = NULL;

@@ -35,4 +35,4 @@ struct serve {
 int serve_run(const struct serve *serve);
 
 /* Give an existing service such an address, by creating its load balancer and target group. */
-int serve_open(const struct serve *serve);
+int serve_expose(const struct serve *serve);

@@ -121,7 +121,7 @@ static Command__Command *move_command(struct core *core, const struct plan_item 
     return command;
 }
 
-static Command__Command *lose_command(struct core *core, const struct plan_item *item)
+static Command__Command *lose_workers_command(struct core *core, const struct plan_item *item)
 {
     Command__Command *command = command_new(core);
     Command__LoseWorkers *body = mem_new(Command__LoseWorkers);
@@ -192,7 +192,7 @@ static void propose_item(struct core *core, const struct plan_item *item)
         proposal = propose(core, move_command(core, item), plan_applied);
         break;
     case PLAN_LOSE:
-        proposal = propose(core, lose_command(core, item), plan_applied);
+        proposal = propose(core, lose_workers_command(core, item), plan_applied);
         break;
     case PLAN_NOTE:
     default:
@@ -237,7 +237,7 @@ void planning_view_changed(struct planning *planning)
     planning->view_changed = true;
 }
 
-void planning_lose(struct core *core)
+void planning_on_leadership_lost(struct core *core)
 {
     view_release_all(core->view);
     reservations_forget(core);

@@ -26,7 +26,7 @@ void planning_view_changed(struct planning *planning);
 void planning_turn(struct core *core);
 uint64_t planning_deadline(const struct core *core);
 /* Call when this manager has lost leadership. */
-void planning_lose(struct core *core);
+void planning_on_leadership_lost(struct core *core);
 
 /* Create placements for new tasks, one for each listed worker. The caller frees the result. */
 Command__Placement **planning_placements(struct core *core, const uint64_t *worker_seqs,

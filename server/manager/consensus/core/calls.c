@@ -234,7 +234,7 @@ void calls_leadership(struct core *core)
         forward_leader_changed(core, core->calls.known_leader);
     core->calls.known_leader = leader;
     if (!core->ready)
-        reads_drop(core);
+        reads_requeue(core);
 }
 
 /* ---- the turn */
@@ -369,7 +369,7 @@ static void stop_list(struct core *core, struct list *head, enum call_outcome ou
 
 void calls_stop(struct core *core)
 {
-    reads_drop(core);
+    reads_requeue(core);
     shed(core, 0);
     stop_list(core, &core->calls.parked, CALL_NO_LEADER);
     stop_list(core, &core->calls.reading, CALL_NO_LEADER);
@@ -390,7 +390,7 @@ void calls_requeue_reads(struct core *core)
         list_remove(link);
         list_append(&core->calls.parked, link);
     }
-    reads_drop(core);
+    reads_requeue(core);
 }
 
 void calls_shut_turn(struct core *core)

@@ -153,7 +153,7 @@ static int notice_leadership(struct core *core)
     if (lost) {
         proposals_abandon(core);
         dispatch_lose(core);
-        lead_lose(core);
+        lead_on_leadership_lost(core);
     }
     calls_leadership(core);
     return gained ? err_up(dispatch_lead(core)) : 0;
@@ -280,7 +280,7 @@ int core_turn(struct core *core, uint64_t now_ms, uint64_t wall_ms)
         core->now_ms = now_ms;
     core->wall_ms = wall_ms;
     do {
-        int r = core->raft ? core_handle_result(core, turn_once(core)) : core_shut_turn(core);
+        int r = core->raft ? core_handle_result(core, turn_once(core)) : core_turn_while_full(core);
 
         if (r < 0)
             return err_up(r);

@@ -159,14 +159,14 @@ int core_reopen(struct core *core); /* Roll back the turn, then call core_try_lo
 /* Handle the turn's result `r`. -ENOSPC shuts the core down temporarily, and 0 is returned. */
 int core_handle_result(struct core *core, int r);
 /* Run a turn of a shut core, reopening it when that is due. */
-int core_shut_turn(struct core *core);
+int core_turn_while_full(struct core *core);
 
 /* ---- worker_certificates.c: worker certificates; needs a ready leader */
 int enrol_handle(struct core *core, struct rpc *rpc);
 
 /* ---- lead.c: work that only a ready leader does */
 int lead_turn(struct core *core);
-void lead_lose(struct core *core);
+void lead_on_leadership_lost(struct core *core);
 uint64_t lead_deadline(const struct core *core);
 
 /* ---- lead_bootstrap.c: a new cluster's first commands */

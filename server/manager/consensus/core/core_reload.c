@@ -165,7 +165,7 @@ int core_reopen(struct core *core)
     return err_up(core_try_load(core));
 }
 
-int core_shut_turn(struct core *core)
+int core_turn_while_full(struct core *core)
 {
     core_drop_frames(core);
     core->lost_count = 0;

@@ -73,9 +73,9 @@ int lead_turn(struct core *core)
     return 0;
 }
 
-void lead_lose(struct core *core)
+void lead_on_leadership_lost(struct core *core)
 {
-    planning_lose(core);
+    planning_on_leadership_lost(core);
     core->settings_proposed = false;
 }
 

@@ -76,7 +76,7 @@ int reads_turn(struct core *core)
     return 0;
 }
 
-void reads_drop(struct core *core)
+void reads_requeue(struct core *core)
 {
     list_each (link, &core->calls.rounds) {
         struct read_round *round = list_entry(link, struct read_round, link);

@@ -16,4 +16,4 @@ int reads_turn(struct core *core);
 void reads_finish(struct core *core, struct call *call);
 
 /* Requeue all reads for the next leader, because this manager no longer leads. */
-void reads_drop(struct core *core);
+void reads_requeue(struct core *core);
