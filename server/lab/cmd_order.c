@@ -116,7 +116,8 @@ static void join_phrase(struct invocation *invocation)
     invocation->count = 1;
 }
 
-/* Return the request verb if the arguments are a fault statement, or NULL for a plain order. */
+/* Return the request's command if the arguments are a fault statement, or NULL for a plain order.
+ */
 static const char *fault_command_of(const struct invocation *invocation)
 {
     struct words words = {.all = {invocation->spec->command}, .count = invocation->count + 1};

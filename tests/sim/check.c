@@ -25,7 +25,7 @@ static const struct {
     ROW(check_vanished),    ROW(check_desired),    ROW(check_level),        ROW(check_older),
     ROW(check_raised),      ROW(check_succession), ROW(check_drained),      ROW(check_messages),
     ROW(check_consumed),    ROW(check_published),  ROW(check_scheduled),    ROW(check_alarmed),
-    ROW(check_delivered),   ROW(check_controlled), ROW(check_map_copies),          ROW(check_pool),
+    ROW(check_delivered),   ROW(check_controlled), ROW(check_map_copies),   ROW(check_pool),
     ROW(check_experiments), ROW(check_backups),    ROW(check_metrics),
 #undef ROW
 };

@@ -236,7 +236,7 @@ static const struct {
     {"PutParameter", "{\"Name\":\"b\",\"Type\":\"SecureString\",\"Value\":\"x\",\"KeyId\":\"k\"}",
      "ValidationException", "KeyId is not supported by Cais."},
     {"PutParameter", "{\"Name\":\"b\",\"Type\":\"String\",\"Value\":\"x\",\"Tier\":\"Advanced\"}",
-     "ValidationException", "Only the Standard tier is supported"},
+     "ValidationException", "Tier is not supported"},
     {"GetParameter", "{\"Name\":\"x\"}", "ParameterNotFound", "Parameter x not found."},
     {"GetParameter", "{\"Name\":\"a:2\"}", "ParameterVersionNotFound", "the newest 100"},
     {"DeleteParameter", "{\"Name\":\"x\"}", "ParameterNotFound", "Parameter x not found."},

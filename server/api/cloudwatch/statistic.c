@@ -84,6 +84,6 @@ void check_statistic(struct check *check, const char *member, const char *text)
     if (text && !metric_statistic_parse(text, &statistic))
         check_parameter(check,
                         "%s " QUOTED " is not supported by Cais: use SampleCount, Average, Sum, "
-                                     "Minimum, Maximum, or a percentile such as p99.9.",
+                        "Minimum, Maximum, or a percentile such as p99.9.",
                         member, text);
 }

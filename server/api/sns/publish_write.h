@@ -2,8 +2,8 @@
  * Publishing to topics from apply, for the commands of any API, such as alarms.
  *
  * A message that sns_publish() accepts is part of the replicated state, so it is as durable as the
- * command's other changes. The leader delivers it (server/manager/services/notifications) to whoever is
- * subscribed at that time, and then removes it. Queues get it through fan_out.h.
+ * command's other changes. The leader delivers it (server/manager/services/notifications) to
+ * whoever is subscribed at that time, and then removes it. Queues get it through fan_out.h.
  */
 #pragma once
 

@@ -81,7 +81,9 @@ const struct field_rule parameter_rules[] = {
     {"key_id", .unsupported = true},
     {"allowed_pattern", .unsupported = true},
     {"policies", .unsupported = true},
-    {"tier", .choices = CHOICES("", "Standard"), .error = "Only the Standard tier is supported."},
+    /* Terraform retries without a tier if the message has "Tier is not supported". */
+    {"tier", .choices = CHOICES("", "Standard"),
+     .error = "Tier is not supported: only Standard is available."},
     {"data_type", .choices = CHOICES("", "text"), .error = "Only the DataType text is supported."},
     {.only = "PutParameter", .check = check_overwrite},
     {"description", .max = LIMIT_REASON_CHARS},

@@ -21,7 +21,7 @@ static void check_principal(struct check *check, const char *principal_arn)
     if (!account_setting_is_root(principal_arn))
         check_parameter(check,
                         "principalArn: '" QUOTED "' cannot have its own settings: they apply to "
-                                                 "the whole account, so omit principalArn.",
+                        "the whole account, so omit principalArn.",
                         principal_arn);
 }
 

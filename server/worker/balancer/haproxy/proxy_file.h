@@ -31,8 +31,8 @@ enum { PROXY_CLOSE_S = 5 };
 #define PROBE_SOCKET     "probe.sock"
 /* Marks a response from the target, as opposed to HAProxy's own. */
 #define PROBE_ANSWERED   "X-Cais-Answered"
-#define PROBE_WITH_PROXY "-proxy" /* Name suffix of a probe backend that sends the PROXY header.   \
-                                   */
+/* Name suffix of a probe backend that sends the PROXY header. */
+#define PROBE_WITH_PROXY "-proxy"
 
 /* If a request from a loopback address has this header, the response has it too, with HAProxy's
  * retry count. The count is prefixed with + if a retry went to another target. */
