@@ -100,8 +100,8 @@ const struct flag manager_flags[] = {
      "with --registry https://...: PEM certificates to verify it with [this machine's]",
      FIELD(registry_authority)},
     {"registry-name", "HOST[:PORT]",
-     "address at which clients reach the API for images, the same on all managers; repository URIs "
-     "start with it [ACCOUNT.dkr.ecr.REGION.amazonaws.com]",
+     "the API's address in repository URIs, the same on all managers "
+     "[ACCOUNT.dkr.ecr.REGION.amazonaws.com]",
      FIELD(registry_name)},
     {"s3", "URL",
      "an S3-compatible store, such as http://10.0.0.7:8333: S3 requests are forwarded to it if "

@@ -606,8 +606,8 @@ const struct flag worker_flags[] = {
      "the ports are open]",
      FIELD(security_groups)},
     {"public-addresses", "ADDRESS,…",
-     "with --runtime runc: unused IPv4 addresses or ranges for tasks with assignPublicIp: "
-     "192.0.2.100-192.0.2.120; without them such tasks get ports on --address [none]",
+     "with --runtime runc: unused IPv4 addresses, or ranges such as 192.0.2.100-192.0.2.120, for "
+     "tasks with assignPublicIp; without them, such tasks get ports on --address [none]",
      FIELD(public_addresses)},
     {"overlay", "auto|always|never",
      "use WireGuard to reach tasks on other machines: only on other segments (auto), always or "

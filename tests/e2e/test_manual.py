@@ -159,3 +159,9 @@ def test_a_shell_completes_verbs_flags_and_values(shell, share, helps, tmp_path)
     offered = shell(share, directory, list(expected))
     for line, words in zip(expected, offered, strict=True):
         assert set(map(bare, words)) == expected[line], line
+
+
+def test_no_help_is_garbled(helps):
+    """glibc's argp writes a line's indentation out of order if its buffer is nearly full at a line break. Changing the length of
+    that option's text avoids it."""
+    assert [line for text in helps.values() for line in text.splitlines() if re.match(r" {30,}\S| {7,28}--?[a-z]", line)] == []
