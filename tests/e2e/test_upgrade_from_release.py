@@ -175,7 +175,7 @@ def test_a_directory_goes_back_until_the_level_rises(old, state):
     state.programs["m1"] = old
     state.start("m1")
     assert state.wait_end("m1") != 0
-    assert "the cluster has risen to a level" in state.log("m1").splitlines()[-1]
+    assert "its cluster has risen to a level" in state.log("m1").splitlines()[-1]
     restored = subprocess.run([old, "restore", state.path / "new.backup", state.path / "m2"], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=harness.HANG_S, env=harness.environment_for(old))
     assert restored.returncode != 0 and not (state.path / "m2").exists()

@@ -105,7 +105,7 @@ def test_a_worker_at_the_address_of_another_one(cluster):
     cluster.kill_worker("w15")
     says(cluster, "w16", "worker.registered")
     cluster.worker("w15")
-    says(cluster, "w15", "worker.warned", "the worker w16 has --address")
+    says(cluster, "w15", "worker.warned", "the worker w16 also has --address")
     for name in ("w15", "w16"):
         cluster.kill_worker(name)
 
