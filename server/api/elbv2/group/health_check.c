@@ -249,7 +249,7 @@ static const char *codes_conflict(const Elbv2__CreateTargetGroupRequest *spec)
     if (is_grpc(spec) ? matcher->http_code != NULL : matcher->grpc_code != NULL)
         return "Matcher: target groups with ProtocolVersion GRPC must use GrpcCode, and all others "
                "HttpCode.";
-    if (is_grpc(spec) ||
+    if (!matcher->http_code ||
         codes_are_valid(matcher->http_code, 200, is_http(spec->protocol) ? 499 : 599))
         return NULL;
     return is_http(spec->protocol)

@@ -1,4 +1,5 @@
 /* GetOverview: its services, and the condition of each. read_zones.c adds zones and workers. */
+#include <errno.h>
 #include <stdlib.h>
 
 #include "proto/codec/message.h"
