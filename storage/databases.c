@@ -15,6 +15,7 @@ const char *const meta_state_names[META_STATE_COUNT] = {
     [META_LAST_SERVICE] = "last/service",   [META_LAST_DEPLOYMENT] = "last/deployment",
     [META_LAST_TASK] = "last/task",         [META_LAST_WORKER] = "last/worker",
     [META_LAST_IDENTITY] = "last/identity", [META_LAST_MESSAGE] = "last/message",
+    [META_LAST_VOLUME] = "last/volume",
 };
 
 bool table_is_deferred(enum table table)
@@ -44,6 +45,7 @@ bool table_is_deferred(enum table table)
     case TABLE_CLUSTER_COUNT:
     case TABLE_WORKER_USAGE:
     case TABLE_STATE_CHANGE:
+    case TABLE_MEMBER_SLOT:
     case TABLE_NETWORK_MEMBER:
     case TABLE_NETWORK_CHANGE:
     /* Queue messages. */
@@ -105,6 +107,7 @@ bool record_is_number(enum table table, struct bytes value)
     case TABLE_DISCOVERY_NAME:
     case TABLE_BALANCING_NAME:
     case TABLE_NETWORK_SUBNET:
+    case TABLE_VOLUME_NAME:
         return value.len == 8;
     default:
         return false;

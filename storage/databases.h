@@ -114,7 +114,12 @@ struct txn;
     X(SAFETY_LEVER, safety_lever)               /* "default" -> fis.SafetyLeverState */            \
     X(INJECTION, injection)                     /* injection seq -> impair.Injection */            \
     X(DELETION, deletion)         /* table (one byte), a prefix of its keys -> nothing */          \
-    X(ALARM_PARENT, alarm_parent) /* digest of a name, composite alarm's name -> nothing */
+    X(ALARM_PARENT, alarm_parent) /* digest of a name, composite alarm's name -> nothing */        \
+    X(VOLUME, volume)             /* volume seq -> volume.Volume */                                \
+    X(VOLUME_NAME, volume_name)   /* cluster seq, name -> volume seq */                            \
+    X(VOLUME_COPY, volume_copy)   /* volume seq, worker seq -> volume.Copy */                      \
+    X(VOLUME_OF_WORKER, volume_of_worker) /* worker seq, volume seq -> nothing */                  \
+    X(MEMBER_SLOT, member_slot)           /* service seq, number -> member.Slot */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,
@@ -148,6 +153,7 @@ enum meta_state {
     META_LAST_WORKER,
     META_LAST_IDENTITY, /* Counts changes to IAM records. */
     META_LAST_MESSAGE,  /* Numbers topic and queue messages, and also subscriptions and queues. */
+    META_LAST_VOLUME,
     META_STATE_COUNT,
 };
 

@@ -20,12 +20,14 @@
 #include "proto/level/level.h"
 #include "proto/level/version.h"
 #include "proto/logs.pb-c.h"
+#include "proto/member.pb-c.h"
 #include "proto/network.pb-c.h"
 #include "proto/operator.pb-c.h"
 #include "proto/scaling.pb-c.h"
 #include "proto/sns.pb-c.h"
 #include "proto/sqs.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "proto/volume.pb-c.h"
 
 static const struct level_row rows[] = {
     {&state__topic_message__descriptor, "resume_ms", 3},
@@ -372,6 +374,35 @@ static const struct level_row rows[] = {
     {&state__service_deployment__descriptor, "triggered_alarms", 3},
     {&ecs__register_task_definition_request__descriptor, "empty_lists", 3},
     {&ec2__modify_subnet_attribute_request__descriptor, "private_dns_hostname_type_on_launch", 3},
+    {&command__change_volume__descriptor, NULL, 3},
+    {&command__expire_leases__descriptor, NULL, 3},
+    {&state__member__descriptor, NULL, 3},
+    {&state__wait__descriptor, NULL, 3},
+    {&state__waits__descriptor, NULL, 3},
+    {&volume__volume__descriptor, NULL, 3},
+    {&volume__copy__descriptor, NULL, 3},
+    {&volume__copy_state__descriptor, NULL, 3},
+    {&volume__job__descriptor, NULL, 3},
+    {&volume__job_kind__descriptor, NULL, 3},
+    {&volume__backup__descriptor, NULL, 3},
+    {&volume__step__descriptor, NULL, 3},
+    {&state__wait_reason__descriptor, NULL, 3},
+    {&volume__report__descriptor, NULL, 3},
+    {&volume__advance__descriptor, NULL, 3},
+    {&volume__inventory__descriptor, NULL, 3},
+    {&volume__directory__descriptor, NULL, 3},
+    {&volume__step_result__descriptor, NULL, 3},
+    {&operator__remove_volume_request__descriptor, NULL, 3},
+    {&operator__move_volume_request__descriptor, NULL, 3},
+    {&operator__backup_volume_request__descriptor, NULL, 3},
+    {&operator__restore_volume_request__descriptor, NULL, 3},
+    {&operator__cancel_volume_job_request__descriptor, NULL, 3},
+    {&operator__volume_backup_plan__descriptor, NULL, 3},
+    {&member__slot__descriptor, NULL, 3},
+    {&network__member_name__descriptor, NULL, 3},
+    {&command__stop_tasks__descriptor, "successor_deployment_seq", 3},
+    {&state__task__descriptor, "lease_ms", 3},
+    {&state__task_status__descriptor, "silent", 3},
 };
 
 /* Fields and values that releases before their level refuse. */
@@ -404,6 +435,10 @@ static const struct level_text texts[] = {
     {&elbv2__create_listener_request__descriptor, "protocol", "TCP_UDP", 3},
     {&elbv2__modify_listener_request__descriptor, "protocol", "UDP", 3},
     {&elbv2__modify_listener_request__descriptor, "protocol", "TCP_UDP", 3},
+    {&ecs__tag__descriptor, "key", "cais:volumes", 3},
+    {&ecs__tag__descriptor, "key", "cais:members", 3},
+    {&ecs__tag__descriptor, "key", "cais:exclusive", 3},
+    {&ecs__tag__descriptor, "key", "cais:lease", 3},
 };
 
 const struct levels levels_known = {

@@ -2,7 +2,24 @@
 
 #include <string.h>
 
+#include "proto/base/number.h"
+
 #define PREFIX "cais:"
+
+/* Return the index of `value` among the names, or -1. A name may be NULL. */
+static int find_name(const char *const *names, size_t count, const char *value)
+{
+    for (size_t i = 0; i < count; i++)
+        if (names[i] && strcmp(value, names[i]) == 0)
+            return (int)i;
+    return -1;
+}
+
+static bool read_switch(const char *value, bool *out)
+{
+    *out = strcmp(value, "on") == 0;
+    return *out || strcmp(value, "off") == 0;
+}
 
 static const char *read_lost_after(const char *value, struct service_tags *out)
 {
@@ -33,22 +50,37 @@ static const char *read_stop_first(const char *value, struct service_tags *out)
         [STOP_FIRST_NEWEST] = "newest",
         [STOP_FIRST_FULLEST] = "fullest",
     };
+    int found = find_name(names, sizeof names / sizeof *names, value);
 
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        if (strcmp(value, names[i]) == 0) {
-            out->stop_first = (enum service_stop_first)i;
-            return NULL;
-        }
-    }
-    return "The tag cais:stop-first must be oldest, newest, fullest or balanced.";
+    if (found < 0)
+        return "The tag cais:stop-first must be oldest, newest, fullest or balanced.";
+    out->stop_first = (enum service_stop_first)found;
+    return NULL;
 }
 
-static const char *read_rebalance(const char *value, struct service_tags *out)
+static const char *read_volumes(const char *value, struct service_tags *out)
 {
-    out->rebalance = strcmp(value, "on") == 0;
-    if (out->rebalance || strcmp(value, "off") == 0)
-        return NULL;
-    return "The tag cais:rebalance must be on or off.";
+    static const char *const names[] = {
+        [VOLUMES_HOLD] = "hold",
+        [VOLUMES_PREFER] = "prefer",
+        [VOLUMES_ANY] = "any",
+    };
+    int found = find_name(names, sizeof names / sizeof *names, value);
+
+    if (found < 0)
+        return "The tag cais:volumes must be hold, prefer or any.";
+    out->volumes = (enum service_volumes)found;
+    return NULL;
+}
+
+static const char *read_lease(const char *value, struct service_tags *out)
+{
+    uint32_t seconds;
+
+    if (!number_parse_u32(value, SERVICE_LEASE_MIN_SECONDS, SERVICE_LEASE_MAX_SECONDS, &seconds))
+        return "The tag cais:lease must be a number of seconds from 2 to 3600.";
+    out->lease_ms = seconds * 1000;
+    return NULL;
 }
 
 static const char *read_one(const char *name, const char *value, struct service_tags *out)
@@ -57,10 +89,20 @@ static const char *read_one(const char *name, const char *value, struct service_
         return read_lost_after(value, out);
     if (strcmp(name, "stop-first") == 0)
         return read_stop_first(value, out);
+    if (strcmp(name, "volumes") == 0)
+        return read_volumes(value, out);
+    if (strcmp(name, "lease") == 0)
+        return read_lease(value, out);
     if (strcmp(name, "rebalance") == 0)
-        return read_rebalance(value, out);
-    return "A tag that begins with cais: must be cais:lost-after, cais:rebalance or "
-           "cais:stop-first.";
+        return read_switch(value, &out->rebalance) ? NULL
+                                                   : "The tag cais:rebalance must be on or off.";
+    if (strcmp(name, "members") == 0)
+        return read_switch(value, &out->members) ? NULL : "The tag cais:members must be on or off.";
+    if (strcmp(name, "exclusive") == 0)
+        return read_switch(value, &out->exclusive) ? NULL
+                                                   : "The tag cais:exclusive must be on or off.";
+    return "A tag that begins with cais: must be cais:exclusive, cais:lease, cais:lost-after, "
+           "cais:members, cais:rebalance, cais:stop-first or cais:volumes.";
 }
 
 const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct service_tags *out)

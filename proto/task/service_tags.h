@@ -10,6 +10,16 @@
  *
  * cais:rebalance: `on` or `off`, the default. Whether tasks are moved between workers for a better
  * balance (scheduler/service/worker_balance.h).
+ *
+ * cais:volumes: `hold`, `prefer` or `any`. Whether a task must, should or need not run on the
+ * worker that has its shared volumes. The default depends on the service
+ * (docs/reference/volumes.md).
+ *
+ * cais:members: `on` or `off`, the default. Whether each task has a lasting number, host name and
+ * volumes of its own.
+ *
+ * cais:exclusive: `on` or `off`, the default. Whether a task is replaced only when it has certainly
+ * ended. cais:lease: SECONDS. How long such a task runs without contact to the leader.
  */
 #pragma once
 
@@ -21,6 +31,14 @@
 
 #define SERVICE_TAG_NEVER       UINT64_MAX
 #define SERVICE_TAG_MAX_SECONDS 2592000u /* 30 days: the maximum for cais:lost-after. */
+
+enum {
+    SERVICE_LEASE_MIN_SECONDS = 2,
+    SERVICE_LEASE_DEFAULT_SECONDS = 10,
+    SERVICE_LEASE_MAX_SECONDS = 3600,
+};
+
+enum service_volumes { VOLUMES_DEFAULT, VOLUMES_HOLD, VOLUMES_PREFER, VOLUMES_ANY };
 
 enum service_stop_first {
     STOP_FIRST_BALANCED,
@@ -34,6 +52,10 @@ struct service_tags {
     uint64_t lost_after_ms;
     enum service_stop_first stop_first;
     bool rebalance;
+    enum service_volumes volumes;
+    bool members;
+    bool exclusive;
+    uint32_t lease_ms; /* 0: the default. */
 };
 
 /* Parse the tags. Returns NULL, or a static error message for the user. */

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/mem.h"
 #include "proto/base/text.h"
 
 /* Allowed mount options of a tmpfs; those that end in "=" take a value. */
@@ -113,4 +114,20 @@ enum volume_use volume_use(const Ecs__RegisterTaskDefinitionRequest *definition,
         }
     }
     return use;
+}
+
+bool volume_is_shared(const Ecs__Volume *volume)
+{
+    const Ecs__DockerVolumeConfiguration *docker = volume->docker_volume_configuration;
+
+    return docker && docker->scope == ECS__SCOPE__VALUE__shared && !volume_directory(volume) &&
+           !volume_memory_options(volume);
+}
+
+char *volume_stored_name(const Ecs__RegisterTaskDefinitionRequest *definition,
+                         const Ecs__Volume *volume, const char *member_name)
+{
+    if (*member_name && volume_use(definition, volume) == VOLUME_WRITTEN)
+        return mem_format("%s.%s", volume->name, member_name);
+    return mem_string(volume->name);
 }

@@ -1,5 +1,5 @@
 /*
- * Task volumes that are a host directory or an in-memory file system (tmpfs).
+ * The kinds of task volumes. These are a host directory or an in-memory file system (tmpfs):
  *
  *   "host": {"sourcePath": "/srv/data"}
  *   "dockerVolumeConfiguration":
@@ -7,7 +7,7 @@
  *       {"driverOpts": {"type": "tmpfs", "device": "tmpfs", "o": "size=64m"}}
  *
  * driverOpts are the options of Docker's `local` driver, and have the same meaning as in mount(8).
- * Returned strings are borrowed from the volume.
+ * Returned strings are borrowed from the volume, unless a function says otherwise.
  */
 #pragma once
 
@@ -30,3 +30,13 @@ enum volume_use { VOLUME_UNUSED, VOLUME_READ, VOLUME_WRITTEN };
 /* Return the highest access that any of the definition's mount points has to the volume. */
 enum volume_use volume_use(const Ecs__RegisterTaskDefinitionRequest *definition,
                            const Ecs__Volume *volume);
+
+/* Return whether the volume has the scope `shared` and is a directory that the worker keeps in
+ * DIR/volumes. These are the volumes that managers track. */
+bool volume_is_shared(const Ecs__Volume *volume);
+
+/* Return the name of a shared volume on disk and in the managers' tables: its own, or
+ * "NAME.MEMBER_NAME" if a member can write to it. A definition's names cannot contain '.'.
+ * member_name is "" for a task that is not a member. The caller frees the result. */
+char *volume_stored_name(const Ecs__RegisterTaskDefinitionRequest *definition,
+                         const Ecs__Volume *volume, const char *member_name);

@@ -11,7 +11,7 @@
 #include "storage/env/journal.h"
 
 enum {
-    DATABASES_MAX = 96,
+    DATABASES_MAX = 128,
     MARKS_MAX = 2, /* Additional marker databases; see env.c. */
 };
 

@@ -1,0 +1,16 @@
+/*
+ * Limits on shared volumes.
+ */
+#pragma once
+
+#define LIMIT_WORKER_VOLUMES       1000u  /* Directories in one worker's inventory. */
+#define LIMIT_VOLUME_PROBLEM_BYTES 256u   /* Why a directory could not be removed. */
+#define LIMIT_VOLUME_POLL_MS       20000u /* How long a manager holds a SyncVolumes call. */
+
+#define LIMIT_JOB_COPIES              32u /* Copies of a volume that is moved, backed up or restored. */
+#define LIMIT_BACKUP_REPOSITORY_CHARS 1024u
+#define LIMIT_BACKUP_SECRET_CHARS     2048u     /* Its name or ARN. */
+#define LIMIT_BACKUP_COMMAND_CHARS    4096u     /* Each of `before` and `after`. */
+#define LIMIT_BACKUP_EVERY_S          31622400u /* 366 days. */
+#define LIMIT_BACKUP_KEEP             100000u
+#define LIMIT_SNAPSHOT_CHARS          64u /* restic's id, in hex. */
