@@ -29,8 +29,10 @@ struct tls {
     struct identity self; /* `id` is 0 if there is none. */
     enum tls_protocol protocol;
     bool is_server;
-    bool is_rpc;          /* As in tls_accept(). */
-    uint64_t expected_id; /* 0 for any. */
+    bool is_rpc;                               /* As in tls_accept(). */
+    uint64_t expected_id;                      /* 0 for any. */
+    bool is_move;                              /* The only protocol is TLS_MOVE. */
+    char expected_key[IDENTITY_KEY_CHARS + 1]; /* With is_move. */
     bool has_pin;
     uint8_t pin[IDENTITY_DIGEST_BYTES];
     bool is_open;
@@ -59,6 +61,9 @@ static const struct {
     {"\x0a"
      "cais-api/1",
      TLS_API, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT},
+    {"\x0b"
+     "cais-move/1",
+     TLS_MOVE, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT},
 };
 
 enum { PROTOCOLS = sizeof protocols / sizeof protocols[0] };
@@ -82,11 +87,16 @@ static bool is_for_workers(enum tls_protocol protocol)
     return protocol == TLS_RPC || protocol == TLS_API;
 }
 
+static bool is_served(const struct tls *tls, enum tls_protocol protocol)
+{
+    return tls->is_move == (protocol == TLS_MOVE) && tls->is_rpc == is_for_workers(protocol);
+}
+
 /* Return whether the peer, whose certificate is valid, has the right role, cluster and id. */
 static bool is_peer_acceptable(struct tls *tls, const struct identity *peer)
 {
     bool is_client = tls->is_server && is_for_workers(tls->protocol);
-    enum identity_role needed = is_client ? IDENTITY_WORKER : IDENTITY_MANAGER;
+    enum identity_role needed = is_client || tls->is_move ? IDENTITY_WORKER : IDENTITY_MANAGER;
     bool any_role = is_client && tls->protocol == TLS_RPC;
 
     if (!any_role && peer->role != needed)
@@ -98,6 +108,8 @@ static bool is_peer_acceptable(struct tls *tls, const struct identity *peer)
     else if (tls->expected_id != 0 && peer->id != tls->expected_id)
         set_reason(tls, "the certificate is for node %016llx, not %016llx",
                    (unsigned long long)peer->id, (unsigned long long)tls->expected_id);
+    else if (tls->is_move && strcmp(peer->key, tls->expected_key) != 0)
+        set_reason(tls, "the certificate is for another worker, %s", peer->worker_id);
     else if (tls->protocol == TLS_NONE)
         set_reason(tls, "no protocol was agreed on");
     return tls->reason[0] == '\0';
@@ -195,7 +207,7 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
     for (int i = 0; i < PROTOCOLS; i++) {
         unsigned len = (unsigned)strlen(protocols[i].name);
 
-        if (tls->is_rpc != is_for_workers(protocols[i].protocol) ||
+        if (!is_served(tls, protocols[i].protocol) ||
             SSL_select_next_proto((unsigned char **)out, out_len,
                                   (const unsigned char *)protocols[i].name, len, offered,
                                   offered_len) != OPENSSL_NPN_NEGOTIATED)
@@ -418,6 +430,25 @@ struct tls *tls_accept(struct tls_identity *identity, bool is_rpc)
         SSL_set_psk_find_session_callback(tls->ssl, find_pass);
     SSL_set_accept_state(tls->ssl);
     return tls;
+}
+
+static struct tls *expect_worker(struct tls *tls, const char *peer_key)
+{
+    tls->is_move = true;
+    snprintf(tls->expected_key, sizeof tls->expected_key, "%s", peer_key);
+    return tls;
+}
+
+struct tls *tls_dial_worker(struct tls_identity *identity, const char *peer_key)
+{
+    const struct tls_dial dial = {.protocol = TLS_MOVE, .identity = identity};
+
+    return expect_worker(tls_dial(&dial), peer_key);
+}
+
+struct tls *tls_accept_worker(struct tls_identity *identity, const char *peer_key)
+{
+    return expect_worker(tls_accept(identity, false), peer_key);
 }
 
 int tls_feed(struct tls *tls, struct bytes bytes)

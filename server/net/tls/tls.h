@@ -8,8 +8,8 @@
  * (tls_psk.h).
  *
  * `struct tls` does no I/O: ciphertext goes in and out on one side, plaintext on the other. Only
- * streams (server/net/stream.h) use it; other code needs only the first half of this header. An
- * identity belongs to one loop.
+ * streams (server/net/stream.h) and the links of moving volumes use it; other code needs only the
+ * first half of this header. An identity belongs to one loop.
  */
 #pragma once
 
@@ -45,6 +45,7 @@ enum tls_protocol {
     /* cais-api/1: workers. Each connection tunnels one task connection to the API (tunnel.h). It
      * shares the port of TLS_RPC. */
     TLS_API,
+    TLS_MOVE, /* cais-move/1: between two workers, which know each other's keys. */
 };
 
 enum tls_outcome {
@@ -105,6 +106,11 @@ struct tls_dial {
 struct tls *tls_dial(const struct tls_dial *dial);
 struct tls *tls_accept(struct tls_identity *identity, bool is_rpc);
 void tls_free(struct tls *tls); /* Accepts NULL. */
+
+/* Start a connection of TLS_MOVE. The other end must be the worker of this cluster whose key is
+ * `peer_key` (as in struct identity), which is copied. The caller frees the result. */
+struct tls *tls_dial_worker(struct tls_identity *identity, const char *peer_key);
+struct tls *tls_accept_worker(struct tls_identity *identity, const char *peer_key);
 
 /* Add a copy of encrypted input; then call tls_read() until it returns no more. A negative result
  * ends the connection (see tls_reason()): -EACCES if a certificate was rejected, -EBUSY as in
