@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/efs/efs_volume.h"
+#include "proto/level/agent_version.h"
 #include "proto/task/service_connect.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
@@ -26,6 +27,7 @@ static const char *const reason_names[] = {
     [PLACE_CAPACITY] = no_capacity,
     [PLACE_INACTIVE] = "NO ACTIVE INSTANCES",
     [PLACE_AGENT] = "AGENT",
+    [PLACE_VERSION] = "AGENT",
     [PLACE_ATTRIBUTE] = "ATTRIBUTE",
     [PLACE_MEMBER_OF] = "MemberOf placement constraint unsatisfied.",
     [PLACE_DISTINCT] = "DistinctInstance placement constraint unsatisfied.",
@@ -129,6 +131,9 @@ char *place_hint_text(enum place_reason reason, const char *missing)
                           "FARGATE serve every cluster.");
     case PLACE_NO_FARGATE:
         return mem_string("A lab has some unless --workers or --capacity-providers say otherwise.");
+    case PLACE_VERSION:
+        return mem_string("The tags cais:members and cais:exclusive need workers of "
+                          "version " AGENT_STATEFUL_RELEASE " or newer: upgrade them.");
     case PLACE_ATTRIBUTE:
         return missing ? missing_attribute_hint(missing) : NULL;
     default:

@@ -17,6 +17,8 @@ static char *describe_mismatch(const struct place_result *result)
         return mem_string("has insufficient memory available");
     case PLACE_PORTS:
         return mem_string("is already using a port required by your task");
+    case PLACE_VERSION:
+        return mem_string("has an agent that is too old for your service");
     case PLACE_ATTRIBUTE:
         return mem_string("is missing an attribute required by your task");
     default:

@@ -99,6 +99,7 @@ static void decide(struct context *context)
         .minimum_percent = balance_is_moving(service) ? 100 : service->minimum_healthy_percent,
         .maximum_percent = service->maximum_percent,
         .rollout = rollout(context),
+        .exclusive = service->tags.exclusive,
     };
     list_each (link, &service->deployments) {
         struct deployment *deployment = list_entry(link, struct deployment, link);

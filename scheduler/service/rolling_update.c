@@ -20,7 +20,9 @@ static uint64_t upper_of(const struct deploy_now *now)
 
 static uint64_t lower_of(const struct deploy_now *now)
 {
-    return (now->desired_count * min(now->minimum_percent, 100) + 99) / 100;
+    uint64_t lower = (now->desired_count * min(now->minimum_percent, 100) + 99) / 100;
+
+    return now->exclusive ? min(lower, sub_or_zero(now->desired_count, 1)) : lower;
 }
 
 static uint64_t staying(const struct deploy_count *count)
@@ -31,9 +33,12 @@ static uint64_t staying(const struct deploy_count *count)
 static uint64_t starts(const struct deploy_now *now)
 {
     uint64_t missing = sub_or_zero(now->desired_count, staying(&now->primary));
-    uint64_t room = sub_or_zero(upper_of(now), staying(&now->primary) + staying(&now->older));
+    uint64_t all = staying(&now->primary) + staying(&now->older);
+    uint64_t stopping = (uint64_t)now->primary.stopping + now->older.stopping;
 
-    return min(missing, room);
+    if (now->exclusive)
+        return sub_or_zero(now->desired_count, all + stopping);
+    return min(missing, sub_or_zero(upper_of(now), all));
 }
 
 static uint64_t healthy(const struct deploy_count *count)
@@ -69,7 +74,8 @@ static void decide_in_progress(const struct deploy_now *now, struct deploy_next 
     uint64_t surplus = sub_or_zero(staying(&now->primary), now->desired_count);
     uint64_t stoppable = old_stoppable(now, surplus, lower_of(now));
     bool moves = start || surplus || stoppable || now->older.pending || now->primary.pending ||
-                 now->primary.unproven || now->older.unproven;
+                 now->primary.unproven || now->older.unproven ||
+                 (now->exclusive && now->primary.stopping + now->older.stopping > 0);
 
     *out = (struct deploy_next){
         .start = (uint32_t)start,

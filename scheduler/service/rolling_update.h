@@ -7,6 +7,9 @@
  *   lower = ceil(desired * minimum percent / 100)   limits how many healthy old tasks may stop
  * Each step relies only on the current state, not on other steps of the same turn.
  *
+ * An exclusive service never has more tasks than desired, including those that are stopping, so one
+ * may always be stopped to make way for its successor.
+ *
  * After a failed rollout nothing is started, and old tasks are only stopped above the desired
  * count.
  */
@@ -36,6 +39,7 @@ struct deploy_now {
     struct deploy_count primary;
     struct deploy_count older;   /* The tasks to replace: older revisions, and leaving tasks. */
     enum deploy_rollout rollout; /* The primary deployment's state. */
+    bool exclusive;
 };
 
 struct deploy_next {

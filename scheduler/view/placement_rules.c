@@ -28,6 +28,7 @@ void rules_set(struct view *view, struct rules *rules, const struct view_rules *
     rules->member_count = to->member_count;
     rules->platform = exchange(view, rules->platform, to->platform);
     rules->distinct = to->distinct;
+    rules->stateful = to->stateful;
     order_fini(&rules->order);
     order_init(&rules->order, to->strategies, to->strategy_count);
 }

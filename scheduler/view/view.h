@@ -93,6 +93,7 @@ struct view_strategy {
  * default order. */
 struct view_rules {
     bool distinct;              /* distinctInstance: one task of the group on a worker. */
+    bool stateful;              /* Needs an agent that supports members and leases. */
     const char *platform;       /* What the task definition requires of a worker; NULL: nothing. */
     const char *const *members; /* memberOf. */
     size_t member_count;

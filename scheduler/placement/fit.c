@@ -1,0 +1,48 @@
+#include "scheduler/placement/fit.h"
+
+#include "scheduler/placement/filter.h"
+
+/* Return the pool in which the service would look for this worker. */
+static uint32_t pool_for(const struct shares *shares, const struct worker *worker)
+{
+    for (size_t i = 0; i < shares->count; i++)
+        if (shares->items[i].pool == worker->pool)
+            return worker->pool;
+    return shares->count > 0 ? shares->items[0].pool : POOL_COMMON;
+}
+
+/* `sum` has the CPU and memory of the services that were checked before. */
+static struct fit_result fit_service(const struct view *view, struct service *service,
+                                     const struct worker *worker, struct need *sum)
+{
+    struct place_group group = place_group_of(service->primary, 0, 1);
+    struct fit_result result = {.service = service->name};
+    struct need need = *group.need;
+
+    need.cpu = sum->cpu += need.cpu;
+    need.memory = sum->memory += need.memory;
+    need.pool = pool_for(&service->shares, worker);
+    group.need = &need;
+    result.reason = filter_worker(view, &group, worker);
+    if (result.reason == PLACE_RESOURCES)
+        result.missing = filter_missing_resource(view, worker, &need);
+    if (result.reason == PLACE_ATTRIBUTE)
+        result.missing = expression_text(group.rules->platform);
+    return result;
+}
+
+struct fit_result fit_services(const struct view *view, const uint64_t *service_seqs, size_t count,
+                               uint64_t worker_seq)
+{
+    const struct worker *worker = seqmap_get(&view->workers, worker_seq);
+    struct fit_result result = {.reason = PLACE_OK};
+    struct need sum = {0};
+
+    for (size_t i = 0; worker && worker->known && i < count && result.reason == PLACE_OK; i++) {
+        struct service *service = seqmap_get(&view->services, service_seqs[i]);
+
+        if (service && service->known && service->primary)
+            result = fit_service(view, service, worker, &sum);
+    }
+    return result;
+}
