@@ -1,5 +1,6 @@
 #include "proto/ecr.pb-c.h"
 #include "proto/operator.pb-c.h"
+#include "proto/operator_volumes.pb-c.h"
 #include "server/api/ecr/api.h"
 #include "server/api/logs/api.h"
 #include "server/api/operation.h"
@@ -10,6 +11,9 @@
 #include "server/api/operator/cost/prices.h"
 #include "server/api/operator/sessions.h"
 #include "server/api/operator/tables.h"
+#include "server/api/volumes/apply.h"
+#include "server/api/volumes/read.h"
+#include "server/api/volumes/validate_job.h"
 
 #define OPERATION(Name, name)                                                                      \
     .api = &operator_api, #Name, &operator__##name##_request__descriptor,                          \
@@ -24,7 +28,7 @@
         &operator__session_response__descriptor, validate_session, NULL, .kind = OPERATION_READS,  \
                                                                          .upgrades = true
 
-/* For operations whose response gives control of the whole cluster. */
+/* For operations that give control of the whole cluster. */
 #define GRANTS_FULL_ACCESS .reach = REACH_PRIVATE, .access = access_whole_cluster
 
 static const struct operation operations[] = {
@@ -50,8 +54,20 @@ static const struct operation operations[] = {
      .build = build_activate_worker},
     {CHANGE(RemoveWorker, remove_worker), .render = render_remove_worker,
      .build = build_remove_worker},
+    {CHANGE(MoveVolume, move_volume), .validate = validate_move_volume, .render = render_managed},
+    {CHANGE(BackupVolume, backup_volume), .validate = validate_backup_volume,
+     .render = render_managed, GRANTS_FULL_ACCESS},
+    {CHANGE(RestoreVolume, restore_volume), .validate = validate_restore_volume,
+     .render = render_managed, GRANTS_FULL_ACCESS},
+    {CHANGE(CancelVolumeJob, cancel_volume_job), .validate = validate_cancel_volume_job,
+     .render = render_managed},
     {READ(ListZones, list_zones), .render = render_list_zones},
     {CHANGE(SetZone, set_zone), .render = render_set_zone, .build = build_set_zone},
+    {CHANGE(RemoveVolume, remove_volume), .render = render_managed},
+    {READ(ListVolumes, list_volumes), .validate = validate_list_volumes,
+     .render = render_list_volumes},
+    {READ(DescribeVolume, describe_volume), .validate = validate_describe_volume,
+     .render = render_describe_volume},
     {READ(ListEvents, list_events), .render = render_list_events},
     {READ(GetOverview, get_overview), .validate = validate_get_overview,
      .render = render_get_overview},
@@ -90,6 +106,7 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_REPORT_BACKUP, apply_report_backup},
     {COMMAND__COMMAND__BODY_CREATE_ACCESS_KEY, apply_create_access_key},
     {COMMAND__COMMAND__BODY_DELETE_ACCESS_KEY, apply_delete_access_key},
+    {COMMAND__COMMAND__BODY_CHANGE_VOLUME, apply_change_volume},
 };
 
 const struct api_definition operator_api = {
@@ -100,7 +117,10 @@ const struct api_definition operator_api = {
     .operators = true,
     .readable = true,
     API_ROWS(commands, command_count),
-    API_TABLES(&join_token_table, &zone_table, &prices_table, &backups_table, &access_key_table),
+    API_TABLES(&join_token_table, &zone_table, &prices_table, &backups_table, &access_key_table,
+               &volume_table, &volume_copy_table),
     .rules = operator_rules,
+    .check = check_volume_tables,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+    .bad_token = "nextToken must come from an earlier response.",
 };

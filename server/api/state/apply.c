@@ -15,6 +15,7 @@
 #include "server/api/operation.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
+#include "server/api/volumes/apply_job.h"
 
 /* ---- command results */
 
@@ -55,19 +56,27 @@ void apply_add_change(struct apply *a, struct change change)
     changes_add(&a->changes, change);
 }
 
-static int compare_changes(const void *left, const void *right)
+static int compare_subjects(const struct change *a, const struct change *b)
 {
-    const struct change *a = left, *b = right;
-
     if (a->kind != b->kind)
         return a->kind < b->kind ? -1 : 1;
     if (a->seq != b->seq)
         return a->seq < b->seq ? -1 : 1;
+    return a->worker_seq < b->worker_seq ? -1 : a->worker_seq > b->worker_seq;
+}
+
+static int compare_changes(const void *left, const void *right)
+{
+    const struct change *a = left, *b = right;
+    int order = compare_subjects(a, b);
+
+    if (order != 0)
+        return order;
     return a->task.version < b->task.version ? -1 : a->task.version > b->task.version;
 }
 
-/* Append each change once, with its final content, in an order that depends only on kind and
- * seq. */
+/* Append each change once, with its final content, in an order that depends only on its
+ * subject. */
 static void merge_changes(struct changes *from, struct changes *to)
 {
     if (from->count > 1)
@@ -75,7 +84,7 @@ static void merge_changes(struct changes *from, struct changes *to)
     for (size_t i = 0; i < from->count; i++) {
         const struct change *next = i + 1 < from->count ? &from->items[i + 1] : NULL;
 
-        if (!next || next->kind != from->items[i].kind || next->seq != from->items[i].seq)
+        if (!next || compare_subjects(next, &from->items[i]) != 0)
             changes_add(to, from->items[i]);
     }
 }
@@ -206,6 +215,8 @@ static int apply_bytes(struct apply *a, struct bytes bytes)
         r = task_targets_add_events(a);
     if (r == 0)
         r = record_cache_write(a);
+    if (r == 0)
+        r = jobs_follow_tasks(a);
     if (r == 0)
         r = write_counters(a);
     if (r == 0)

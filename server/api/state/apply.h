@@ -27,6 +27,8 @@ enum change_kind {
     CHANGE_QUEUE,         /* id of a queue that has more messages to receive, or was deleted */
     CHANGE_QUEUE_FILLING, /* seq of a queue that is now nearly full; 0 means all queues together */
     CHANGE_QUEUE_UNDELIVERED, /* Always 0: a topic's message could not be delivered to a queue */
+    CHANGE_VOLUME,            /* seq of a volume whose record was written or deleted */
+    CHANGE_VOLUME_COPY, /* seq of a volume whose copy on `worker_seq` was written or deleted */
 };
 
 /* For CHANGE_TASK: the task's state after the command, so that consumers need not read it again. */
@@ -49,6 +51,7 @@ struct changed_task {
 struct change {
     enum change_kind kind;
     uint64_t seq;
+    uint64_t worker_seq; /* For CHANGE_VOLUME_COPY; otherwise 0. */
     struct changed_task task;
 };
 

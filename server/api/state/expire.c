@@ -6,6 +6,7 @@
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
+#include "server/api/volumes/apply.h"
 
 enum {
     EXPIRE_MAX = 1000, /* Tasks, and tokens, per command. Keeps the turn short. */
@@ -66,25 +67,36 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 }
 
 /* Delete a deregistered worker. Its record is kept while its agent is connected, because the agent
- * would register again. If the operator removed the worker, it is kept permanently, because its key
- * must stay revoked. */
+ * would register again, and while it has volumes, because services may wait for them. If the
+ * operator removed the worker, it is kept permanently, because its key must stay revoked. */
+static int expire_inactive(struct apply *a, const State__Worker *worker)
+{
+    scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+    bool has_volumes;
+    int r = table_worker_usage(a->txn, worker->seq, &usage);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (usage->connected || usage->running_tasks + usage->pending_tasks > 0)
+        return 0;
+    r = volumes_release_worker(a, worker, &has_volumes);
+    if (r < 0 || has_volumes || worker->removed_ms != 0)
+        return err_up(r);
+    apply_changed(a, CHANGE_WORKER, worker->seq);
+    return err_up(table_del_worker(a->txn, worker));
+}
+
 static int expire_worker(struct apply *a, uint64_t seq, uint64_t before_ms)
 {
-    State__Worker *worker = NULL;
-    State__WorkerUsage *usage = NULL;
+    scope(worker_record_free) State__Worker *worker = NULL;
     int r = table_worker(a->txn, seq, &worker);
 
-    if (r == 0 && worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE &&
-        worker->removed_ms == 0 && worker->deregistered_ms < before_ms) {
-        r = table_worker_usage(a->txn, seq, &usage);
-        if (r == 0 && !usage->connected && usage->running_tasks + usage->pending_tasks == 0) {
-            apply_changed(a, CHANGE_WORKER, seq);
-            r = table_del_worker(a->txn, worker);
-        }
-    }
-    state__worker__free_unpacked(worker, NULL);
-    state__worker_usage__free_unpacked(usage, NULL);
-    return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE ||
+        (worker->removed_ms == 0 && worker->deregistered_ms >= before_ms))
+        return 0;
+    return err_up(expire_inactive(a, worker));
 }
 
 static int expire_workers(struct apply *a, const Command__Expire *body, size_t limit)
@@ -122,6 +134,8 @@ int apply_expire(struct apply *a, const void *message)
         r = join_tokens_expire(a, body->tokens_before_ms, (uint32_t)due.limit);
     if (r == 0)
         r = expire_secrets(a, &due);
+    if (r == 0)
+        r = volumes_expire(a);
     if (r == 0)
         r = expire_workers(a, body, due.limit);
     a->result->goes_on = due.more;

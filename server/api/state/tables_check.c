@@ -408,6 +408,8 @@ static int compare_indexes(struct tables_check *c)
         TABLE_LISTENER,
         TABLE_BALANCING_NAME,
         TABLE_ALARM_PARENT,
+        TABLE_VOLUME_NAME,
+        TABLE_VOLUME_OF_WORKER,
     };
     int r = 0;
 

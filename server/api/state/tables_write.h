@@ -21,6 +21,7 @@ enum counter {
     COUNTER_WORKER,
     COUNTER_IDENTITY,
     COUNTER_MESSAGE,
+    COUNTER_VOLUME,
     COUNTER_COUNT,
 };
 

@@ -13,6 +13,7 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/api.h"
 #include "server/api/state/tables_write.h"
+#include "server/api/volumes/apply.h"
 
 int apply_bootstrap(struct apply *a, const void *message)
 {
@@ -238,6 +239,8 @@ int apply_delete_cluster(struct apply *a, const void *message)
             return out_up(r);
         cluster->status = STATE__CLUSTER_STATUS__CLUSTER_INACTIVE;
         r = table_put(a->txn, &cluster_table, cluster);
+        if (r == 0)
+            r = volumes_expire(a);
         if (r < 0)
             return err_up(r);
         apply_changed(a, CHANGE_CLUSTER, cluster->seq);

@@ -7,6 +7,7 @@
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
+#include "server/api/ecs/service/exclusive.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/task_tags.h"
 #include "server/api/kit/tables_write.h"
@@ -116,6 +117,7 @@ static int store(struct apply *a, const struct tagged *tagged)
     };
     struct service_tags tags;
     const char *problem = NULL;
+    int r = 0;
 
     if (tags_counted(*tagged->tag_count, *tagged->tags) > LIMIT_TAGS)
         return invalid(a, "Tags can have at most 50 items");
@@ -123,6 +125,10 @@ static int store(struct apply *a, const struct tagged *tagged)
         problem = service_tags_read(*tagged->tag_count, *tagged->tags, &tags);
     if (problem)
         return invalid(a, problem);
+    if (tagged->kind == ARN_SERVICE)
+        r = exclusive_check_tagged(a, (const State__Service *)tagged->record);
+    if (r != 0)
+        return out_up(r);
     if (tagged->kind != ARN_TASK_DEFINITION)
         apply_changed(a, kinds[tagged->kind], tagged->seq);
     return err_up(put_record(a->txn, tagged));

@@ -11,6 +11,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/service/exclusive.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
@@ -49,9 +50,9 @@ static int add_tasks_event(struct apply *a, struct loaded *service, const char *
 /* ---- PlaceTasks */
 
 static int place_all(struct apply *a, const struct placing *placing,
-                     const Command__PlaceTasks *body)
+                     const Command__PlaceTasks *body, size_t max_count)
 {
-    for (size_t i = 0; i < body->n_placements; i++) {
+    for (size_t i = 0; i < body->n_placements && a->result->n_task_ids < max_count; i++) {
         const char *refusal;
         int r = place_task(a, placing, body->placements[i], &refusal);
 
@@ -123,9 +124,11 @@ static int place_for(struct apply *a, struct loaded *service, const State__Deplo
         .deployment_seq = deployment->seq,
         .started_by = deployment->id,
         .attaching = &attaching,
+        .lease_ms = exclusive_lease_ms(service->service->spec),
     };
     const Ecs__CreateServiceRequest *spec = service->service->spec;
     char *group;
+    size_t vacancies;
     int r = table_task_definition(a->txn, deployment->family, deployment->revision, &definition);
 
     if (r != 0)
@@ -146,7 +149,9 @@ static int place_for(struct apply *a, struct loaded *service, const State__Deplo
     if (r == 0)
         r = choose_network(a, deployment, definition, &revision, &attaching);
     if (r == 0)
-        r = place_all(a, &placing, body);
+        r = exclusive_vacancies(a, service->service, &vacancies);
+    if (r == 0)
+        r = place_all(a, &placing, body, vacancies);
     free(group);
     return err_up(r);
 }

@@ -269,29 +269,16 @@ static int collect(void *context, struct txn *txn, uint64_t seq)
 }
 
 /* Set a lost worker's task to STOPPED immediately, so that it is replaced without delay. If the
- * worker returns, it is ordered to stop the task. */
+ * worker returns, it is ordered to stop the task. An exclusive task stays until its lease
+ * expires. */
 static int lose_task(struct apply *a, uint64_t seq, const char *reason)
 {
     struct task_pair pair = {0};
-    State__TaskStatus after;
     int r = task_load(a, seq, &pair);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    after = *pair.status;
-    after.state = STATE__TASK_STATE__TASK_STOPPED;
-    after.desired_stopped = true;
-    after.stopped_ms = a->now_ms;
-    if (after.stopping_ms == 0)
-        after.stopping_ms = a->now_ms;
-    if (after.started_ms != 0)
-        after.execution_stopped_ms = a->now_ms;
-    if (after.stop_code == STATE__STOP_CODE__STOP_NONE)
-        after.stopped_reason = (char *)reason;
-    r = task_change(a, &pair, &after, true);
-    if (r == 0)
-        r = service_leave_steady_state(a, pair.task->service_seq);
-    return err_up(r);
+    return pair.task->lease_ms ? 0 : err_up(task_give_up(a, &pair, reason));
 }
 
 /* Check whether the task's service is configured to wait longer for a silent worker

@@ -12,6 +12,7 @@
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/cleared_fields.h"
+#include "server/api/ecs/service/exclusive.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/state/tables_write.h"
@@ -231,6 +232,8 @@ int apply_create_service(struct apply *a, const void *message)
         r = find_cluster(a, body->request->cluster, &cluster);
     if (r == 0)
         r = check_free_name(a, cluster->seq, body);
+    if (r == 0)
+        r = exclusive_check(a, body->request);
     if (r == 0 && !service_is_external(body->request))
         r = find_definition(a, body->request->task_definition, &definition);
     if (r == 0)
@@ -395,10 +398,11 @@ static int check_merged(struct apply *a, const State__Service *service,
     return out_up(load_balancers_check_update(a, service, request));
 }
 
-/* Check Service Connect as it would be after the update. `rollout` may be NULL. */
-static int check_connect(struct apply *a, const State__Service *service,
-                         const Ecs__UpdateServiceRequest *request,
-                         const State__TaskDefinition *rollout)
+/* Check Service Connect and cais:exclusive as they would be after the update. `rollout` may be
+ * NULL. */
+static int check_rollouts(struct apply *a, const State__Service *service,
+                          const Ecs__UpdateServiceRequest *request,
+                          const State__TaskDefinition *rollout)
 {
     Ecs__CreateServiceRequest after = ECS__CREATE_SERVICE_REQUEST__INIT;
     int r;
@@ -410,6 +414,8 @@ static int check_connect(struct apply *a, const State__Service *service,
     if (request->deployment_configuration && request->deployment_configuration->has_strategy)
         after.deployment_configuration = request->deployment_configuration;
     r = connect_check_rollouts(a, &after);
+    if (r == 0)
+        r = exclusive_check(a, &after);
     if (r == 0 && rollout)
         r = connect_check(a, service->seq, &after, rollout);
     return out_up(r);
@@ -484,7 +490,7 @@ int apply_update_service(struct apply *a, const void *message)
     if (r == 0 && rollout)
         r = check_can_run_after_update(a, service->service->spec, body->request, rollout);
     if (r == 0)
-        r = check_connect(a, service->service, body->request, rollout);
+        r = check_rollouts(a, service->service, body->request, rollout);
     if (r == 0)
         r = update(a, service, body, rollout);
     return out_up(r);

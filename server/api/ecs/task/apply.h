@@ -41,6 +41,10 @@ int task_report_failed_checks(struct apply *a, const State__Task *task,
 int task_ask_to_stop(struct apply *a, const struct task_pair *pair, State__StopCode code,
                      const char *reason, bool *out_asked);
 
+/* Make a task STOPPED without a report from its worker. `reason` is used unless the task was asked
+ * to stop. An exclusive task's lease must have expired. */
+int task_give_up(struct apply *a, const struct task_pair *pair, const char *reason);
+
 /* ---- placement (apply_place.c) */
 
 /* What all tasks placed by one command have in common. All pointers are borrowed. */
@@ -57,7 +61,8 @@ struct placing {
     struct strategy strategy;          /* The capacity provider strategy used for placement. */
     const struct attaching *attaching; /* ec2/attach/task_attachment.h */
     bool enable_execute_command;
-    bool external; /* The launch type is EXTERNAL. */
+    uint32_t lease_ms; /* 0: the tasks are not exclusive. */
+    bool external;     /* The launch type is EXTERNAL. */
 };
 
 /* The tags requested by RunTask or StartTask. */

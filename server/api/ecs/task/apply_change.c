@@ -320,3 +320,22 @@ int task_ask_to_stop(struct apply *a, const struct task_pair *pair, State__StopC
         *out_asked = needs_stop;
     return 0;
 }
+
+int task_give_up(struct apply *a, const struct task_pair *pair, const char *reason)
+{
+    State__TaskStatus after = *pair->status;
+    int r;
+
+    after.state = STATE__TASK_STATE__TASK_STOPPED;
+    after.desired_stopped = true;
+    after.silent = false;
+    after.stopped_ms = a->now_ms;
+    if (after.stopping_ms == 0)
+        after.stopping_ms = a->now_ms;
+    if (after.started_ms != 0)
+        after.execution_stopped_ms = a->now_ms;
+    if (after.stop_code == STATE__STOP_CODE__STOP_NONE)
+        after.stopped_reason = (char *)reason;
+    r = task_change(a, pair, &after, true);
+    return err_up(r < 0 ? r : service_leave_steady_state(a, pair->task->service_seq));
+}

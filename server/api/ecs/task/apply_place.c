@@ -190,6 +190,7 @@ static int create_task(struct apply *a, const struct placing *placing,
     task.created_ms = a->now_ms;
     task.enable_execute_command = placing->enable_execute_command;
     task.external = placing->external;
+    task.lease_ms = placing->lease_ms;
     task.group = (char *)placing->group;
     task.started_by = (char *)placing->started_by;
     task.overrides = placing->overrides;

@@ -1,5 +1,6 @@
 /* The part of tables_check() for tasks: their indexes and the counts derived from them. */
 #include "proto/base/err.h"
+#include "server/api/ecs/task/leased.h"
 #include "server/api/state/tables_check_internal.h"
 
 static void add_to(struct sum *sum, const State__Task *task, const State__TaskStatus *status)
@@ -56,7 +57,9 @@ static int check_indexes(struct tables_check *c, const State__Task *task,
         return r;
     if (status->state == STATE__TASK_STATE__TASK_STOPPED)
         return check_mark(c, TABLE_TASK_STOPPED, status->stopped_ms, task->seq);
-    return check_mark(c, TABLE_TASK_OF_WORKER, task->worker_seq, task->seq);
+    if (task->lease_ms)
+        r = check_mark(c, TABLE_TASK_OF_WORKER, LEASED_TASKS_SEQ, task->seq);
+    return r ? r : check_mark(c, TABLE_TASK_OF_WORKER, task->worker_seq, task->seq);
 }
 
 static int check_task(struct tables_check *c, const State__Task *task,

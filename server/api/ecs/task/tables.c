@@ -3,6 +3,7 @@
 
 #include "proto/base/err.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/ecs/task/leased.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
 
@@ -208,6 +209,9 @@ static int add_indexes(struct txn *txn, const State__Task *task, bool desired_st
         return err_up(r);
     key_seqs(&key, task->worker_seq, task->seq);
     r = record_mark(txn, TABLE_TASK_OF_WORKER, &key);
+    key_seqs(&key, LEASED_TASKS_SEQ, task->seq);
+    if (r == 0 && task->lease_ms)
+        r = record_mark(txn, TABLE_TASK_OF_WORKER, &key);
     if (r < 0 || !task_is_listed_by_service(task))
         return err_up(r);
     key_seqs(&key, task->service_seq, task->seq);
@@ -260,6 +264,9 @@ static int reindex_stopped(struct txn *txn, const State__Task *task, uint64_t st
 
     key_seqs(&key, task->worker_seq, task->seq);
     r = record_drop(txn, TABLE_TASK_OF_WORKER, &key);
+    key_seqs(&key, LEASED_TASKS_SEQ, task->seq);
+    if (r == 0 && task->lease_ms)
+        r = record_drop(txn, TABLE_TASK_OF_WORKER, &key);
     if (r < 0)
         return err_up(r);
     key_seqs(&key, stopped_ms, task->seq);

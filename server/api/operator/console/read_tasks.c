@@ -71,6 +71,10 @@ static Operator__TaskSummary *summary_of(const State__Task *task, const State__T
     out->stopped_reason = *status->stopped_reason ? mem_string(status->stopped_reason) : NULL;
     if (status->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
         SET(out, unhealthy, true);
+    if (status->silent)
+        SET(out, silent, true);
+    if (task->member)
+        SET(out, member, as_count(task->member->number));
     SET_TIME(out, created_at, task->created_ms);
     SET_TIME(out, stopped_at, status->stopped_ms);
     return out;

@@ -1,0 +1,105 @@
+/* What is wrong with a volume and what to do about it, for the CLI and the console alike. */
+#include "proto/base/text.h"
+#include "server/api/volumes/describe.h"
+
+struct advice {
+    Operator__Volume *volume;
+    const char *name; /* The volume as a command names it: "data", or "data --cluster shop". */
+};
+
+#define TROUBLE(advice, ...) ADD((advice)->volume, troubles, mem_format(__VA_ARGS__))
+#define HINT(advice, ...)    ADD((advice)->volume, hints, mem_format(__VA_ARGS__))
+
+static const char *place_of(const Operator__VolumeCopy *copy)
+{
+    return copy->worker ? copy->worker : "a former worker";
+}
+
+/* Return the command that deletes this copy. A name may also belong to the worker's successor. The
+ * caller frees the result. */
+static char *removal_of(const struct advice *advice, const Operator__VolumeCopy *copy)
+{
+    const char *worker =
+        text_equals(copy->worker_state, "removed") ? copy->worker_id : copy->worker;
+
+    return mem_format("`cais volumes remove %s%s%s`", advice->name, worker ? " --worker " : "",
+                      worker ? worker : "");
+}
+
+/* Return how to go on without a copy whose data is gone. The caller frees the result. */
+static char *recovery_of(const struct advice *advice, const char *removal)
+{
+    if (advice->volume->usable_count > 1 || !advice->volume->backed_up_at)
+        return mem_format("give up its data with %s", removal);
+    return mem_format("restore the newest backup with `cais volumes restore %s`", advice->name);
+}
+
+static void advise_on_usable(struct advice *advice, const Operator__VolumeCopy *copy,
+                             const char *removal, const char *recovery)
+{
+    if (text_equals(copy->worker_state, "lost"))
+        TROUBLE(advice, "%s is lost. Start it again. If it is gone for good, %s.", place_of(copy),
+                recovery);
+    else if (text_equals(copy->worker_state, "removed"))
+        TROUBLE(advice, "The copy is on %s, which has left the cluster. To go on, %s.",
+                place_of(copy), recovery);
+    if (copy->started_empty)
+        TROUBLE(advice,
+                "The copy on %s started empty while another worker had the data. To return to "
+                "that data, stop the tasks that use this copy and run %s. To keep this copy, "
+                "remove the other.",
+                place_of(copy), removal);
+}
+
+static void advise_on_copy(struct advice *advice, const Operator__VolumeCopy *copy)
+{
+    scope(text_free) char *removal = removal_of(advice, copy);
+    scope(text_free) char *recovery = recovery_of(advice, removal);
+
+    if (text_equals(copy->state, "missing"))
+        TROUBLE(advice,
+                "%s no longer has the volume's directory. If its disk is not mounted, mount it. "
+                "Otherwise %s.",
+                place_of(copy), recovery);
+    else if (text_equals(copy->state, "superseded"))
+        HINT(advice, "The old copy on %s is no longer used. Delete it with %s.", place_of(copy),
+             removal);
+    else if (text_equals(copy->state, "present") || text_equals(copy->state, "claimed"))
+        advise_on_usable(advice, copy, removal, recovery);
+    else if (copy->problem)
+        TROUBLE(advice, "%s cannot delete its copy: %s", place_of(copy), copy->problem);
+    else if (text_equals(copy->state, "removing") && !text_equals(copy->worker_state, "connected"))
+        HINT(advice, "%s will delete its copy when it returns.", place_of(copy));
+}
+
+static void advise_on_backups(struct advice *advice)
+{
+    const Operator__Volume *volume = advice->volume;
+
+    if (volume->backup_problem)
+        TROUBLE(advice, "The last backup failed: %s", volume->backup_problem);
+    else if (!volume->backup_plan && volume->usable_count > 0 && !volume->job)
+        HINT(advice,
+             "It has no backup. Create one with `cais volumes backup %s --repository REPOSITORY "
+             "--secret SECRET`.",
+             advice->name);
+}
+
+void volume_add_advice(Operator__Volume *volume)
+{
+    scope(text_free) char *name =
+        text_equals(volume->cluster, "default")
+            ? mem_string(volume->name)
+            : mem_format("%s --cluster %s", volume->name, volume->cluster);
+    struct advice advice = {volume, name};
+
+    for (size_t i = 0; i < volume->n_copies; i++)
+        advise_on_copy(&advice, volume->copies[i]);
+    if (volume->usable_count > 1)
+        HINT(&advice, "%d workers have a copy of their own. Copies are not kept in sync.",
+             volume->usable_count);
+    advise_on_backups(&advice);
+    if (volume->job)
+        HINT(&advice, "A %s is in progress. Stop it with `cais volumes cancel %s`.",
+             volume->job->kind, name);
+}

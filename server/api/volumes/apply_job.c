@@ -1,0 +1,216 @@
+/* MoveVolume, BackupVolume, RestoreVolume, CancelVolumeJob, and the controller's Advance. */
+#include "server/api/volumes/apply_job.h"
+
+#include "server/api/state/apply_internal.h"
+#include "server/api/volumes/apply.h"
+#include "server/api/volumes/backup_plan.h"
+#include "server/api/volumes/find.h"
+#include "server/api/volumes/job.h"
+#include "server/api/volumes/job_checks.h"
+#include "server/api/volumes/job_draft.h"
+#include "server/api/volumes/tables_write.h"
+
+#define refuse_invalid(a, ...)                                                                     \
+    apply_refuse((a), COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, __VA_ARGS__)
+
+/* The responses of all four operations have the same fields. */
+static int answer_with_job(struct apply *a, const Volume__Job *job)
+{
+    Operator__MoveVolumeResponse response = OPERATOR__MOVE_VOLUME_RESPONSE__INIT;
+    int r = volume_job_render(a->txn, job, &response.job);
+
+    if (r < 0)
+        return err_up(r);
+    apply_answer(a, &response.base);
+    message_free(&response.job->base);
+    return 0;
+}
+
+static int find_volume(struct apply *a, const char *name, const char *cluster, Volume__Volume **out)
+{
+    int r = volume_find(a->txn, name, cluster, out, &a->result->problem);
+
+    return r > 0 ? APPLY_REFUSED : err_up(r);
+}
+
+/* ---- starting a job */
+
+/* A restore keeps the record that its target already has: that copy is replaced in place. */
+static int add_incoming_copy(struct apply *a, const Volume__Volume *volume)
+{
+    const Volume__Job *job = volume->job;
+    Volume__Copy copy = VOLUME__COPY__INIT;
+    int r = job->kind == VOLUME__JOB_KIND__JOB_MOVE
+                ? TABLE_ABSENT
+                : table_has(a->txn, &volume_copy_table, key_numbers(volume->seq, job->target_seq));
+
+    if (r != TABLE_ABSENT)
+        return err_up(r);
+    copy.volume_seq = volume->seq;
+    copy.worker_seq = job->target_seq;
+    copy.state = VOLUME__COPY_STATE__COPY_INCOMING;
+    copy.created_ms = a->now_ms;
+    return err_up(volume_copy_put(a, &copy));
+}
+
+static int start_job(struct apply *a, struct job_draft *draft)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    int r;
+
+    if (draft->problem) {
+        a->result->problem = steal(draft->problem);
+        return APPLY_REFUSED;
+    }
+    r = volume_get_or_add(a, draft->volume->cluster_seq, draft->volume->name, &volume);
+    if (r < 0)
+        return err_up(r);
+    volume->job = steal(draft->job);
+    volume->job->id = a->index;
+    volume->job->started_ms = volume->job->step_ms = a->now_ms;
+    if (volume->job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
+        volume->backup_tried_ms = a->now_ms;
+    else
+        r = add_incoming_copy(a, volume);
+    if (r == 0)
+        r = volume_put(a, volume);
+    return err_up(r < 0 ? r : answer_with_job(a, volume->job));
+}
+
+int apply_move_volume(struct apply *a, const void *message)
+{
+    scope(job_draft_fini) struct job_draft draft = {0};
+    int r = job_draft_move(a->txn, message, NULL, &draft);
+
+    return out_up(r < 0 ? r : start_job(a, &draft));
+}
+
+int apply_restore_volume(struct apply *a, const void *message)
+{
+    scope(job_draft_fini) struct job_draft draft = {0};
+    int r = job_draft_restore(a->txn, message, NULL, &draft);
+
+    return out_up(r < 0 ? r : start_job(a, &draft));
+}
+
+/* ---- backups */
+
+/* Takes ownership of `plan`, which may be NULL. Failures under the old plan no longer count. */
+static int replace_plan(struct apply *a, Volume__Volume *volume, Operator__VolumeBackupPlan *plan)
+{
+    int r;
+
+    message_free((ProtobufCMessage *)volume->backup_plan);
+    volume->backup_plan = plan;
+    if (volume->job)
+        volume->job->sets_plan = false;
+    if (volume->backup_failures > 0) {
+        volume->backup_failures = 0;
+        volume->backup_tried_ms = volume->backup ? volume->backup->time_ms : 0;
+    }
+    if (!plan)
+        text_set(&volume->backup_problem, "");
+    r = volume_put(a, volume);
+    return err_up(r < 0 ? r : volume_tidy(a, volume->seq));
+}
+
+static int change_plan(struct apply *a, const Operator__BackupVolumeRequest *request)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    scope(text_free) char *obstacle = NULL;
+    Operator__VolumeBackupPlan *plan;
+    int r = find_volume(a, request->name, request->cluster, &volume);
+
+    if (r != 0)
+        return out_up(r);
+    if (request->plan && request->plan->repository && !*request->plan->repository)
+        return err_up(replace_plan(a, volume, NULL));
+    plan = backup_plan_merge(volume->backup_plan, request->plan);
+    r = backup_plan_check(a->txn, plan, &obstacle);
+    if (r == 0 && !obstacle)
+        return err_up(replace_plan(a, volume, plan));
+    message_free(&plan->base);
+    if (r < 0)
+        return err_up(r);
+    return refuse_invalid(a, "cannot change the backup plan of volume \"%.128s\": %s", volume->name,
+                          obstacle);
+}
+
+int apply_backup_volume(struct apply *a, const void *message)
+{
+    const Operator__BackupVolumeRequest *request = message;
+    scope(job_draft_fini) struct job_draft draft = {0};
+    int r;
+
+    if (request->plan_only)
+        return out_up(change_plan(a, request));
+    r = job_draft_backup(a->txn, request, &draft);
+    return out_up(r < 0 ? r : start_job(a, &draft));
+}
+
+/* `problem` is why the leader could not draft it, or "". */
+static int start_scheduled(struct apply *a, Volume__Volume *volume, const char *problem)
+{
+    scope(job_draft_fini) struct job_draft draft = {0};
+    int r;
+
+    if (!backup_is_due(volume, a->now_ms))
+        return refuse_invalid(a, "no backup is due");
+    if (*problem) {
+        volume->backup_tried_ms = a->now_ms;
+        volume_count_failed_backup(a, volume, problem);
+        return err_up(volume_put(a, volume));
+    }
+    r = job_draft_scheduled(a->txn, volume, &draft);
+    return out_up(r < 0 ? r : start_job(a, &draft));
+}
+
+/* ---- ending a job */
+
+static int abort_job(struct apply *a, Volume__Volume *volume, const char *problem)
+{
+    scope(sites_fini) struct sites sites = {0};
+    int r = sites_read(a->txn, volume, &sites);
+
+    if (r < 0)
+        return err_up(r);
+    if (job_awaits_outcome(&sites))
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
+                            "worker \"%.64s\" may already have replaced the data of volume "
+                            "\"%.128s\": wait for its report, or run `cais workers remove` if it "
+                            "is gone for good",
+                            site_name(sites_find(&sites, volume->job->target_seq)), volume->name);
+    return err_up(job_fail(a, volume, &sites, problem, false));
+}
+
+int apply_cancel_volume_job(struct apply *a, const void *message)
+{
+    const Operator__CancelVolumeJobRequest *request = message;
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    int r = find_volume(a, request->name, request->cluster, &volume);
+
+    if (r != 0)
+        return out_up(r);
+    if (!volume->job)
+        return refuse_invalid(a, "volume \"%.128s\" has no move, backup or restore in progress",
+                              volume->name);
+    r = abort_job(a, volume, "it was cancelled");
+    return out_up(r != 0 ? r : answer_with_job(a, volume->last_job));
+}
+
+int apply_advance_volume(struct apply *a, const void *message)
+{
+    const Volume__Advance *advance = message;
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    int r = table_get(a->txn, &volume_table, key_number(advance->volume_seq), &volume);
+
+    if (r != 0)
+        return r > 0 ? refuse_invalid(a, "there is no such volume") : err_up(r);
+    text_cut(advance->problem, TEXT_REASON_BYTES);
+    if (advance->job_id == 0)
+        return out_up(start_scheduled(a, volume, advance->problem));
+    if (!volume->job || volume->job->id != advance->job_id || volume->job->step != advance->step ||
+        !*advance->problem)
+        return refuse_invalid(a, "the job has moved on");
+    return out_up(abort_job(a, volume, advance->problem));
+}

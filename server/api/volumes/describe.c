@@ -1,0 +1,272 @@
+#include "server/api/volumes/describe.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "server/api/volumes/job.h"
+#include "server/api/volumes/users.h"
+
+#define HIDDEN "***"
+
+/* ---- credentials */
+
+/* Hide what is between "://" and the line's last '@', since a password may contain anything. */
+static void hide_user_info(char **text)
+{
+    struct buffer out = {0};
+    const char *rest = *text, *scheme;
+
+    if (!rest)
+        return;
+    while ((scheme = strstr(rest, "://"))) {
+        const char *start = scheme + strlen("://");
+        const char *at = memrchr(start, '@', strcspn(start, "\n"));
+
+        buffer_append(&out, rest, (size_t)(start - rest));
+        buffer_append_text(&out, at ? HIDDEN : "");
+        rest = at ? at : start;
+    }
+    buffer_append_text(&out, rest);
+    message_set_text(text, mem_string(buffer_text(&out)));
+    buffer_fini(&out);
+}
+
+/* Hide the rest of the line from the first `mark` that follows `start`. */
+static void hide_parameters(char **text, const char *start, char mark)
+{
+    const char *from = *text ? strstr(*text, start) : NULL;
+    const char *end = from ? strchrnul(from, '\n') : NULL;
+    const char *at = from ? memchr(from, mark, (size_t)(end - from)) : NULL;
+
+    if (at)
+        message_set_text(text, mem_format("%.*s" HIDDEN "%s", (int)(at + 1 - *text), *text, end));
+}
+
+/* For a repository, and for restic's errors, which may quote it. `*text` may be NULL. */
+static void hide_in_repository(char **text)
+{
+    hide_user_info(text);
+    hide_parameters(text, "://", '?');
+    hide_parameters(text, "rclone:", ',');
+}
+
+static void hide_command(char **command)
+{
+    if (*command && **command)
+        message_set_text(command, mem_string(HIDDEN));
+}
+
+/* A caller whose access is limited, by policies or otherwise, may be one that can only list. */
+static bool has_full_access(const struct caller *caller)
+{
+    return caller && !caller->read_only &&
+           (caller->kind == CALLER_OPERATOR || caller->kind == CALLER_KEY);
+}
+
+static void hide_credentials(const struct caller *caller, Operator__Volume *volume)
+{
+    Operator__VolumeBackupPlan *plan = volume->backup_plan;
+
+    hide_in_repository(&volume->backup_problem);
+    if (volume->last_job)
+        hide_in_repository(&volume->last_job->problem);
+    if (!plan)
+        return;
+    hide_in_repository(&plan->repository);
+    if (has_full_access(caller))
+        return;
+    hide_command(&plan->before);
+    hide_command(&plan->after);
+}
+
+/* ---- one copy */
+
+static char *text_or_null(const char *text)
+{
+    return *text ? mem_string(text) : NULL;
+}
+
+static int describe_worker(struct txn *txn, uint64_t worker_seq, Operator__VolumeCopy *out)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+    int r = table_worker(txn, worker_seq, &worker);
+
+    if (r == 0)
+        r = table_worker_usage(txn, worker_seq, &usage);
+    if (r < 0)
+        return err_up(r);
+    if (r > 0 || worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
+        out->worker_state = mem_string("removed");
+    else
+        out->worker_state = mem_string(usage->connected ? "connected" : "lost");
+    if (worker) {
+        out->worker = mem_string(worker->name);
+        out->worker_id = mem_string(worker->id);
+        out->zone = mem_string(worker->zone);
+    }
+    return 0;
+}
+
+static void add_user(const struct volume_user *user, Operator__VolumeCopy *copy)
+{
+    Operator__VolumeUser *out = (void *)message_new(&operator__volume_user__descriptor);
+
+    out->task = mem_string(user->task_id);
+    out->service = text_or_null(user->service);
+    SET_TIME(out, since, user->since_ms);
+    SET(out, read_only, !user->is_written);
+    ADD(copy, users, out);
+}
+
+static int describe_users(struct txn *txn, const char *volume, uint64_t worker_seq,
+                          Operator__VolumeCopy *out)
+{
+    scope(volume_users_fini) struct volume_users users = {0};
+    int r = volume_users_of_worker(txn, worker_seq, &users);
+
+    SET(out, user_count, 0);
+    if (r < 0)
+        return err_up(r);
+    for (const struct volume_user *user = volume_users_find(&users, volume); user;
+         user = volume_users_next(&users, user))
+        if (out->user_count++ < VOLUME_USERS_SHOWN)
+            add_user(user, out);
+    return 0;
+}
+
+static const char *copy_state_name(Volume__CopyState state)
+{
+    static const char *const names[] = {
+        [VOLUME__COPY_STATE__COPY_CLAIMED] = "claimed",
+        [VOLUME__COPY_STATE__COPY_PRESENT] = "present",
+        [VOLUME__COPY_STATE__COPY_MISSING] = "missing",
+        [VOLUME__COPY_STATE__COPY_SUPERSEDED] = "superseded",
+        [VOLUME__COPY_STATE__COPY_REMOVING] = "removing",
+        [VOLUME__COPY_STATE__COPY_INCOMING] = "incoming",
+    };
+
+    return (size_t)state < sizeof names / sizeof *names ? names[state] : "unknown";
+}
+
+static int add_copy(struct txn *txn, const Volume__Copy *copy, Operator__Volume *volume)
+{
+    Operator__VolumeCopy *out = (void *)message_new(&operator__volume_copy__descriptor);
+    int r;
+
+    ADD(volume, copies, out);
+    out->state = mem_string(copy_state_name(copy->state));
+    out->last_service = text_or_null(copy->service);
+    out->problem = text_or_null(copy->problem);
+    if (copy->measured_ms)
+        SET(out, size_bytes, copy->size_bytes > INT64_MAX ? INT64_MAX : (int64_t)copy->size_bytes);
+    SET_TIME(out, measured_at, copy->measured_ms);
+    SET_TIME(out, created_at, copy->created_ms);
+    SET_TIME(out, last_used_at, copy->used_ms);
+    SET(out, started_empty, copy->started_empty);
+    r = describe_worker(txn, copy->worker_seq, out);
+    return err_up(r < 0 ? r : describe_users(txn, volume->name, copy->worker_seq, out));
+}
+
+/* ---- choosing copies */
+
+/* Lower is shown first. */
+static int copy_rank(const Volume__Copy *copy)
+{
+    if (copy->state == VOLUME__COPY_STATE__COPY_MISSING || copy->started_empty || *copy->problem)
+        return 0;
+    return copy_is_usable(copy) ? 1 : 2;
+}
+
+static bool comes_before(const Volume__Copy *first, const Volume__Copy *second)
+{
+    int order = copy_rank(first) - copy_rank(second);
+
+    return order ? order < 0 : first->used_ms > second->used_ms;
+}
+
+/* Insert a copy into a sorted list that has space for max + 1, and keep the first `max`. Takes
+ * ownership of `copy`. */
+static void keep_best(Volume__Copy **best, size_t *count, size_t max, Volume__Copy *copy)
+{
+    size_t at = (*count)++;
+
+    for (; at > 0 && comes_before(copy, best[at - 1]); at--)
+        best[at] = best[at - 1];
+    best[at] = copy;
+    if (*count > max)
+        copy_record_free(best[--*count]);
+}
+
+static bool is_chosen(const struct copy_choice *choice, uint64_t worker_seq)
+{
+    for (size_t i = 0; i < choice->worker_count; i++)
+        if (choice->worker_seqs[i] == worker_seq)
+            return true;
+    return choice->worker_count == 0;
+}
+
+static int describe_copies(struct txn *txn, uint64_t volume_seq, const struct copy_choice *choice,
+                           Operator__Volume *out)
+{
+    scope(scan_fini) struct scan scan =
+        scan_prefix(txn, &volume_copy_table, key_number(volume_seq));
+    Volume__Copy **best = mem_zeroed(choice->max + 1, sizeof(Volume__Copy *)), *copy;
+    size_t count = 0;
+    int r;
+
+    out->has_copy_count = out->has_usable_count = true;
+    while (scan_next(&scan, &copy)) {
+        out->copy_count++;
+        out->usable_count += copy_is_usable(copy);
+        if (is_chosen(choice, copy->worker_seq))
+            keep_best(best, &count, choice->max, scan_take(&scan));
+    }
+    r = scan.error;
+    for (size_t i = 0; i < count; i++) {
+        if (r == 0)
+            r = add_copy(txn, best[i], out);
+        copy_record_free(best[i]);
+    }
+    free(best);
+    return err_up(r);
+}
+
+/* ---- the volume */
+
+static void describe_backups(const Volume__Volume *volume, Operator__Volume *out)
+{
+    if (volume->backup_plan)
+        out->backup_plan = (void *)message_copy(&volume->backup_plan->base);
+    if (volume->backup) {
+        SET_TIME(out, backed_up_at, volume->backup->time_ms);
+        out->backup_snapshot = text_or_null(volume->backup->snapshot);
+    }
+    out->backup_problem = text_or_null(volume->backup_problem);
+}
+
+int volume_describe(struct render *render, const Volume__Volume *volume,
+                    const struct copy_choice *choice, Operator__Volume **out)
+{
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(message_free) ProtobufCMessage *message = message_new(&operator__volume__descriptor);
+    Operator__Volume *described = (Operator__Volume *)message;
+    int r = table_cluster(render->txn, volume->cluster_seq, &cluster);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    described->name = mem_string(volume->name);
+    described->cluster = mem_string(cluster->name);
+    describe_backups(volume, described);
+    r = describe_copies(render->txn, volume->seq, choice, described);
+    if (r == 0 && volume->job)
+        r = volume_job_render(render->txn, volume->job, &described->job);
+    if (r == 0 && volume->last_job)
+        r = volume_job_render(render->txn, volume->last_job, &described->last_job);
+    if (r < 0)
+        return err_up(r);
+    hide_credentials(render->caller, described);
+    volume_add_advice(described);
+    *out = (Operator__Volume *)steal(message);
+    return 0;
+}

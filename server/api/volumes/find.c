@@ -1,0 +1,105 @@
+#include "server/api/volumes/find.h"
+
+#include <string.h>
+
+#include "server/api/render.h"
+#include "storage/record.h"
+
+struct search {
+    struct txn *txn;
+    const char *name;
+    const char *cluster; /* NULL: any. */
+    Volume__Volume *found;
+    char *found_in;
+    char *also_in; /* A second cluster that has the volume. */
+    char *member;  /* A member's volume whose name starts with `name`, as a hint. */
+};
+
+static void search_fini(struct search *search)
+{
+    volume_record_free(search->found);
+    free(search->found_in);
+    free(search->also_in);
+    free(search->member);
+}
+
+static int note_member(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    struct search *search = context;
+    const size_t skipped = sizeof(uint64_t);
+
+    (void)txn;
+    (void)value;
+    search->member = mem_format("%.*s", (int)(key.len - skipped), (const char *)key.base + skipped);
+    return WALK_STOP;
+}
+
+static int find_member(struct search *search, uint64_t cluster_seq)
+{
+    struct key prefix = volume_name_key(cluster_seq, search->name);
+
+    if (search->member || prefix.len == 0)
+        return 0;
+    key_add_byte(&prefix, '.');
+    return err_up(
+        record_walk(search->txn, TABLE_VOLUME_NAME, &prefix, prefix.len, note_member, search));
+}
+
+static int search_cluster(void *context, const State__Cluster *cluster)
+{
+    struct search *search = context;
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    int r;
+
+    if (search->cluster && strcmp(cluster->name, search->cluster) != 0)
+        return WALK_CONTINUE;
+    r = table_volume_by_name(search->txn, cluster->seq, search->name, &volume);
+    if (r != 0)
+        return err_up(r > 0 ? find_member(search, cluster->seq) : r);
+    if (search->found && strcmp(search->found_in, cluster->name) != 0) {
+        search->also_in = mem_string(cluster->name);
+        return WALK_STOP;
+    }
+    /* A cluster that was deleted and created again comes twice. The newer one wins. */
+    volume_record_free(search->found);
+    search->found = steal(volume);
+    message_set_text(&search->found_in, mem_string(cluster->name));
+    return WALK_CONTINUE;
+}
+
+static Command__Problem *not_found(const struct search *search)
+{
+    scope(text_free) char *where =
+        search->cluster ? mem_format(" in cluster \"%.64s\"", search->cluster) : mem_string("");
+
+    if (search->member)
+        return problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+                           "there is no volume \"%.64s\"%s: each member has its own, such as "
+                           "\"%.128s\"",
+                           search->name, where, search->member);
+    return problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+                       "there is no volume \"%.64s\"%s: see `cais volumes list`", search->name,
+                       where);
+}
+
+int volume_find(struct txn *txn, const char *name, const char *cluster, Volume__Volume **out,
+                Command__Problem **out_problem)
+{
+    struct search search = {txn, name ? name : "", .cluster = cluster && *cluster ? cluster : NULL};
+    int r = table_clusters(txn, 0, search_cluster, &search);
+
+    if (r == 0 && search.also_in) {
+        *out_problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                   "the clusters \"%.64s\" and \"%.64s\" both have a volume "
+                                   "\"%.64s\": specify one with --cluster",
+                                   search.found_in, search.also_in, search.name);
+        r = TABLE_SEVERAL;
+    } else if (r == 0 && !search.found) {
+        *out_problem = not_found(&search);
+        r = TABLE_ABSENT;
+    } else if (r == 0) {
+        *out = steal(search.found);
+    }
+    search_fini(&search);
+    return r > 0 ? r : err_up(r);
+}

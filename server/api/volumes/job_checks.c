@@ -1,0 +1,126 @@
+#include "server/api/volumes/job_checks.h"
+
+#include "proto/base/mem.h"
+#include "proto/level/agent_version.h"
+
+char *job_worker_obstacle(const State__Worker *worker, bool is_connected)
+{
+    if (!worker)
+        return mem_string("its worker was removed");
+    if (worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
+        return mem_format("worker \"%s\" was removed", worker->name);
+    if (!is_connected)
+        return mem_format("worker \"%s\" is not connected: try again when it is back",
+                          worker->name);
+    if (!agent_is_stateful(worker->version))
+        return mem_format("the agent of worker \"%s\" cannot copy volumes: upgrade it to "
+                          "release " AGENT_STATEFUL_RELEASE " or later",
+                          worker->name);
+    return NULL;
+}
+
+char *job_target_obstacle(const State__Worker *worker, bool is_connected)
+{
+    char *obstacle = job_worker_obstacle(worker, is_connected);
+
+    if (obstacle || worker->status == STATE__WORKER_STATUS__WORKER_ACTIVE)
+        return obstacle;
+    return mem_format("worker \"%s\" is draining: choose another, or run `cais workers activate`",
+                      worker->name);
+}
+
+/* ---- copies and users */
+
+/* With a second copy, nothing shows which one has the data that matters. */
+static char *source_obstacle(const Volume__Job *job, const struct sites *sites)
+{
+    const struct site *source = sites_find(sites, job->source_seq);
+
+    if (!source || !copy_is_usable(source->copy))
+        return mem_string("no worker has its data: see `cais volumes show`, or restore a backup");
+    for (size_t i = 0; i < sites->count; i++)
+        if (&sites->items[i] != source && copy_is_usable(sites->items[i].copy))
+            return mem_format(
+                "workers \"%s\" and \"%s\" both have a copy: check them with `cais "
+                "volumes show`, and delete an unwanted one with `cais volumes remove`",
+                site_name(source), site_name(&sites->items[i]));
+    return job_worker_obstacle(source->worker, source->is_connected);
+}
+
+static char *replacement_obstacle(const struct sites *sites)
+{
+    for (size_t i = 0; i < sites->count; i++)
+        if (sites->items[i].is_connected && copy_is_usable(sites->items[i].copy))
+            return mem_format("worker \"%s\" is connected and has a copy, which may be newer than "
+                              "the backup: pass --replace to restore anyway",
+                              site_name(&sites->items[i]));
+    return NULL;
+}
+
+/* Nothing would start a standalone task again. After STEP_STOP no task may be left. */
+static char *user_obstacle(const Volume__Job *job, const struct sites *sites)
+{
+    for (size_t i = 0; i < sites->count; i++) {
+        const struct volume_user *user = NULL;
+
+        while ((user = site_user(sites, &sites->items[i], user)))
+            if (job->step > VOLUME__STEP__STEP_STOP ||
+                (!user->service_seq && !user->desired_stopped))
+                return mem_format("%stask %s uses it on worker \"%s\": stop that task first",
+                                  user->service_seq ? "" : "the standalone ", user->task_id,
+                                  site_name(&sites->items[i]));
+    }
+    return NULL;
+}
+
+char *job_volume_obstacle(const Volume__Job *job, const struct sites *sites)
+{
+    char *obstacle = NULL;
+
+    if (job->kind != VOLUME__JOB_KIND__JOB_RESTORE)
+        obstacle = source_obstacle(job, sites);
+    else if (!job->replaces)
+        obstacle = replacement_obstacle(sites);
+    if (obstacle || job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
+        return obstacle;
+    return user_obstacle(job, sites);
+}
+
+const struct volume_user *job_blocking_user(const struct sites *sites)
+{
+    const struct volume_user *user = NULL;
+
+    for (size_t i = 0; i < sites->count && !user; i++)
+        user = site_user(sites, &sites->items[i], NULL);
+    return user;
+}
+
+/* ---- a job in progress */
+
+bool job_awaits_outcome(const struct sites *sites)
+{
+    const Volume__Job *job = sites->volume->job;
+    const struct site *target = sites_find(sites, job->target_seq);
+
+    return job->step == VOLUME__STEP__STEP_INSTALL && target && !target->is_removed &&
+           target->copy->state != VOLUME__COPY_STATE__COPY_INCOMING;
+}
+
+char *job_obstacle(const struct sites *sites)
+{
+    const Volume__Job *job = sites->volume->job;
+    const struct site *target = sites_find(sites, job->target_seq);
+    char *obstacle;
+
+    if (job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
+        return job_volume_obstacle(job, sites);
+    if (!target)
+        return job_worker_obstacle(NULL, false);
+    if (job_awaits_outcome(sites))
+        return NULL;
+    /* The target has all the data by now, so the source no longer matters. */
+    if (job->step == VOLUME__STEP__STEP_INSTALL)
+        return job_worker_obstacle(target->worker, target->is_connected);
+    obstacle = job_target_obstacle(target->worker, target->is_connected);
+    return obstacle ? obstacle : job_volume_obstacle(job, sites);
+}

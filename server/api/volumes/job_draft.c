@@ -1,0 +1,211 @@
+#include "server/api/volumes/job_draft.h"
+
+#include "proto/limits/volumes.h"
+#include "proto/task/volume_name.h"
+#include "server/api/render.h"
+#include "server/api/volumes/backup_plan.h"
+#include "server/api/volumes/find.h"
+#include "server/api/volumes/job.h"
+#include "server/api/volumes/job_checks.h"
+
+/* Takes ownership of `obstacle`, and does nothing if it is NULL. */
+static void refuse(struct job_draft *draft, char *obstacle)
+{
+    static const char *const verbs[] = {"move", "back up", "restore"};
+
+    if (obstacle)
+        draft->problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                     "cannot %s volume \"%.128s\": %s", verbs[draft->job->kind],
+                                     draft->volume->name, obstacle);
+    free(obstacle);
+}
+
+/* ---- the parts of a draft; each does nothing once it is refused */
+
+static void add_job(struct job_draft *draft, Volume__JobKind kind, Volume__Step step)
+{
+    const Volume__Job *other = draft->volume ? draft->volume->job : NULL;
+
+    draft->job = (Volume__Job *)message_new(&volume__job__descriptor);
+    draft->job->kind = kind;
+    draft->job->step = step;
+    if (other)
+        draft->problem = problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
+                                     "volume \"%.128s\" has a %s in progress: wait for it, or run "
+                                     "`cais volumes cancel`",
+                                     draft->volume->name, job_kind_name(other->kind));
+}
+
+static int add_plan(struct txn *txn, struct job_draft *draft,
+                    const Operator__VolumeBackupPlan *changes)
+{
+    char *obstacle = NULL;
+    int r;
+
+    if (draft->problem)
+        return 0;
+    draft->job->plan = backup_plan_merge(draft->volume->backup_plan, changes);
+    r = backup_plan_check(txn, draft->job->plan, &obstacle);
+    refuse(draft, obstacle);
+    return err_up(r);
+}
+
+static uint64_t first_usable(const struct sites *sites)
+{
+    for (size_t i = 0; i < sites->count; i++)
+        if (copy_is_usable(sites->items[i].copy))
+            return sites->items[i].copy->worker_seq;
+    return 0;
+}
+
+/* Read the sites, and add the job's source. The limit bounds the work of every later step. */
+static int add_sites(struct txn *txn, struct job_draft *draft, struct sites *out)
+{
+    size_t count = 0;
+    int r = draft->problem
+                ? 0
+                : table_count(txn, &volume_copy_table, key_number(draft->volume->seq), &count);
+
+    if (count > LIMIT_JOB_COPIES)
+        refuse(draft, mem_format("%zu workers have a copy, and at most %u may: delete some with "
+                                 "`cais volumes remove --worker`",
+                                 count, LIMIT_JOB_COPIES));
+    if (r == 0 && !draft->problem)
+        r = sites_read(txn, draft->volume, out);
+    if (r < 0 || draft->problem)
+        return err_up(r);
+    if (draft->job->kind != VOLUME__JOB_KIND__JOB_RESTORE)
+        draft->job->source_seq = first_usable(out);
+    refuse(draft, job_volume_obstacle(draft->job, out));
+    return 0;
+}
+
+static int add_target(struct txn *txn, struct job_draft *draft, const char *worker,
+                      const struct job_fit *fit)
+{
+    scope(sites_fini) struct sites sites = {0};
+    char *obstacle = NULL;
+    int r = add_sites(txn, draft, &sites);
+
+    if (r == 0 && !draft->problem)
+        r = job_target_find(txn, &sites, draft->job->kind, worker, fit, &draft->job->target_seq,
+                            &obstacle);
+    refuse(draft, obstacle);
+    return err_up(r);
+}
+
+/* Choose the task for the plan's commands: the oldest running one, and a writer if there is one.
+ * Without the commands, the backup of a volume that is in use might not be consistent. */
+static void add_task(struct job_draft *draft, const struct sites *sites)
+{
+    const struct site *source = sites_find(sites, draft->job->source_seq);
+    const struct volume_user *user = NULL, *best = NULL;
+    const Operator__VolumeBackupPlan *plan = draft->job->plan;
+
+    while ((user = site_user(sites, source, user)))
+        if (user->state == STATE__TASK_STATE__TASK_RUNNING && !user->desired_stopped &&
+            (!best || (user->is_written && !best->is_written)))
+            best = user;
+    user = site_user(sites, source, NULL);
+    if (best)
+        draft->job->task_id = mem_string(best->task_id);
+    else if (user && (plan->before || plan->after))
+        refuse(draft, mem_format("its commands cannot run in task %s, which is starting or "
+                                 "stopping: try again when a task is RUNNING",
+                                 user->task_id));
+}
+
+/* ---- requests */
+
+int job_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request,
+                   const struct job_fit *fit, struct job_draft *out)
+{
+    int r = volume_find(txn, request->name, request->cluster, &out->volume, &out->problem);
+
+    if (r != 0)
+        return r > 0 ? 0 : err_up(r);
+    add_job(out, VOLUME__JOB_KIND__JOB_MOVE, VOLUME__STEP__STEP_LISTEN);
+    return err_up(add_target(txn, out, request->worker, fit));
+}
+
+static int draft_backup(struct txn *txn, const Operator__VolumeBackupPlan *changes,
+                        struct job_draft *draft)
+{
+    scope(sites_fini) struct sites sites = {0};
+    int r;
+
+    add_job(draft, VOLUME__JOB_KIND__JOB_BACKUP, VOLUME__STEP__STEP_COPY);
+    draft->job->sets_plan = changes != NULL;
+    r = add_plan(txn, draft, changes);
+    if (r == 0)
+        r = add_sites(txn, draft, &sites);
+    if (r == 0 && !draft->problem)
+        add_task(draft, &sites);
+    return err_up(r);
+}
+
+int job_draft_backup(struct txn *txn, const Operator__BackupVolumeRequest *request,
+                     struct job_draft *out)
+{
+    int r = volume_find(txn, request->name, request->cluster, &out->volume, &out->problem);
+
+    if (r != 0)
+        return r > 0 ? 0 : err_up(r);
+    r = draft_backup(txn, request->plan, out);
+    out->job->creates_repository = request->create_repository;
+    return err_up(r);
+}
+
+int job_draft_scheduled(struct txn *txn, const Volume__Volume *volume, struct job_draft *out)
+{
+    out->volume = (Volume__Volume *)message_copy(&volume->base);
+    return err_up(draft_backup(txn, NULL, out));
+}
+
+/* Replace the draft's problem, which is that the volume is unknown, with a new volume. */
+static int add_new_volume(struct txn *txn, const Operator__RestoreVolumeRequest *request,
+                          struct job_draft *draft)
+{
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    const char *name = request->cluster && *request->cluster ? request->cluster : "default";
+    int r = table_cluster_by_name(txn, name, &cluster);
+
+    if (r < 0)
+        return err_up(r);
+    problem_free(steal(draft->problem));
+    if (!cluster || cluster->status != STATE__CLUSTER_STATUS__CLUSTER_ACTIVE) {
+        draft->problem =
+            problem_new(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
+                        "there is no cluster \"%.64s\": name one with --cluster", name);
+        return 0;
+    }
+    draft->volume = (Volume__Volume *)message_new(&volume__volume__descriptor);
+    draft->volume->cluster_seq = cluster->seq;
+    draft->volume->name = mem_string(request->name);
+    return 0;
+}
+
+int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *request,
+                      const struct job_fit *fit, struct job_draft *out)
+{
+    int r = volume_find(txn, request->name, request->cluster, &out->volume, &out->problem);
+
+    if (r == TABLE_ABSENT && request->plan && volume_name_is_valid(request->name))
+        r = add_new_volume(txn, request, out);
+    if (r < 0 || out->problem)
+        return r < 0 ? err_up(r) : 0;
+    add_job(out, VOLUME__JOB_KIND__JOB_RESTORE, VOLUME__STEP__STEP_COPY);
+    out->job->replaces = request->replace;
+    out->job->sets_plan = !out->volume->backup_plan;
+    out->job->snapshot = mem_string(request->snapshot ? request->snapshot : "");
+    r = add_plan(txn, out, request->plan);
+    return err_up(r < 0 ? r : add_target(txn, out, request->worker, fit));
+}
+
+void job_draft_fini(struct job_draft *draft)
+{
+    volume_record_free(draft->volume);
+    job_record_free(draft->job);
+    problem_free(draft->problem);
+    *draft = (struct job_draft){0};
+}

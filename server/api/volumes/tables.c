@@ -1,0 +1,45 @@
+#include "server/api/volumes/tables.h"
+
+#include "proto/base/err.h"
+#include "storage/record.h"
+
+const struct record_table volume_table = {TABLE_VOLUME, &volume__volume__descriptor,
+                                          .key = {"seq"}};
+const struct record_table volume_copy_table = {TABLE_VOLUME_COPY, &volume__copy__descriptor,
+                                               .key = {"volume_seq", "worker_seq"}};
+
+struct key volume_name_key(uint64_t cluster_seq, const char *name)
+{
+    return key_with_text(key_number(cluster_seq), name);
+}
+
+int table_volume_by_name(struct txn *txn, uint64_t cluster_seq, const char *name,
+                         Volume__Volume **out)
+{
+    return table_get_indexed(txn, &volume_table, TABLE_VOLUME_NAME,
+                             volume_name_key(cluster_seq, name), out);
+}
+
+int table_volumes_of_worker(struct txn *txn, uint64_t worker_seq, table_each_seq each,
+                            void *context)
+{
+    struct key prefix = key_number(worker_seq);
+
+    return err_up(record_walk_seqs(txn, TABLE_VOLUME_OF_WORKER, &prefix, 0, each, context));
+}
+
+bool copy_is_usable(const Volume__Copy *copy)
+{
+    return copy->state == VOLUME__COPY_STATE__COPY_CLAIMED ||
+           copy->state == VOLUME__COPY_STATE__COPY_PRESENT;
+}
+
+bool volume_is_locked(const Volume__Volume *volume)
+{
+    const Volume__Job *job = volume->job;
+
+    /* A task that started during such a restore would write to a copy that is then replaced. */
+    if (job && job->kind == VOLUME__JOB_KIND__JOB_RESTORE && !job->replaces)
+        return true;
+    return job && job->step >= VOLUME__STEP__STEP_STOP;
+}

@@ -1,0 +1,43 @@
+/*
+ * The tables of shared volumes and their copies (proto/volume.proto).
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "proto/volume.pb-c.h"
+#include "server/api/kit/table.h"
+
+static inline void volume_record_free(Volume__Volume *record)
+{
+    volume__volume__free_unpacked(record, NULL);
+}
+SCOPED(Volume__Volume *, volume_record_free);
+
+static inline void copy_record_free(Volume__Copy *record)
+{
+    volume__copy__free_unpacked(record, NULL);
+}
+SCOPED(Volume__Copy *, copy_record_free);
+
+enum { LEVEL_VOLUMES = 3 };
+
+/* Keyed by seq, and by volume seq and worker seq. */
+extern const struct record_table volume_table, volume_copy_table;
+
+/* Return the key in TABLE_VOLUME_NAME. */
+struct key volume_name_key(uint64_t cluster_seq, const char *name);
+
+/* The caller frees *out. TABLE_ABSENT leaves it untouched. */
+int table_volume_by_name(struct txn *txn, uint64_t cluster_seq, const char *name,
+                         Volume__Volume **out);
+
+/* Walk the seqs of the volumes of which the worker has a copy, in any state. */
+int table_volumes_of_worker(struct txn *txn, uint64_t worker_seq, table_each_seq each,
+                            void *context);
+
+/* Return whether a task may be placed on this copy. */
+bool copy_is_usable(const Volume__Copy *copy);
+
+/* Return whether a job needs the volume's tasks to stop, and no others to start. */
+bool volume_is_locked(const Volume__Volume *volume);
