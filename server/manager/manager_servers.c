@@ -24,6 +24,7 @@
 #include "server/manager/services/metrics/measurer.h"
 #include "server/manager/services/metrics/missed.h"
 #include "server/manager/services/scaling/scaler.h"
+#include "server/manager/services/volumes/volume_jobs.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
 #include "server/net/address.h"
@@ -216,6 +217,7 @@ static void add_controllers(struct manager *manager)
     runner_add(manager->runner, manager->capacity);
     runner_add(manager->runner, scaler_new(&rules, &sources));
     runner_add(manager->runner, experiments_new(options->experiment_limit));
+    runner_add(manager->runner, volume_jobs_new());
     if (manager->metrics)
         runner_add(manager->runner, alarms_new(manager->metrics));
     if (options->metrics_mb > 0)

@@ -15,6 +15,7 @@
 #include "server/api/state/tables.h"
 #include "server/manager/dispatch/connect_orders.h"
 #include "server/manager/dispatch/environment_files.h"
+#include "server/manager/dispatch/existing_volumes.h"
 #include "server/manager/dispatch/logins.h"
 #include "server/manager/dispatch/secrets.h"
 
@@ -148,6 +149,17 @@ static Worker__ReportResponse *report_response(const struct core *core, Worker__
     return response;
 }
 
+Lease__RenewResponse *dispatch_renew_response(const struct core *core, Worker__Outcome outcome)
+{
+    Lease__RenewResponse *response = mem_new(Lease__RenewResponse);
+
+    lease__renew_response__init(response);
+    response->outcome = outcome;
+    response->leader = leader_address(core);
+    response->term = core->term;
+    return response;
+}
+
 void dispatch_answer_certify(struct core *core, struct rpc *rpc, Worker__Outcome outcome,
                              char *message)
 {
@@ -174,6 +186,9 @@ void dispatch_answer_outcome(struct core *core, struct rpc *rpc, Worker__Outcome
         return;
     case RPC_REPORT:
         core_answer_rpc(core, rpc, &report_response(core, outcome)->base);
+        return;
+    case RPC_RENEW:
+        core_answer_rpc(core, rpc, &dispatch_renew_response(core, outcome)->base);
         return;
     }
 }
@@ -339,6 +354,18 @@ static int add_role(struct assembly *all, const State__Task *task, Worker__Assig
     return r < 0 ? err_up(r) : 0;
 }
 
+/* The task's definition must have been added already. */
+static int add_volumes(struct assembly *all, const State__Task *task,
+                       Worker__Assignment *assignment)
+{
+    size_t at = find_definition(all->response, task);
+
+    if (at == all->response->n_definitions)
+        return 0;
+    return err_up(existing_volumes_add(all->core->txn, task, all->response->definitions[at]->spec,
+                                       assignment));
+}
+
 static int add_assignment(struct assembly *all, State__Task *task, const State__TaskStatus *status)
 {
     /* A task keeps running while its targets drain. */
@@ -362,6 +389,7 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     assignment->task_arn = arn_task(all->settings, assignment->cluster, task->id);
     assignment->family = mem_string(task->family);
     assignment->revision = task->revision;
+    assignment->lease_ms = task->lease_ms;
     assignment->overrides = steal(task->overrides);
     assignment->attachment = steal(task->attachment);
     assignment->drains = status->drain_until_ms != 0;
@@ -375,6 +403,8 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
         r = add_connect(all, task, assignment);
     if (r == 0)
         r = add_definition(all, task, starts);
+    if (r == 0 && starts)
+        r = add_volumes(all, task, assignment);
     return r < 0 || !starts ? err_up(r) : err_up(add_role(all, task, assignment));
 }
 

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "proto/lease.pb-c.h"
 #include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/dispatch/pending_orders.h"
 
@@ -12,6 +13,7 @@
 Worker__RegisterResponse *dispatch_register_response(const struct core *core,
                                                      Worker__Outcome outcome);
 Worker__PullResponse *dispatch_pull_response(const struct core *core, Worker__Outcome outcome);
+Lease__RenewResponse *dispatch_renew_response(const struct core *core, Worker__Outcome outcome);
 
 /* Respond to a Certify. Takes ownership of `message`, the reason for a refusal, which may be
  * NULL. */

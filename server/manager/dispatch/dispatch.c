@@ -1,11 +1,14 @@
 /*
  * Handles workers' calls on the leader: finds the caller's session and passes the call on
- * (register.h, pulls.h, reports.h). Responses are built in assignments.h, and the leader's
- * per-worker state is in sessions.h.
+ * (register.h, pulls.h, reports.h, leases.h). Responses are built in assignments.h, and the
+ * leader's per-worker state is in sessions.h.
  */
 #include "server/manager/dispatch/dispatch.h"
 
+#include <sys/param.h>
+
 #include "proto/base/err.h"
+#include "proto/lease.pb-c.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/manager/dispatch/pulls.h"
 #include "server/manager/dispatch/register.h"
@@ -23,6 +26,7 @@ enum {
 void dispatch_init(struct dispatch *dispatch)
 {
     list_init(&dispatch->pulls.sessions);
+    leases_init(&dispatch->leases);
 }
 
 size_t dispatch_awaited(const struct dispatch *dispatch)
@@ -70,7 +74,20 @@ static int handle_report(struct core *core, struct rpc *rpc, struct list *report
     int r = identify(core, rpc, request->worker_id, request->session, &session);
 
     if (r == 0 && session)
+        r = leases_filter_reports(core, session->worker_seq, rpc);
+    if (r == 0 && session)
         r = dispatch_report_add(core, session, rpc, reports);
+    return err_up(r);
+}
+
+static int handle_renew(struct core *core, struct rpc *rpc)
+{
+    const Lease__RenewRequest *request = (const Lease__RenewRequest *)rpc->request;
+    struct session *session;
+    int r = identify(core, rpc, request->worker_id, request->session, &session);
+
+    if (r == 0 && session)
+        r = leases_accept(core, session->worker_seq, rpc);
     return err_up(r);
 }
 
@@ -85,6 +102,8 @@ static int handle_rpc(struct core *core, struct rpc *rpc, struct list *reports)
         return err_up(dispatch_register(core, rpc));
     else if (rpc->kind == RPC_CERTIFY)
         return err_up(enrol_handle(core, rpc));
+    else if (rpc->kind == RPC_RENEW)
+        return err_up(handle_renew(core, rpc));
     else
         return err_up(rpc->kind == RPC_PULL ? handle_pull(core, rpc)
                                             : handle_report(core, rpc, reports));
@@ -127,24 +146,27 @@ static void expire_proposed(struct core *core)
 
 int dispatch_turn(struct core *core)
 {
+    int r;
+
     if (!core->ready)
         return 0;
     if (worker_timeouts_are_due(core)) {
-        int r = worker_timeouts_check(core);
-
+        r = worker_timeouts_check(core);
         if (r < 0)
             return err_up(r);
         expire_proposed(core);
     }
-    return err_up(pulls_turn(core));
+    r = leases_turn(core);
+    return err_up(r < 0 ? r : pulls_turn(core));
 }
 
 uint64_t dispatch_deadline(const struct core *core)
 {
     if (!core->ready)
         return UINT64_MAX;
-    return list_is_empty(&core->dispatch.pulls.sessions) ? worker_timeouts_deadline(core)
-                                                         : core->now_ms + 1;
+    if (!list_is_empty(&core->dispatch.pulls.sessions))
+        return core->now_ms + 1;
+    return MIN(worker_timeouts_deadline(core), leases_deadline(core));
 }
 
 void dispatch_changed(struct core *core, uint64_t index, const struct change *change)
@@ -152,6 +174,7 @@ void dispatch_changed(struct core *core, uint64_t index, const struct change *ch
     uint64_t seq = change->kind == CHANGE_TASK ? change->task.worker_seq : change->seq;
     struct session *session = sessions_find(&core->dispatch.sessions, seq);
 
+    leases_changed(&core->dispatch.leases, change);
     if (!session)
         return;
     if (change->kind == CHANGE_TASK && change->task.is_order) {
@@ -171,7 +194,7 @@ int dispatch_lead(struct core *core)
     core->dispatch.awaited = core->dispatch.connected =
         sessions_connected(&core->dispatch.sessions);
     worker_timeouts_begin(core);
-    return err_up(r);
+    return err_up(r < 0 ? r : leases_lead(core));
 }
 
 void dispatch_lose(struct core *core)
@@ -181,4 +204,5 @@ void dispatch_lose(struct core *core)
             pulls_end(core, core->dispatch.sessions.items[i], WORKER__OUTCOME__NOT_LEADER);
     list_init(&core->dispatch.pulls.sessions);
     sessions_clear(&core->dispatch.sessions);
+    leases_lose(core);
 }

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "server/manager/dispatch/leases.h"
 #include "server/manager/dispatch/sessions.h"
 
 struct change;
@@ -34,6 +35,7 @@ struct dispatch {
     size_t awaited;   /* How many of those have not reconnected to this leader yet. */
     struct worker_timeouts timeouts;
     struct pull_queue pulls;
+    struct leases leases;
 };
 
 void dispatch_init(struct dispatch *dispatch);

@@ -15,6 +15,7 @@ enum rpc_kind {
     RPC_REGISTER,
     RPC_PULL,
     RPC_REPORT,
+    RPC_RENEW,
 };
 
 struct rpc {
@@ -40,4 +41,6 @@ struct rpc {
     /* Private to the core. */
     uint64_t worker_seq;
     uint64_t deadline_ms;
+    uint64_t received_ms;
+    uint64_t round; /* The read round that must confirm this leader; 0: not started. */
 };

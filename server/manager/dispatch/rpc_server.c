@@ -12,11 +12,13 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
+#include "proto/lease.pb-c.h"
 #include "server/api/state/tables.h"
 #include "server/manager/certificates/sign.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/dispatch/map_calls.h"
 #include "server/manager/dispatch/name_calls.h"
+#include "server/manager/dispatch/volume_calls.h"
 #include "server/manager/services/balancing/node_calls.h"
 #include "server/manager/services/experiments/impair_calls.h"
 #include "server/manager/services/logs/worker_lines.h"
@@ -42,10 +44,11 @@ struct rpc_server {
     _Atomic(struct tls_identity *) fresh; /* Pending replacement for `identity`, or NULL. */
     struct grpc_server *grpc;
     struct remote_broker *remote_broker;
-    struct node_calls *node_calls; /* NULL without tables, like the next three fields. */
+    struct node_calls *node_calls; /* NULL without tables, like the next five fields. */
     struct map_calls *map_calls;
     struct name_calls *name_calls;
     struct impair_calls *impair_calls;
+    struct volume_calls *volume_calls;
     struct worker_lines *lines;
     struct task_api *tasks; /* NULL if tasks have no access to the API. */
     struct queue *answers;
@@ -73,6 +76,8 @@ static const struct method {
      offsetof(Worker__PullRequest, worker_id)},
     {"/worker.Dispatcher/Report", RPC_REPORT, &worker__report_request__descriptor,
      offsetof(Worker__ReportRequest, worker_id)},
+    {"/worker.Dispatcher/Renew", RPC_RENEW, &lease__renew_request__descriptor,
+     offsetof(Lease__RenewRequest, worker_id)},
 };
 
 /* ---- certificates */
@@ -297,7 +302,7 @@ static void submit_to_core(struct rpc_server *server, struct grpc_call *call,
 }
 
 /* Handle the calls that are not for the core: task logs, operator sessions, the network map, DNS,
- * faults and load balancer nodes. */
+ * faults, volumes and load balancer nodes. */
 static void handle_other(struct rpc_server *server, struct grpc_call *call, const char *path,
                          struct bytes message)
 {
@@ -312,6 +317,8 @@ static void handle_other(struct rpc_server *server, struct grpc_call *call, cons
              !(server->name_calls && name_calls_handle(server->name_calls, call, path, message)) &&
              !(server->impair_calls &&
                impair_calls_handle(server->impair_calls, call, path, message)) &&
+             !(server->volume_calls &&
+               volume_calls_handle(server->volume_calls, call, path, message)) &&
              !(server->remote_broker &&
                remote_broker_handle(server->remote_broker, call, path, message)))
         grpc_fail(call, GRPC_UNIMPLEMENTED, "unknown call");
@@ -359,6 +366,7 @@ static void stop_now(uv_async_t *stop)
     node_calls_close(server->node_calls);
     map_calls_close(server->map_calls);
     impair_calls_close(server->impair_calls);
+    volume_calls_close(server->volume_calls);
     worker_lines_close(server->lines);
     server->lines = NULL;
     grpc_server_close(server->grpc, on_closed, server);
@@ -443,6 +451,8 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
             &(struct worker_lines_config){config->logs, config->env, config->core, config->zone});
     if (config->env && config->core)
         server->impair_calls = impair_calls_open(&server->loop, config->core, config->env);
+    if (config->env && config->core)
+        server->volume_calls = volume_calls_open(&server->loop, config->core, config->env);
     if (config->env)
         server->name_calls = name_calls_new(&server->loop, config->env);
     if (config->api)

@@ -40,6 +40,13 @@ int planning_run_task(struct core *core, const Ecs__RunTaskRequest *request,
                       Command__Command *command, uint64_t *out_token,
                       Command__Problem **out_problem);
 
+/* Return whether this is a MoveVolume or a RestoreVolume. */
+bool planning_chooses_target(const ProtobufCMessage *request);
+/* For such a request, check or choose its worker and replace it with that worker's id; or set
+ * *out_problem if it is refused. */
+int planning_volume_target(struct core *core, Command__ChangeVolume *body,
+                           Command__Problem **out_problem);
+
 /* Count the reservations of each pool, if that is due. */
 int reservations_turn(struct core *core);
 void reservations_forget(struct core *core);

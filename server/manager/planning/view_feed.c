@@ -304,6 +304,8 @@ int view_feed(struct view *view, struct txn *txn, const struct feed_time *time,
         case CHANGE_QUEUE:
         case CHANGE_QUEUE_FILLING:
         case CHANGE_QUEUE_UNDELIVERED:
+        case CHANGE_VOLUME:
+        case CHANGE_VOLUME_COPY:
             break;
         }
         if (r < 0)

@@ -218,6 +218,8 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
 
         if (service->spec)
             service_tags_read(service->spec->n_tags, service->spec->tags, &put.tags);
+        for (size_t i = 0; i < all.count; i++)
+            all.items[i].rules.stateful = put.tags.members || put.tags.exclusive;
         view_put_service(view, &put);
     }
     capacity_fini(&capacity);

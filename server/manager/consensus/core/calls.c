@@ -205,6 +205,24 @@ static int propose_run_task(struct core *core, struct call *call)
     return 0;
 }
 
+static int propose_volume_job(struct core *core, struct call *call)
+{
+    Command__Command *command = command_new(core);
+    Command__Problem *problem = NULL;
+    int r;
+
+    command_wrap_request(command, call->request, &core->rng);
+    r = planning_volume_target(core, command->change_volume, &problem);
+    if (r == 0 && !problem) {
+        propose(core, command, call_applied)->call = call;
+        return 0;
+    }
+    command__command__free_unpacked(command, NULL);
+    if (problem)
+        refuse(core, call, problem);
+    return err_up(r);
+}
+
 static int propose_call(struct core *core, struct call *call)
 {
     const struct operation *operation = call->operation;
@@ -218,6 +236,8 @@ static int propose_call(struct core *core, struct call *call)
     }
     if (operation->kind == OPERATION_PLACES)
         return err_up(propose_run_task(core, call));
+    if (planning_chooses_target(call->request))
+        return err_up(propose_volume_job(core, call));
     if (operation->kind == OPERATION_MANAGES)
         return err_up(manage_begin(core, call));
     command = command_build(operation, call->request, &stamp);

@@ -1,0 +1,77 @@
+#include "server/manager/services/volumes/volume_jobs.h"
+
+#include <string.h>
+
+#include "server/api/operation.h"
+#include "server/base/log.h"
+#include "server/manager/consensus/core/visibility.h"
+#include "server/manager/services/volumes/volume_scan.h"
+
+enum { SCAN_MS = 1000 };
+
+struct volume_jobs {
+    struct controller controller;
+    unsigned pending_count; /* Commands that the core has not completed. */
+};
+
+/* Internal operation: clients cannot call it. */
+static const struct operation advance_volume = {
+    .name = "AdvanceVolume", .request = &volume__advance__descriptor, .kind = OPERATION_CHANGES};
+
+static struct volume_jobs *jobs_of(struct controller *controller)
+{
+    return list_entry(controller, struct volume_jobs, controller);
+}
+
+/* A refusal only means that the tables have changed since the scan. */
+static void advance_done(struct controller *controller, struct submission *submission)
+{
+    (void)submission;
+    jobs_of(controller)->pending_count--;
+}
+
+/* The limits on backups count those in the tables, so a scan waits for the last one's commands. */
+static uint64_t volume_jobs_run(struct controller *controller)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    struct volume_commands commands = {0};
+    int r;
+
+    if (jobs_of(controller)->pending_count > 0)
+        return controller->now_ms + SCAN_MS;
+    r = read_stale(controller->host.env, &txn);
+    if (r == 0)
+        r = volume_scan(txn, controller->wall_ms, &commands);
+    if (r < 0)
+        log_error("volume_jobs.failed error=\"%s\"", strerror(-r));
+    for (size_t i = 0; i < commands.count; i++) {
+        jobs_of(controller)->pending_count++;
+        controller_submit(controller, &advance_volume, &commands.items[i]->base, advance_done,
+                          NULL);
+    }
+    return controller->now_ms + SCAN_MS;
+}
+
+static void volume_jobs_stop(struct controller *controller)
+{
+    jobs_of(controller)->pending_count = 0;
+}
+
+static void volume_jobs_free(struct controller *controller)
+{
+    free(jobs_of(controller));
+}
+
+struct controller *volume_jobs_new(void)
+{
+    static const struct controller_type type = {
+        .name = "volume-jobs",
+        .run = volume_jobs_run,
+        .stop = volume_jobs_stop,
+        .free = volume_jobs_free,
+    };
+    struct volume_jobs *jobs = mem_new(struct volume_jobs);
+
+    jobs->controller.type = &type;
+    return &jobs->controller;
+}
