@@ -197,7 +197,7 @@ static bool supervises_below(pid_t pid, const char *dir)
     if (strcmp(command, "task") == 0)
         return is_below(next + strlen(next) + 1, dir);
     return (strcmp(command, "shim") == 0 || strcmp(command, "names") == 0 ||
-            strcmp(command, "relay") == 0) &&
+            strcmp(command, "relay") == 0 || strcmp(command, "watchdog") == 0) &&
            is_below(next, dir);
 }
 

@@ -34,6 +34,7 @@
 #include "server/worker/session/manager_apis.h"
 #include "server/worker/session/session.h"
 #include "server/worker/session/worker_core.h"
+#include "server/worker/volumes/sync/volume_sync.h"
 
 struct worker {
     struct store *store;
@@ -52,7 +53,8 @@ struct worker {
     struct name_agent *names;  /* NULL if tasks have no networks of their own. */
     struct routes *routes;     /* Owned here until it is handed to `map`. */
     struct map_watch *map;
-    struct impairer *impairer; /* NULL if fault injection is disabled. */
+    struct impairer *impairer;   /* NULL if fault injection is disabled. */
+    struct volume_sync *volumes; /* NULL if tasks are hollow. */
     bool is_powered_off;   /* An experiment is simulating a power cut, so the core gets no turns. */
     bool serves_balancers; /* These three fields are saved for reopening the balancer. */
     bool encrypts;
@@ -99,6 +101,8 @@ static void run_turn(uv_prepare_t *prepare)
         balancer_turn(worker->balancer, is_registered);
     if (worker->impairer)
         impairer_turn(worker->impairer, is_registered);
+    if (worker->volumes)
+        volume_sync_turn(worker->volumes, is_registered);
     if (!worker->is_powered_off)
         set_deadline(worker, now_ms);
 }
@@ -207,6 +211,7 @@ static int open_runtime(struct worker *worker, uv_loop_t *loop, const struct wor
         .mixed = config->mixed,
         .secrets = config->secrets,
         .environment_files = config->environment_files,
+        .watchdog = config->watchdog,
         .file_systems = config->file_systems,
         .gpus = quantity_of(config->resources, config->resource_count, "GPU"),
         .privileged = config->privileged,
@@ -317,6 +322,7 @@ static int open_parts(struct worker *worker, uv_loop_t *loop, const struct worke
 /* Close the components, which have no uv handles or close their own. */
 static void close_parts(struct worker *worker)
 {
+    volume_sync_close(worker->volumes);
     impairer_close(worker->impairer);
     remote_listener_close(worker->remote_listener);
     meter_close(worker->meter);
@@ -469,8 +475,18 @@ static void open_impairer(struct worker *worker, uv_loop_t *loop)
     worker->impairer = impairer_open(loop, &impairer);
 }
 
+static void open_volumes(struct worker *worker, uv_loop_t *loop)
+{
+    const struct volume_sync_config volumes = {.link = worker->link,
+                                               .identity = worker_core_identity(worker->core),
+                                               .store = worker->enrolment ? worker->store : NULL,
+                                               .dir = worker->dir};
+
+    worker->volumes = volume_sync_open(loop, &volumes);
+}
+
 /* Open the components that call the leader outside the session: usage reports, metadata, remote
- * commands, load balancers, the network map and fault injection. */
+ * commands, load balancers, the network map, volumes and fault injection. */
 static void open_side_channels(struct worker *worker, uv_loop_t *loop,
                                const struct worker_config *config)
 {
@@ -495,6 +511,8 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
     open_balancer(worker, loop);
     open_names(worker, loop, config);
     open_map(worker, loop, config);
+    if (config->open_runtime != runtime_hollow_open)
+        open_volumes(worker, loop);
     if (config->accepts_faults)
         open_impairer(worker, loop);
 }

@@ -47,6 +47,7 @@ struct worker_config {
     bool is_oci_fixed;   /* Use no other OCI runtime (oci_choice.h). */
     const char *secrets; /* This and `environment_files` are as in runtime_config. */
     const char *environment_files;
+    const char *watchdog;                            /* As in runtime_config. */
     const struct file_system_settings *file_systems; /* As in runtime_config. */
     const struct host_policy *host_policy;           /* As in runtime_config. */
     bool privileged;                                 /* Tasks may use privileged containers. */

@@ -249,6 +249,7 @@ int worker_main(int argc, char **argv)
             .is_oci_fixed = options.is_oci_fixed,
             .secrets = options.secrets,
             .environment_files = options.environment_files,
+            .watchdog = options.watchdog,
             .file_systems = &options.file_systems,
             .privileged = options.privileged,
             .host_policy = &options.host_policy,

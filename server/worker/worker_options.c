@@ -544,6 +544,10 @@ const struct flag worker_flags[] = {
      "allow experiments to inject faults into its tasks, and to kill them all to simulate a power "
      "loss",
      FIELD(fault_injection)},
+    {"watchdog", "DEVICE",
+     "let this watchdog, such as /dev/watchdog, reset the machine if an exclusive task would "
+     "outlive its lease [none]",
+     FIELD(watchdog)},
     {"privileged", NULL,
      "with --runtime runc: accept tasks with privileged containers, which can do everything that "
      "root can",

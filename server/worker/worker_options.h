@@ -32,6 +32,7 @@ struct worker_options {
     bool is_oci_fixed;   /* --oci-runtime was given. */
     const char *secrets; /* This and `environment_files` are directories, or NULL. */
     const char *environment_files;
+    const char *watchdog;          /* A device, or NULL. */
     const char *capacity_provider; /* "" for none. */
     /* Addresses for load balancers; NULL if this worker is not a balancer node. */
     const char *balancer;

@@ -57,6 +57,14 @@ struct runtime_ops {
                                const Ecs__RegisterTaskDefinitionRequest *definition,
                                struct locations *out);
 
+    /* Leases (docs/dev/leases.md). A task whose assignment has one starts no container before
+     * extend_lease(), and has ended by the last `end_ms`, on the clock of lease_clock_ms(). That
+     * call does nothing if the task is unknown. holds_lease() returns whether it has had an effect
+     * for this task, here and since the machine booted. */
+    uint64_t (*lease_clock_ms)(struct runtime *runtime);
+    void (*extend_lease)(struct runtime *runtime, const char *task_id, uint64_t end_ms);
+    bool (*holds_lease)(struct runtime *runtime, const char *task_id);
+
     /* Return the next event, which is a task's current state, or NULL. The caller frees the
      * result. */
     Command__TaskReport *(*next)(struct runtime *runtime);
@@ -84,6 +92,7 @@ struct runtime_config {
     const char *secrets;
     uint32_t gpus; /* Number of GPUs that tasks may use. */
     const char *environment_files;
+    const char *watchdog; /* The device that backs up leases (lease/watchdog.h); NULL: none. */
     const struct file_system_settings *file_systems; /* Borrowed until close; NULL: none. */
     const struct host_policy *host_policy; /* Borrowed until close; NULL: everything is allowed. */
     const char *oci; /* The OCI runtime, an absolute path. NULL: tasks are plain processes. */

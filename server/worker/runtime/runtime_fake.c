@@ -81,6 +81,24 @@ static void hollow_forget(struct runtime *runtime, const char *task_id)
     (void)runtime, (void)task_id;
 }
 
+static uint64_t hollow_lease_clock_ms(struct runtime *runtime)
+{
+    (void)runtime;
+    return clock_steady_ms();
+}
+
+/* No process runs, so none can outlive its lease. */
+static void hollow_extend_lease(struct runtime *runtime, const char *task_id, uint64_t end_ms)
+{
+    (void)runtime, (void)task_id, (void)end_ms;
+}
+
+static bool hollow_holds_lease(struct runtime *runtime, const char *task_id)
+{
+    (void)runtime, (void)task_id;
+    return true;
+}
+
 static Command__TaskReport *hollow_next(struct runtime *runtime)
 {
     return report_pop(&self(runtime)->events);
@@ -102,6 +120,9 @@ static const struct runtime_ops hollow_ops = {
     .adopt = hollow_adopt,
     .sweep = hollow_sweep,
     .forget = hollow_forget,
+    .lease_clock_ms = hollow_lease_clock_ms,
+    .extend_lease = hollow_extend_lease,
+    .holds_lease = hollow_holds_lease,
     .next = hollow_next,
     .close = hollow_close,
 };

@@ -258,6 +258,7 @@ static void process_free(struct process_runtime *process)
     free(process->api);
     free(process->secrets);
     free(process->environment_files);
+    free(process->watchdog);
     free(process->oci);
     free(process);
 }
@@ -290,6 +291,9 @@ static const struct runtime_ops process_ops = {
     .sweep = process_sweep,
     .forget = process_forget,
     .writable_locations = process_writable_locations,
+    .lease_clock_ms = process_lease_clock_ms,
+    .extend_lease = process_extend_lease,
+    .holds_lease = process_holds_lease,
     .next = process_next,
     .close = process_close,
 };
@@ -379,6 +383,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
     process->api = mem_string(config->api);
     process->secrets = mem_string(config->secrets);
     process->environment_files = mem_string(config->environment_files);
+    process->watchdog = mem_string(config->watchdog);
     process->file_systems = config->file_systems;
     process->host_policy = config->host_policy;
     process->gpus = config->gpus;

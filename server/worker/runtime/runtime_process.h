@@ -1,5 +1,5 @@
 /*
- * Internals of the process runtime, only for runtime_process.c and runtime_start.c.
+ * Internals of the process runtime, only for the files runtime_*.c.
  */
 #pragma once
 
@@ -14,8 +14,9 @@ struct process_runtime {
     char *dir, *address, *zone;
     /* See struct runtime_config. */
     char *metadata, *credentials, *api, *secrets, *environment_files;
-    char *oci;  /* The OCI runtime's path; NULL: all tasks are plain processes. */
-    bool mixed; /* See struct runtime_config. */
+    char *oci;      /* The OCI runtime's path; NULL: all tasks are plain processes. */
+    bool mixed;     /* See struct runtime_config. */
+    char *watchdog; /* See struct runtime_config. */
     bool fargate, privileged, own_users, uses_private_files;
     const struct file_system_settings *file_systems;
     const struct host_policy *host_policy;
@@ -48,3 +49,8 @@ void process_start(struct runtime *runtime, const Worker__Assignment *assignment
 void process_start_now(struct runtime *runtime, const Worker__Assignment *assignment,
                        const Ecs__RegisterTaskDefinitionRequest *definition,
                        const struct given_secrets *secrets);
+
+/* Implement the runtime_ops for leases (runtime_lease.c). */
+uint64_t process_lease_clock_ms(struct runtime *runtime);
+void process_extend_lease(struct runtime *runtime, const char *task_id, uint64_t end_ms);
+bool process_holds_lease(struct runtime *runtime, const char *task_id);

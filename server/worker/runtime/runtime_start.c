@@ -12,6 +12,7 @@
 #include "proto/task/task_override.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
+#include "server/worker/lease/lease_file.h"
 #include "server/worker/network/loopback.h"
 #include "server/worker/runtime/held_starts.h"
 #include "server/worker/runtime/plain_task.h"
@@ -156,11 +157,15 @@ static int chown_work_dir(const char *path, const Supervise__Spec *spec)
 static int start_task(struct process_runtime *process, const struct spec_source *spec_source,
                       struct supervised *task)
 {
+    uint32_t lease_ms = spec_source->assignment->lease_ms;
     int r = task_dir_create(process->dir, task->id);
 
     if (r < 0)
         return err_up(r);
     r = process->uses_private_files ? private_files_create(task->path) : 0;
+    if (r < 0)
+        return err_up(r);
+    r = lease_ms ? lease_file_create(task->path, lease_ms, process->watchdog != NULL) : 0;
     if (r < 0)
         return err_up(r);
     r = chown_work_dir(task->path, task->spec);

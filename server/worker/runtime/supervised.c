@@ -13,6 +13,8 @@
 #include "proto/base/must.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
+#include "server/worker/lease/lease_file.h"
+#include "server/worker/lease/lease_guard.h"
 #include "server/worker/logs/shipping.h"
 #include "server/worker/oci/task_setup.h"
 #include "server/worker/runtime/cgroup.h"
@@ -317,7 +319,19 @@ void supervised_stop(struct supervised *task)
 
 /* ---- after a supervisor was killed */
 
-static void mark_killed(const struct supervised *task, Supervise__State *state)
+/* Release the task's lease, if it has one. Returns whether it was the lease that ended the task, in
+ * which case the guard has killed the supervisor. */
+static bool release_lease(const struct supervised *task)
+{
+    scope(lease_file_close) struct lease_file *file = NULL;
+
+    if (lease_file_open(task->path, &file) != 0)
+        return false;
+    (void)lease_file_release(file); /* Otherwise the file is removed with its directory. */
+    return lease_file_has_run_out(file);
+}
+
+static void mark_killed(const struct supervised *task, Supervise__State *state, const char *reason)
 {
     Command__TaskReport *report = state->report;
     bool ran = report->state > STATE__TASK_STATE__TASK_PENDING;
@@ -327,7 +341,7 @@ static void mark_killed(const struct supervised *task, Supervise__State *state)
     if (!task->stop_requested && report->stop_code == STATE__STOP_CODE__STOP_NONE) {
         report->stop_code = ran ? STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED
                                 : STATE__STOP_CODE__STOP_TASK_FAILED_TO_START;
-        report_set_reason(report, killed_reason);
+        report_set_reason(report, reason);
     }
     for (size_t i = 0; i < report->n_containers; i++)
         report->containers[i]->state = STATE__TASK_STATE__TASK_STOPPED;
@@ -359,7 +373,7 @@ static void finish_cleanup(struct supervised *task)
         return;
     }
     state = last_state(task);
-    mark_killed(task, state);
+    mark_killed(task, state, release_lease(task) ? LEASE_RAN_OUT_REASON : killed_reason);
     if (r == 0)
         r = task_dir_write_state(task->path, state);
     if (r < 0)

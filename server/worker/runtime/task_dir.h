@@ -5,9 +5,11 @@
  *   DIR/agent.sock        datagrams from the supervisors: the id of a task that changed
  *   DIR/names.sock        socket of the containers' DNS server (name_control.h), which reads
  *                         DIR/domains
+ *   DIR/watchdog.log      messages of `cais watchdog`, which holds a lock on it (watchdog.h)
  *   DIR/tasks/ID/         a task that this worker knows
  *     lock                  held by its supervisor for as long as it lives
  *     spec, state           proto/supervise.proto
+ *     lease                 only for an exclusive task (lease_file.h)
  *     private/              only on an encrypted worker (private_files.h)
  *     prepared, containers/   only with OCI containers (task_setup.h)
  *     work/                 default working directory of its containers

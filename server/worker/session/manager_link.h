@@ -22,7 +22,7 @@
 struct enrolment;
 struct manager_link;
 
-enum manager_call { LINK_REGISTER, LINK_REPORT, LINK_PULL };
+enum manager_call { LINK_REGISTER, LINK_REPORT, LINK_PULL, LINK_RENEW };
 
 /* The result of a call. */
 struct manager_reply {

@@ -16,6 +16,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
+#include "proto/lease.pb-c.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
 #include "server/net/address.h"
@@ -190,7 +191,7 @@ static int grpc_dial(struct manager_link *link, const char *manager)
 
 /* ---- calls */
 
-static grpc_called_fn register_ended, report_ended, pull_ended;
+static grpc_called_fn register_ended, report_ended, pull_ended, leases_ended;
 static void renew(struct connection *connection);
 
 static const struct {
@@ -203,6 +204,7 @@ static const struct {
     [LINK_REPORT] = {"/worker.Dispatcher/Report", &worker__report_response__descriptor,
                      report_ended},
     [LINK_PULL] = {"/worker.Dispatcher/Pull", &worker__pull_response__descriptor, pull_ended},
+    [LINK_RENEW] = {"/worker.Dispatcher/Renew", &lease__renew_response__descriptor, leases_ended},
 };
 
 /* Count a call as ended. Returns NULL if the link has closed the connection, which may now be
@@ -274,6 +276,14 @@ static void report_ended(void *context, enum grpc_status status, const char *tex
 static void pull_ended(void *context, enum grpc_status status, const char *text, struct bytes reply)
 {
     struct manager_reply answer = {.call = LINK_PULL, .status = status, .text = text};
+
+    call_ended(context, &answer, reply);
+}
+
+static void leases_ended(void *context, enum grpc_status status, const char *text,
+                         struct bytes reply)
+{
+    struct manager_reply answer = {.call = LINK_RENEW, .status = status, .text = text};
 
     call_ended(context, &answer, reply);
 }

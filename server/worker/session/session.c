@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
@@ -11,6 +12,7 @@
 #include "proto/limits/rpc.h"
 #include "server/base/log.h"
 #include "server/worker/session/manager_list.h"
+#include "server/worker/session/renewals.h"
 #include "server/worker/session/report.h"
 
 enum {
@@ -29,6 +31,7 @@ struct session {
     uint64_t dialled_ms;
     enum phase phase;
     bool reporting;        /* A Report is in flight. */
+    bool renewing;         /* A Renew is in flight. */
     bool logged_no_leader; /* The lack of a leader has been logged. */
     unsigned rounds;       /* Rounds since the last leader. */
     unsigned redirects, overload_retries;
@@ -61,7 +64,7 @@ static void hang_up(struct session *session)
     session->phase = DISCONNECTED;
     if (session->reporting)
         agent_reported(session->config.agent, false);
-    session->reporting = false;
+    session->reporting = session->renewing = false;
     session->deadline_ms = UINT64_MAX;
 }
 
@@ -263,6 +266,34 @@ static bool is_ok(struct session *session, Worker__Outcome outcome, const char *
     }
 }
 
+/* ---- Renew */
+
+static uint64_t renewal_due_ms(const struct session *session)
+{
+    if (!session->config.renewals || session->phase < REPORTING || session->renewing)
+        return UINT64_MAX;
+    return renewals_due_ms(session->config.renewals);
+}
+
+static void send_renew(struct session *session)
+{
+    Lease__RenewRequest request = LEASE__RENEW_REQUEST__INIT;
+
+    request.worker_id = session->config.identity->worker_id;
+    request.session = session->config.identity->session;
+    request.claims = renewals_begin(session->config.renewals, session->now_ms, &request.n_claims);
+    session->renewing = true;
+    send_call(session, LINK_RENEW, &request.base, session->heartbeat_ms + PULL_MARGIN_MS);
+}
+
+static void renew_done(struct session *session, const Lease__RenewResponse *response)
+{
+    if (!is_ok(session, response->outcome, response->leader, response->term))
+        return;
+    session->renewing = false;
+    renewals_finish(session->config.renewals, response);
+}
+
 /* ---- Register */
 
 /* Copy pointers to the managers that can be dialled, and return their count. */
@@ -315,6 +346,8 @@ static void on_registered(struct session *session, const Worker__RegisterRespons
     session->version = 0;
     session->heartbeat_ms = response->heartbeat_ms ? response->heartbeat_ms : HEARTBEAT_DEFAULT_MS;
     session->phase = REPORTING;
+    if (renewal_due_ms(session) != UINT64_MAX)
+        send_renew(session);
     agent_report_all(session->config.agent);
     session_report(session);
 }
@@ -431,6 +464,9 @@ void session_on_reply(struct session *session, uint64_t now_ms, const struct man
     case LINK_PULL:
         pull_done(session, (const Worker__PullResponse *)reply->response);
         return;
+    case LINK_RENEW:
+        renew_done(session, (const Lease__RenewResponse *)reply->response);
+        return;
     }
 }
 
@@ -442,12 +478,14 @@ void session_on_lost(struct session *session, uint64_t now_ms, const char *reaso
 
 uint64_t session_deadline_ms(const struct session *session)
 {
-    return session->deadline_ms;
+    return MIN(session->deadline_ms, renewal_due_ms(session));
 }
 
 void session_due(struct session *session, uint64_t now_ms)
 {
     session->now_ms = now_ms;
+    if (now_ms >= renewal_due_ms(session))
+        send_renew(session);
     if (now_ms < session->deadline_ms)
         return;
     session->deadline_ms = UINT64_MAX;

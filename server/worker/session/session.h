@@ -14,7 +14,8 @@
  * (SIGSTOP) still accepts connections.
  *
  * After a Register, the worker reports all its tasks, and only then sends a Pull that requests all
- * orders. From then on, one Pull is always pending at the manager.
+ * orders. From then on, one Pull is always pending at the manager. Leases are renewed beside that,
+ * and first of all (renewals.h).
  *
  * Times are milliseconds of the monotonic clock.
  */
@@ -42,6 +43,7 @@ enum session_time {
     OVERLOAD_RETRY_MS = 1000, /* Mean delay before retrying an overloaded manager. */
 };
 
+struct renewals;
 struct session;
 
 struct session_config {
@@ -52,6 +54,7 @@ struct session_config {
     size_t learnt_count;
     const Worker__RegisterRequest *identity; /* Borrowed until session_free(). */
     struct agent *agent;                     /* Borrowed until session_free(). */
+    struct renewals *renewals;               /* Borrowed until session_free(). May be NULL. */
     uint64_t seed;                           /* For jitter and the choice of the first manager. */
 
     /* A leader replied with a new term. Store it durably before doing anything else. */

@@ -13,6 +13,7 @@
 #include "proto/task/quantity.h"
 #include "proto/task/task_requires.h"
 #include "server/base/log.h"
+#include "server/worker/session/renewals.h"
 #include "server/worker/session/report.h"
 #include "server/worker/session/session.h"
 #include "server/worker/session/task_table.h"
@@ -27,6 +28,7 @@ struct worker_core {
     struct runtime *runtime;
     struct sequencer *succession; /* Sits between the agent and the runtime. */
     struct session *session;
+    struct renewals *renewals;
     char *boot_id;
     Supervise__Managers *managers; /* As stored, or to be stored. */
     uint64_t wall_ms;
@@ -210,6 +212,13 @@ static void stop_tasks(struct worker_core *core, const struct agent_plan *plan)
         }
 }
 
+static void on_lease_refused(void *context, const char *task_id)
+{
+    struct worker_core *core = context;
+
+    sequencer_stop(core->succession, task_id, 0);
+}
+
 static void execute_plan(struct worker_core *core, const struct agent_plan *plan,
                          const struct given_secrets *secrets)
 {
@@ -217,11 +226,14 @@ static void execute_plan(struct worker_core *core, const struct agent_plan *plan
     for (size_t i = 0; i < plan->count; i++) {
         const struct agent_action *action = &plan->actions[i];
 
-        if (action->kind == AGENT_START)
+        if (action->kind == AGENT_START) {
+            renewals_add(core->renewals, action->assignment);
             sequencer_start(core->succession, action->assignment, action->definition->spec,
                             secrets);
-        else if (action->kind == AGENT_FORGET)
+        } else if (action->kind == AGENT_FORGET) {
+            renewals_remove(core->renewals, action->task_id);
             core->runtime->ops->forget(core->runtime, action->task_id);
+        }
     }
 }
 
@@ -309,6 +321,7 @@ static void adopt_task(void *context, const Supervise__Task *task,
     const char *id = task->assignment->task_id;
 
     agent_adopt(adoption->core->agent, id, report);
+    renewals_add(adoption->core->renewals, task->assignment);
     if (report && report->state == STATE__TASK_STATE__TASK_STOPPED)
         return;
     if (runtime->ops->adopt(runtime, id, report) == RUNTIME_UNKNOWN) {
@@ -333,6 +346,7 @@ static bool needs_managers(const Ecs__RegisterTaskDefinitionRequest *definition)
 static void leave_to_managers(struct worker_core *core, const char *task_id)
 {
     agent_disown(core->agent, task_id);
+    renewals_remove(core->renewals, task_id);
     store_drop_task(core->store, task_id);
 }
 
@@ -490,6 +504,7 @@ static void start_session(struct worker_core *core, const struct worker_core_con
         .learnt_count = core->managers->n_heard,
         .identity = &core->identity,
         .agent = core->agent,
+        .renewals = core->renewals,
         .seed = config->seed,
         .on_term = on_term,
         .on_managers = on_managers,
@@ -513,6 +528,7 @@ int worker_core_open(const struct worker_core_config *config, uint64_t wall_ms,
     core->retry_at_ms = UINT64_MAX;
     core->agent = agent_new(store_term(core->store));
     core->succession = sequencer_new(core->runtime);
+    core->renewals = renewals_new(core->runtime, on_lease_refused, core);
     fill_identity(core, config);
     r = load_managers(core, config);
     if (r == 0)
@@ -532,6 +548,7 @@ void worker_core_free(struct worker_core *core)
         return;
     session_free(core->session);
     sequencer_free(core->succession);
+    renewals_free(core->renewals);
     agent_free(core->agent);
     free_identity(&core->identity);
     free(core->boot_id);

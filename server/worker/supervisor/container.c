@@ -330,6 +330,15 @@ bool container_stop(struct container *container)
     return true;
 }
 
+void container_kill(struct container *container)
+{
+    if (container->main.pid) /* A child that was just forked has no process group yet. */
+        kill(container->main.pid, SIGKILL);
+    launch_kill(&container->main);
+    container_stop(container);
+    container->kill_at_ms = UINT64_MAX;
+}
+
 /* ---- timers */
 
 /* Lower *next_ms to ms; 0 means never. */

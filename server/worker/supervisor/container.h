@@ -86,6 +86,9 @@ bool container_has_timed_out(const struct container *container, uint64_t now_ms)
  * stopping. */
 bool container_stop(struct container *container);
 
+/* Like container_stop(), but send SIGKILL now. */
+void container_kill(struct container *container);
+
 /* Run health checks and send SIGKILL when due. Lowers *next_ms to the time of the next call needed.
  * Returns true if the report changed. */
 bool container_tick(struct container *container, uint64_t now_ms, uint64_t *next_ms);

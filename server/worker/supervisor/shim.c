@@ -18,6 +18,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "server/base/clock.h"
+#include "server/worker/lease/lease_guard.h"
 #include "server/worker/network/network.h"
 #include "server/worker/oci/task_setup.h"
 #include "server/worker/runtime/cgroup.h"
@@ -45,10 +46,11 @@ struct shim {
     const struct footprint *footprint; /* Borrowed. */
     int signals;
     int socket;
-    pid_t preparing;        /* Pid that runs task_up(); 0: none. */
-    bool is_state_written;  /* The task's state is on disk. */
-    bool is_fs_unreachable; /* A file system is unreachable, so nothing else was prepared or
-                               started. */
+    struct lease_guard *lease; /* Borrowed. NULL: the task has no lease, or has lost it. */
+    pid_t preparing;           /* Pid that runs task_up(); 0: none. */
+    bool is_state_written;     /* The task's state is on disk. */
+    bool is_fs_unreachable;    /* A file system is unreachable, so nothing else was prepared or
+                                  started. */
     bool write_pending;
     bool notify_pending;
     bool has_grown;        /* More memory was used than logs need. */
@@ -201,6 +203,20 @@ static void wait_for_events(struct shim *shim, struct pollfd *fds, size_t count,
     footprint_poll(shim->footprint, fds, count, timeout_ms < 0 ? -1 : timeout_ms - idle_ms);
 }
 
+/* Kill the task if it has lost its lease. Returns false while it waits for the first grant. */
+static bool check_lease(struct shim *shim)
+{
+    const char *reason;
+    enum lease_verdict verdict =
+        shim->lease ? lease_guard_check(shim->lease, &reason) : LEASE_VALID;
+
+    if (verdict == LEASE_LOST) {
+        shim_task_kill(shim->task, reason);
+        lease_guard_end_task(steal(shim->lease));
+    }
+    return verdict != LEASE_AWAITED;
+}
+
 static int supervise(struct shim *shim)
 {
     int r = publish_state(shim); /* From here on the agent knows that the task is supervised. */
@@ -210,7 +226,7 @@ static int supervise(struct shim *shim)
         size_t count = 1;
         int timeout_ms;
 
-        if (!shim->preparing)
+        if (check_lease(shim) && !shim->preparing)
             shim_task_advance(shim->task);
         timeout_ms = shim_task_tick(shim->task);
         r = publish_state(shim);
@@ -218,6 +234,7 @@ static int supervise(struct shim *shim)
             break;
         count += shim_task_poll(shim->task, fds + 1);
         wait_for_events(shim, fds, count, min_timeout(timeout_ms, retry_delay_ms(shim)));
+        check_lease(shim); /* Before logs, which may block, and before a container is restarted. */
         shim_task_read_logs(shim->task);
         handle_signals(shim);
     }
@@ -231,6 +248,7 @@ static int open_signals(void)
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGCHLD);
+    sigaddset(&set, SIGCONT); /* From the lease's timer. */
     sigaddset(&set, NETWORK_PUBLIC_SIGNAL);
     sigprocmask(SIG_SETMASK, &set, NULL);
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -296,6 +314,7 @@ static int run(Supervise__Spec *spec, const struct footprint *footprint)
     scope(shim_task_free) struct shim_task *task = shim_task_new(spec);
     /* Resolve it while the directory exists. */
     scope(text_free) char *dir = realpath("../..", NULL);
+    scope(lease_guard_close) struct lease_guard *lease = NULL;
     struct shim shim = {.task = task,
                         .footprint = footprint,
                         .has_grown = true,
@@ -306,9 +325,14 @@ static int run(Supervise__Spec *spec, const struct footprint *footprint)
     shim.signals = open_signals();
     if (shim.signals < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return err_new(-errno);
-    r = prepare(&shim, spec);
+    r = spec->assignment && spec->assignment->lease_ms ? lease_guard_open(spec, &lease) : 0;
+    shim.lease = lease;
+    if (r == 0)
+        r = prepare(&shim, spec);
     if (r == 0)
         r = supervise(&shim);
+    if (shim.lease)
+        lease_guard_end_task(shim.lease);
     /* The process blocked on the file system was killed, and may never exit. */
     if (!shim.is_fs_unreachable)
         process_kill_descendants(); /* Kill everything that the containers left running. */

@@ -211,6 +211,18 @@ static void stop_because(struct shim_task *task, State__StopCode code, char *rea
     stop_all(task);
 }
 
+void shim_task_kill(struct shim_task *task, const char *reason)
+{
+    bool has_run = task->state->report->state != STATE__TASK_STATE__TASK_PENDING;
+
+    for (size_t i = 0; i < task->count; i++)
+        container_kill(&task->containers[i]);
+    stop_because(task,
+                 has_run ? STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED
+                         : STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
+                 mem_string(reason));
+}
+
 /* ---- starting */
 
 /* As in ECS, the container that caused the problem also gets the reason. */

@@ -36,6 +36,9 @@ void shim_task_advance(struct shim_task *task);
 /* Stop the task at the agent's request. Idempotent. */
 void shim_task_stop(struct shim_task *task);
 
+/* Kill all containers now, and start no more. Copies `reason`. */
+void shim_task_kill(struct shim_task *task, const char *reason);
+
 /* Call for each exited child before it is reaped. `code` is the exit status, or 128 + n for signal
  * n. */
 void shim_task_exited(struct shim_task *task, pid_t pid, int code);

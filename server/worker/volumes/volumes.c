@@ -13,6 +13,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/volume.h"
 #include "server/base/program.h"
@@ -20,6 +21,7 @@
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/root.h"
 #include "server/worker/volumes/host_volumes.h"
+#include "storage/files/directory.h"
 #include "storage/files/file.h"
 
 enum {
@@ -140,9 +142,25 @@ static char *path_in(const char *dir, const char *name)
     return mem_format("%s/%s", volumes, name);
 }
 
-static char *own_path(const Ecs__Volume *volume)
+char *volumes_stored_name(const Supervise__Spec *spec, const Ecs__Volume *volume)
 {
-    return path_in(is_shared(volume) ? "../.." : ".", volume->name);
+    Ecs__RegisterTaskDefinitionRequest definition = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
+    Ecs__ContainerDefinition *containers[LIMIT_CONTAINERS];
+
+    if (!spec->assignment || !volume_is_shared(volume))
+        return mem_string(volume->name);
+    definition.container_definitions = containers;
+    for (size_t i = 0; i < spec->n_containers && i < LIMIT_CONTAINERS; i++)
+        if (spec->containers[i]->definition)
+            containers[definition.n_container_definitions++] = spec->containers[i]->definition;
+    return volume_stored_name(&definition, volume, spec->assignment->member_name);
+}
+
+static char *own_path(const Supervise__Spec *spec, const Ecs__Volume *volume)
+{
+    scope(text_free) char *name = volumes_stored_name(spec, volume);
+
+    return path_in(is_shared(volume) ? "../.." : ".", name);
 }
 
 /* Return the path for an image's VOLUME. Volume names cannot contain '@', so it cannot collide. */
@@ -151,6 +169,41 @@ static char *anonymous_path(const Supervise__Container *container, size_t index)
     scope(text_free) char *name = mem_format("%s@%zu", container->name, index);
 
     return path_in(".", name);
+}
+
+/* Once the task runs the managers count on the volume, so it must survive a power failure. */
+static char *make_durable(const char *path)
+{
+    scope(text_free) char *volumes = mem_format("%.*s", (int)(strrchr(path, '/') - path), path);
+    int r = directory_sync(volumes);
+
+    if (r == 0)
+        r = directory_sync_parent(volumes);
+    return r < 0 ? mem_format("volume %s: %s", path, strerror(-r)) : NULL;
+}
+
+/* Create a shared volume if it is missing, unless the managers know that this worker had it. */
+static char *provide_shared(const Supervise__Spec *spec, const Supervise__Container *container,
+                            const Ecs__MountPoint *point, const Ecs__Volume *volume,
+                            const char *path)
+{
+    const Worker__Assignment *assignment = spec->assignment;
+    const char *name = strrchr(path, '/') + 1;
+    bool is_known = assignment && text_in_array(name, assignment->existing_volumes,
+                                                assignment->n_existing_volumes);
+    char *problem;
+
+    if (access(path, F_OK) == 0)
+        return is_known ? NULL : make_durable(path);
+    if (is_known)
+        return mem_format("volume %s: this worker had it, and it is gone (%s): put it back, run "
+                          "`cais volumes restore`, or run `cais volumes remove` to start empty",
+                          name, strerror(errno));
+    if (!volume->docker_volume_configuration->autoprovision)
+        return mem_format("volume %s: it does not exist on this worker, and autoprovision is off",
+                          volume->name);
+    problem = make_volume(spec, container, point->container_path, path);
+    return problem ? problem : make_durable(path);
 }
 
 static char *find_source(const Supervise__Spec *spec, const Supervise__Container *container,
@@ -163,7 +216,9 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
         *out = path_in(".", volume->name);
         return NULL;
     }
-    *out = directory ? mem_string(directory) : own_path(volume);
+    *out = directory ? mem_string(directory) : own_path(spec, volume);
+    if (volume_is_shared(volume))
+        return provide_shared(spec, container, point, volume, *out);
     if (volume->efs_volume_configuration || access(*out, F_OK) == 0)
         return NULL;
     if (directory) {
@@ -172,16 +227,13 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
     }
     if (options)
         return make_in_memory(container, point->container_path, options, *out);
-    if (is_shared(volume) && !volume->docker_volume_configuration->autoprovision)
-        return mem_format("volume %s: it does not exist on this worker, and autoprovision is off",
-                          volume->name);
     return make_volume(spec, container, point->container_path, *out);
 }
 
 /* Call when no container uses the volume any more. */
-static int unmount(const Ecs__Volume *volume)
+static int unmount(const Supervise__Spec *spec, const Ecs__Volume *volume)
 {
-    scope(text_free) char *path = volume_memory_options(volume) ? own_path(volume) : NULL;
+    scope(text_free) char *path = volume_memory_options(volume) ? own_path(spec, volume) : NULL;
 
     if (!path || umount2(path, UMOUNT_NOFOLLOW) == 0 || errno == EINVAL || errno == ENOENT)
         return 0;
@@ -193,11 +245,11 @@ int volumes_clean_up(const Supervise__Spec *spec)
     int r = 0;
 
     for (size_t i = 0; i < spec->definition->n_volumes && r == 0; i++)
-        r = unmount(spec->definition->volumes[i]);
+        r = unmount(spec, spec->definition->volumes[i]);
 
     for (size_t i = 0; i < spec->definition->n_volumes && r == 0; i++) {
-        scope(text_free) char *temp_path =
-            mem_format("../../volumes/%s.%s", spec->definition->volumes[i]->name, spec->task_id);
+        scope(text_free) char *name = volumes_stored_name(spec, spec->definition->volumes[i]);
+        scope(text_free) char *temp_path = mem_format("../../volumes/%s.%s", name, spec->task_id);
 
         r = tree_remove(temp_path);
     }
@@ -277,8 +329,12 @@ static char *add_mount(struct collector *collector, const Supervise__Container *
 
     if (!volume || !point->container_path)
         return mem_string("a mount point has no volume or no path");
-    if (volumes_has(collector->out, point->container_path))
+    if (volumes_has(collector->out, point->container_path)) {
+        if (volume_is_shared(volume)) /* It is hidden, but the managers expect it to exist. */
+            free(find_source(collector->spec, container, point, volume, &source));
+        free(source);
         return NULL;
+    }
     problem = find_source(collector->spec, container, point, volume, &source);
     append(collector->out, source, point->container_path, read_only || point->read_only);
     collector->out->mounts[collector->out->mount_count - 1].is_shared =

@@ -36,6 +36,10 @@ bool volumes_has(const struct volumes *volumes, const char *destination);
 void volumes_add(struct volumes *volumes, const char *path, const char *destination);
 void volumes_fini(struct volumes *volumes);
 
+/* Return the name of the volume's directory, like volume_stored_name(), which cannot use a spec's
+ * definition because that has no containers. The caller frees the result. */
+char *volumes_stored_name(const Supervise__Spec *spec, const Ecs__Volume *volume);
+
 /* Unmount the task's tmpfs volumes, and remove partly created shared ones. Call when no process of
  * the task is left. Returns 0 or -errno. */
 int volumes_clean_up(const Supervise__Spec *spec);

@@ -1,0 +1,43 @@
+#include "server/worker/volumes/jobs/job_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/file.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/base/number.h"
+#include "storage/files/directory.h"
+#include "storage/files/file.h"
+
+char *job_dir_path(const char *dir, uint64_t job_id)
+{
+    return mem_format("%s/volumes/.jobs/%" PRIu64, dir, job_id);
+}
+
+int job_dir_lock(const char *path, int *out_fd)
+{
+    scope(file_close) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0)
+        return err_new(-errno);
+    if (flock(fd, LOCK_EX | LOCK_NB) < 0)
+        return errno == EWOULDBLOCK ? JOB_DIR_HELD : err_new(-errno);
+    *out_fd = fd;
+    fd = -1;
+    return 0;
+}
+
+int job_dir_each(const char *dir, void (*each)(void *context, uint64_t job_id), void *context)
+{
+    scope(text_free) char *path = mem_format("%s/volumes/.jobs", dir);
+    scope(directory_close) DIR *jobs = NULL;
+    int r = directory_open(path, &jobs);
+    uint64_t id;
+
+    for (const char *name; (name = directory_read(jobs, &r));)
+        if (number_parse(name, 0, UINT64_MAX, &id))
+            each(context, id);
+    return err_up(r);
+}

@@ -1,0 +1,11 @@
+/*
+ * Finds the tasks on this machine that use a shared volume, from their directories. This includes
+ * tasks that are stopping, and those that the managers have given up as lost.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+/* Return whether a task that has not STOPPED mounts the volume. Also true if that cannot be ruled
+ * out because a file is unreadable. `dir` is the worker's directory. */
+bool volume_is_used_here(const char *dir, const char *volume);

@@ -1,0 +1,142 @@
+#include "server/worker/volumes/sync/removals.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "proto/codec/message.h"
+#include "proto/limits/volumes.h"
+#include "proto/task/volume_name.h"
+#include "server/base/log.h"
+#include "server/worker/volumes/sync/local_users.h"
+#include "storage/files/directory.h"
+
+#define ASIDE_PREFIX ".removed-"
+
+struct removal {
+    char *name;
+    char *aside;         /* The path to which it was renamed, or NULL. */
+    const char *problem; /* Why it is still in place, a static string; or NULL. */
+};
+
+int removals_resume(struct removals *removals)
+{
+    scope(text_free) char *path = mem_format("%s/volumes", removals->dir);
+    scope(directory_close) DIR *dir = NULL;
+    int r = directory_open(path, &dir);
+
+    for (const char *name; (name = directory_read(dir, &r));) {
+        scope(text_free) char *aside = mem_format("%s/%s", path, name);
+
+        if (text_starts_with(name, ASIDE_PREFIX))
+            trash_add(removals->trash, aside);
+    }
+    return err_up(r);
+}
+
+/* Return NULL, or why the volume is still in place. */
+static const char *move_aside(struct removals *removals, struct removal *removal)
+{
+    scope(text_free) char *path = mem_format("%s/volumes/%s", removals->dir, removal->name);
+    scope(text_free) char *aside = NULL;
+    struct stat st;
+
+    if (lstat(path, &st) < 0)
+        return errno == ENOENT ? NULL : strerror(errno);
+    if (S_ISLNK(st.st_mode))
+        return "it is a symbolic link: delete the link and its data by hand";
+    if (volume_is_used_here(removals->dir, removal->name))
+        return "a task on the worker still uses it";
+    aside =
+        mem_format("%s/volumes/" ASIDE_PREFIX "%llu", removals->dir, (unsigned long long)st.st_ino);
+    if (renameat2(AT_FDCWD, path, AT_FDCWD, aside, RENAME_NOREPLACE) < 0)
+        return errno == EBUSY ? "it is a mount point: unmount it" : strerror(errno);
+    log_info("volume.removed volume=%s", removal->name);
+    trash_add(removals->trash, aside);
+    free(removal->aside);
+    removal->aside = steal(aside);
+    return NULL;
+}
+
+/* Return the path under which an earlier order's files are being deleted, or NULL. */
+static char *take_aside(struct removals *removals, const char *name)
+{
+    for (size_t i = 0; i < removals->count; i++)
+        if (strcmp(removals->items[i].name, name) == 0)
+            return steal(removals->items[i].aside);
+    return NULL;
+}
+
+bool removals_execute(struct removals *removals, char *const *names, size_t count)
+{
+    struct removal *items = count ? mem_new_array(struct removal, count) : NULL;
+    size_t valid_count = 0;
+    bool is_blocked = false;
+
+    for (size_t i = 0; i < count; i++) {
+        struct removal *removal = &items[valid_count];
+
+        if (!volume_name_is_valid(names[i]))
+            continue;
+        valid_count++;
+        removal->name = mem_string(names[i]);
+        removal->aside = take_aside(removals, names[i]);
+        removal->problem = move_aside(removals, removal);
+        is_blocked |= removal->problem != NULL;
+    }
+    removals_fini(removals);
+    removals->items = items;
+    removals->count = valid_count;
+    return is_blocked;
+}
+
+/* Return the inventory's entry, which is inserted if necessary; or NULL if it is full. */
+static Volume__Directory *entry_for(Volume__Inventory *inventory, const char *name)
+{
+    const size_t size = sizeof(Volume__Directory *);
+    Volume__Directory **all = inventory->directories;
+    size_t at = 0;
+
+    while (at < inventory->n_directories && strcmp(all[at]->name, name) < 0)
+        at++;
+    if (at < inventory->n_directories && strcmp(all[at]->name, name) == 0)
+        return all[at];
+    if (inventory->n_directories == LIMIT_WORKER_VOLUMES)
+        return NULL;
+    all = inventory->directories = mem_resize(all, inventory->n_directories + 1, size);
+    memmove(all + at + 1, all + at, (inventory->n_directories++ - at) * size);
+    all[at] = (Volume__Directory *)message_new(&volume__directory__descriptor);
+    all[at]->name = mem_string(name);
+    return all[at];
+}
+
+void removals_report(const struct removals *removals, Volume__Inventory *inventory)
+{
+    for (size_t i = 0; i < removals->count; i++) {
+        const struct removal *removal = &removals->items[i];
+        const char *status = removal->problem;
+        Volume__Directory *entry;
+
+        if (!status && removal->aside)
+            status = trash_status(removals->trash, removal->aside);
+        entry = status ? entry_for(inventory, removal->name) : NULL;
+        if (entry)
+            entry->problem = mem_string(status);
+    }
+}
+
+void removals_fini(struct removals *removals)
+{
+    for (size_t i = 0; i < removals->count; i++) {
+        free(removals->items[i].name);
+        free(removals->items[i].aside);
+    }
+    free(steal(removals->items));
+    removals->count = 0;
+}
