@@ -17,12 +17,14 @@
 #include "server/worker/balancer/udp/relay_server.h"
 #include "server/worker/images/images_main.h"
 #include "server/worker/impair/fault_process.h"
+#include "server/worker/lease/watchdog.h"
 #include "server/worker/network/names/name_server.h"
 #include "server/worker/oci/pause_process.h"
 #include "server/worker/oci/task_setup.h"
 #include "server/worker/remote/enter_main.h"
 #include "server/worker/remote/exec_process.h"
 #include "server/worker/supervisor/shim.h"
+#include "server/worker/volumes/sync/trash.h"
 #include "server/worker/worker_main.h"
 
 static int images_main(int argc, char **argv)
@@ -46,6 +48,7 @@ static const struct cli_command commands[] = {
     {"status", "[--endpoint URL]", "show the leader and each manager's progress", status_main},
     {"workers", "COMMAND …", "manage workers: list, drain, activate", workers_main},
     {"zone", "COMMAND …", "manage zones: list, evacuate, fence, return", zone_main},
+    {"volumes", "COMMAND …", "manage volumes: list, move, backup, restore", volumes_main},
     {"managers", "COMMAND …", "manage managers: list, remove, promote, demote, transfer",
      managers_main},
     {"token", "COMMAND …", "manage join tokens: create, rotate, revoke, list", token_main},
@@ -67,8 +70,10 @@ static const struct cli_command commands[] = {
     {"enter", NULL, NULL, enter_main},
     {"hold", NULL, NULL, pause_process_main},
     {"names", NULL, NULL, name_server_main},
+    {"watchdog", NULL, NULL, watchdog_main},
     {"relay", NULL, NULL, udp_relay_main},
     {"sabotage", NULL, NULL, fault_process_main},
+    {TRASH_COMMAND, NULL, NULL, trash_main},
     {"version", "[--check]", "print the version; compare it with the cluster's", version_main},
 };
 

@@ -77,6 +77,68 @@ groups:
             The disks of {{ $value }} workers are nearly full; they are IMPAIRED in aws ecs
             describe-container-instances. Free some space, for example with cais images remove.
 
+  - name: cais-volumes
+    rules:
+      - alert: CaisTaskWaitsForWorker
+        expr: |
+          sum by (job, cluster, service) (
+            cais_service_tasks_waiting
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A task of {{ $labels.service }} is tied to a worker where it cannot run or stay. Its
+            events say which, and what to do: aws ecs describe-services --cluster
+            {{ $labels.cluster }} --services {{ $labels.service }}
+
+      - alert: CaisVolumeStartedEmpty
+        expr: |
+          max by (job, cluster, volume) (
+            cais_volume_copies_started_empty
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            A task has started on an empty {{ $labels.volume }} while another worker has its data.
+            Decide which copy to keep: cais volumes show {{ $labels.volume }} --cluster
+            {{ $labels.cluster }}
+
+      - alert: CaisVolumeIsMissing
+        expr: |
+          max by (job, cluster, volume) (
+            cais_volume_copies_missing
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            A worker no longer has the directory of {{ $labels.volume }}. Mount its disk, or restore
+            a backup: cais volumes show {{ $labels.volume }} --cluster {{ $labels.cluster }}
+
+      - alert: CaisVolumeBackupFails
+        expr: |
+          max by (job, cluster, volume) (
+            cais_volume_backup_failing
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The last backup of {{ $labels.volume }} failed. Read why: cais volumes show
+            {{ $labels.volume }} --cluster {{ $labels.cluster }}
+
+      - alert: CaisVolumeBackupIsLate
+        expr: |
+          time() - max by (job, cluster, volume) (
+            cais_volume_backup_due_timestamp_seconds
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index)) > 3600
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            A backup of {{ $labels.volume }} has been due for {{ $value | humanizeDuration }}. Read
+            why: cais volumes show {{ $labels.volume }} --cluster {{ $labels.cluster }}
+
   - name: cais-managers
     rules:
       - alert: CaisIsNotScraped

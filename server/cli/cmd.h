@@ -24,6 +24,9 @@ int workers_main(int argc, char **argv);
 /* `cais zone COMMAND`: evacuate, fence, return. */
 int zone_main(int argc, char **argv);
 
+/* `cais volumes COMMAND`: list, show, move, back up, restore, remove. */
+int volumes_main(int argc, char **argv);
+
 /* `cais token COMMAND`: join tokens for nodes. */
 int token_main(int argc, char **argv);
 

@@ -92,7 +92,7 @@ void operate_parse(int argc, char **argv, unsigned flags, const char *args, cons
         .doc = doc,
         .positional = out->names,
         .min = args && args[0] != '[',
-        .max = args ? 1 : 0,
+        .max = args ? 1 + (strchr(args, ' ') != NULL) : 0,
         .missing_errors = missing_errors};
 
     out->name_count = arguments_parse(argc, argv, &arguments);

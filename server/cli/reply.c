@@ -24,6 +24,19 @@ void reply_print_text(const char *text)
     fputs(masked, stdout);
 }
 
+char *reply_size(uint64_t bytes)
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+    double value = (double)bytes;
+    size_t unit = 0;
+
+    while (value >= 1024 && unit + 1 < sizeof units / sizeof *units) {
+        value /= 1024;
+        unit++;
+    }
+    return mem_format(value < 10 && unit > 0 ? "%.1f %s" : "%.0f %s", value, units[unit]);
+}
+
 void reply_print(const json_t *reply)
 {
     json_dumpf(reply, stdout, JSON_INDENT(2));

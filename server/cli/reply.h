@@ -16,6 +16,9 @@ json_int_t reply_number(const json_t *object, const char *key);
  * (proto/base/safe_text.h). */
 void reply_print_text(const char *text);
 
+/* Return a size such as "1.5 MiB". The caller frees it. */
+char *reply_size(uint64_t bytes);
+
 /* Print indented JSON to standard output, for --json. */
 void reply_print(const json_t *reply);
 /* Like reply_print(), but takes ownership of `reply`. */

@@ -11,6 +11,7 @@ import { servicePage } from './pages/service.js';
 import { servicesPage } from './pages/services.js';
 import { taskPage } from './pages/task.js';
 import { tasksPage } from './pages/tasks.js';
+import { volumesPage } from './pages/volumes.js';
 import { workerPage } from './pages/worker.js';
 import { empty, heading } from './ui/parts.js';
 
@@ -25,6 +26,7 @@ export const SECTIONS = [
     { path: 'services', title: 'Services', list: servicesPage, item: servicePage, segments: 2 },
     { path: 'tasks', title: 'Tasks', list: tasksPage, item: taskPage, segments: 2 },
     { path: 'machines', title: 'Machines', list: machinesPage, item: workerPage, segments: 1 },
+    { path: 'volumes', title: 'Volumes', list: volumesPage },
     { path: 'events', title: 'Events', list: eventsPage },
     { path: 'metrics', title: 'Metrics', list: metricsPage },
     { path: 'alarms', title: 'Alarms', list: alarmsPage },

@@ -42,22 +42,9 @@ struct options {
 
 /* ---- formatting */
 
-static char *bytes_text(uint64_t bytes)
-{
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-    double value = (double)bytes;
-    size_t unit = 0;
-
-    while (value >= 1024 && unit + 1 < sizeof units / sizeof *units) {
-        value /= 1024;
-        unit++;
-    }
-    return mem_format(value < 10 && unit > 0 ? "%.1f %s" : "%.0f %s", value, units[unit]);
-}
-
 static void add_bytes(struct table *table, uint64_t bytes)
 {
-    char *text = bytes > 0 ? bytes_text(bytes) : NULL;
+    char *text = bytes > 0 ? reply_size(bytes) : NULL;
 
     table_add(table, text);
     free(text);
@@ -101,7 +88,7 @@ static struct table *new_table(bool containers)
 static void print_text(const Ask__Usages *usages, bool containers)
 {
     scope(table_free) struct table *table = new_table(containers);
-    char *memory = bytes_text(usages->total->memory);
+    char *memory = reply_size(usages->total->memory);
 
     printf("%u task%s on %u worker%s: %.2f cores, %s\n\n", usages->tasks,
            usages->tasks == 1 ? "" : "s", usages->workers, usages->workers == 1 ? "" : "s",

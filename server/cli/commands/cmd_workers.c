@@ -11,6 +11,8 @@
 #include "server/cli/query_client.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
+#include "server/cli/volumes/left_behind.h"
+#include "server/cli/volumes/volume_calls.h"
 
 /* ---- list */
 
@@ -86,20 +88,82 @@ static int list_main(int argc, char **argv)
 
 /* ---- drain, activate */
 
-static int change(char **argv, struct operate *operate, const char *action, json_t *request,
-                  const char *done_text)
+static void print_changed(const json_t *worker, const char *done_text)
 {
-    json_t *response = operate_request(argv[0], operate, action, request);
-    const json_t *worker = json_object_get(response, "worker");
+    printf("%s %s: %lld tasks\n", reply_text(worker, "name"), done_text,
+           reply_number(worker, "runningTasks") + reply_number(worker, "pendingTasks"));
+}
+
+/* Takes ownership of `response`, which may be NULL. Return the exit code. */
+static int finish(struct operate *operate, json_t *response, const char *done_text)
+{
+    const int code = response ? EXIT_DONE : EXIT_FAILED;
 
     if (response && operate->json)
         reply_print(response);
     else if (response)
-        printf("%s %s: %lld tasks\n", reply_text(worker, "name"), done_text,
-               reply_number(worker, "runningTasks") + reply_number(worker, "pendingTasks"));
+        print_changed(json_object_get(response, "worker"), done_text);
     operate_fini(operate);
     json_decref(response);
-    return response ? EXIT_DONE : EXIT_FAILED;
+    return code;
+}
+
+static void print_held(const struct operate *operate, const json_t *volumes, const json_t *worker)
+{
+    FILE *to = operate->json ? stderr : stdout;
+
+    if (left_behind_print(to, volumes, (struct copy_place){"workerId", reply_text(worker, "id")}))
+        fprintf(to,
+                "A held task %s. To move it with its volumes:\n  cais workers drain %s%s%s "
+                "--move-volumes%s\n",
+                json_object_get(worker, "drainDeadline")
+                    ? "is stopped at the deadline, and then waits for this worker"
+                    : "keeps running there",
+                operate->names[0], operate->deadline ? " --deadline " : "",
+                operate->deadline ? operate->deadline : "", contact_flags_text(operate->contact));
+}
+
+/* Add the results to the response. Return whether all volumes have moved. */
+static bool move_held(const char *program, const struct operate *operate, const json_t *volumes,
+                      json_t *response)
+{
+    const json_t *worker = json_object_get(response, "worker");
+    const struct copy_place place = {"workerId", reply_text(worker, "id")};
+    json_t *moves = json_array();
+
+    json_object_set_new(response, "moves", moves);
+    left_behind_print(operate->json ? stderr : stdout, volumes, place);
+    if (left_behind_move(program, operate, volumes, place, moves))
+        return true;
+    cli_failed(program, "%s still drains; run this command again for the volumes that remain",
+               reply_text(worker, "name"));
+    return false;
+}
+
+/* Takes ownership of `request`. A drain needs neither the permission to list volumes nor managers
+ * that know them, unless it moves them. */
+static int drain(const char *program, struct operate *operate, json_t *request, bool moves_volumes,
+                 const char *done_text)
+{
+    json_auto_t *volumes =
+        volumes_fetch(moves_volumes ? program : NULL, operate, NULL, operate->names[0]);
+    json_auto_t *response = NULL;
+    bool is_done;
+
+    if (volumes || !moves_volumes)
+        response = operate_request(program, operate, "DrainWorker", json_incref(request));
+    json_decref(request);
+    is_done = response != NULL;
+    if (response && !operate->json)
+        print_changed(json_object_get(response, "worker"), done_text);
+    if (response && moves_volumes)
+        is_done = move_held(program, operate, volumes, response);
+    else if (response)
+        print_held(operate, volumes, json_object_get(response, "worker"));
+    if (response && operate->json)
+        reply_print(response);
+    operate_fini(operate);
+    return is_done ? EXIT_DONE : EXIT_FAILED;
 }
 
 /* Add a duration to the request. If it is invalid, print an error and return false. */
@@ -118,21 +182,26 @@ static bool add_deadline(const char *program, const char *flag, const char *text
 
 static int drain_main(int argc, char **argv)
 {
-    struct operate operate = {0};
+    bool moves_volumes = false;
+    const struct arguments_flag flag = {
+        "move-volumes", 'm', NULL, "Move the volumes that hold tasks there, one after the other",
+        .set = &moves_volumes};
+    struct operate operate = {.own = &flag, .own_count = 1};
     json_t *request;
 
-    operate_parse(argc, argv, OPERATE_JSON | OPERATE_DEADLINE, "NAME",
-                  "Stop placing tasks on a worker. Service tasks are replaced elsewhere, as their "
-                  "deployment configurations allow, and then stopped. Other tasks keep running "
-                  "unless there is a deadline. NAME may be the worker's ID.",
-                  &operate);
+    operate_parse(
+        argc, argv, OPERATE_JSON | OPERATE_DEADLINE, "NAME",
+        "Stop placing tasks on a worker. Service tasks are replaced elsewhere, as their "
+        "deployment configurations allow, and then stopped. Other tasks, and those that a "
+        "volume holds, keep running unless there is a deadline. NAME may be the worker's ID.",
+        &operate);
     request = json_pack("{s:s}", "name", operate.names[0]);
     if (operate.deadline && !add_deadline(argv[0], "--deadline", operate.deadline, request)) {
         json_decref(request);
         operate_fini(&operate);
         return EXIT_USAGE;
     }
-    return change(argv, &operate, "DrainWorker", request, "drains");
+    return drain(argv[0], &operate, request, moves_volumes, "drains");
 }
 
 static int reclaim_main(int argc, char **argv)
@@ -151,7 +220,7 @@ static int reclaim_main(int argc, char **argv)
         operate_fini(&operate);
         return EXIT_USAGE;
     }
-    return change(argv, &operate, "DrainWorker", request, "is reclaimed");
+    return drain(argv[0], &operate, request, false, "is reclaimed");
 }
 
 static int activate_main(int argc, char **argv)
@@ -161,21 +230,30 @@ static int activate_main(int argc, char **argv)
     operate_parse(argc, argv, OPERATE_JSON, "NAME",
                   "Let a draining worker receive tasks again and keep the ones it still has.",
                   &operate);
-    return change(argv, &operate, "ActivateWorker", json_pack("{s:s}", "name", operate.names[0]),
+    return finish(&operate,
+                  operate_request(argv[0], &operate, "ActivateWorker",
+                                  json_pack("{s:s}", "name", operate.names[0])),
                   "is active");
 }
 
 static int remove_main(int argc, char **argv)
 {
     struct operate operate = {0};
+    json_auto_t *volumes = NULL;
+    json_t *response;
 
     operate_parse(argc, argv, OPERATE_JSON, "NAME",
                   "Remove a worker permanently. Its tasks are replaced immediately, and its "
                   "certificate and key are revoked. The machine can join again with an empty "
-                  "directory and a token. NAME may be the worker's ID.",
+                  "directory and a token. Volumes on it can no longer be moved, so first check "
+                  "`cais volumes list --worker NAME`. NAME may be the worker's ID.",
                   &operate);
-    return change(argv, &operate, "RemoveWorker", json_pack("{s:s}", "name", operate.names[0]),
-                  "is removed");
+    volumes = volumes_fetch(NULL, &operate, NULL, operate.names[0]);
+    response = operate_request(argv[0], &operate, "RemoveWorker",
+                               json_pack("{s:s}", "name", operate.names[0]));
+    left_behind_warn_removed(argv[0], volumes,
+                             reply_text(json_object_get(response, "worker"), "id"));
+    return finish(&operate, response, "is removed");
 }
 
 /* ---- check */

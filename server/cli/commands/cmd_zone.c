@@ -10,10 +10,13 @@
 #include "server/cli/operate.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
+#include "server/cli/volumes/left_behind.h"
+#include "server/cli/volumes/volume_calls.h"
 
 enum {
     POLL_INTERVAL_MS = 500,
     STUCK_POLLS = 60, /* Polls without progress before a hint is printed. */
+    WAITS_POLLS = 4,  /* Polls without progress between requests for the tasks that wait. */
 };
 
 /* ---- list */
@@ -60,6 +63,7 @@ struct progress {
     const char *count; /* The JSON member that must reach 0. */
     long long left;
     unsigned polls; /* Polls since the last change. */
+    json_t *waits;  /* Its keys are the waits that have been printed. */
 };
 
 /* Fetch the zone's current state, which the caller frees. Return NULL if there is no response, for
@@ -91,6 +95,8 @@ static void print_progress(struct progress *progress, long long left)
                "events show what it needs; protected tasks stay until their protection ends.\n",
                progress->operate->names[0]);
     }
+    if (progress->polls % WAITS_POLLS == WAITS_POLLS - 1)
+        left_behind_print_waits(progress->operate, progress->operate->names[0], progress->waits);
     progress->left = left;
     fflush(stdout);
 }
@@ -101,7 +107,8 @@ static void print_progress(struct progress *progress, long long left)
 static json_t *wait_until_empty(const struct operate *operate, const char *count, json_t *zone)
 {
     const struct timespec pause = {0, POLL_INTERVAL_MS * 1000000L};
-    struct progress progress = {.operate = operate, .count = count, .left = -1};
+    json_auto_t *waits = json_object();
+    struct progress progress = {.operate = operate, .count = count, .left = -1, .waits = waits};
     char *status = mem_string(reply_text(zone, "status"));
 
     while (reply_number(zone, count) > 0 && strcmp(reply_text(zone, "status"), status) == 0) {
@@ -136,16 +143,29 @@ static void print_end(const struct operate *operate, const json_t *zone, const c
     putchar('\n');
 }
 
+static void print_held(const struct operate *operate, const json_t *volumes)
+{
+    FILE *to = operate->json ? stderr : stdout;
+
+    if (left_behind_print(to, volumes, (struct copy_place){"zone", operate->names[0]}))
+        fprintf(to, "A held task stays until its volumes move: cais volumes move NAME%s\n",
+                contact_flags_text(operate->contact));
+    fflush(to);
+}
+
 static int set_status(char **argv, struct operate *operate, const char *status,
                       const char *done_text)
 {
     bool opens = strcmp(status, "OPEN") == 0, evacuates = strcmp(status, "EVACUATING") == 0;
+    json_auto_t *volumes = evacuates ? volumes_fetch(NULL, operate, NULL, NULL) : NULL;
     json_t *response =
         operate_request(argv[0], operate, "SetZone",
                         json_pack("{s:s, s:s}", "name", operate->names[0], "status", status));
     json_t *zone = json_incref(json_object_get(response, "zone"));
     bool done = zone != NULL;
 
+    if (zone)
+        print_held(operate, volumes);
     if (zone && !opens && !operate->no_wait) {
         zone = wait_until_empty(operate, evacuates ? "serviceTasks" : "tasks", zone);
         done = strcmp(reply_text(zone, "status"), status) == 0;

@@ -34,7 +34,7 @@ interface Overview {
 interface TaskSummary {
     id: string; cluster: string; group: string; taskDefinition: string; worker?: string; workerId?: string;
     zone?: string; lastStatus: string; desiredStatus: string; unhealthy?: boolean; createdAt: number;
-    stoppedAt?: number; stoppedReason?: string;
+    stoppedAt?: number; stoppedReason?: string; member?: number; silent?: boolean;
 }
 interface TaskSummaries { tasks: TaskSummary[]; next?: number }
 interface TaskOutput {
@@ -76,6 +76,19 @@ interface Prices {
     currency?: string;
     prices: { launchType?: string; spot?: boolean; zone?: string; vcpuHour?: number; gbHour?: number; gpuHour?: number }[];
 }
+
+// ---- operator_volumes.proto
+
+interface VolumeCopy {
+    worker?: string; workerId?: string; workerState: string; state: string; sizeBytes?: number; startedEmpty: boolean;
+    problem?: string; users: { task: string; service?: string; since: number }[]; userCount: number;
+}
+interface Volume {
+    name: string; cluster: string; copies: VolumeCopy[]; copyCount: number; job?: { kind: string };
+    backedUpAt?: number; backupProblem?: string; troubles: string[];
+}
+interface Volumes { volumes: Volume[]; nextToken?: string }
+interface Waits { waits: { member?: number; since: number; text: string }[]; waitCount: number }
 
 // ---- ecs.proto
 

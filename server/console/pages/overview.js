@@ -20,7 +20,7 @@ const serviceTroubles = ({ services }) => services
     .filter(({ condition }) => condition === 'FAILING' || condition === 'WAITING')
     .map(({ cluster, name, condition, reason }) => ({
         tone: CONDITIONS[condition][0], href: serviceHref(cluster, name), text: reason && eventText(reason),
-        title: condition === 'FAILING' ? `${name} is failing` : `${name} is waiting for capacity`,
+        title: condition === 'FAILING' ? `${name} is failing` : `${name} is waiting`,
     }));
 
 /** @type {(overview: Overview) => Trouble[]} */

@@ -1,9 +1,9 @@
 // One service: its state and its actions.
-import { ecs, send } from '../api/client.js';
+import { cais, ecs, send } from '../api/client.js';
 import { watchOverview } from '../live/overview.js';
 import { h } from '../ui/dom.js';
 import { eventText, nameIn, number, sentenceCase } from '../ui/format.js';
-import { badge, callout, card, empty, heading, loaded, serviceHref } from '../ui/parts.js';
+import { age, badge, callout, card, empty, heading, loaded, serviceHref, withCode } from '../ui/parts.js';
 import { CONDITIONS } from '../ui/states.js';
 import { eventRow } from '../views/event_list.js';
 import { logView } from '../views/log_view.js';
@@ -14,6 +14,7 @@ import { readTasks, taskList } from '../views/task_list.js';
 
 const TABS = { '': 'Summary', 'logs': 'Logs', 'metrics': 'Metrics' };
 const EVENTS_SHOWN = 12;
+const WAITS_SHOWN = 5;
 const PAUSE_MS = 2000;
 
 /** @type {(message: string) => Tone} */
@@ -30,10 +31,18 @@ const serviceEvents = ({ events }) => events.length === 0 ? empty('No events.')
     : h('ol.events', events.slice(0, EVENTS_SHOWN).map(({ createdAt, message }) =>
         eventRow(undefined, createdAt, toneOf(message), eventText(message))));
 
-/** @type {(summary: ServiceSummary, logsHref: string) => Child} */
-function diagnosis({ condition, reason }, logsHref) {
+/** @param {Waits} value */
+const waitList = ({ waits, waitCount }) => [
+    waits.slice(0, WAITS_SHOWN).map(({ member, since, text }) => callout('warn',
+        h('strong', member === undefined ? 'A task is waiting, since ' : `Member ${member} is waiting, since `, age(since), '. '),
+        withCode(eventText(text)))),
+    waitCount > WAITS_SHOWN && callout('warn', `${number(waitCount - WAITS_SHOWN)} more are waiting.`),
+];
+
+/** @type {(summary: ServiceSummary, logsHref: string, hasWaits: boolean) => Child} */
+function diagnosis({ condition, reason }, logsHref, hasWaits) {
     if (condition === 'WAITING')
-        return callout('warn', h('strong', 'Tasks are waiting for capacity. '), eventText(reason ?? ''));
+        return !hasWaits && callout('warn', h('strong', 'Tasks are waiting. '), withCode(eventText(reason ?? '')));
     return condition === 'FAILING' && callout('bad', h('strong', 'Tasks are failing. '), reason && `${eventText(reason)} `,
         h('a', { href: logsHref }, 'Read their logs'));
 }
@@ -57,6 +66,8 @@ export function servicePage(page, cluster, name, tab = '') {
         .then(answer => answer.services[0] ?? null));
     const overview = watchOverview(page, () => ({ maxWorkers: 0, maxServices: 1000, match: name }));
     const rollouts = page.watch(() => readRollouts(cluster, name));
+    /** @type {Source<Waits>} */
+    const waits = page.watch(() => send(cais('ListWaits', { cluster, service: name })));
 
     /** @returns {(service: Service) => Child} */
     function summaryTab() {
@@ -91,7 +102,8 @@ export function servicePage(page, cluster, name, tab = '') {
                                    service.taskDefinition && ` · ${nameIn(service.taskDefinition)}`],
                 actions: service && serviceActions(cluster, service, rollouts.value ?? []),
             }),
-            summary && diagnosis(summary, `${href}/logs`),
+            summary && diagnosis(summary, `${href}/logs`, Boolean(waits.value?.waitCount)),
+            waits.value && waitList(waits.value),
             pauseOf(rollouts.value?.[0]) && callout('warn', h('strong', 'The deployment has paused. '),
                 'It is waiting for someone to continue it.'),
             h('nav.tabs', { 'aria-label': 'Views of the service' }, Object.entries(TABS).map(([path, title]) =>

@@ -53,6 +53,7 @@ const containerTable = containers => table('Containers', containers, each => eac
 const taskFacts = (cluster, task, summary) => facts([
     ['Id', h('span.id', nameIn(task.taskArn))],
     ['Service or group', groupLink(cluster, task.group)],
+    ['Member', summary?.member],
     ['Task definition', nameIn(task.taskDefinitionArn)],
     ['Worker', summary?.worker && [h('a', { href: `#/machines/${summary.workerId}` }, summary.worker), `, ${summary.zone}`]],
     ['Reserves', [task.cpu && `${task.cpu} CPU units`, task.memory && `${task.memory} MiB`].filter(Boolean).join(', ')],
@@ -87,6 +88,8 @@ export function taskPage(page, cluster, id) {
         if (!summary?.worker && lookupStatus !== task.lastStatus) {
             lookupStatus = task.lastStatus;
             summary = await readTasks({ match: id, stopped: lookupStatus === 'STOPPED' }, 1).then(({ tasks }) => tasks[0], () => undefined);
+        } else if (summary?.workerId && task.lastStatus !== 'STOPPED') { // Whether it is silent.
+            summary = await readTasks({ worker: summary.workerId, match: id }, 1).then(({ tasks }) => tasks[0] ?? summary, () => summary);
         }
         return task;
     }
@@ -100,7 +103,8 @@ export function taskPage(page, cluster, id) {
         return [
             heading(`Task ${shortId(id)}`, {
                 above: [h('a', { href: '#/tasks' }, 'Tasks'), ` / ${cluster}`], actions: task && stopButton(cluster, id, task),
-                beside: task && badge(...taskState(task.lastStatus, task.healthStatus === 'UNHEALTHY')),
+                beside: task && badge(...taskState(task.lastStatus, task.healthStatus === 'UNHEALTHY',
+                                                   task.lastStatus !== 'STOPPED' && summary?.silent)),
             }),
             waits && callout('busy', waits),
             task?.stoppedReason && callout('idle', h('strong', 'Why it was stopped: '), task.stoppedReason),

@@ -17,13 +17,13 @@ function drainButton({ id, name, status, runningTasks }) {
     return actionButton(cais('DrainWorker', { name: id }), {
         label: 'Drain', title: `Drain ${name}?`, isDestructive: true, done: `${name} is draining.`,
         text: `The worker runs ${counted(runningTasks, 'task')}, and gets no new ones until you activate it. Each task ` +
-            'of a service is replaced on another worker, and then stopped. Standalone tasks stay.',
+            'of a service is replaced on another worker, and then stopped. Standalone tasks stay, and so do tasks that a volume holds.',
     });
 }
 
 /** @type {(worker: WorkerSummary, zone: string) => Child} */
 const summary = (worker, zone) => [
-    !worker.connected && callout('bad', 'This worker is not responding. Its services’ tasks are replaced elsewhere, if there is capacity.'),
+    !worker.connected && callout('bad', 'This worker is not responding. Its services’ tasks are replaced elsewhere, if there is capacity and nothing ties them to it.'),
     worker.impairment && callout('warn', worker.impairment),
     h('div.tiles',
         tile('Zone', zone, [`Cluster ${worker.cluster}`, worker.capacityProvider && `, pool ${worker.capacityProvider}`]),

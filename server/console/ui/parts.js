@@ -25,6 +25,9 @@ export const badge = (tone, text) => h(`span.badge.${tone}`, text);
 /** @type {(tone: Tone, ...text: Child[]) => VNode} */
 export const callout = (tone, ...text) => h(`p.callout.${tone}`, text);
 
+/** @type {(text: string) => Child} A manager's message, whose commands are in backquotes. */
+export const withCode = text => text.split('`').map((part, index) => index % 2 ? h('code', part) : part);
+
 /** @type {(at: number | undefined) => Child} */
 export const age = at => at !== undefined && h('time', { title: dateTime(at) }, ago(at));
 

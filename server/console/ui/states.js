@@ -14,11 +14,28 @@ export const CONDITIONS = {
     STEADY: ['good', 'Steady'],
 };
 
-/** @type {(lastStatus: string, unhealthy?: boolean) => State} */
-export function taskState(lastStatus, unhealthy) {
+/** @type {(lastStatus: string, unhealthy?: boolean, silent?: boolean) => State} */
+export function taskState(lastStatus, unhealthy, silent = false) {
+    if (silent)
+        return ['bad', 'Worker lost'];
     if (lastStatus === 'RUNNING')
         return unhealthy ? ['bad', 'Unhealthy'] : ['good', 'Running'];
     return [lastStatus === 'STOPPED' ? 'idle' : 'busy', sentenceCase(lastStatus)];
+}
+
+/** @type {(copy?: VolumeCopy) => State} */
+export function copyState(copy) {
+    if (!copy)
+        return ['idle', 'No copy'];
+    if (copy.state === 'missing' || copy.problem)
+        return ['bad', copy.problem ? 'Removal failed' : 'Missing'];
+    if (copy.state !== 'present' && copy.state !== 'claimed')
+        return [copy.state === 'superseded' ? 'idle' : 'busy', sentenceCase(copy.state)];
+    if (copy.workerState !== 'connected')
+        return ['bad', `Worker ${copy.workerState}`];
+    if (copy.startedEmpty)
+        return ['bad', 'Started empty'];
+    return [copy.state === 'present' ? 'good' : 'busy', sentenceCase(copy.state)];
 }
 
 /** @type {(worker: WorkerSummary) => State} */

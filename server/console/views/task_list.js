@@ -34,7 +34,8 @@ export async function readTasks(request, count, before) {
 const taskTable = (tasks, { service, worker }) => table('Tasks', tasks, task => task.id, {
     'Task': task => [h('a.id', { href: `#/tasks/${task.cluster}/${task.id}`, title: task.id }, shortId(task.id)),
                      task.stoppedReason && h('p.reason', task.stoppedReason)],
-    'Status': task => badge(...taskState(task.lastStatus, task.unhealthy)),
+    'Status': task => badge(...taskState(task.lastStatus, task.unhealthy, task.silent)),
+    'Member': Boolean(service) && tasks.some(task => task.member !== undefined) && (task => task.member),
     'Service': !service && (task => groupLink(task.cluster, task.group)),
     'Definition.wide': task => h('span.muted', task.taskDefinition),
     'Worker': !worker && (task => task.worker && h('a', { href: `#/machines/${task.workerId}` }, task.worker)),

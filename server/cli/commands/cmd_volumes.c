@@ -1,0 +1,317 @@
+/* `cais volumes`: lists, moves, backs up, restores and removes shared volumes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/number.h"
+#include "proto/base/text.h"
+#include "server/base/duration.h"
+#include "server/cli/cli_command.h"
+#include "server/cli/cmd.h"
+#include "server/cli/reply.h"
+#include "server/cli/volumes/volume_job.h"
+#include "server/cli/volumes/volume_print.h"
+#include "server/cli/volumes/volume_remove.h"
+
+struct command {
+    struct operate operate;
+    struct volume_ref volume;
+};
+
+static struct arguments_flag cluster_flag(struct command *command)
+{
+    return (struct arguments_flag){.name = "cluster",
+                                   .letter = 'c',
+                                   .argument = "NAME",
+                                   .help = "The volume's cluster, if several have one of that name",
+                                   .text = &command->volume.cluster};
+}
+
+/* Like operate_parse(), with --json and the flags in command->operate.own. */
+static void parse(int argc, char **argv, unsigned flags, const char *args, const char *doc,
+                  struct command *command)
+{
+    operate_parse(argc, argv, OPERATE_JSON | flags, args, doc, &command->operate);
+    command->volume.program = argv[0];
+    command->volume.operate = &command->operate;
+    command->volume.name = command->operate.names[0];
+}
+
+#define OWN_FLAGS(command, flags)                                                                  \
+    ((command).operate.own = (flags), (command).operate.own_count = sizeof(flags) / sizeof *(flags))
+
+/* ---- list, show, remove */
+
+static int list_main(int argc, char **argv)
+{
+    struct command command = {0};
+    const char *worker = NULL;
+    const struct arguments_flag flags[] = {
+        {"cluster", 'c', "NAME", "Only this cluster's volumes", .text = &command.volume.cluster},
+        {"worker", 'w', "NAME", "Only the copies on this worker", .text = &worker},
+    };
+    json_auto_t *volumes = NULL;
+
+    OWN_FLAGS(command, flags);
+    parse(argc, argv, 0, NULL,
+          "List the shared volumes, with a row for each worker that has a copy. States in "
+          "capitals need attention.",
+          &command);
+    volumes = volumes_fetch(argv[0], &command.operate, command.volume.cluster, worker);
+    if (volumes && command.operate.json)
+        reply_print_and_free(json_pack("{s:O}", "volumes", volumes));
+    else if (volumes)
+        volumes_print(volumes);
+    operate_fini(&command.operate);
+    return volumes ? EXIT_DONE : EXIT_FAILED;
+}
+
+static int show_main(int argc, char **argv)
+{
+    struct command command = {0};
+    const struct arguments_flag flags[] = {cluster_flag(&command)};
+    json_auto_t *response = NULL;
+
+    OWN_FLAGS(command, flags);
+    parse(argc, argv, 0, "NAME",
+          "Show a volume's copies, users, backups and jobs, and what to do if it is in trouble.",
+          &command);
+    response = operate_request(argv[0], &command.operate, "DescribeVolume",
+                               volume_request(&command.volume, NULL));
+    if (response && command.operate.json)
+        reply_print(response);
+    else if (response)
+        volume_print(json_object_get(response, "volume"));
+    operate_fini(&command.operate);
+    return response ? EXIT_DONE : EXIT_FAILED;
+}
+
+static int remove_main(int argc, char **argv)
+{
+    struct command command = {0};
+    const char *worker = NULL;
+    bool is_confirmed = false;
+    const struct arguments_flag flags[] = {
+        cluster_flag(&command),
+        {"worker", 'w', "NAME", "Whose copy to delete, if there are several", .text = &worker},
+        {"yes", 'y', NULL, "Do not ask for confirmation", .set = &is_confirmed},
+    };
+    int code;
+
+    OWN_FLAGS(command, flags);
+    parse(argc, argv, OPERATE_NO_WAIT, "NAME",
+          "Delete one worker's copy of a volume, with all its data. No task may be using it. "
+          "With the last copy, the backup settings go too; snapshots stay in their repository.",
+          &command);
+    code = volume_remove(&command.volume, worker, is_confirmed);
+    operate_fini(&command.operate);
+    return code;
+}
+
+/* ---- jobs */
+
+/* Takes ownership of `request`. Return the exit code. */
+static int run_job(struct command *command, const char *action, json_t *request)
+{
+    json_auto_t *result = NULL;
+    enum job_result outcome = volume_job_run(&command->volume, action, request, &result);
+
+    if (result && command->operate.json)
+        reply_print(result);
+    operate_fini(&command->operate);
+    return outcome == JOB_SUCCEEDED ? EXIT_DONE : EXIT_FAILED;
+}
+
+static int move_main(int argc, char **argv)
+{
+    struct command command = {0};
+    const struct arguments_flag flags[] = {cluster_flag(&command)};
+
+    OWN_FLAGS(command, flags);
+    parse(argc, argv, OPERATE_NO_WAIT, "NAME [WORKER]",
+          "Move a volume to another worker: copy it while its tasks run, stop them, copy the rest, "
+          "and start them there. Without WORKER, the managers choose one. The move continues even "
+          "if this command is interrupted.",
+          &command);
+    return run_job(&command, "MoveVolume",
+                   volume_request(&command.volume, command.operate.names[1]));
+}
+
+/* The flags that are members of operator.VolumeBackupPlan. */
+struct plan_flags {
+    const char *repository, *secret, *every, *keep, *before, *after, *container;
+};
+
+static struct arguments_flag repository_flag(struct plan_flags *plan)
+{
+    return (struct arguments_flag){"repository", 'r', "URL",
+                                   "restic's repository [the volume's own]",
+                                   .text = &plan->repository};
+}
+
+static struct arguments_flag secret_flag(struct plan_flags *plan)
+{
+    return (struct arguments_flag){
+        "secret", 's', "NAME",
+        "The secret that has its password, or a JSON object of restic's variables",
+        .text = &plan->secret};
+}
+
+/* Return the plan, which the caller frees, or NULL after printing an error. */
+static json_t *plan_of(const char *program, const struct plan_flags *flags)
+{
+    int64_t every_seconds = flags->every ? duration_seconds(flags->every) : 0;
+    uint32_t keep = 0;
+    json_t *plan;
+
+    if (flags->every && every_seconds == 0 && !text_equals(flags->every, "off")) {
+        cli_failed(program, "--every: \"%s\" is neither a duration such as 30m, 6h or 1d, nor off",
+                   flags->every);
+        return NULL;
+    }
+    if (flags->keep && !text_equals(flags->keep, "all") &&
+        !number_parse_u32(flags->keep, 1, INT32_MAX, &keep)) {
+        cli_failed(program, "--keep: \"%s\" is neither a number from 1, nor all", flags->keep);
+        return NULL;
+    }
+    plan = json_object();
+    request_set_text(plan, "repository", flags->repository);
+    request_set_text(plan, "secret", flags->secret);
+    request_set_text(plan, "before", flags->before);
+    request_set_text(plan, "after", flags->after);
+    request_set_text(plan, "container", flags->container);
+    if (flags->every)
+        json_object_set_new(plan, "everySeconds", json_integer(every_seconds));
+    if (flags->keep)
+        json_object_set_new(plan, "keep", json_integer(keep));
+    return plan;
+}
+
+static void set_flag(json_t *request, const char *key, bool is_set)
+{
+    if (is_set)
+        json_object_set_new(request, key, json_true());
+}
+
+static int backup_volume_main(int argc, char **argv)
+{
+    struct command command = {0};
+    struct plan_flags given = {0};
+    bool creates = false, is_plan_only = false;
+    const struct arguments_flag flags[] = {
+        cluster_flag(&command),
+        repository_flag(&given),
+        secret_flag(&given),
+        {"create-repository", 0, NULL, "Create the repository if it is missing", .set = &creates},
+        {"every", 0, "TIME", "Back up on a schedule: 30m, 6h, 1d, or off", .text = &given.every},
+        {"keep", 0, "N", "Keep only the newest N snapshots, or all", .text = &given.keep},
+        {"before", 0, "COMMAND", "Run this in the volume's task first", .text = &given.before},
+        {"after", 0, "COMMAND", "Run this in that task afterwards", .text = &given.after},
+        {"container", 0, "NAME", "Where those commands run [the first that mounts the volume]",
+         .text = &given.container},
+        {"plan-only", 0, NULL, "Change these settings without a backup; implied by --every off",
+         .set = &is_plan_only},
+    };
+    json_auto_t *plan = NULL;
+    json_t *request;
+
+    OWN_FLAGS(command, flags);
+    parse(argc, argv, OPERATE_NO_WAIT, "NAME",
+          "Back up a volume with restic, while its tasks run. If the backup succeeds, the volume "
+          "keeps these settings for later ones. The backup continues even if this command is "
+          "interrupted.",
+          &command);
+    plan = plan_of(argv[0], &given);
+    if (!plan) {
+        operate_fini(&command.operate);
+        return EXIT_USAGE;
+    }
+    /* A repository that fails must not keep its schedule from being turned off. */
+    is_plan_only |= text_equals(given.every, "off") && json_object_size(plan) == 1;
+    request = volume_request(&command.volume, NULL);
+    if (json_object_size(plan) > 0)
+        json_object_set(request, "plan", plan);
+    set_flag(request, "createRepository", creates);
+    set_flag(request, "planOnly", is_plan_only);
+    if (!is_plan_only)
+        return run_job(&command, "BackupVolume", request);
+    return operate_finish(&command.operate,
+                          operate_request(argv[0], &command.operate, "BackupVolume", request),
+                          command.volume.name, "has new backup settings; no backup was started");
+}
+
+static int restore_volume_main(int argc, char **argv)
+{
+    struct command command = {0};
+    struct plan_flags given = {0};
+    const char *snapshot = NULL;
+    bool replaces = false;
+    const struct arguments_flag flags[] = {
+        cluster_flag(&command),
+        {"snapshot", 0, "ID", "restic's snapshot [the newest]", .text = &snapshot},
+        repository_flag(&given),
+        secret_flag(&given),
+        {"replace", 0, NULL, "Replace the data of a worker that is connected", .set = &replaces},
+    };
+    json_t *request;
+
+    OWN_FLAGS(command, flags);
+    parse(argc, argv, OPERATE_NO_WAIT, "NAME [WORKER]",
+          "Restore a volume from a backup, and run its tasks on the result. What was written after "
+          "that backup is not in it. Without WORKER, the managers choose one. The restore "
+          "continues even if this command is interrupted.",
+          &command);
+    request = volume_request(&command.volume, command.operate.names[1]);
+    request_set_text(request, "snapshot", snapshot);
+    set_flag(request, "replace", replaces);
+    if (given.repository || given.secret)
+        json_object_set_new(request, "plan", plan_of(argv[0], &given));
+    return run_job(&command, "RestoreVolume", request);
+}
+
+static void print_cancelled(const struct command *command, const json_t *job)
+{
+    json_auto_t *response =
+        operate_try(&command->operate, "DescribeVolume", volume_request(&command->volume, NULL));
+    scope(text_free) char *location = volume_location(json_object_get(response, "volume"));
+    const char *kind = reply_text(job, "kind");
+
+    printf("The %s of %s is cancelled.\n", kind ? kind : "job", command->volume.name);
+    if (response)
+        printf("%s\n", location);
+}
+
+static int cancel_main(int argc, char **argv)
+{
+    struct command command = {0};
+    const struct arguments_flag flags[] = {cluster_flag(&command)};
+    json_auto_t *response = NULL;
+
+    OWN_FLAGS(command, flags);
+    parse(argc, argv, 0, "NAME",
+          "Cancel a volume's move, backup or restore. The volume stays where it was.", &command);
+    response = operate_request(argv[0], &command.operate, "CancelVolumeJob",
+                               volume_request(&command.volume, NULL));
+    if (response && command.operate.json)
+        reply_print(response);
+    else if (response)
+        print_cancelled(&command, json_object_get(response, "job"));
+    operate_fini(&command.operate);
+    return response ? EXIT_DONE : EXIT_FAILED;
+}
+
+int volumes_main(int argc, char **argv)
+{
+    static const struct cli_command commands[] = {
+        {"list", "[--worker NAME]", "list the volumes, their workers and users", list_main},
+        {"show", "NAME", "show a volume in detail, and what to do", show_main},
+        {"move", "NAME [WORKER]", "move a volume and its tasks to another worker", move_main},
+        {"backup", "NAME [--every TIME]", "back up a volume with restic", backup_volume_main},
+        {"restore", "NAME [WORKER]", "restore a volume from a backup", restore_volume_main},
+        {"cancel", "NAME", "cancel a move, backup or restore", cancel_main},
+        {"remove", "NAME [--worker NAME]", "delete a worker's copy of a volume", remove_main},
+    };
+
+    return cli_dispatch("cais volumes", "Manage the shared volumes that tasks keep on workers.",
+                        commands, sizeof commands / sizeof *commands, argc, argv);
+}

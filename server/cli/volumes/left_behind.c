@@ -1,0 +1,128 @@
+#include "server/cli/volumes/left_behind.h"
+
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/cli/cli_command.h"
+#include "server/cli/reply.h"
+#include "server/cli/volumes/volume_job.h"
+#include "server/cli/volumes/volume_print.h"
+
+/* Return the volume's first usable copy in this place, or NULL. */
+static const json_t *copy_in(const json_t *volume, struct copy_place place)
+{
+    const json_t *copy;
+    size_t i;
+
+    json_array_foreach(json_object_get(volume, "copies"), i, copy)
+    {
+        if (place.value && text_equals(reply_text(copy, place.key), place.value) &&
+            copy_may_be_used(copy))
+            return copy;
+    }
+    return NULL;
+}
+
+/* Return the first service that the copy holds, or NULL. */
+static const char *held_service(const json_t *copy)
+{
+    return json_string_value(json_array_get(json_object_get(copy, "heldServices"), 0));
+}
+
+/* Return the first service that writes to the copy, or NULL. */
+static const char *writing_service(const json_t *copy)
+{
+    const json_t *user;
+    size_t i;
+
+    json_array_foreach(json_object_get(copy, "users"), i, user)
+    {
+        if (reply_text(user, "service") && !json_is_true(json_object_get(user, "readOnly")))
+            return reply_text(user, "service");
+    }
+    return NULL;
+}
+
+size_t left_behind_print(FILE *to, const json_t *volumes, struct copy_place place)
+{
+    const json_t *volume;
+    size_t i, held_count = 0;
+
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *copy = copy_in(volume, place);
+        const char *name = reply_text(volume, "name");
+
+        held_count += held_service(copy) != NULL;
+        if (held_service(copy))
+            fprintf(to, "The volume %s holds the service %s on %s.\n", name, held_service(copy),
+                    copy_worker(copy));
+        else if (writing_service(copy))
+            fprintf(to, "The volume %s stays on %s, and the service %s goes on without its data.\n",
+                    name, copy_worker(copy), writing_service(copy));
+    }
+    return held_count;
+}
+
+bool left_behind_move(const char *program, const struct operate *operate, const json_t *volumes,
+                      struct copy_place place, json_t *results)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(volumes, i, volume)
+    {
+        const struct volume_ref ref = {program, operate, reply_text(volume, "name"),
+                                       reply_text(volume, "cluster")};
+        json_t *result = NULL;
+        enum job_result outcome;
+
+        if (!held_service(copy_in(volume, place)))
+            continue;
+        outcome = volume_job_run(&ref, "MoveVolume", volume_request(&ref, NULL), &result);
+        if (result)
+            json_array_append_new(results, result);
+        if (outcome != JOB_SUCCEEDED)
+            return false;
+    }
+    return true;
+}
+
+void left_behind_warn_removed(const char *program, const json_t *volumes, const char *worker_id)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *copy = copy_in(volume, (struct copy_place){"workerId", worker_id});
+        const char *name = reply_text(volume, "name");
+
+        if (copy && reply_number(volume, "usableCount") == 1)
+            cli_failed(program,
+                       "warning: %s has the only copy of the volume %s, %s. Keep its disk, and see "
+                       "`cais volumes show %s`",
+                       copy_worker(copy), name,
+                       reply_text(volume, "backupSnapshot") ? "which has a backup"
+                                                            : "which has no backup",
+                       name);
+    }
+}
+
+void left_behind_print_waits(const struct operate *operate, const char *zone, json_t *printed)
+{
+    json_auto_t *response = operate_try(operate, "ListWaits", json_pack("{s:s}", "zone", zone));
+    const json_t *wait;
+    size_t i;
+
+    json_array_foreach(json_object_get(response, "waits"), i, wait)
+    {
+        const char *text = reply_text(wait, "text");
+
+        if (!text || json_object_get(printed, text))
+            continue;
+        json_object_set_new(printed, text, json_true());
+        reply_print_text(text);
+        putchar('\n');
+    }
+    fflush(stdout);
+}
