@@ -11,6 +11,7 @@ from harness import wait_until
 WITHOUT_RESULT = {"manager", "worker", "exec"}  # They print a log, or what the command does.
 # These change the machine, or need an image or a service that answers. Their flag is checked here, and no more.
 NOT_RUN = {"setup manager", "setup worker", "setup stop", "images pull", "lab open", "lab capacity"}
+NOT_RUN |= {f"volumes {verb}" for verb in "show move backup restore cancel remove".split()}  # See test_volume_commands.py.
 LINES = {"logs", "events", "audit"}  # They print an object a line.
 
 # Each verb with its words, in an order in which all succeed. A new verb gets a line.
@@ -35,6 +36,7 @@ workers check: w1
 workers drain: w1
 workers activate: w1
 workers reclaim: w2
+volumes list:
 zone list:
 zone evacuate: us-east-1c --no-wait
 zone fence: us-east-1c --no-wait

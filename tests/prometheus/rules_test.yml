@@ -200,3 +200,28 @@ tests:
         exp_samples:
           - {labels: '{alertname="CaisVersionsDiffer"}', value: 1}
           - {labels: '{alertname="CaisBackupsAreOff", instance="m1"}', value: 1}
+
+  - name: volumes in trouble, but not a short wait, a backup on time, or what a stale manager reports
+    interval: 1m
+    input_series:
+      - {series: 'cais_raft_applied_index{job="cais", instance="m1"}', values: 9x80}
+      - {series: 'cais_raft_applied_index{job="cais", instance="behind"}', values: 3x80}
+      - {series: 'cais_service_tasks_waiting{job="cais", instance="m1", cluster="c", service="db", reason="worker_lost"}', values: 1x78 stale}
+      - {series: 'cais_service_tasks_waiting{job="cais", instance="m1", cluster="c", service="db", reason="worker_removed"}', values: _x79 1 1}
+      - {series: 'cais_service_tasks_waiting{job="cais", instance="m1", cluster="c", service="moved", reason="volume_locked"}', values: _x79 1 1}
+      - {series: 'cais_volume_copies_started_empty{job="cais", instance="m1", cluster="c", volume="empty"}', values: 1x80}
+      - {series: 'cais_volume_copies_missing{job="cais", instance="m1", cluster="c", volume="gone"}', values: 1x80}
+      - {series: 'cais_volume_copies_missing{job="cais", instance="behind", cluster="c", volume="back"}', values: 1x80}
+      - {series: 'cais_volume_backup_failing{job="cais", instance="m1", cluster="c", volume="failing"}', values: 1x80}
+      - {series: 'cais_volume_backup_due_timestamp_seconds{job="cais", instance="m1", cluster="c", volume="late"}', values: 60x80}
+      - {series: 'cais_volume_backup_due_timestamp_seconds{job="cais", instance="m1", cluster="c", volume="good"}', values: 0+60x80}
+      - {series: 'cais_volume_backup_due_timestamp_seconds{job="cais", instance="behind", cluster="c", volume="good"}', values: 60x80}
+    promql_expr_test:
+      - expr: count by (alertname, service, volume) (ALERTS{alertstate="firing", job="cais"})
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="CaisTaskWaitsForWorker", service="db"}', value: 1}
+          - {labels: '{alertname="CaisVolumeStartedEmpty", volume="empty"}', value: 1}
+          - {labels: '{alertname="CaisVolumeIsMissing", volume="gone"}', value: 1}
+          - {labels: '{alertname="CaisVolumeBackupFails", volume="failing"}', value: 1}
+          - {labels: '{alertname="CaisVolumeBackupIsLate", volume="late"}', value: 1}

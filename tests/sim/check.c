@@ -26,7 +26,7 @@ static const struct {
     ROW(check_raised),      ROW(check_succession), ROW(check_drained),      ROW(check_messages),
     ROW(check_consumed),    ROW(check_published),  ROW(check_scheduled),    ROW(check_alarmed),
     ROW(check_delivered),   ROW(check_controlled), ROW(check_map_copies),   ROW(check_pool),
-    ROW(check_experiments), ROW(check_backups),    ROW(check_metrics),
+    ROW(check_experiments), ROW(check_backups),    ROW(check_metrics),      ROW(check_exclusive),
 #undef ROW
 };
 

@@ -65,6 +65,7 @@ extern const struct checker_type check_pool;                         /* S20, L11
 extern const struct checker_type check_experiments;                  /* S21, L12 */
 extern const struct checker_type check_backups;                      /* S22, L13 */
 extern const struct checker_type check_metrics;                      /* S23, L14 */
+extern const struct checker_type check_exclusive;                    /* S24 */
 
 /* Accessors for checkers. */
 const struct check_config *check_configuration(const struct checker *checker);

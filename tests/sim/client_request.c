@@ -73,17 +73,15 @@ static ProtobufCMessage *register_definition(const struct sim_client_order *orde
     return &request->base;
 }
 
-/* Add a tag that makes each creation distinct; identical requests would name the same service. */
-static void add_tag(Ecs__CreateServiceRequest *request, const char *value)
+static void add_tag(Ecs__CreateServiceRequest *request, const char *key, const char *value)
 {
     Ecs__Tag *tag = mem_new(Ecs__Tag);
 
     ecs__tag__init(tag);
-    tag->key = mem_string("made-by");
+    tag->key = mem_string(key);
     tag->value = mem_string(value);
-    request->n_tags = 1;
-    request->tags = mem_new_array(Ecs__Tag *, 1);
-    request->tags[0] = tag;
+    request->tags = mem_resize(request->tags, request->n_tags + 1, sizeof(Ecs__Tag *));
+    request->tags[request->n_tags++] = tag;
 }
 
 static void add_load_balancer(Ecs__CreateServiceRequest *request, const char *group_arn,
@@ -117,7 +115,14 @@ static ProtobufCMessage *create_service(const struct sim_client_order *order)
         request->availability_zone_rebalancing =
             ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__DISABLED;
     }
-    add_tag(request, order->mark);
+    /* This makes each creation distinct; identical requests would name the same service. */
+    add_tag(request, "made-by", order->mark);
+    if (order->lease_s) {
+        scope(text_free) char *seconds = mem_format("%u", order->lease_s);
+
+        add_tag(request, "cais:exclusive", "on");
+        add_tag(request, "cais:lease", seconds);
+    }
     if (*order->group)
         add_load_balancer(request, order->group, order->grace_s);
     return &request->base;

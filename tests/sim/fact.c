@@ -101,7 +101,7 @@ static const struct {
     [FACT_ORDER] = {"ORDER", {N(order, term), N(order, version)}},
     [FACT_TOLD] = {"TOLD", {I(run)}},
     [FACT_BEGUN] = {"BEGUN", {I(run), N(run, volume)}},
-    [FACT_START] = {"START", {I(run), N(run, how)}},
+    [FACT_START] = {"START", {I(run), N(run, how), N(run, exclusive)}},
     [FACT_END] = {"END", {I(run), N(run, how)}},
     [FACT_HINDERED] = {"HINDERED", {{0}}},
     [FACT_FREE] = {"FREE", {{0}}},

@@ -33,6 +33,9 @@ enum { FACT_MAP_DELAY_MS = 10000 };
 /* The node that stands for the target to which backups are copied. */
 enum { FACT_TARGET = 0 };
 
+/* The name of the one service with the tag cais:exclusive. It has one task. */
+#define FACT_EXCLUSIVE_SERVICE "single"
+
 enum fact_kind {
     /* Facts about a manager; node is its number. Below, a name before a colon is the member of the
      * union in struct fact. */
@@ -177,6 +180,7 @@ enum fact_end {
     END_ORDERED, /* A manager ordered it to stop. */
     END_SELF,    /* It exited, failed to start or was killed by its own health check. */
     END_POWER,   /* The machine lost its power. */
+    END_LEASE,   /* Its lease ran out. */
 };
 
 /* Row states are the numeric values from proto/state.proto. */
@@ -298,8 +302,9 @@ struct fact {
         } order;
         struct {
             struct fact_id id;
-            uint64_t how;    /* FACT_END: enum fact_end. */
-            uint64_t volume; /* FACT_BEGUN: the volume that it writes to; 0 if none. */
+            uint64_t how;       /* FACT_END: enum fact_end. */
+            uint64_t volume;    /* FACT_BEGUN: the volume that it writes to; 0 if none. */
+            uint64_t exclusive; /* FACT_START: 1 if it belongs to FACT_EXCLUSIVE_SERVICE. */
         } run;
         struct {
             uint64_t time_ms; /* The command's time. */

@@ -113,8 +113,10 @@ struct sim_worker *script_worker(struct script *script, const char *word)
 /* Trace the facts that get their own line. Time does not advance within a line of facts. */
 static void trace_fact(struct sim *sim, const struct fact *fact)
 {
-    static const char *const ends[] = {
-        [END_ORDERED] = "asked", [END_SELF] = "by itself", [END_POWER] = "without power"};
+    static const char *const ends[] = {[END_ORDERED] = "asked",
+                                       [END_SELF] = "by itself",
+                                       [END_POWER] = "without power",
+                                       [END_LEASE] = "with its lease"};
 
     switch (fact->kind) {
     case FACT_UP:

@@ -203,6 +203,8 @@ static void read_details(struct script *script, const struct statement *statemen
         order->amount = (uint32_t)script_number(script, within);
     if (option(statement, 2, "grace"))
         order->grace_s = (uint32_t)script_number(script, option(statement, 2, "grace"));
+    if (option(statement, 2, "lease"))
+        order->lease_s = (uint32_t)script_number(script, option(statement, 2, "lease"));
     order->stale = has(statement, "stale");
     order->no_rebalancing = has(statement, "unmoved");
     if (order->verb == CLIENT_STOP) {

@@ -104,6 +104,8 @@ static const struct {
     SETTING("experiments", has_experiments, NUMBER, false),
     SETTING("backups", has_backups, NUMBER, false),
     SETTING("metrics", has_metrics, NUMBER, false),
+    SETTING("leases", has_leases, NUMBER, false),
+    SETTING("lease-drift", lease_drift_ppm, PPM, false),
     SETTING("think", think_us, US, true),
     SETTING("task-start", task_start_us, US, true),
     SETTING("task-life", task_life_us, US, true),

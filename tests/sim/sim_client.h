@@ -75,6 +75,7 @@ struct sim_client_order {
     bool stale;          /* For reads: allow a stale result. */
     bool no_rebalancing; /* The service does not rebalance across zones. */
     uint32_t grace_s;    /* With load balancers: the service's healthCheckGracePeriodSeconds. */
+    uint32_t lease_s;    /* If not 0, the service is exclusive, with this lease. */
 
     /* The fields below are set when the request is sent. */
     bool balanced;     /* There are load balancers (balance.h). */

@@ -5,10 +5,11 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/lease.pb-c.h"
 #include "server/manager/dispatch/rpc.h"
 #include "server/worker/session/session.h"
 
-enum { CALLS = 3, HOST_CHARS = 24 };
+enum { CALLS = 4, HOST_CHARS = 24 };
 
 /* The state of one kind of call. At most one of each kind is outstanding. */
 struct pending {
@@ -42,6 +43,7 @@ static const struct {
     [LINK_REGISTER] = {RPC_REGISTER, &worker__register_request__descriptor},
     [LINK_REPORT] = {RPC_REPORT, &worker__report_request__descriptor},
     [LINK_PULL] = {RPC_PULL, &worker__pull_request__descriptor},
+    [LINK_RENEW] = {RPC_RENEW, &lease__renew_request__descriptor},
 };
 
 static struct sim_link *self(struct manager_link *link)

@@ -96,6 +96,8 @@ struct sim_plan {
     uint64_t disk_us;   /* Mean duration of a commit. */
     uint64_t work_us;   /* Mean duration of a core's background work. 0: it is done in the turn. */
     uint32_t drift_ppm; /* Maximum clock drift, in either direction. */
+    /* The clock for leases is this much slow on w1, w3 and so on, and fast on the others. */
+    uint32_t lease_drift_ppm;
 
     /* Task behaviour. */
     uint64_t task_start_us;      /* On average. */
@@ -115,6 +117,7 @@ struct sim_plan {
     bool has_experiments; /* A client starts experiments. */
     bool has_backups;     /* Managers take backups and copy them. */
     bool has_metrics;     /* Managers measure the cluster and send the metrics to Prometheus. */
+    bool has_leases;      /* There is an exclusive service. */
 
     /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */

@@ -7,8 +7,10 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
+#include "proto/task/lease.h"
 #include "server/worker/session/report.h"
 #include "tests/sim/idmap.h"
+#include "tests/sim/sim_clock.h"
 #include "tests/sim/workload_map.h"
 
 enum {
@@ -25,17 +27,22 @@ struct sim_task {
     struct list updates; /* In sim_runtime.updates, or unlinked. */
     struct sim_runtime *runtime;
     struct event next;
+    struct event lease_end;      /* When its supervisor kills it. */
     Command__TaskReport *report; /* Its current state. */
     bool is_known;               /* The agent knows about it. */
     bool stop_requested;
     bool is_unhealthy; /* It will fail its health checks. */
     bool stop_ordered; /* The agent received a response that orders it to stop. */
+    bool is_exclusive;
+    bool awaits_lease; /* It may not start yet. */
+    bool holds_lease;
 };
 
 struct sim_runtime {
     struct runtime runtime;
     struct sim_runtime_config config;
     struct rng rng;
+    struct sim_clock lease_clock;
     struct list tasks;
     struct list updates;
     uint32_t addresses; /* How many were assigned. */
@@ -55,6 +62,7 @@ static void report_fact(struct sim_task *task, enum fact_kind kind, enum fact_en
 
     must(fact_id_parse(task->report->task_id, &fact.run.id));
     fact.run.how = how;
+    fact.run.exclusive = task->is_exclusive;
     task->runtime->config.report(task->runtime->config.context, fact);
 }
 
@@ -99,6 +107,7 @@ static void end(struct sim_task *task, enum fact_end how, State__StopCode code, 
     struct sim_runtime *runtime = task->runtime;
 
     sim_unset(runtime->config.sim, &task->next);
+    sim_unset(runtime->config.sim, &task->lease_end);
     if (runs(task))
         report_fact(task, FACT_END, how);
     enter(task, STATE__TASK_STATE__TASK_STOPPED);
@@ -166,6 +175,12 @@ static void task_due(struct event *event)
         run(task);
 }
 
+static void lease_ended(struct event *event)
+{
+    end(list_entry(event, struct sim_task, lease_end), END_LEASE,
+        STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED, "Lease expired");
+}
+
 static struct sim_task *find(const struct sim_runtime *runtime, const char *task_id)
 {
     list_each (link, &runtime->tasks) {
@@ -180,6 +195,7 @@ static struct sim_task *find(const struct sim_runtime *runtime, const char *task
 static void drop(struct sim_task *task)
 {
     sim_unset(task->runtime->config.sim, &task->next);
+    sim_unset(task->runtime->config.sim, &task->lease_end);
     list_remove(&task->updates);
     list_remove(&task->link);
     report_free(task->report);
@@ -217,6 +233,13 @@ static uint64_t volume_of(const Ecs__RegisterTaskDefinitionRequest *definition)
     return path ? id_of_text(path).low : 0;
 }
 
+static void begin_start(struct sim_task *task)
+{
+    struct sim_runtime *runtime = task->runtime;
+
+    wait_for(task, sim_around(&runtime->rng, runtime->config.plan->task_start_us));
+}
+
 static void sim_start(struct runtime *base, const Worker__Assignment *assignment,
                       const Ecs__RegisterTaskDefinitionRequest *definition,
                       const struct given_secrets *secrets)
@@ -236,11 +259,15 @@ static void sim_start(struct runtime *base, const Worker__Assignment *assignment
     task->runtime = runtime;
     task->is_known = true;
     task->next.due = task_due;
+    task->lease_end.due = lease_ended;
+    task->is_exclusive = !strcmp(assignment->service, FACT_EXCLUSIVE_SERVICE);
+    task->awaits_lease = assignment->lease_ms != 0;
     task->report = report_new(assignment->task_id, STATE__TASK_STATE__TASK_PENDING);
     add_containers(task->report, definition);
     list_init(&task->updates);
     list_append(&runtime->tasks, &task->link);
-    wait_for(task, sim_around(&runtime->rng, runtime->config.plan->task_start_us));
+    if (!task->awaits_lease)
+        begin_start(task);
 }
 
 static void stop(struct sim_task *task)
@@ -314,6 +341,36 @@ static void sim_places(struct runtime *base, const Ecs__RegisterTaskDefinitionRe
             locations_add(out, mem_string(definition->container_definitions[i]->working_directory));
 }
 
+static uint64_t sim_lease_clock_ms(struct runtime *base)
+{
+    return sim_clock_steady_ms(&self(base)->lease_clock, self(base)->config.sim->now_us);
+}
+
+static void sim_extend_lease(struct runtime *base, const char *task_id, uint64_t end_ms)
+{
+    struct sim_runtime *runtime = self(base);
+    struct sim_task *task = find(runtime, task_id);
+    uint64_t kill_ms = end_ms - LEASE_KILL_MS;
+
+    if (runtime->is_muted || !task || kill_ms <= sim_lease_clock_ms(base))
+        return;
+    task->holds_lease = true;
+    if (has_ended(task))
+        return;
+    sim_set(runtime->config.sim, &task->lease_end,
+            sim_clock_when_us(&runtime->lease_clock, kill_ms));
+    if (task->awaits_lease && !task->stop_requested)
+        begin_start(task);
+    task->awaits_lease = false;
+}
+
+static bool sim_holds_lease(struct runtime *base, const char *task_id)
+{
+    const struct sim_task *task = find(self(base), task_id);
+
+    return task && task->holds_lease;
+}
+
 static Command__TaskReport *sim_next(struct runtime *base)
 {
     struct sim_runtime *runtime = self(base);
@@ -339,6 +396,9 @@ static const struct runtime_ops sim_ops = {
     .sweep = sim_sweep,
     .forget = sim_forget,
     .writable_locations = sim_places,
+    .lease_clock_ms = sim_lease_clock_ms,
+    .extend_lease = sim_extend_lease,
+    .holds_lease = sim_holds_lease,
     .next = sim_next,
     .close = sim_close,
 };
@@ -425,6 +485,8 @@ struct sim_runtime *sim_runtime_new(const struct sim_runtime_config *config)
 
     runtime->runtime.ops = &sim_ops;
     runtime->config = *config;
+    runtime->lease_clock.drift_ppm =
+        (config->number % 2 ? -1 : 1) * (int64_t)config->plan->lease_drift_ppm;
     list_init(&runtime->tasks);
     list_init(&runtime->updates);
     sim_stream(config->sim, SIM_TASK, config->number, &runtime->rng);

@@ -329,6 +329,15 @@ static void draw_map(struct draw *draw, const struct sim *sim)
     draw->plan->has_map = rng_below(&draw->rng, 4) == 0;
 }
 
+/* Give a quarter of the clusters an exclusive service. Uses a separate random stream. With the
+ * managers' drift, a worker's clock is at most a tenth slower than theirs. */
+static void draw_leases(struct draw *draw, const struct sim *sim)
+{
+    sim_stream(sim, SIM_PLAN, 11, &draw->rng);
+    draw->plan->has_leases = rng_below(&draw->rng, 4) == 0;
+    draw->plan->lease_drift_ppm = (uint32_t)between(draw, 0, 80000);
+}
+
 void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct sim_plan *out)
 {
     struct sim sim;
@@ -353,6 +362,7 @@ void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct s
     draw_queues(&draw, &sim);
     draw_controllers(&draw, &sim);
     draw_map(&draw, &sim);
+    draw_leases(&draw, &sim);
 }
 
 /* ---- reducing a plan */
@@ -371,7 +381,7 @@ static void calm(struct sim_plan *plan, unsigned what)
         plan->net.resent_ppm = 0;
     }
     if (what & CALM_CLOCKS)
-        plan->drift_ppm = 0;
+        plan->drift_ppm = plan->lease_drift_ppm = 0;
     if (what & CALM_TASKS) {
         plan->task_fails_ppm = plan->task_unhealthy_ppm = plan->targets_sick_ppm = 0;
         plan->task_life_us = 0;
@@ -458,6 +468,8 @@ void swarm_print(const struct sim_plan *plan, FILE *to)
         fprintf(to, "backups\n");
     if (plan->has_metrics)
         fprintf(to, "metrics\n");
+    if (plan->has_leases)
+        fprintf(to, "leases; drift %uppm\n", plan->lease_drift_ppm);
     if (plan->balanced)
         fprintf(to, "load balancers; sick targets %uppm\n", plan->targets_sick_ppm);
     for (size_t i = 0; i < plan->fault_count; i++) {

@@ -7,6 +7,7 @@
 #include "tests/sim/workload_backups.h"
 #include "tests/sim/workload_capacity.h"
 #include "tests/sim/workload_experiments.h"
+#include "tests/sim/workload_leases.h"
 #include "tests/sim/workload_map.h"
 #include "tests/sim/workload_metrics.h"
 #include "tests/sim/world.h"
@@ -101,6 +102,8 @@ struct workloads *workloads_new(struct world *world)
         add(&all, world, workload_backups_new(world));
     if (world->plan.has_metrics)
         add(&all, world, workload_metrics_new(world));
+    if (world->plan.has_leases)
+        add(&all, world, workload_leases_new(world));
     return all;
 }
 

@@ -45,7 +45,13 @@ static const struct access_row cais_rows[] = {
      "ListEvents GetOverview ListTaskSummaries GetCost GetPrices PutPrices FindTaskLogs "
      "ListBackups",
      "*", .tagged = UNTAGGED},
+    {"ListVolumes", "*", .tagged = UNTAGGED},
+    {"DescribeVolume", "*", UNTAGGED, .members = "{'name':'data'}"},
     {"RevokeToken", "*", UNTAGGED, .members = "{'id':'01234567'}"},
+    {"RemoveVolume", "*", UNTAGGED, .members = "{'name':'data'}"},
+    {"MoveVolume CancelVolumeJob", "*", UNTAGGED, .members = "{'name':'data'}"},
+    {"BackupVolume RestoreVolume", "*", UNTAGGED, .members = "{'name':'data'}",
+     .also = "iam:CreateUser iam:AttachUserPolicy iam:CreateAccessKey"},
     {"CreateToken RotateToken CreateAccessKey", "*", UNTAGGED,
      .also = "iam:CreateUser iam:AttachUserPolicy iam:CreateAccessKey"},
     {"DeleteAccessKey", "*", UNTAGGED, .also = "iam:DeleteAccessKey"},

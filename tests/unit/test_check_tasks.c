@@ -28,6 +28,24 @@ static const struct history places[] = {
      "3 LOOK 2 index=3\n3 TASK 2 id=" T1 " state=3 version=1\n3 LOOKED 2 index=3\n"},
 };
 
+/* ---- S24 */
+
+#define EXCLUSIVE(at, node, id) at " START " node " id=" id " exclusive=1\n"
+#define STOPPED_ROW(at)                                                                            \
+    at " LOOK 1 index=4\n" at " TASK 1 id=" T1 " state=7 version=1 desired_stopped=1 "             \
+                                               "stop_code=3\n"
+
+static const struct history exclusive[] = {
+    {"one after the other", NULL, "",
+     EXCLUSIVE("1", "1", T1) "2 END 1 id=" T1 " how=3\n" EXCLUSIVE("3", "2", T2)},
+    {"two at once", "S24", "starts on w2 while " T1 " runs on w1",
+     EXCLUSIVE("1", "1", T1) EXCLUSIVE("2", "2", T2)},
+    {"STOPPED while it runs", "S24", "is STOPPED on m1, and runs on w1",
+     EXCLUSIVE("1", "1", T1) STOPPED_ROW("2")},
+    {"started after it was STOPPED", "S24", "starts on w1, and was STOPPED",
+     STOPPED_ROW("1") EXCLUSIVE("2", "1", T1)},
+};
+
 /* ---- S12 */
 
 #define BEGUN(at, id, volume) at " BEGUN 1 id=" id " volume=" volume "\n" at " START 1 id=" id "\n"
@@ -220,6 +238,11 @@ TEST(tasks_run_once_and_in_one_place, .rows = ROWS(places))
 TEST(a_volume_has_one_task_after_the_other, .rows = ROWS(succession))
 {
     check_history(&succession[_i]);
+}
+
+TEST(exclusive_tasks_do_not_overlap, .rows = ROWS(exclusive))
+{
+    check_history(&exclusive[_i]);
 }
 
 TEST(requests_end_before_their_task, .rows = ROWS(drained))

@@ -24,6 +24,15 @@ static const struct {
     {"cais:rebalance", "on", NULL, {.rebalance = true}},
     {"cais:rebalance", "off", NULL, {0}},
     {"cais:rebalance", "yes", "on or off", {0}},
+    {"cais:volumes", "hold", NULL, {.volumes = VOLUMES_HOLD}},
+    {"cais:volumes", "any", NULL, {.volumes = VOLUMES_ANY}},
+    {"cais:volumes", "", "hold, prefer or any", {0}},
+    {"cais:members", "on", NULL, {.members = true}},
+    {"cais:members", "3", "on or off", {0}},
+    {"cais:exclusive", "on", NULL, {.exclusive = true}},
+    {"cais:exclusive", "true", "on or off", {0}},
+    {"cais:lease", "2", NULL, {.lease_ms = 2000}},
+    {"cais:lease", "1", "from 2 to 3600", {0}},
     {"cais:rebalanced", "on", "A tag that begins with cais:", {0}},
     {"cais:lost_after", "9", "A tag that begins with cais:", {0}},
 };
@@ -46,6 +55,10 @@ TEST(tags_mean_what_they_say_or_are_refused, .rows = ROWS(rows))
     ck_assert_uint_eq(out.lost_after_ms, rows[_i].expected.lost_after_ms);
     ck_assert_int_eq(out.stop_first, rows[_i].expected.stop_first);
     ck_assert_int_eq(out.rebalance, rows[_i].expected.rebalance);
+    ck_assert_int_eq(out.volumes, rows[_i].expected.volumes);
+    ck_assert_int_eq(out.members, rows[_i].expected.members);
+    ck_assert_int_eq(out.exclusive, rows[_i].expected.exclusive);
+    ck_assert_int_eq(out.lease_ms, rows[_i].expected.lease_ms);
 }
 
 #define OURS "arn:aws:ecs:us-east-1:000000000000:"
