@@ -115,6 +115,7 @@ struct txn;
     X(INJECTION, injection)                     /* injection seq -> impair.Injection */            \
     X(DELETION, deletion)         /* table (one byte), a prefix of its keys -> nothing */          \
     X(ALARM_PARENT, alarm_parent) /* digest of a name, composite alarm's name -> nothing */        \
+    X(NETWORK_NAME, network_name) /* service seq, number -> network.MemberName */                  \
     X(VOLUME, volume)             /* volume seq -> volume.Volume */                                \
     X(VOLUME_NAME, volume_name)   /* cluster seq, name -> volume seq */                            \
     X(VOLUME_COPY, volume_copy)   /* volume seq, worker seq -> volume.Copy */                      \
