@@ -333,9 +333,9 @@ static void sim_forget(struct runtime *base, const char *task_id)
 
 /* A task writes to each container's workingDirectory. */
 static void sim_places(struct runtime *base, const Ecs__RegisterTaskDefinitionRequest *definition,
-                       struct locations *out)
+                       const char *member_name, struct locations *out)
 {
-    (void)base;
+    (void)base, (void)member_name;
     for (size_t i = 0; i < definition->n_container_definitions; i++)
         if (definition->container_definitions[i]->working_directory)
             locations_add(out, mem_string(definition->container_definitions[i]->working_directory));

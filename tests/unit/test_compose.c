@@ -45,6 +45,7 @@ static struct spec_source input(void)
     return (struct spec_source){
         .assignment = assignment,
         .definition = definition,
+        .dir = "/d",
         .task_path = "/d/tasks/1",
         .address = "10.0.0.7",
         .zone = "us-east-1a",
@@ -97,6 +98,7 @@ TEST(a_container_is_told_who_and_where_it_is)
         {"PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
         {"AWS_EXECUTION_ENV", "AWS_ECS_EC2"},
         {"AGENT_SECRET", "(unset)"},
+        {"CAIS_MEMBER", "(unset)"},
     };
 
     ck_assert_int_eq(setenv("AGENT_SECRET", "x", 1), 0);
@@ -104,6 +106,19 @@ TEST(a_container_is_told_who_and_where_it_is)
                "'portMappings':[{'containerPort':80},{'containerPort':443,'hostPort':8443}]}]}");
     for (size_t i = 0; i < sizeof expected / sizeof *expected; i++)
         ck_assert_str_eq(variable(0, expected[i].name), expected[i].value);
+}
+
+TEST(a_member_gets_its_number_and_its_own_volumes)
+{
+    assignment->member_name = mem_string("web-0");
+    build_spec("{'family':'x','volumes':[{'name':'own','dockerVolumeConfiguration':{'scope':"
+               "'shared'}},{'name':'tmp'}],'containerDefinitions':[{'name':'a','image':'i',"
+               "'mountPoints':[{'sourceVolume':'own','containerPath':'/a'},"
+               "{'sourceVolume':'tmp','containerPath':'/b'}]}]}");
+    ck_assert_str_eq(variable(0, "CAIS_MEMBER"), "0");
+    ck_assert_str_eq(variable(0, "HOSTNAME"), "web-0");
+    ck_assert_str_eq(variable(0, "VOLUME_own"), "/d/volumes/own.web-0");
+    ck_assert_str_eq(variable(0, "VOLUME_tmp"), "/d/tasks/1/volumes/tmp");
 }
 
 TEST(a_log_is_as_long_as_its_options_say)

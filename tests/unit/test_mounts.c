@@ -125,7 +125,7 @@ static size_t count(const char *json, bool as_processes)
     struct locations places = {0};
     size_t found;
 
-    volume_locations(definition, "/nowhere", as_processes, &places);
+    volume_locations(definition, "", "/nowhere", as_processes, &places);
     found = places.count;
     locations_fini(&places);
     ecs__register_task_definition_request__free_unpacked(definition, NULL);
@@ -151,6 +151,23 @@ TEST(volumes_that_others_have_too_and_that_are_written_count)
                                        "'readOnly':true}]"),
                             false),
                       0);
+}
+
+TEST(two_members_write_to_different_volumes)
+{
+    Ecs__RegisterTaskDefinitionRequest *definition =
+        bench_definition(TASK(",'dockerVolumeConfiguration':{'scope':'shared'}", MOUNTED));
+    struct locations first = {0}, successor = {0}, other = {0};
+
+    volume_locations(definition, "db-1", "/nowhere", false, &first);
+    volume_locations(definition, "db-1", "/nowhere", false, &successor);
+    volume_locations(definition, "db-10", "/nowhere", false, &other);
+    ck_assert(locations_overlap(&first, &successor));
+    ck_assert(!locations_overlap(&first, &other));
+    locations_fini(&first);
+    locations_fini(&successor);
+    locations_fini(&other);
+    ecs__register_task_definition_request__free_unpacked(definition, NULL);
 }
 
 TEST(of_a_plain_process_its_directory_counts)

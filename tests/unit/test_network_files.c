@@ -29,3 +29,25 @@ TEST(hosts_and_name_servers_of_a_definition_are_in_its_files)
     free(servers);
     message_free(&container->base);
 }
+
+TEST(a_member_has_its_name_in_every_network_mode)
+{
+    static const Ecs__NetworkMode__Value modes[] = {
+        ECS__NETWORK_MODE__VALUE__bridge, ECS__NETWORK_MODE__VALUE__awsvpc,
+        ECS__NETWORK_MODE__VALUE__host, ECS__NETWORK_MODE__VALUE__none};
+    Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
+    Supervise__Network network = SUPERVISE__NETWORK__INIT;
+
+    network.member_name = "db-2";
+    for (int i = 0; i < ROWS(modes); i++) {
+        char *name, *hosts;
+
+        network.mode = modes[i];
+        name = network_hostname(&network, &container);
+        hosts = network_hosts(&network, &container);
+        ck_assert_str_eq(name, "db-2");
+        ck_assert_msg(strstr(hosts, "\n127.0.1.1 db-2\n") != NULL, "%s", hosts);
+        free(name);
+        free(hosts);
+    }
+}

@@ -34,11 +34,11 @@ static void runtime_stop(struct runtime *runtime, const char *task_id)
 
 static void runtime_places(struct runtime *runtime,
                            const Ecs__RegisterTaskDefinitionRequest *definition,
-                           struct locations *out)
+                           const char *member_name, struct locations *out)
 {
     const char *place = definition->container_definitions[0]->working_directory;
 
-    (void)runtime;
+    (void)runtime, (void)member_name;
     if (place)
         locations_add(out, mem_string(place));
 }
@@ -97,7 +97,7 @@ static void adopt(unsigned number, const char *place, bool ends)
     scope(text_free) char *id = bench_id(number);
     Ecs__RegisterTaskDefinitionRequest *definition = definition_at(place);
 
-    sequencer_adopt(succession, id, definition, ends);
+    sequencer_adopt(succession, id, definition, "", ends);
     message_free(&definition->base);
 }
 

@@ -69,7 +69,8 @@ const struct api_definition ec2_api = {
     API_ROWS(errors, error_count),
     API_ROWS(statuses, status_count),
     API_ROWS(commands, command_count),
-    API_TABLES(&network_resource_table, &map_member_table, &map_peer_table, &map_change_table),
+    API_TABLES(&network_resource_table, &map_member_table, &map_peer_table, &map_change_table,
+               &map_name_table),
     .check = check_resources,
     .readable = true,
 };

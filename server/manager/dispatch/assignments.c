@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/listen_variables.h"
+#include "proto/task/member.h"
 #include "proto/task/task_override.h"
 #include "proto/task/task_requires.h"
 #include "server/api/ecs/task/task_role.h"
@@ -390,6 +391,10 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     assignment->family = mem_string(task->family);
     assignment->revision = task->revision;
     assignment->lease_ms = task->lease_ms;
+    if (task->member) {
+        assignment->member_name = task_member_name(task);
+        assignment->member_number = task->member->number;
+    }
     assignment->overrides = steal(task->overrides);
     assignment->attachment = steal(task->attachment);
     assignment->drains = status->drain_until_ms != 0;

@@ -344,6 +344,10 @@ static Supervise__Network *network_new(const struct network_request *request)
     supervise__network__init(network);
     network->task_id = mem_string(request->task_id);
     network->mode = request->mode;
+    if (request->cluster)
+        network->cluster = mem_string(request->cluster);
+    if (request->member_name)
+        network->member_name = mem_string(request->member_name);
     if (request->attachment)
         network->attachment = (Network__Attachment *)message_copy(&request->attachment->base);
     return network;

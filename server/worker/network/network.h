@@ -36,6 +36,7 @@ struct network_request {
     const char *address; /* The worker's numeric address, on which ports are published. */
     const char *zone;
     const char *task_id;
+    const char *cluster, *member_name; /* As in its assignment. Either may be NULL. */
     Ecs__NetworkMode__Value mode;
     /* For awsvpc. NULL means the default subnet and security group. */
     const Network__Attachment *attachment;

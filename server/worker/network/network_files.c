@@ -54,10 +54,12 @@ char *network_hostname(const Supervise__Network *network, const Ecs__ContainerDe
     const char *address = address_of(network, container);
     char *name;
 
+    if (!is_host_mode(network) && container->hostname && *container->hostname)
+        return mem_string(container->hostname);
+    if (*network->member_name)
+        return mem_string(network->member_name);
     if (is_host_mode(network))
         return machine_name();
-    if (container->hostname && *container->hostname)
-        return mem_string(container->hostname);
     if (network->mode != ECS__NETWORK_MODE__VALUE__awsvpc || !address)
         return mem_format("%.*s", SHORT_ID_BYTES, network->task_id);
     name = mem_format("ip-%s", address); /* As in EC2. */
@@ -89,11 +91,12 @@ char *network_hosts(const Supervise__Network *network, const Ecs__ContainerDefin
     if (is_host_mode(network))
         (void)file_read("/etc/hosts", SIZE_MAX, &out);
     else
-        buffer_append_format(&out,
-                             "127.0.0.1 localhost\n"
-                             "::1 localhost ip6-localhost ip6-loopback\n"
-                             "%s %s\n",
-                             address ? address : "127.0.1.1", name);
+        buffer_append_text(&out, "127.0.0.1 localhost\n"
+                                 "::1 localhost ip6-localhost ip6-loopback\n");
+    if (out.len > 0 && out.base[out.len - 1] != '\n')
+        buffer_append_text(&out, "\n");
+    if (!is_host_mode(network) || *network->member_name)
+        buffer_append_format(&out, "%s %s\n", address ? address : "127.0.1.1", name);
     if (own && own->interface && *own->interface->ipv6_address)
         buffer_append_format(&out, "%s %s\n", own->interface->ipv6_address, name);
     append_links(network, container, &out);

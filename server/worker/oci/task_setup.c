@@ -71,6 +71,8 @@ static char *make_network(const Supervise__Spec *spec, const char *dir,
         .address = spec->address,
         .zone = spec->zone,
         .task_id = spec->task_id,
+        .cluster = spec->assignment ? spec->assignment->cluster : NULL,
+        .member_name = spec->assignment ? spec->assignment->member_name : NULL,
         .mode = definition->has_network_mode ? definition->network_mode
                                              : ECS__NETWORK_MODE__VALUE__bridge,
         .attachment = spec->assignment ? spec->assignment->attachment : NULL,

@@ -26,7 +26,8 @@ enum runtime_outcome {
 
 /* Borrows `task_id` and `definition`. */
 typedef void runtime_found_fn(void *context, const char *task_id,
-                              const Ecs__RegisterTaskDefinitionRequest *definition);
+                              const Ecs__RegisterTaskDefinitionRequest *definition,
+                              const char *member_name);
 
 struct runtime_ops {
     const char *name;
@@ -52,10 +53,11 @@ struct runtime_ops {
     void (*forget)(struct runtime *runtime, const char *task_id);
 
     /* Add to *out the host locations, other than the task's own directory, that such a task could
-     * write to through its volumes. Never blocks. May be NULL if there are none. */
+     * write to through its volumes. member_name is as in its assignment. Never blocks. May be NULL
+     * if there are none. */
     void (*writable_locations)(struct runtime *runtime,
                                const Ecs__RegisterTaskDefinitionRequest *definition,
-                               struct locations *out);
+                               const char *member_name, struct locations *out);
 
     /* Leases (docs/dev/leases.md). A task whose assignment has one starts no container before
      * extend_lease(), and has ended by the last `end_ms`, on the clock of lease_clock_ms(). That

@@ -185,7 +185,8 @@ static void report_found(const struct sweep *sweep, const Supervise__Spec *spec)
 
         containers[i] = spec->containers[i]->definition;
     }
-    sweep->found(sweep->context, spec->task_id, &definition);
+    sweep->found(sweep->context, spec->task_id, &definition,
+                 spec->assignment ? spec->assignment->member_name : "");
 }
 
 static void sweep_task(void *context, const char *task_id)
@@ -223,11 +224,12 @@ static void process_forget(struct runtime *runtime, const char *task_id)
 
 static void process_writable_locations(struct runtime *runtime,
                                        const Ecs__RegisterTaskDefinitionRequest *definition,
-                                       struct locations *out)
+                                       const char *member_name, struct locations *out)
 {
     const struct process_runtime *process = self(runtime);
 
-    volume_locations(definition, process->dir, process_oci(process, definition) == NULL, out);
+    volume_locations(definition, member_name, process->dir,
+                     process_oci(process, definition) == NULL, out);
 }
 
 void runtime_process_set_oci(struct runtime *runtime, const char *oci)

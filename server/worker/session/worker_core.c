@@ -380,16 +380,18 @@ static void adopt_running(struct worker_core *core, const Worker__Assignment *as
     if (store_get_definition(core->store, assignment->family, assignment->revision, &definition))
         return;
     if (definition->spec)
-        sequencer_adopt(core->succession, assignment->task_id, definition->spec, false);
+        sequencer_adopt(core->succession, assignment->task_id, definition->spec,
+                        assignment->member_name, false);
     worker__definition__free_unpacked(definition, NULL);
 }
 
 static void found_orphan(void *context, const char *task_id,
-                         const Ecs__RegisterTaskDefinitionRequest *definition)
+                         const Ecs__RegisterTaskDefinitionRequest *definition,
+                         const char *member_name)
 {
     struct worker_core *core = context;
 
-    sequencer_adopt(core->succession, task_id, definition, true);
+    sequencer_adopt(core->succession, task_id, definition, member_name, true);
 }
 
 static void drain_stored_tasks(struct worker_core *core, struct list *tasks,

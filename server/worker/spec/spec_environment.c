@@ -270,10 +270,14 @@ static void set_volume(const struct spec_source *spec_source, Supervise__Contain
 {
     const char *given = volume_directory(volume);
     char *text = mem_format("VOLUME_%s=", volume->name);
-    char *path = given ? mem_string(given)
-                       : mem_format("%s/volumes/%s",
-                                    is_shared(volume) ? spec_source->dir : spec_source->task_path,
-                                    volume->name);
+    scope(text_free) char *name = volume_is_shared(volume)
+                                      ? volume_stored_name(spec_source->definition, volume,
+                                                           spec_source->assignment->member_name)
+                                      : mem_string(volume->name);
+    char *path =
+        given ? mem_string(given)
+              : mem_format("%s/volumes/%s",
+                           is_shared(volume) ? spec_source->dir : spec_source->task_path, name);
 
     for (char *at = text; *at != '='; at++)
         if (*at == '-' || *at == '.')
@@ -284,6 +288,16 @@ static void set_volume(const struct spec_source *spec_source, Supervise__Contain
 }
 
 /* ---- entry point */
+
+/* A plain process cannot have a host name of its own, so it only gets the variable. */
+static void set_member(const struct spec_source *spec_source, Supervise__Container *out)
+{
+    const Worker__Assignment *assignment = spec_source->assignment;
+
+    set_variable(out, mem_format("CAIS_MEMBER=%u", assignment->member_number));
+    if (!spec_source->runtime)
+        set_variable(out, mem_format("HOSTNAME=%s", assignment->member_name));
+}
 
 static void set_cais_variables(const struct spec_source *spec_source, Supervise__Container *out)
 {
@@ -300,6 +314,8 @@ static void set_cais_variables(const struct spec_source *spec_source, Supervise_
     set_variable(out, mem_format("CAIS_ZONE=%s", spec_source->zone));
     set_variable(
         out, mem_format("AWS_EXECUTION_ENV=AWS_ECS_%s", spec_source->fargate ? "FARGATE" : "EC2"));
+    if (*assignment->member_name)
+        set_member(spec_source, out);
     set_metadata(spec_source, out);
     set_gpus(out);
     if (out->definition->firelens_configuration && firelens_is_fluentd(out->definition))

@@ -141,12 +141,14 @@ static struct waiter *find_waiter(const struct sequencer *sequencer, const char 
 /* ---- writers */
 
 static struct locations find_locations(const struct sequencer *sequencer,
-                                       const Ecs__RegisterTaskDefinitionRequest *definition)
+                                       const Ecs__RegisterTaskDefinitionRequest *definition,
+                                       const char *member_name)
 {
     struct locations locations = {0};
 
     if (sequencer->runtime->ops->writable_locations)
-        sequencer->runtime->ops->writable_locations(sequencer->runtime, definition, &locations);
+        sequencer->runtime->ops->writable_locations(sequencer->runtime, definition, member_name,
+                                                    &locations);
     return locations;
 }
 
@@ -197,9 +199,10 @@ static const struct writer *find_blocker(const struct sequencer *sequencer,
 }
 
 void sequencer_adopt(struct sequencer *sequencer, const char *task_id,
-                     const Ecs__RegisterTaskDefinitionRequest *definition, bool is_stopping)
+                     const Ecs__RegisterTaskDefinitionRequest *definition, const char *member_name,
+                     bool is_stopping)
 {
-    struct locations locations = find_locations(sequencer, definition);
+    struct locations locations = find_locations(sequencer, definition, member_name);
     struct writer *writer = add_writer(sequencer, task_id, definition, &locations);
 
     if (writer) {
@@ -268,7 +271,7 @@ void sequencer_start(struct sequencer *sequencer, const Worker__Assignment *assi
                      const Ecs__RegisterTaskDefinitionRequest *definition,
                      const struct given_secrets *secrets)
 {
-    struct locations locations = find_locations(sequencer, definition);
+    struct locations locations = find_locations(sequencer, definition, assignment->member_name);
 
     if (find_blocker(sequencer, &locations))
         add_waiter(sequencer, assignment, definition, secrets, &locations);

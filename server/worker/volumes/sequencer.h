@@ -48,7 +48,8 @@ void sequencer_drain(struct sequencer *sequencer, const char *task_id);
 
 /* Record that the runtime has adopted a running task and, with `is_stopping`, is stopping it. */
 void sequencer_adopt(struct sequencer *sequencer, const char *task_id,
-                     const Ecs__RegisterTaskDefinitionRequest *definition, bool is_stopping);
+                     const Ecs__RegisterTaskDefinitionRequest *definition, const char *member_name,
+                     bool is_stopping);
 
 /* Call once the managers have listed all tasks that should run, and all others were told to
  * stop. */

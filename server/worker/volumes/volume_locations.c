@@ -9,7 +9,7 @@
 
 struct search {
     const Ecs__RegisterTaskDefinitionRequest *definition;
-    const char *dir;
+    const char *member_name, *dir;
     struct mounts *mounts; /* Read on first use, because most tasks have no volumes. */
     struct locations *out;
 };
@@ -28,7 +28,9 @@ static void add_volume(struct search *search, const Ecs__Volume *volume)
     if (volume_directory(volume)) {
         add(search, volume_directory(volume));
     } else if (docker && docker->scope == ECS__SCOPE__VALUE__shared) {
-        scope(text_free) char *path = mem_format("%s/volumes/%s", search->dir, volume->name);
+        scope(text_free) char *name =
+            volume_stored_name(search->definition, volume, search->member_name);
+        scope(text_free) char *path = mem_format("%s/volumes/%s", search->dir, name);
 
         add(search, path);
     }
@@ -44,10 +46,11 @@ static void add_directories(struct search *search)
     }
 }
 
-void volume_locations(const Ecs__RegisterTaskDefinitionRequest *definition, const char *dir,
-                      bool as_processes, struct locations *out)
+void volume_locations(const Ecs__RegisterTaskDefinitionRequest *definition, const char *member_name,
+                      const char *dir, bool as_processes, struct locations *out)
 {
-    struct search search = {.definition = definition, .dir = dir, .out = out};
+    struct search search = {
+        .definition = definition, .member_name = member_name, .dir = dir, .out = out};
 
     for (size_t i = 0; i < definition->n_volumes; i++)
         if (volume_use(definition, definition->volumes[i]) == VOLUME_WRITTEN)

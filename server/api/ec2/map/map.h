@@ -19,6 +19,8 @@ enum {
 
 /* Keyed by the task's sequence number, the worker's, and the number of the change. */
 extern const struct record_table map_member_table, map_peer_table, map_change_table;
+/* Keyed by the service's sequence number and the member's number (map_names.h). */
+extern const struct record_table map_name_table;
 
 /* Get the current version. Its number is 0 if nothing has changed yet. */
 int map_version(struct txn *txn, Network__Version *out);
@@ -51,7 +53,7 @@ uint64_t map_peer_changed_at(const struct map_peer_changes *changes, uint64_t wo
 /* Read a map that contains only the cohorts. The caller frees *out. */
 int map_read_members(struct txn *txn, Network__Map **out);
 
-/* Read the layout without its nodes. The caller frees *out (layout.c). */
+/* Read the layout without its nodes and members' names. The caller frees *out (layout.c). */
 int layout_read(struct txn *txn, Network__Layout **out);
 
 /* Add the nodes of all load balancers to a layout (map_nodes.c). */

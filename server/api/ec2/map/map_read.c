@@ -16,6 +16,8 @@ const struct record_table map_peer_table = {.id = TABLE_NETWORK_PEER,
                                             .type = &network__peer__descriptor};
 const struct record_table map_change_table = {.id = TABLE_NETWORK_CHANGE,
                                               .type = &network__change__descriptor};
+const struct record_table map_name_table = {.id = TABLE_NETWORK_NAME,
+                                            .type = &network__member_name__descriptor};
 
 #define APPEND(message, member, item)                                                              \
     do {                                                                                           \
@@ -97,10 +99,22 @@ static int add_peer(void *context, struct txn *txn, uint64_t seq)
     return r < 0 ? err_up(r) : 0;
 }
 
+static int add_names(struct txn *txn, Network__Layout *layout)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &map_name_table);
+    const Network__MemberName *name;
+
+    while (scan_next(&scan, &name))
+        APPEND(layout, member_names, scan_take(&scan));
+    return err_up(scan.error);
+}
+
 static int add_layout(struct txn *txn, Network__Map *map)
 {
     int r = layout_read(txn, &map->layout);
 
+    if (r == 0)
+        r = add_names(txn, map->layout);
     return err_up(r < 0 ? r : map_add_nodes(txn, map->layout));
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "proto/base/mem.h"
+#include "server/api/ec2/map/map_names.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/state/tables_write.h"
 
@@ -85,5 +86,7 @@ int service_set_status(struct apply *a, struct loaded *service, State__ServiceSt
     }
     record->status = status;
     service->changed = true;
-    return 0;
+    return status == STATE__SERVICE_STATUS__SERVICE_INACTIVE
+               ? err_up(map_remove_names(a, record->seq))
+               : 0;
 }

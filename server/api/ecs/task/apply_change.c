@@ -14,6 +14,7 @@
 #include "proto/base/must.h"
 #include "proto/task/quantity.h"
 #include "proto/task/target_health.h"
+#include "server/api/ec2/map/map_names.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/elbv2/task_targets.h"
@@ -269,6 +270,8 @@ int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status
     status->changed_index = a->index;
     r = count(a, task, NULL, status);
     if (r == 0)
+        r = map_update_name(a, task, NULL, status);
+    if (r == 0)
         r = table_add_task(a->txn, task, status);
     if (r < 0)
         return err_up(r);
@@ -288,6 +291,8 @@ int task_change(struct apply *a, const struct task_pair *pair, State__TaskStatus
         r = count(a, pair->task, pair->status, after);
     if (r == 0)
         r = map_update_task(a, pair->task, pair->status, after);
+    if (r == 0)
+        r = map_update_name(a, pair->task, pair->status, after);
     if (r == 0)
         r = table_put_task_status(a->txn, pair->task, pair->status, after);
     if (r < 0)

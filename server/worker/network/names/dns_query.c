@@ -6,6 +6,7 @@ enum {
     LABEL_BYTES = 63,
     OPT_BYTES = 11, /* The OPT record: root name, type, size, code, version, flags and length. */
     OPT_TYPE = 41,
+    NAME_POINTER = 0xc000, /* Marks the offset of an earlier name. */
 
     /* Offsets in the header. */
     FLAGS = 2,
@@ -145,6 +146,11 @@ bool dns_query_is_in(const struct dns_query *query, const char *domain)
     return false;
 }
 
+bool dns_query_is_host_in(const struct dns_query *query, const char *domain)
+{
+    return query->name[0] != 0 && labels_equal(query->name + 1 + query->name[0], domain);
+}
+
 /* A server that does not understand a query, such as one without EDNS support, may answer with only
  * a header. */
 bool dns_query_is_answered(const struct dns_query *query, uint16_t id, struct bytes message)
@@ -179,7 +185,21 @@ void dns_query_write(const struct dns_query *query, struct buffer *out)
     append_question(query, out);
 }
 
-void dns_query_fail(const struct dns_query *query, enum dns_code code, struct buffer *out)
+static void append_record(const struct dns_query *query, const struct dns_record *record,
+                          struct buffer *out)
+{
+    append_number(out, NAME_POINTER | DNS_HEADER_BYTES); /* The question's name. */
+    append_number(out, record->type);
+    append_number(out, query->class);
+    append_number(out, 0); /* The upper half of the TTL. */
+    append_number(out, record->ttl_s);
+    append_number(out, (unsigned)record->data.len);
+    buffer_append(out, record->data.base, record->data.len);
+}
+
+/* `record` may be NULL. */
+static void append_answer(const struct dns_query *query, enum dns_code code,
+                          const struct dns_record *record, struct buffer *out)
 {
     const uint8_t header[DNS_HEADER_BYTES] = {
         (uint8_t)(query->id >> 8),
@@ -187,6 +207,7 @@ void dns_query_fail(const struct dns_query *query, enum dns_code code, struct bu
         [FLAGS] = (uint8_t)(IS_ANSWER | query->opcode << OPCODE_SHIFT | query->wants_recursion),
         [CODE] = HAS_RECURSION | (code & 0x0f),
         [QUESTIONS + 1] = query->name_len > 0,
+        [ANSWERS + 1] = record != NULL,
         [ADDITIONALS + 1] = query->has_edns,
     };
     const uint8_t edns[OPT_BYTES] = {
@@ -195,6 +216,19 @@ void dns_query_fail(const struct dns_query *query, enum dns_code code, struct bu
     buffer_append(out, header, sizeof header);
     if (query->name_len > 0)
         append_question(query, out);
+    if (record)
+        append_record(query, record, out);
     if (query->has_edns)
         buffer_append(out, edns, sizeof edns);
+}
+
+void dns_query_fail(const struct dns_query *query, enum dns_code code, struct buffer *out)
+{
+    append_answer(query, code, NULL, out);
+}
+
+void dns_query_answer(const struct dns_query *query, const struct dns_record *record,
+                      struct buffer *out)
+{
+    append_answer(query, DNS_NOERROR, record, out);
 }

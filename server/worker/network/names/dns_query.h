@@ -58,6 +58,9 @@ int dns_query_compare(const struct dns_query *a, const struct dns_query *b);
 /* Return whether the name is this domain ("example.org") or below it. */
 bool dns_query_is_in(const struct dns_query *query, const char *domain);
 
+/* Return whether the name is one label, followed by this domain, which may be "". */
+bool dns_query_is_host_in(const struct dns_query *query, const char *domain);
+
 /* Return whether `message` answers this question, sent with this id. */
 bool dns_query_is_answered(const struct dns_query *query, uint16_t id, struct bytes message);
 
@@ -69,3 +72,13 @@ void dns_query_write(const struct dns_query *query, struct buffer *out);
 
 /* Append an answer with a response code and no records. */
 void dns_query_fail(const struct dns_query *query, enum dns_code code, struct buffer *out);
+
+/* A record with the name and class of the question. */
+struct dns_record {
+    uint16_t type, ttl_s;
+    struct bytes data;
+};
+
+/* Append an answer with one record. */
+void dns_query_answer(const struct dns_query *query, const struct dns_record *record,
+                      struct buffer *out);

@@ -27,5 +27,6 @@ void name_agent_turn(struct name_agent *agent, bool is_registered);
 /* Close and free `agent`, which may be NULL. The server keeps running while it has tasks. */
 void name_agent_close(struct name_agent *agent);
 
-/* Return the reconciler that tells the server which domains are the cluster's. Copies `dir`. */
+/* Return the reconciler that tells the server which domains and names are the cluster's. Copies
+ * `dir`. */
 struct map_reconciler name_agent_reconciler(const char *dir);

@@ -138,6 +138,7 @@ static void handle_query(struct name_port *port, struct client *client,
     request->base = (struct name_request){.query = query,
                                           .is_tcp = client,
                                           .vpc_id = port->config.vpc_id,
+                                          .cluster = port->config.cluster,
                                           .client_id = port->config.client_id,
                                           .answer = send_answer};
     request->port = port;

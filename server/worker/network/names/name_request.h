@@ -8,8 +8,9 @@
 struct name_request {
     struct dns_query query;
     bool is_tcp;
-    const char *vpc_id; /* The VPC of the task; NULL if it is in none. */
-    uint64_t client_id; /* The same for all requests from one network namespace. */
+    const char *vpc_id;  /* The VPC of the task; NULL if it is in none. */
+    const char *cluster; /* The cluster of the task; "" if that is unknown. */
+    uint64_t client_id;  /* The same for all requests from one network namespace. */
     /* Bytes of a cached answer that were read for this request. The task is charged for them. */
     size_t read_bytes;
 

@@ -15,6 +15,7 @@
 #include "server/net/local.h"
 #include "server/worker/network/names/cluster_names.h"
 #include "server/worker/network/names/forwarding.h"
+#include "server/worker/network/names/member_names.h"
 #include "server/worker/network/names/name_control.h"
 #include "server/worker/network/names/served_tasks.h"
 #include "server/worker/runtime/task_dir.h"
@@ -66,8 +67,12 @@ static bool query_agent(void *context, struct bytes query)
 static void on_query(void *context, struct name_request *request, struct bytes message)
 {
     struct name_server *server = context;
+    const char *address =
+        name_sources_find_member(server->sources, &request->query, request->cluster);
 
-    if (name_sources_is_ours(server->sources, &request->query, request->vpc_id))
+    if (address)
+        member_names_answer(request, address);
+    else if (name_sources_is_ours(server->sources, &request->query, request->vpc_id))
         cluster_names_resolve(server->cluster, request, uv_now(&server->loop));
     else
         forwarding_begin(&server->loop, name_sources_upstreams(server->sources), request, message);

@@ -1,7 +1,8 @@
 /*
  * `cais names DIR`: the DNS server for a worker's containers.
  *
- *   task ──> name_port ──┬─> cluster_names ──> agent (name_agent) ──> any manager
+ *   task ──> name_port ──┬─> member_names
+ *                        ├─> cluster_names ──> agent (name_agent) ──> any manager
  *                        └─> forwarding ─────> the host's DNS servers
  *
  * It is a separate process, so that names resolve while the agent is stopped or gone. The agent

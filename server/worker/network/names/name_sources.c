@@ -7,9 +7,13 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
+#include "server/worker/network/names/member_names.h"
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/file.h"
+
+enum { LINE_BYTES = 1024 };
 
 static const char domains_name[] = "domains";
 
@@ -21,8 +25,9 @@ struct watched_file {
 struct name_sources {
     char *dir;
     struct watched_file domains_file, resolv_conf;
-    Network__Layout *layout; /* Only its domains are set. NULL if there are none. */
+    Network__Layout *layout; /* Only its domains and names are set. NULL if there are none. */
     struct upstreams upstreams;
+    char search[LINE_BYTES]; /* The host's search domains, separated by white space. */
 };
 
 static bool has_changed(struct watched_file *file)
@@ -90,6 +95,8 @@ int name_sources_save(const char *dir, const Network__Layout *layout)
     domains.n_domains = layout->n_domains;
     domains.vpc_domains = layout->vpc_domains;
     domains.n_vpc_domains = layout->n_vpc_domains;
+    domains.member_names = layout->member_names;
+    domains.n_member_names = layout->n_member_names;
     is_saved =
         read_domains(dir, &saved) == 0 && saved && message_equals(&saved->base, &domains.base);
     message_free((ProtobufCMessage *)saved);
@@ -110,28 +117,57 @@ static void add_upstream(struct upstreams *upstreams, const char *host)
     freeaddrinfo(found);
 }
 
-/* If no server is listed, use the local one, as resolv.conf(5) specifies. */
-static void read_upstreams(struct watched_file *resolv_conf, struct upstreams *out)
+/* As resolv.conf(5) specifies, the last `search` or `domain` line counts, and the local server is
+ * used if none is listed. */
+static void reload_resolv_conf(struct name_sources *sources)
 {
-    scope(file_fclose) FILE *file = fopen(resolv_conf->path, "re");
-    char line[1024], host[64];
+    scope(file_fclose) FILE *file = NULL;
+    char line[LINE_BYTES], host[64];
 
-    *out = (struct upstreams){0};
+    if (!has_changed(&sources->resolv_conf) && sources->upstreams.count > 0)
+        return;
+    file = fopen(sources->resolv_conf.path, "re");
+    sources->upstreams = (struct upstreams){0};
+    sources->search[0] = '\0';
     while (file && fgets(line, sizeof line, file))
         if (sscanf(line, "nameserver %63[^ \t\r\n#;]", host) == 1)
-            add_upstream(out, host);
-    if (!file)
-        resolv_conf->last_stat =
-            (struct stat){0}; /* If the file exists, the next query tries again. */
-    if (out->count == 0)
-        add_upstream(out, "127.0.0.1");
+            add_upstream(&sources->upstreams, host);
+        else if (text_starts_with(line, "search") || text_starts_with(line, "domain"))
+            snprintf(sources->search, sizeof sources->search, "%s", line + strcspn(line, " \t"));
+    if (!file) /* If the file exists, the next query tries again. */
+        sources->resolv_conf.last_stat = (struct stat){0};
+    if (sources->upstreams.count == 0)
+        add_upstream(&sources->upstreams, "127.0.0.1");
 }
 
 struct upstreams *name_sources_upstreams(struct name_sources *sources)
 {
-    if (has_changed(&sources->resolv_conf) || sources->upstreams.count == 0)
-        read_upstreams(&sources->resolv_conf, &sources->upstreams);
+    reload_resolv_conf(sources);
     return &sources->upstreams;
+}
+
+/* ---- members */
+
+static bool is_short_name(struct name_sources *sources, const struct dns_query *query)
+{
+    char search[LINE_BYTES], *rest = search;
+
+    reload_resolv_conf(sources);
+    memcpy(search, sources->search, sizeof search);
+    for (const char *domain; (domain = strsep(&rest, " \t\r\n"));)
+        if (dns_query_is_host_in(query, domain))
+            return true;
+    return dns_query_is_host_in(query, "");
+}
+
+const char *name_sources_find_member(struct name_sources *sources, const struct dns_query *query,
+                                     const char *cluster)
+{
+    const char *address;
+
+    reload_domains(sources);
+    address = sources->layout ? member_names_find(sources->layout, query, cluster) : NULL;
+    return address && is_short_name(sources, query) ? address : NULL;
 }
 
 /* ---- life */

@@ -15,7 +15,7 @@
 
 struct served_task {
     struct list link;
-    char *id;
+    char *id, *cluster;
     char *vpc_id;     /* NULL for a bridge task. */
     char *netns_path; /* The path of its last namespace. */
     struct name_port *ports[LIMIT_CONTAINERS];
@@ -37,6 +37,7 @@ static void drop(struct served_task *task)
     list_remove(&task->link);
     free(task->netns_path);
     free(task->vpc_id);
+    free(task->cluster);
     free(task->id);
     free(task);
 }
@@ -50,6 +51,7 @@ static int open_ports(struct served_tasks *served, const Supervise__Network *net
         const struct name_port_config port = {.netns_path = container->namespace_path,
                                               .task_id = task->id,
                                               .vpc_id = task->vpc_id,
+                                              .cluster = task->cluster,
                                               .client_id = served->ports_opened,
                                               .on_query = served->on_query,
                                               .context = served->context};
@@ -79,6 +81,7 @@ static int adopt(struct served_tasks *served, const struct worker_net *net, cons
         return r < 0 ? err_up(r) : 0;
     task = mem_new(struct served_task);
     task->id = mem_string(task_id);
+    task->cluster = mem_string(network->cluster);
     if (network->mode == ECS__NETWORK_MODE__VALUE__awsvpc)
         task->vpc_id = mem_string(network->attachment ? network->attachment->vpc_id : VPC_ID);
     list_append(&served->tasks, &task->link);
