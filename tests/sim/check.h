@@ -1,5 +1,5 @@
 /*
- * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S23 must hold at every
+ * The invariants of a cluster, as checkers that read facts (fact.h). S1 to S28 must hold at every
  * step, L1 to L14 within a time bound after the last fault. Each has its own file,
  * check_<invariant>.c.
  *
@@ -32,6 +32,11 @@
  *   S21 an experiment's log is stored in order, and nothing is dropped before it is stored
  *   S22 each due time has at most one backup, and the newest backup and the last copy are kept
  *   S23 each minute is measured once, and remote write skips none
+ *   S24 two tasks of an exclusive service never run at once
+ *   S25 a held task finds all data of its volume, and a move keeps a whole copy
+ *   S26 no task starts on an empty volume in silence while another worker has data
+ *   S27 two tasks never run as one member
+ *   S28 a member is replaced only while all others are healthy; scaling in removes the highest
  *   L1  there is a leader
  *   L2  services have as many tasks as desired, and those tasks really run
  *   L3  a deployment created in the quiet phase is spread over zones, within one task

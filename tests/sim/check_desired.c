@@ -1,6 +1,7 @@
 /*
  * L2: a service has exactly its desired number of tasks, all of its newest revision and all running
- * on workers. A service that lacks capacity has no more than desired.
+ * on workers. A service that lacks capacity has no more than desired. One that waits for a
+ * worker is not checked.
  *
  * Also, in the quiet phase, when no desired count is lowered, no task is placed beyond that count,
  * even if it is stopped again at once: a plan is carried out only once.
@@ -76,7 +77,7 @@ static bool is_wrong(struct desired *d, const struct fact *service, uint64_t liv
                    service->service.older;
 
     if (service->service.status != STATE__SERVICE_STATUS__SERVICE_ACTIVE ||
-        service->service.failures)
+        service->service.failures || service->service.waits)
         return false;
     if (lacks_capacity(d, service))
         return all > service->service.desired && service->service.older == 0;

@@ -66,6 +66,10 @@ extern const struct checker_type check_experiments;                  /* S21, L12
 extern const struct checker_type check_backups;                      /* S22, L13 */
 extern const struct checker_type check_metrics;                      /* S23, L14 */
 extern const struct checker_type check_exclusive;                    /* S24 */
+extern const struct checker_type check_held;                         /* S25 */
+extern const struct checker_type check_empty;                        /* S26 */
+extern const struct checker_type check_one_member;                   /* S27 */
+extern const struct checker_type check_member_order;                 /* S28 */
 
 /* Accessors for checkers. */
 const struct check_config *check_configuration(const struct checker *checker);

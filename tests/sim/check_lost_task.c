@@ -1,7 +1,8 @@
 /*
  * S3: a task is never lost. A task that was accepted, because a response named it or the tables had
  * it, stays in the tables until it has been STOPPED for long enough. A STOPPED task has a reason. A
- * task that is RUNNING in the tables really runs, apart from a bounded detection delay.
+ * task that is RUNNING in the tables really runs, apart from a bounded detection delay, unless they
+ * say that it is silent.
  */
 #include "proto/state.pb-c.h"
 #include "tests/sim/check_internal.h"
@@ -49,7 +50,7 @@ static void check_row(struct lost_task *l, const struct fact *row, struct accept
 {
     bool stopped = row->task.state == STATE__TASK_STATE__TASK_STOPPED;
     bool gone = row->task.state == STATE__TASK_STATE__TASK_RUNNING && !row->task.desired_stopped &&
-                !runs(l, row);
+                !row->task.silent && !runs(l, row);
 
     if (stopped && !row->task.has_reason && row->task.stop_code == STATE__STOP_CODE__STOP_NONE)
         check_fail(&l->checker, "task " ID_FORMAT " is STOPPED, and nothing says why",

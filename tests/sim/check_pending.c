@@ -4,7 +4,8 @@
  * DRAINING worker.
  *
  * Services whose tasks fail are excluded, because their starts back off. So are services with fixed
- * ports, because CPU and memory do not determine whether they fit.
+ * ports, because CPU and memory do not determine whether they fit, and services that wait for a
+ * particular worker.
  */
 #include "proto/state.pb-c.h"
 #include "tests/sim/check_internal.h"
@@ -46,6 +47,7 @@ static bool waits(const struct fact *service)
 {
     return service->service.status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
            service->service.failures == 0 && service->service.ports == 0 &&
+           service->service.waits == 0 &&
            service->service.running + service->service.pending < service->service.desired;
 }
 
@@ -67,8 +69,8 @@ static void on_service(struct pending *p, const struct fact *service)
 static void on_task(struct pending *p, const struct fact *task)
 {
     uint64_t *since_us = idmap_find_or_add(&p->tasks, task->task.id);
-    bool starting =
-        task->task.state < STATE__TASK_STATE__TASK_RUNNING && !task->task.desired_stopped;
+    bool starting = task->task.state < STATE__TASK_STATE__TASK_RUNNING &&
+                    !task->task.desired_stopped && !task->task.silent;
 
     if (check_overdue(&p->checker, since_us, starting,
                       check_configuration(&p->checker)->desired_ms))
@@ -94,8 +96,8 @@ static const struct fact *move_target(struct pending *p, const struct fact *task
     const struct fact *service = service_of(&picture->rows, task);
 
     if (!worker || worker->worker.status != STATE__WORKER_STATUS__WORKER_DRAINING || !service ||
-        service->service.failures || service->service.ports || task->task.desired_stopped ||
-        task->task.state != STATE__TASK_STATE__TASK_RUNNING)
+        service->service.failures || service->service.ports || service->service.waits ||
+        task->task.desired_stopped || task->task.state != STATE__TASK_STATE__TASK_RUNNING)
         return NULL;
     return find_free_worker(p, service);
 }

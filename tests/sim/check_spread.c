@@ -10,6 +10,8 @@
  *
  * An uneven deployment grows in its emptiest zones: a zone that was given tasks while the cluster
  * was stable has at most one more than any other.
+ *
+ * Services with shared volumes are not checked, because they follow those.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -276,7 +278,8 @@ static void on_fact(struct checker *checker, const struct fact *fact)
         return;
     s->stable_inspections = all_connected(s) ? s->stable_inspections + 1 : 0;
     for (size_t i = 0; i < rows->service_count; i++)
-        on_service(s, &rows->services[i]);
+        if (!rows->services[i].service.tied)
+            on_service(s, &rows->services[i]);
     save_workers(s);
 }
 

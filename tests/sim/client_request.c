@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/operator.pb-c.h"
+#include "server/api/render.h"
 #include "server/api/state/tables.h"
 
 struct size {
@@ -32,6 +34,17 @@ static bool has_volume(const char *family)
     return !strncmp(family, "db", 2) || !strcmp(family, "f1") || !strcmp(family, "f4");
 }
 
+/* Return the name of a family's shared volume, or NULL. */
+static const char *shared_volume_of(const char *family)
+{
+    static const char *const names[] = {"pg", "etcd", FACT_LOOSE_VOLUME};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (text_starts_with(family, names[i]))
+            return names[i];
+    return NULL;
+}
+
 /* ---- requests */
 
 enum { SERVED_PORT = 80 };
@@ -46,6 +59,22 @@ static void add_port(Ecs__ContainerDefinition *container)
     container->n_port_mappings = 1;
     container->port_mappings = mem_new_array(Ecs__PortMapping *, 1);
     container->port_mappings[0] = mapping;
+}
+
+static void add_shared_volume(Ecs__RegisterTaskDefinitionRequest *request,
+                              Ecs__ContainerDefinition *container, const char *name)
+{
+    Ecs__MountPoint *point = (void *)message_new(&ecs__mount_point__descriptor);
+    Ecs__Volume *volume = (void *)message_new(&ecs__volume__descriptor);
+
+    volume->name = mem_string(name);
+    volume->docker_volume_configuration =
+        (void *)message_new(&ecs__docker_volume_configuration__descriptor);
+    SET(volume->docker_volume_configuration, scope, ECS__SCOPE__VALUE__shared);
+    ADD(request, volumes, volume);
+    point->source_volume = mem_string(name);
+    point->container_path = mem_string("/data");
+    ADD(container, mount_points, point);
 }
 
 static ProtobufCMessage *register_definition(const struct sim_client_order *order)
@@ -64,6 +93,8 @@ static ProtobufCMessage *register_definition(const struct sim_client_order *orde
     container->essential = 1;
     if (has_volume(order->family))
         container->working_directory = mem_format("/%s/", order->family);
+    if (shared_volume_of(order->family))
+        add_shared_volume(request, container, shared_volume_of(order->family));
     if (order->balanced)
         add_port(container);
     request->family = mem_string(order->family);
@@ -123,6 +154,10 @@ static ProtobufCMessage *create_service(const struct sim_client_order *order)
         add_tag(request, "cais:exclusive", "on");
         add_tag(request, "cais:lease", seconds);
     }
+    if (order->has_members)
+        add_tag(request, "cais:members", "on");
+    if (order->is_held)
+        add_tag(request, "cais:volumes", "hold");
     if (*order->group)
         add_load_balancer(request, order->group, order->grace_s);
     return &request->base;
@@ -201,6 +236,16 @@ static ProtobufCMessage *activate_worker(const struct sim_client_order *order)
     return &request->base;
 }
 
+static ProtobufCMessage *move_volume(const struct sim_client_order *order)
+{
+    Operator__MoveVolumeRequest *request = mem_new(Operator__MoveVolumeRequest);
+
+    operator__move_volume_request__init(request);
+    request->name = mem_string(order->name);
+    request->worker = mem_string(order->worker);
+    return &request->base;
+}
+
 /* ---- what a read sees */
 
 static uint64_t desired_plus_one(const struct sim_request *ask,
@@ -256,6 +301,7 @@ static const struct {
     [CLIENT_SEE] = {"DescribeTaskDefinition", NULL, newest_revision, OP_SEE},
     [CLIENT_DRAIN] = {"DrainWorker", drain_worker, NULL, OP_GROW},
     [CLIENT_ACTIVATE] = {"ActivateWorker", activate_worker, NULL, OP_GROW},
+    [CLIENT_MOVE] = {"MoveVolume", move_volume, NULL, OP_GROW},
     /* client_other.c builds the request. */
     [CLIENT_OTHER] = {"another service's", NULL, NULL, OP_GROW},
 };
@@ -267,7 +313,8 @@ static bool is_about_family(const struct sim_client_order *order)
 
 static bool is_about_worker(const struct sim_client_order *order)
 {
-    return order->verb == CLIENT_DRAIN || order->verb == CLIENT_ACTIVATE;
+    return order->verb == CLIENT_DRAIN || order->verb == CLIENT_ACTIVATE ||
+           order->verb == CLIENT_MOVE;
 }
 
 struct sim_request *client_request_new(const struct sim_client_order *order)

@@ -26,7 +26,7 @@ struct field {
     size_t offset;
 };
 
-enum { FIELDS_MAX = 14 };
+enum { FIELDS_MAX = 15 };
 
 /* Describe a number (N), id (I) or string (T) field in the kind's union member. */
 #define N(part, name)                                                                              \
@@ -83,12 +83,13 @@ static const struct {
                       {N(service, seq), T(service, name), N(service, status), N(service, desired),
                        N(service, deployment_seq), N(service, running), N(service, pending),
                        N(service, stopping), N(service, older), N(service, failures),
-                       N(service, cpu), N(service, memory), N(service, ports)}},
+                       N(service, cpu), N(service, memory), N(service, ports), N(service, tied),
+                       N(service, waits)}},
     [FACT_TASK] = {"TASK",
                    {N(task, seq), I(task), N(task, worker_seq), N(task, service_seq),
                     N(task, deployment_seq), N(task, state), N(task, desired_stopped),
-                    N(task, stop_code), N(task, has_reason), N(task, version), N(task, cpu),
-                    N(task, memory), N(task, stopped_ms), T(task, token)}},
+                    N(task, silent), N(task, stop_code), N(task, has_reason), N(task, version),
+                    N(task, cpu), N(task, memory), N(task, stopped_ms), T(task, token)}},
     [FACT_LOOKED] = {"LOOKED", {AT}},
     [FACT_CALL] = {"CALL",
                    {N(call, call), N(call, op), T(call, object), T(call, token), N(call, value)}},
@@ -101,7 +102,7 @@ static const struct {
     [FACT_ORDER] = {"ORDER", {N(order, term), N(order, version)}},
     [FACT_TOLD] = {"TOLD", {I(run)}},
     [FACT_BEGUN] = {"BEGUN", {I(run), N(run, volume)}},
-    [FACT_START] = {"START", {I(run), N(run, how), N(run, exclusive)}},
+    [FACT_START] = {"START", {I(run), N(run, how), N(run, exclusive), T(run, member)}},
     [FACT_END] = {"END", {I(run), N(run, how)}},
     [FACT_HINDERED] = {"HINDERED", {{0}}},
     [FACT_FREE] = {"FREE", {{0}}},
@@ -144,6 +145,13 @@ static const struct {
     [FACT_UNLINKED] = {"UNLINKED", {I(backup)}},
     [FACT_MEASURED] = {"MEASURED", {N(minute, at_s)}},
     [FACT_EXPORTED] = {"EXPORTED", {N(minute, at_s), N(minute, has_samples)}},
+    [FACT_DIRECTORY] = {"DIRECTORY", {T(volume, name), I(volume), N(volume, version)}},
+    [FACT_CLAIMED] = {"CLAIMED", {T(volume, name), I(volume), N(volume, warned)}},
+    [FACT_DISCARDED] = {"DISCARDED", {T(volume, name)}},
+    [FACT_MEMBER] = {"MEMBER",
+                     {N(member, service_seq), N(member, number), I(member), N(member, state),
+                      N(member, health), N(member, silent), N(member, desired_stopped),
+                      N(member, desired), N(member, scheduled)}},
 };
 
 const char *fact_name(enum fact_kind kind)

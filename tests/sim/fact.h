@@ -36,6 +36,9 @@ enum { FACT_TARGET = 0 };
 /* The name of the one service with the tag cais:exclusive. It has one task. */
 #define FACT_EXCLUSIVE_SERVICE "single"
 
+/* The name of the one shared volume that does not hold its tasks. */
+#define FACT_LOOSE_VOLUME "cache"
+
 enum fact_kind {
     /* Facts about a manager; node is its number. Below, a name before a colon is the member of the
      * union in struct fact. */
@@ -144,6 +147,17 @@ enum fact_kind {
     /* Metrics (workload_metrics.h); node is a manager. */
     FACT_MEASURED, /* minute: it has broadcast the points of this minute. */
     FACT_EXPORTED, /* minute: Prometheus has accepted its request for this minute. */
+
+    /* Shared volumes (workload_volumes.h); node is a worker. */
+    /* volume: its directory now has this version, or with 0 is gone. If the id is not 0, that task
+     * has written to it. */
+    FACT_DIRECTORY,
+    FACT_CLAIMED,   /* volume: a command has placed the task `id`, which uses it, on the worker. */
+    FACT_DISCARDED, /* volume: a command has accepted an operator's removal of the worker's copy. */
+
+    /* member: a command has changed a member's task; node 0. One command's facts are in descending
+     * order of numbers. */
+    FACT_MEMBER,
     FACT_KINDS,
 };
 
@@ -260,6 +274,9 @@ struct fact {
             uint64_t failures;         /* Consecutive failures, which make starts back off. */
             uint64_t cpu, memory;      /* Per task. */
             uint64_t ports; /* Fixed ports per task; with any, only one task fits on a worker. */
+            uint64_t tied;  /* 1 if its tasks have a shared volume. */
+            /* Its tasks that wait for a worker that is lost, draining or full. */
+            uint64_t waits;
         } service;
         struct {
             uint64_t seq;
@@ -267,6 +284,7 @@ struct fact {
             uint64_t worker_seq, service_seq, deployment_seq;
             uint64_t state;
             uint64_t desired_stopped;
+            uint64_t silent; /* It is kept, although its worker is lost. */
             uint64_t stop_code;
             uint64_t has_reason; /* Whether it has a stopped reason. */
             uint64_t version;
@@ -305,6 +323,7 @@ struct fact {
             uint64_t how;       /* FACT_END: enum fact_end. */
             uint64_t volume;    /* FACT_BEGUN: the volume that it writes to; 0 if none. */
             uint64_t exclusive; /* FACT_START: 1 if it belongs to FACT_EXCLUSIVE_SERVICE. */
+            const char *member; /* FACT_START: the name of the member that it runs as, or "". */
         } run;
         struct {
             uint64_t time_ms; /* The command's time. */
@@ -351,6 +370,20 @@ struct fact {
             uint64_t at_s; /* Its start, on the manager's wall clock. */
             uint64_t has_samples;
         } minute;
+        struct {
+            const char *name; /* As on disk. */
+            struct fact_id id;
+            uint64_t version;
+            uint64_t warned; /* FACT_CLAIMED: the tables say that this copy started empty. */
+        } volume;
+        struct {
+            uint64_t service_seq, number;
+            struct fact_id id;
+            uint64_t state, health, silent, desired_stopped;
+            /* From when the task was asked to stop: the service's desired count, and whether the
+             * scheduler chose that, and not an operator's move or deadline. */
+            uint64_t desired, scheduled;
+        } member;
     };
 };
 

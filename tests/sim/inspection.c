@@ -8,6 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/codec/unpacking.h"
 #include "proto/command.pb-c.h"
+#include "server/api/render.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"
 #include "storage/log.h"
@@ -295,10 +296,28 @@ static int fill_requirements(struct txn *txn, const State__Service *service, str
         fact->service.cpu = definition->cpu;
         fact->service.memory = definition->memory;
         fact->service.ports = definition->n_host_ports;
+        fact->service.tied = definition->spec && definition->spec->n_volumes > 0;
     }
     state__deployment__free_unpacked(primary, NULL);
     state__task_definition__free_unpacked(definition, NULL);
     return r < 0 ? err_up(r) : 0;
+}
+
+/* Count a wait only if its worker really cannot run the task. Call after fill_requirements(). */
+static int count_wait(struct txn *txn, const State__Wait *wait, struct fact *fact)
+{
+    scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    int r = table_worker(txn, wait->worker_seq, &worker);
+
+    if (r == 0)
+        r = table_worker_usage(txn, wait->worker_seq, &usage);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    fact->service.waits += worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE ||
+                           !usage->connected || usage->cpu + fact->service.cpu > worker->cpu ||
+                           usage->memory + fact->service.memory > worker->memory;
+    return 0;
 }
 
 struct service_walk {
@@ -324,6 +343,8 @@ static int each_service(void *context, const State__Service *service)
     r = table_deployments(services->txn, service->seq, each_deployment, &fact);
     if (r == 0)
         r = fill_requirements(services->txn, service, &fact);
+    for (size_t i = 0; service->waits && i < service->waits->n_items && r == 0; i++)
+        r = count_wait(services->txn, service->waits->items[i], &fact);
     if (r < 0)
         return err_up(r);
     report_fact(services->walk.inspector, services->walk.at_us, &fact);
@@ -339,6 +360,7 @@ static void fill_task(struct fact *fact, const State__Task *task, const State__T
     fact->task.deployment_seq = task->deployment_seq;
     fact->task.state = status->state;
     fact->task.desired_stopped = status->desired_stopped != 0;
+    fact->task.silent = status->silent != 0;
     fact->task.stop_code = status->stop_code;
     fact->task.has_reason = *status->stopped_reason != '\0';
     fact->task.version = status->version;

@@ -136,13 +136,18 @@ static void trace_fact(struct sim *sim, const struct fact *fact)
         sim_trace(sim, "w%u obeys term=%llu", fact->node, (unsigned long long)fact->order.term);
         break;
     case FACT_START:
-        sim_trace(sim, "w%u runs %016llx%016llx", fact->node, (unsigned long long)fact->run.id.high,
-                  (unsigned long long)fact->run.id.low);
+        sim_trace(sim, "w%u runs %016llx%016llx%s%s", fact->node,
+                  (unsigned long long)fact->run.id.high, (unsigned long long)fact->run.id.low,
+                  *fact->run.member ? " as " : "", fact->run.member);
         break;
     case FACT_END:
         sim_trace(sim, "w%u ends %016llx%016llx %s", fact->node,
                   (unsigned long long)fact->run.id.high, (unsigned long long)fact->run.id.low,
                   ends[fact->run.how]);
+        break;
+    case FACT_DIRECTORY:
+        sim_trace(sim, "w%u has %s version=%llu", fact->node, fact->volume.name,
+                  (unsigned long long)fact->volume.version);
         break;
     default:
         break;

@@ -159,6 +159,7 @@ static bool read_order(struct script *script, const struct statement *statement)
         {"delete", CLIENT_DELETE, 2},     {"run-task", CLIENT_RUN, 2},
         {"stop-task", CLIENT_STOP, 2},    {"read", CLIENT_READ, 2},
         {"drain", CLIENT_DRAIN, 2},       {"activate", CLIENT_ACTIVATE, 2},
+        {"move", CLIENT_MOVE, 3},
     };
     const char *name = statement->words[1];
     char family[24];
@@ -207,6 +208,10 @@ static void read_details(struct script *script, const struct statement *statemen
         order->lease_s = (uint32_t)script_number(script, option(statement, 2, "lease"));
     order->stale = has(statement, "stale");
     order->no_rebalancing = has(statement, "unmoved");
+    order->has_members = has(statement, "members");
+    order->is_held = has(statement, "held");
+    if (order->verb == CLIENT_MOVE && statement->count > 2)
+        NAME(worker, statement->words[2]);
     if (order->verb == CLIENT_STOP) {
         const char *id = transcript_task(&script->transcript, statement->words[1]);
 

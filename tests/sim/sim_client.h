@@ -61,6 +61,7 @@ enum sim_client_verb {
     CLIENT_SEE,      /* DescribeTaskDefinition `name`. */
     CLIENT_DRAIN,    /* Set worker `name` to DRAINING. */
     CLIENT_ACTIVATE, /* Set worker `name` to ACTIVE. */
+    CLIENT_MOVE,     /* Move the volume `name` to `worker`. */
     CLIENT_OTHER,    /* A call to another AWS service (client_other.h, queue_user.h). */
     CLIENT_VERBS
 };
@@ -71,11 +72,14 @@ struct sim_client_order {
     char token[40]; /* For CLIENT_RUN. */
     char task[33];  /* For CLIENT_STOP. */
     char mark[24];  /* For CLIENT_CREATE; unique. */
+    char worker[8]; /* For CLIENT_MOVE. */
     uint32_t amount;
     bool stale;          /* For reads: allow a stale result. */
     bool no_rebalancing; /* The service does not rebalance across zones. */
     uint32_t grace_s;    /* With load balancers: the service's healthCheckGracePeriodSeconds. */
     uint32_t lease_s;    /* If not 0, the service is exclusive, with this lease. */
+    bool has_members;    /* The service has the tag cais:members. */
+    bool is_held;        /* The service has the tag cais:volumes=hold. */
 
     /* The fields below are set when the request is sent. */
     bool balanced;     /* There are load balancers (balance.h). */

@@ -118,6 +118,8 @@ struct sim_plan {
     bool has_backups;     /* Managers take backups and copy them. */
     bool has_metrics;     /* Managers measure the cluster and send the metrics to Prometheus. */
     bool has_leases;      /* There is an exclusive service. */
+    bool has_volumes;     /* Workers report and move their shared volumes. */
+    bool has_stateful;    /* A client runs services with volumes and members. */
 
     /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */

@@ -5,9 +5,11 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
 #include "proto/task/lease.h"
+#include "proto/task/volume.h"
 #include "server/worker/session/report.h"
 #include "tests/sim/idmap.h"
 #include "tests/sim/sim_clock.h"
@@ -17,9 +19,10 @@ enum {
     STOP_US = 100 * SIM_MS,    /* Mean duration of a stop. */
     SLOW_STOP_US = 10 * SIM_S, /* Mean duration of a slow stop, one in SLOW_STOPS. */
     SLOW_STOPS = 10,
-    ADDRESSES = 1000,        /* Per worker; they are used in turn. */
-    KILLED_US = 30 * SIM_S,  /* A stopping task is killed after this long. */
-    HEALTHY_US = 60 * SIM_S, /* Mean time until a task that will become unhealthy does so. */
+    ADDRESSES = 1000,           /* Per worker; they are used in turn. */
+    KILLED_US = 30 * SIM_S,     /* A stopping task is killed after this long. */
+    HEALTHY_US = 60 * SIM_S,    /* Mean time until a task that will become unhealthy does so. */
+    FIRST_CHECK_US = 3 * SIM_S, /* Mean time until a task with a health check is healthy. */
 };
 
 struct sim_task {
@@ -27,12 +30,16 @@ struct sim_task {
     struct list updates; /* In sim_runtime.updates, or unlinked. */
     struct sim_runtime *runtime;
     struct event next;
-    struct event lease_end;      /* When its supervisor kills it. */
-    Command__TaskReport *report; /* Its current state. */
-    bool is_known;               /* The agent knows about it. */
+    struct event lease_end;       /* When its supervisor kills it. */
+    Command__TaskReport *report;  /* Its current state. */
+    struct sim_directory *volume; /* NULL if it has none, or has ended. */
+    bool needs_data;              /* It fails to start if the directory does not exist. */
+    char *member_name;
+    bool is_known; /* The agent knows about it. */
     bool stop_requested;
     bool is_unhealthy; /* It will fail its health checks. */
     bool stop_ordered; /* The agent received a response that orders it to stop. */
+    bool has_health_check;
     bool is_exclusive;
     bool awaits_lease; /* It may not start yet. */
     bool holds_lease;
@@ -63,7 +70,23 @@ static void report_fact(struct sim_task *task, enum fact_kind kind, enum fact_en
     must(fact_id_parse(task->report->task_id, &fact.run.id));
     fact.run.how = how;
     fact.run.exclusive = task->is_exclusive;
+    fact.run.member = task->member_name;
     task->runtime->config.report(task->runtime->config.context, fact);
+}
+
+static void write_volume(struct sim_task *task)
+{
+    struct fact_id id;
+
+    must(fact_id_parse(task->report->task_id, &id));
+    if (task->volume)
+        sim_volumes_write(task->runtime->config.volumes, task->volume, id);
+}
+
+static void release_volume(struct sim_task *task)
+{
+    if (task->volume)
+        steal(task->volume)->users--;
 }
 
 static void queue_update(struct sim_task *task)
@@ -108,8 +131,11 @@ static void end(struct sim_task *task, enum fact_end how, State__StopCode code, 
 
     sim_unset(runtime->config.sim, &task->next);
     sim_unset(runtime->config.sim, &task->lease_end);
-    if (runs(task))
+    if (runs(task)) {
+        write_volume(task);
         report_fact(task, FACT_END, how);
+    }
+    release_volume(task);
     enter(task, STATE__TASK_STATE__TASK_STOPPED);
     task->report->stop_code = task->stop_requested ? STATE__STOP_CODE__STOP_NONE : code;
     task->report->stopped_ms = runtime->config.wall_ms(runtime->config.context);
@@ -140,17 +166,11 @@ static void assign_address(struct sim_task *task)
     task->report->interface->address = mem_string(ipv4_print(address, text));
 }
 
-static void run(struct sim_task *task)
+static void schedule_failure(struct sim_task *task)
 {
     struct sim_runtime *runtime = task->runtime;
     const struct sim_plan *plan = runtime->config.plan;
 
-    task->report->started_ms = runtime->config.wall_ms(runtime->config.context);
-    if (plan->has_map)
-        assign_address(task);
-    enter(task, STATE__TASK_STATE__TASK_RUNNING);
-    report_fact(task, FACT_START, END_ORDERED);
-    queue_update(task);
     task->is_unhealthy =
         plan->task_unhealthy_ppm && sim_chance(&runtime->rng, plan->task_unhealthy_ppm);
     if (task->is_unhealthy)
@@ -159,7 +179,38 @@ static void run(struct sim_task *task)
         wait_for(task, SIM_S + sim_around(&runtime->rng, plan->task_life_us));
 }
 
-/* Advance the task: it starts or fails to start, exits, or finishes stopping. */
+static void set_health(struct sim_task *task, State__HealthState health)
+{
+    task->report->health = task->report->containers[0]->health = health;
+    queue_update(task);
+}
+
+static void run(struct sim_task *task)
+{
+    struct sim_runtime *runtime = task->runtime;
+
+    task->report->started_ms = runtime->config.wall_ms(runtime->config.context);
+    if (runtime->config.plan->has_map)
+        assign_address(task);
+    enter(task, STATE__TASK_STATE__TASK_RUNNING);
+    report_fact(task, FACT_START, END_ORDERED);
+    write_volume(task);
+    set_health(task, task->has_health_check ? STATE__HEALTH_STATE__HEALTH_UNKNOWN
+                                            : STATE__HEALTH_STATE__HEALTH_NONE);
+    if (task->has_health_check)
+        wait_for(task, sim_around(&runtime->rng, FIRST_CHECK_US));
+    else
+        schedule_failure(task);
+}
+
+static void become_healthy(struct sim_task *task)
+{
+    set_health(task, STATE__HEALTH_STATE__HEALTH_HEALTHY);
+    schedule_failure(task);
+}
+
+/* Advance the task: it starts or fails to start, changes its health, exits, or finishes stopping.
+ */
 static void task_due(struct event *event)
 {
     struct sim_task *task = list_entry(event, struct sim_task, next);
@@ -167,9 +218,14 @@ static void task_due(struct event *event)
 
     if (task->stop_requested)
         end(task, END_ORDERED, STATE__STOP_CODE__STOP_NONE, "");
+    else if (task->report->health == STATE__HEALTH_STATE__HEALTH_UNKNOWN)
+        become_healthy(task);
+    else if (task->has_health_check && task->is_unhealthy)
+        set_health(task, STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
     else if (task->report->state == STATE__TASK_STATE__TASK_RUNNING)
         exit_by_itself(task);
-    else if (sim_chance(&runtime->rng, runtime->config.plan->task_fails_ppm))
+    else if (sim_chance(&runtime->rng, runtime->config.plan->task_fails_ppm) ||
+             (task->needs_data && task->volume->version == 0))
         fail_to_start(task);
     else
         run(task);
@@ -198,7 +254,9 @@ static void drop(struct sim_task *task)
     sim_unset(task->runtime->config.sim, &task->lease_end);
     list_remove(&task->updates);
     list_remove(&task->link);
+    release_volume(task);
     report_free(task->report);
+    free(task->member_name);
     free(task);
 }
 
@@ -225,12 +283,37 @@ static void add_containers(Command__TaskReport *report,
     }
 }
 
-/* Identify the volume that the task writes to, from its first container. */
-static uint64_t volume_of(const Ecs__RegisterTaskDefinitionRequest *definition)
+/* Return the name on disk of the task's shared volume, or NULL. The caller frees the result. */
+static char *shared_volume_of(const Ecs__RegisterTaskDefinitionRequest *definition,
+                              const char *member_name)
 {
-    const char *path = definition->container_definitions[0]->working_directory;
+    return definition->n_volumes > 0
+               ? volume_stored_name(definition, definition->volumes[0], member_name)
+               : NULL;
+}
 
-    return path ? id_of_text(path).low : 0;
+/* Return where the task writes to, or NULL: its shared volume, or else the workingDirectory of its
+ * first container. The caller frees the result. */
+static char *location_of(const Ecs__RegisterTaskDefinitionRequest *definition,
+                         const char *member_name)
+{
+    scope(text_free) char *name = shared_volume_of(definition, member_name);
+
+    return name ? mem_format("/volumes/%s/", name)
+                : mem_string(definition->container_definitions[0]->working_directory);
+}
+
+static void add_volume(struct sim_task *task, const Worker__Assignment *assignment,
+                       const Ecs__RegisterTaskDefinitionRequest *definition)
+{
+    scope(text_free) char *name = shared_volume_of(definition, assignment->member_name);
+
+    if (!name)
+        return;
+    task->volume = sim_volumes_entry(task->runtime->config.volumes, name);
+    task->volume->users++;
+    task->needs_data =
+        text_in_array(name, assignment->existing_volumes, assignment->n_existing_volumes);
 }
 
 static void begin_start(struct sim_task *task)
@@ -245,6 +328,7 @@ static void sim_start(struct runtime *base, const Worker__Assignment *assignment
                       const struct given_secrets *secrets)
 {
     struct sim_runtime *runtime = self(base);
+    scope(text_free) char *location = location_of(definition, assignment->member_name);
     struct fact fact = {.kind = FACT_BEGUN};
     struct sim_task *task;
 
@@ -252,7 +336,7 @@ static void sim_start(struct runtime *base, const Worker__Assignment *assignment
     if (!is_obeyed(runtime))
         return;
     must(!find(runtime, assignment->task_id));
-    fact.run.volume = volume_of(definition);
+    fact.run.volume = location ? id_of_text(location).low : 0;
     must(fact_id_parse(assignment->task_id, &fact.run.id));
     runtime->config.report(runtime->config.context, fact);
     task = mem_new(struct sim_task);
@@ -263,7 +347,10 @@ static void sim_start(struct runtime *base, const Worker__Assignment *assignment
     task->is_exclusive = !strcmp(assignment->service, FACT_EXCLUSIVE_SERVICE);
     task->awaits_lease = assignment->lease_ms != 0;
     task->report = report_new(assignment->task_id, STATE__TASK_STATE__TASK_PENDING);
+    task->has_health_check = definition->container_definitions[0]->health_check != NULL;
+    task->member_name = mem_string(assignment->member_name);
     add_containers(task->report, definition);
+    add_volume(task, assignment, definition);
     list_init(&task->updates);
     list_append(&runtime->tasks, &task->link);
     if (!task->awaits_lease)
@@ -331,14 +418,14 @@ static void sim_forget(struct runtime *base, const char *task_id)
     drop(task);
 }
 
-/* A task writes to each container's workingDirectory. */
 static void sim_places(struct runtime *base, const Ecs__RegisterTaskDefinitionRequest *definition,
                        const char *member_name, struct locations *out)
 {
-    (void)base, (void)member_name;
-    for (size_t i = 0; i < definition->n_container_definitions; i++)
-        if (definition->container_definitions[i]->working_directory)
-            locations_add(out, mem_string(definition->container_definitions[i]->working_directory));
+    char *location = location_of(definition, member_name);
+
+    (void)base;
+    if (location)
+        locations_add(out, location);
 }
 
 static uint64_t sim_lease_clock_ms(struct runtime *base)

@@ -1,6 +1,8 @@
 /*
  * The tasks of a simulated machine, behind the vtable of server/worker/runtime/runtime.h. They
- * start slowly, fail, exit and become unhealthy as the plan specifies.
+ * start slowly, fail, exit and become unhealthy as the plan specifies. A task with a health check
+ * becomes healthy some time after its start. A task with a shared volume writes to it when it
+ * starts and when it ends.
  *
  * Tasks survive the agent's death and report their state to the next agent that adopts them. They
  * are lost when the machine loses power.
@@ -11,6 +13,7 @@
 #include "tests/sim/fact.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_plan.h"
+#include "tests/sim/sim_volumes.h"
 
 struct sim_runtime;
 
@@ -18,6 +21,7 @@ struct sim_runtime_config {
     struct sim *sim;
     const struct sim_plan *plan; /* Must outlive the runtime. */
     uint32_t number;             /* The worker's number. */
+    struct sim_volumes *volumes; /* Must outlive the runtime. */
     uint64_t (*wall_ms)(void *context);
     void (*report)(void *context, struct fact fact);
     void (*on_order)(void *context);  /* Called before an order is executed. */

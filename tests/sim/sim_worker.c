@@ -36,6 +36,7 @@ struct sim_worker {
     struct sim_clock clock;
     struct event turn, pending_crash, restart;
     struct disk disk;
+    struct sim_volumes volumes;
     struct sim_runtime *runtime;
     unsigned boots;
     bool has_power, is_up, is_paused, is_crash_pending;
@@ -191,6 +192,7 @@ static int open_core(struct sim_worker *worker, uint64_t seed)
 {
     char addresses[PLAN_MANAGERS][ADDRESS_CHARS];
     const char *managers[PLAN_MANAGERS];
+    Ecs__Attribute volumes = ECS__ATTRIBUTE__INIT, *attributes[] = {&volumes};
     char boot_id[16];
     int r;
     struct worker_core_config config = {
@@ -203,6 +205,8 @@ static int open_core(struct sim_worker *worker, uint64_t seed)
         .name = worker->name,
         .zone = worker->config.zone,
         .address = worker->name,
+        .attributes = attributes,
+        .attribute_count = worker->config.plan->has_volumes,
         .cpu = CPU,
         .memory = MEMORY,
         .managers = managers,
@@ -210,6 +214,7 @@ static int open_core(struct sim_worker *worker, uint64_t seed)
         .seed = seed,
     };
 
+    volumes.name = "cais.volumes";
     snprintf(boot_id, sizeof boot_id, "boot %u", worker->boots);
     for (size_t i = 0; i < config.manager_count; i++) {
         snprintf(addresses[i], sizeof addresses[i], "%s:%d",
@@ -387,6 +392,11 @@ struct disk *sim_worker_disk(struct sim_worker *worker)
     return &worker->disk;
 }
 
+struct sim_volumes *sim_worker_volumes(struct sim_worker *worker)
+{
+    return &worker->volumes;
+}
+
 size_t sim_worker_host(const struct sim_worker *worker)
 {
     return worker->host;
@@ -418,6 +428,7 @@ static void make_runtime(struct sim_worker *worker)
         .sim = worker->config.sim,
         .plan = worker->config.plan,
         .number = worker->config.number,
+        .volumes = &worker->volumes,
         .wall_ms = wall_ms,
         .report = report_fact,
         .on_order = report_obeyed,
@@ -444,6 +455,8 @@ struct sim_worker *sim_worker_new(const struct sim_worker_config *config)
     worker->restart.due = restart_due;
     sim_stream(config->sim, SIM_DISK, CLOCK_NODE + config->number, &worker->disk.rng);
     sim_stream(config->sim, SIM_WORKER, config->number, &worker->rng);
+    worker->volumes =
+        (struct sim_volumes){{.size = sizeof(struct sim_directory)}, report_fact, worker};
     make_clock(worker);
     make_runtime(worker);
     return worker;
@@ -459,6 +472,7 @@ void sim_worker_free(struct sim_worker *worker)
     if (worker->is_up)
         die(worker, true);
     sim_runtime_free(worker->runtime);
+    idmap_fini(&worker->volumes.directories);
     snprintf(path, sizeof path, "%s/db", worker->base);
     must_succeed(env_remove(path));
     must(rmdir(worker->base) == 0);

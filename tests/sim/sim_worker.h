@@ -57,5 +57,6 @@ bool sim_worker_is_registered(const struct sim_worker *worker);
 const char *sim_worker_name(const struct sim_worker *worker);
 const char *sim_worker_id(const struct sim_worker *worker); /* The agent must be up. */
 struct disk *sim_worker_disk(struct sim_worker *worker);    /* Borrowed; only `full` applies. */
+struct sim_volumes *sim_worker_volumes(struct sim_worker *worker); /* Borrowed. */
 size_t sim_worker_host(const struct sim_worker *worker);
 size_t sim_worker_running(const struct sim_worker *worker); /* Number of running tasks. */

@@ -10,6 +10,8 @@
 #include "tests/sim/workload_leases.h"
 #include "tests/sim/workload_map.h"
 #include "tests/sim/workload_metrics.h"
+#include "tests/sim/workload_stateful.h"
+#include "tests/sim/workload_volumes.h"
 #include "tests/sim/world.h"
 
 struct workloads {
@@ -104,6 +106,10 @@ struct workloads *workloads_new(struct world *world)
         add(&all, world, workload_metrics_new(world));
     if (world->plan.has_leases)
         add(&all, world, workload_leases_new(world));
+    if (world->plan.has_volumes)
+        add(&all, world, workload_volumes_new(world));
+    if (world->plan.has_stateful)
+        add(&all, world, workload_stateful_new(world));
     return all;
 }
 

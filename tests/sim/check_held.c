@@ -1,0 +1,79 @@
+/*
+ * S25: a task that its volume holds finds everything that was written to that volume, on any
+ * worker. Some worker always has that newest version, whatever becomes of a move.
+ */
+#include <string.h>
+
+#include "tests/sim/check_internal.h"
+
+struct volume {
+    uint64_t newest; /* The highest version that a task has written. */
+    uint64_t whole;  /* The number of workers that have it. */
+};
+
+struct held {
+    struct checker checker;
+    struct idmap volumes;  /* struct volume, by name. */
+    struct idmap versions; /* uint64_t, by name and worker. */
+};
+
+static void init(struct checker *checker)
+{
+    struct held *h = (struct held *)checker;
+
+    h->volumes.size = sizeof(struct volume);
+    h->versions.size = sizeof(uint64_t);
+}
+
+static void fini(struct checker *checker)
+{
+    struct held *h = (struct held *)checker;
+
+    idmap_fini(&h->volumes);
+    idmap_fini(&h->versions);
+}
+
+static void on_write(struct held *h, const struct fact *fact, struct volume *volume, uint64_t found)
+{
+    if (found != volume->newest)
+        check_fail(&h->checker,
+                   "task " ID_FORMAT " finds version %" PRIu64 " of volume %s on w%u, and %" PRIu64
+                   " was written",
+                   ID_ARGS(fact->volume.id), found, fact->volume.name, fact->node, volume->newest);
+    *volume = (struct volume){fact->volume.version, 1};
+}
+
+static void on_replacement(struct held *h, const struct fact *fact, struct volume *volume,
+                           uint64_t found)
+{
+    volume->whole += fact->volume.version == volume->newest;
+    volume->whole -= found == volume->newest;
+    if (volume->whole == 0)
+        check_fail(&h->checker, "w%u gives up the last whole copy of volume %s, version %" PRIu64,
+                   fact->node, fact->volume.name, found);
+}
+
+static void on_fact(struct checker *checker, const struct fact *fact)
+{
+    struct held *h = (struct held *)checker;
+    const struct fact_id name = id_of_text(fact->volume.name);
+    struct volume *volume = idmap_find_or_add(&h->volumes, name);
+    uint64_t *version = idmap_find_or_add(&h->versions, id_combine(name, id_of_number(fact->node)));
+
+    if (strcmp(fact->volume.name, FACT_LOOSE_VOLUME) == 0)
+        return;
+    if (fact_id_same(fact->volume.id, (struct fact_id){0}))
+        on_replacement(h, fact, volume, *version);
+    else
+        on_write(h, fact, volume, *version);
+    *version = fact->volume.version;
+}
+
+const struct checker_type check_held = {
+    .name = "S25",
+    .size = sizeof(struct held),
+    .kinds = FACT_BIT(FACT_DIRECTORY),
+    .init = init,
+    .on_fact = on_fact,
+    .fini = fini,
+};

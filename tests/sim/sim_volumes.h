@@ -1,0 +1,35 @@
+/*
+ * The shared volumes on a simulated worker's disk. They survive a loss of power.
+ *
+ * A directory's contents are a version number, which each write increments. Every change is
+ * reported as FACT_DIRECTORY.
+ */
+#pragma once
+
+#include "tests/sim/fact.h"
+#include "tests/sim/idmap.h"
+
+struct sim_directory {
+    char name[40];
+    uint64_t version; /* 0: it does not exist. */
+    unsigned users;   /* Tasks that have it in their definition, and have not ended. */
+    /* The temporary directory of the job that last copied to this worker. */
+    uint64_t incoming_job, incoming_version;
+};
+
+struct sim_volumes {
+    struct idmap directories; /* struct sim_directory, by name. Set its size. */
+    void (*report)(void *context, struct fact fact);
+    void *context;
+};
+
+/* Return the entry for this name, which is added if it is new. It is valid until idmap_fini(). */
+struct sim_directory *sim_volumes_entry(struct sim_volumes *volumes, const char *name);
+
+/* Write to a directory as a task, which creates it if it does not exist. */
+void sim_volumes_write(struct sim_volumes *volumes, struct sim_directory *directory,
+                       struct fact_id task_id);
+
+/* Replace a directory with another version, or delete it with version 0. */
+void sim_volumes_replace(struct sim_volumes *volumes, struct sim_directory *directory,
+                         uint64_t version);

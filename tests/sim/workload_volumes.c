@@ -1,0 +1,277 @@
+#include "tests/sim/workload_volumes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/must.h"
+#include "server/api/render.h"
+#include "server/api/volumes/apply.h"
+#include "server/api/volumes/inventory.h"
+#include "server/api/volumes/orders.h"
+#include "server/manager/services/volumes/volume_jobs.h"
+#include "storage/log.h"
+#include "tests/sim/sim_controllers.h"
+#include "tests/sim/sim_manager_internal.h"
+#include "tests/sim/sim_volumes.h"
+#include "tests/sim/stateful_facts.h"
+#include "tests/sim/world.h"
+
+enum {
+    TICK_US = SIM_S / 2,
+    SYNC_MAX_US = 3 * SIM_S, /* Between two exchanges of one worker. */
+    STEP_FAILS_PPM = 20000,
+    PORT = 4514,
+};
+
+/* What an agent has received and not yet executed, and has found and not yet sent. */
+struct syncer {
+    Volume__SyncResponse *response;
+    Volume__Report *report;
+    uint64_t due_us;
+};
+
+struct volume_workload {
+    struct workload workload;
+    struct stateful_facts facts;
+    struct syncer syncers[PLAN_WORKERS];
+};
+
+static void syncer_fini(struct syncer *syncer)
+{
+    message_free((ProtobufCMessage *)steal(syncer->response));
+    message_free((ProtobufCMessage *)steal(syncer->report));
+}
+
+/* ---- the steps of a move; each returns its problem, or "" */
+
+/* A worker's address is its name. */
+static const char *copy(const struct world *world, struct sim_worker *source,
+                        const Volume__Order *order)
+{
+    struct sim_worker *target = world->workers[strtoul(order->peer_address + 1, NULL, 10) - 1];
+    struct sim_directory *from = sim_volumes_entry(sim_worker_volumes(source), order->volume);
+    struct sim_directory *to = sim_volumes_entry(sim_worker_volumes(target), order->volume);
+
+    if (from->version == 0)
+        return "there is no such directory";
+    if (!sim_worker_is_up(target) || to->incoming_job != order->job_id ||
+        net_is_cut(world->net, sim_worker_host(source), sim_worker_host(target)))
+        return "the target does not respond";
+    to->incoming_version = from->version;
+    return "";
+}
+
+static const char *install(struct sim_volumes *volumes, struct sim_directory *directory,
+                           const Volume__Order *order)
+{
+    if (directory->incoming_version == 0) /* The order was repeated. */
+        return "";
+    if (directory->version != 0 && !order->in_place)
+        return "the directory exists";
+    sim_volumes_replace(volumes, directory, directory->incoming_version);
+    directory->incoming_version = 0;
+    return "";
+}
+
+static bool is_actor(const Volume__Order *order)
+{
+    return order->step != VOLUME__STEP__STEP_STOP &&
+           order->is_source ==
+               (order->step == VOLUME__STEP__STEP_COPY || order->step == VOLUME__STEP__STEP_FINISH);
+}
+
+static const char *run_step(struct workload *workload, struct sim_worker *worker,
+                            const Volume__Order *order)
+{
+    struct sim_volumes *volumes = sim_worker_volumes(worker);
+    struct sim_directory *directory = sim_volumes_entry(volumes, order->volume);
+
+    if (workload_injects(workload, STEP_FAILS_PPM))
+        return "the disk is full";
+    if (order->is_source)
+        return copy(workload->world, worker, order);
+    if (order->step == VOLUME__STEP__STEP_INSTALL)
+        return install(volumes, directory, order);
+    directory->incoming_job = order->job_id;
+    return "";
+}
+
+/* ---- an agent */
+
+static void add_result(Volume__Report *report, const Volume__Order *order, const char *problem)
+{
+    Volume__StepResult *result = (void *)message_new(&volume__step_result__descriptor);
+
+    result->volume = mem_string(order->volume);
+    result->job_id = order->job_id;
+    result->step = order->step;
+    result->problem = mem_string(problem);
+    result->port = PORT;
+    ADD(report, results, result);
+}
+
+static int compare_directories(const void *a, const void *b)
+{
+    return strcmp((*(Volume__Directory *const *)a)->name, (*(Volume__Directory *const *)b)->name);
+}
+
+static Volume__Inventory *take_inventory(const struct sim_volumes *volumes, uint64_t index)
+{
+    Volume__Inventory *inventory = (void *)message_new(&volume__inventory__descriptor);
+
+    inventory->index = index;
+    for (size_t i = 0; i < volumes->directories.count; i++) {
+        const struct sim_directory *directory =
+            idmap_at(&volumes->directories, i, &(struct fact_id){0});
+        Volume__Directory *entry;
+
+        if (directory->version == 0)
+            continue;
+        entry = (void *)message_new(&volume__directory__descriptor);
+        entry->name = mem_string(directory->name);
+        ADD(inventory, directories, entry);
+    }
+    if (inventory->n_directories > 1)
+        qsort(inventory->directories, inventory->n_directories, sizeof(Volume__Directory *),
+              compare_directories);
+    return inventory;
+}
+
+/* The caller frees the result. */
+static Volume__Report *execute(struct workload *workload, struct sim_worker *worker,
+                               const Volume__SyncResponse *response)
+{
+    Volume__Report *report = (void *)message_new(&volume__report__descriptor);
+    struct sim_volumes *volumes = sim_worker_volumes(worker);
+
+    for (size_t i = 0; i < response->n_removals; i++) {
+        struct sim_directory *directory = sim_volumes_entry(volumes, response->removals[i]);
+
+        if (directory->users == 0)
+            sim_volumes_replace(volumes, directory, 0);
+    }
+    for (size_t i = 0; i < response->n_orders; i++)
+        if (is_actor(response->orders[i]))
+            add_result(report, response->orders[i],
+                       run_step(workload, worker, response->orders[i]));
+    report->inventory = take_inventory(volumes, response->index);
+    return report;
+}
+
+/* ---- the leader */
+
+static void report_done(struct call *call)
+{
+    command__command_result__free_unpacked(call->result, NULL);
+    message_free((ProtobufCMessage *)call->request);
+    free(call);
+}
+
+/* Takes ownership of `report`. */
+static void submit_if_new(struct sim_manager *leader, struct txn *txn, const State__Worker *worker,
+                          Volume__Report *report)
+{
+    scope(copy_edits_fini) struct copy_edits edits = {0};
+    struct call *call;
+
+    must_succeed(inventory_compare(txn, worker, report->inventory, 0, &edits));
+    if (edits.count == 0 && report->n_results == 0) {
+        message_free(&report->base);
+        return;
+    }
+    report->worker_id = mem_string(worker->id);
+    report->session = worker->session;
+    call = mem_new(struct call);
+    *call = (struct call){.operation = &report_volumes_operation,
+                          .write = true,
+                          .request = &report->base,
+                          .done = report_done};
+    core_submit(leader->core, call);
+}
+
+/* The caller frees the result. */
+static Volume__SyncResponse *respond(struct txn *txn, uint64_t worker_seq)
+{
+    Volume__SyncResponse *response = (void *)message_new(&volume__sync_response__descriptor);
+    struct log_applied applied;
+
+    must_succeed(log_applied_get(txn, &applied));
+    response->index = applied.index;
+    must_succeed(inventory_expect(txn, worker_seq, response));
+    must_succeed(volume_orders_of_worker(txn, worker_seq, response));
+    return response;
+}
+
+/* ---- the workload */
+
+static void exchange(struct workload *workload, struct sim_worker *worker, struct syncer *syncer,
+                     struct sim_manager *leader)
+{
+    scope(worker_record_free) State__Worker *record = NULL;
+    scope(txn_abort) struct txn *txn = NULL;
+    uint64_t seq;
+
+    must_succeed(sim_manager_read(leader, &txn));
+    if (table_worker_seq(txn, sim_worker_id(worker), &seq) != 0 ||
+        table_worker(txn, seq, &record) != 0)
+        return;
+    if (syncer->report)
+        submit_if_new(leader, txn, record, steal(syncer->report));
+    if (syncer->response)
+        syncer->report = execute(workload, worker, syncer->response);
+    message_free((ProtobufCMessage *)syncer->response);
+    syncer->response = respond(txn, seq);
+}
+
+static uint64_t tick(struct workload *workload)
+{
+    const struct world *world = workload->world;
+    struct sim_manager *leader = world_leader(world);
+
+    for (size_t i = 0; i < world->plan.workers; i++) {
+        struct syncer *syncer = &((struct volume_workload *)workload)->syncers[i];
+        struct sim_worker *worker = world->workers[i];
+
+        if (!sim_worker_is_up(worker))
+            syncer_fini(syncer);
+        if (world->sim.now_us < syncer->due_us || !sim_worker_is_registered(worker) || !leader ||
+            leader->paused || net_is_cut(world->net, leader->host, sim_worker_host(worker)))
+            continue;
+        syncer->due_us = world->sim.now_us + sim_between(&workload->rng, 0, SYNC_MAX_US);
+        exchange(workload, worker, syncer, leader);
+    }
+    return TICK_US;
+}
+
+static void applied(struct workload *workload, const Command__Command *command, struct txn *txn)
+{
+    stateful_facts_applied(&((struct volume_workload *)workload)->facts, command, txn);
+}
+
+static void add_controllers(struct workload *workload, struct sim_manager *manager)
+{
+    sim_controllers_add(manager, workload, volume_jobs_new());
+}
+
+static void volume_workload_free(struct workload *workload)
+{
+    struct volume_workload *volumes = (struct volume_workload *)workload;
+
+    for (size_t i = 0; i < PLAN_WORKERS; i++)
+        syncer_fini(&volumes->syncers[i]);
+    stateful_facts_fini(&volumes->facts);
+    free(volumes);
+}
+
+struct workload *workload_volumes_new(struct world *world)
+{
+    static const struct workload_type type = {.tick = tick,
+                                              .applied = applied,
+                                              .add_controllers = add_controllers,
+                                              .free = volume_workload_free};
+    struct volume_workload *volumes = mem_new(struct volume_workload);
+
+    volumes->workload.type = &type;
+    volumes->facts.world = world;
+    return &volumes->workload;
+}
