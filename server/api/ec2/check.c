@@ -2,6 +2,7 @@
  * and the network map (map/map.h) agrees with the tables that it is derived from. */
 #include <string.h>
 
+#include "proto/base/endian.h"
 #include "proto/codec/message.h"
 #include "proto/network/worker_groups.h"
 #include "server/api/ec2/api.h"
@@ -50,6 +51,25 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     return r > 0 ? check_differs(context, "task %llu: it is not in the network map",
                                  (unsigned long long)seq)
                  : err_up(r);
+}
+
+/* ---- names */
+
+static int check_names(struct tables_check *c)
+{
+    scope(scan_fini) struct scan scan = scan_all(c->txn, &map_name_table);
+    const Network__MemberName *name;
+
+    while (scan_next(&scan, &name)) {
+        scope(service_record_free) State__Service *service = NULL;
+        int r = table_service(c->txn, be64_get(scan.key.at), &service);
+
+        if (r < 0)
+            return err_up(r);
+        if (r > 0 || service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
+            check_differs(c, "network_name %s: its service is gone", name->name);
+    }
+    return err_up(scan.error);
 }
 
 /* ---- peers */
@@ -128,6 +148,8 @@ static int check_map(struct tables_check *c)
         r = table_all_tasks(c->txn, 0, each_task, c);
     if (r == 0 && !c->text)
         r = record_walk_seqs(c->txn, TABLE_NETWORK_PEER, &all, 0, each_peer, c);
+    if (r == 0 && !c->text)
+        r = check_names(c);
     if (r == 0 && !c->text)
         r = check_journal(c);
     return err_up(r);
