@@ -33,8 +33,10 @@ static void fini(struct checker *checker)
     idmap_fini(&h->versions);
 }
 
-static void on_write(struct held *h, const struct fact *fact, struct volume *volume, uint64_t found)
+static void on_write(struct held *h, const struct fact *fact, struct volume *volume)
 {
+    const uint64_t found = fact->volume.version - 1;
+
     if (found != volume->newest)
         check_fail(&h->checker,
                    "task " ID_FORMAT " finds version %" PRIu64 " of volume %s on w%u, and %" PRIu64
@@ -65,7 +67,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
     if (fact_id_same(fact->volume.id, (struct fact_id){0}))
         on_replacement(h, fact, volume, *version);
     else
-        on_write(h, fact, volume, *version);
+        on_write(h, fact, volume);
     *version = fact->volume.version;
 }
 

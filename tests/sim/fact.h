@@ -150,7 +150,7 @@ enum fact_kind {
 
     /* Shared volumes (workload_volumes.h); node is a worker. */
     /* volume: its directory now has this version, or with 0 is gone. If the id is not 0, that task
-     * has written to it. */
+     * has written to it, and incremented the version. */
     FACT_DIRECTORY,
     FACT_CLAIMED,   /* volume: a command has placed the task `id`, which uses it, on the worker. */
     FACT_DISCARDED, /* volume: a command has accepted an operator's removal of the worker's copy. */

@@ -306,8 +306,10 @@ static void disk(struct script *script, const struct statement *statement)
     }
     if (targets.worker_count > 0)
         hinder(script, true);
-    for (size_t i = 0; i < targets.worker_count; i++)
+    for (size_t i = 0; i < targets.worker_count; i++) {
         sim_worker_disk(targets.workers[i])->full = !strcmp(how, "full");
+        sim_worker_volumes(targets.workers[i])->is_unmounted = !strcmp(how, "unmounted");
+    }
 }
 
 /* "clock NODE forward|back DURATION" */

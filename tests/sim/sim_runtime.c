@@ -225,7 +225,7 @@ static void task_due(struct event *event)
     else if (task->report->state == STATE__TASK_STATE__TASK_RUNNING)
         exit_by_itself(task);
     else if (sim_chance(&runtime->rng, runtime->config.plan->task_fails_ppm) ||
-             (task->needs_data && task->volume->version == 0))
+             (task->needs_data && !sim_volumes_has(runtime->config.volumes, task->volume)))
         fail_to_start(task);
     else
         run(task);

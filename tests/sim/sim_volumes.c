@@ -22,7 +22,7 @@ static void set_version(struct sim_volumes *volumes, struct sim_directory *direc
 void sim_volumes_write(struct sim_volumes *volumes, struct sim_directory *directory,
                        struct fact_id task_id)
 {
-    set_version(volumes, directory, directory->version + 1, task_id);
+    set_version(volumes, directory, volumes->is_unmounted ? 1 : directory->version + 1, task_id);
 }
 
 void sim_volumes_replace(struct sim_volumes *volumes, struct sim_directory *directory,

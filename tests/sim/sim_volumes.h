@@ -21,10 +21,17 @@ struct sim_volumes {
     struct idmap directories; /* struct sim_directory, by name. Set its size. */
     void (*report)(void *context, struct fact fact);
     void *context;
+    bool is_unmounted; /* The worker sees no directory, although they are on the disk. */
 };
 
 /* Return the entry for this name, which is added if it is new. It is valid until idmap_fini(). */
 struct sim_directory *sim_volumes_entry(struct sim_volumes *volumes, const char *name);
+
+static inline bool sim_volumes_has(const struct sim_volumes *volumes,
+                                   const struct sim_directory *directory)
+{
+    return directory->version != 0 && !volumes->is_unmounted;
+}
 
 /* Write to a directory as a task, which creates it if it does not exist. */
 void sim_volumes_write(struct sim_volumes *volumes, struct sim_directory *directory,

@@ -455,8 +455,8 @@ struct sim_worker *sim_worker_new(const struct sim_worker_config *config)
     worker->restart.due = restart_due;
     sim_stream(config->sim, SIM_DISK, CLOCK_NODE + config->number, &worker->disk.rng);
     sim_stream(config->sim, SIM_WORKER, config->number, &worker->rng);
-    worker->volumes =
-        (struct sim_volumes){{.size = sizeof(struct sim_directory)}, report_fact, worker};
+    worker->volumes = (struct sim_volumes){
+        .directories.size = sizeof(struct sim_directory), .report = report_fact, .context = worker};
     make_clock(worker);
     make_runtime(worker);
     return worker;

@@ -10,6 +10,7 @@
 #include "tests/sim/fact.h"
 #include "tests/sim/net.h"
 #include "tests/sim/sim_plan.h"
+#include "tests/sim/sim_volumes.h"
 
 struct sim_worker;
 

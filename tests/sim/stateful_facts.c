@@ -53,7 +53,7 @@ static void report_claim(struct stateful_facts *facts, struct txn *txn,
     scope(copy_record_free) Volume__Copy *copy = NULL;
     struct fact fact = {.kind = FACT_CLAIMED,
                         .node = number_of(records->worker->name),
-                        .volume = {records->volume->name}};
+                        .volume.name = records->volume->name};
 
     must(fact_id_parse(records->task->id, &fact.volume.id));
     must_do(table_get(txn, &volume_copy_table,
@@ -154,7 +154,7 @@ static void report_removal(struct stateful_facts *facts,
 {
     world_report_fact(facts->world, &(struct fact){.kind = FACT_DISCARDED,
                                                    .node = number_of(request->worker),
-                                                   .volume = {request->name}});
+                                                   .volume.name = request->name});
 }
 
 void stateful_facts_applied(struct stateful_facts *facts, const Command__Command *command,

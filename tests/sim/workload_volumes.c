@@ -52,7 +52,7 @@ static const char *copy(const struct world *world, struct sim_worker *source,
     struct sim_directory *from = sim_volumes_entry(sim_worker_volumes(source), order->volume);
     struct sim_directory *to = sim_volumes_entry(sim_worker_volumes(target), order->volume);
 
-    if (from->version == 0)
+    if (!sim_volumes_has(sim_worker_volumes(source), from))
         return "there is no such directory";
     if (!sim_worker_is_up(target) || to->incoming_job != order->job_id ||
         net_is_cut(world->net, sim_worker_host(source), sim_worker_host(target)))
@@ -125,7 +125,7 @@ static Volume__Inventory *take_inventory(const struct sim_volumes *volumes, uint
             idmap_at(&volumes->directories, i, &(struct fact_id){0});
         Volume__Directory *entry;
 
-        if (directory->version == 0)
+        if (!sim_volumes_has(volumes, directory))
             continue;
         entry = (void *)message_new(&volume__directory__descriptor);
         entry->name = mem_string(directory->name);
