@@ -96,7 +96,8 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
     # The killed worker counts too for a while, if it has lived to its first report.
     wait_until("a worker is measured", lambda: exposed(cluster.api(leader)).get("cais_workers_measured"))
     there = set(re.findall(r"(?m)^cais_\w+", page(cluster, leader)))
-    assert set(re.findall(r"cais_\w+", RULES)) <= there
+    # The others exist only while a volume is in trouble (test_volume_*.py).
+    assert set(re.findall(r"cais_(?!volume_|service_tasks_waiting)\w+", RULES)) <= there
     for name in cluster.children:
         done = subprocess.run(["promtool", "check", "metrics"], input=page(cluster, name), capture_output=True, text=True, timeout=harness.HANG_S)
         assert done.returncode == 0, done.stderr

@@ -5,6 +5,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/manager/services/prometheus/exposition.h"
+#include "server/manager/services/prometheus/volume_counts.h"
 #include "server/manager/services/prometheus/workload_counts.h"
 
 enum family { DESIRED, RUNNING, PENDING, FAILED_AT, CONNECTED, LOST, DRAINING, FAMILIES };
@@ -197,5 +198,5 @@ int workload_counts_collect(struct txn *txn, struct buffer *out)
                          count.failed_count);
     buffer_fini(&count.labels);
     free(count.zones);
-    return err_up(r);
+    return err_up(r < 0 ? r : volume_counts_collect(txn, out));
 }
