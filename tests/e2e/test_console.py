@@ -48,9 +48,11 @@ def browse():
         yield play
 
 
-def define(ecs, family, *command, memory=16):
-    ecs.register_task_definition(family=family, containerDefinitions=[
-        {"name": "main", "image": "busybox", "cpu": 64, "memory": memory, "stopTimeout": 1, "command": command}])
+def define(ecs, family, *command, memory=16, volumes=()):
+    shared = {"scope": "shared", "autoprovision": True}
+    ecs.register_task_definition(family=family, volumes=[{"name": name, "dockerVolumeConfiguration": shared} for name in volumes], containerDefinitions=[
+        {"name": "main", "image": "busybox", "cpu": 64, "memory": memory, "stopTimeout": 1, "command": command,
+         "mountPoints": [{"sourceVolume": name, "containerPath": f"/{name}"} for name in volumes]}])
 
 
 def wait_deployed(lab, name):
@@ -66,7 +68,7 @@ def cluster(lab):
     define(ecs, "shop", "sleep", "999")
     define(ecs, "huge", "sleep", "999", memory=100000)
     define(ecs, "talker", "sh", "-c", f"echo 'said first {MARKUP}'; until [ -e {lab.directory}/go ]; do sleep 0.1; done; "
-                                      "echo said later >&2; exec sleep 999")
+                                      "echo said later >&2; exec sleep 999", volumes=["diary"])
     for name, count in (("shop", 2), ("huge", 1), ("talker", 1)):
         ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=count)
     cloudwatch.put_metric_data(Namespace="shop", MetricData=[
@@ -101,7 +103,7 @@ def test_every_page_is_accessible_and_users_text_stays_text(browse, cluster, dar
         ("services/default/talker/logs", f"said first {MARKUP}"), ("services/default/web/metrics", "CPU, in percent"),
         ("tasks", "talker"), (f"tasks/default/{stopped}", MARKUP), ("machines", "Leader"), (f"machines/{worker}", "Memory reserved"),
         ("events", "has reached a steady state"), ("alarms", MARKUP), ("cost", "All tasks"), ("backups", "No schedule"),
-        ("lab", "always answered"), ("nowhere", "no such page")])
+        ("volumes", "diary"), ("lab", "always answered"), ("nowhere", "no such page")])
 
 
 def test_a_paused_deployment_says_so_and_is_continued_and_a_task_is_stopped(browse, cluster):

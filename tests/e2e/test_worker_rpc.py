@@ -63,10 +63,10 @@ class Worker:
             self.channel.close()
 
     def call(self, method, /, messages=None, **fields):
-        messages = messages or self.messages
-        request = getattr(messages, f"{method}Request")(**{"worker_id": self.id, **fields})
+        messages, kind = messages or self.messages, method.removesuffix("Volumes")
+        request = getattr(messages, f"{kind}Request")(**{"worker_id": self.id, **fields})
         ask = self.channel.unary_unary(f"/worker.Dispatcher/{method}", request_serializer=type(request).SerializeToString,
-                                       response_deserializer=getattr(messages, f"{method}Response").FromString)
+                                       response_deserializer=getattr(messages, f"{kind}Response").FromString)
         return ask(request, timeout=harness.HANG_S)
 
     def refusal(self, method, /, **fields):
@@ -132,6 +132,19 @@ def test_a_node_whose_configuration_was_lost_on_the_way_gets_it_again(cluster, w
     assert [answer.HasField("configuration") for answer in answers] == [True] * 3
     same = worker.call("Balance", balancer, session=worker.session, version=answers[0].version)
     assert not same.HasField("configuration") and same.version == answers[0].version
+
+
+def test_only_a_valid_inventory_of_the_current_session_is_stored(cluster, worker, messages):
+    worker.join(token_of(cluster))
+    assert worker.register().outcome == messages.OK
+    valid = {"messages": importlib.import_module("volume_pb2"), "session": worker.session, "inventory": {"directories": [{"name": "data"}]}}
+    for wrong, code in (({"worker_id": uuid.uuid4().hex}, grpc.StatusCode.PERMISSION_DENIED),
+                        ({"session": worker.session + 1}, grpc.StatusCode.FAILED_PRECONDITION),
+                        ({"index": 1 << 60}, grpc.StatusCode.UNAVAILABLE),
+                        ({"inventory": {"directories": [{"name": "../data"}]}}, grpc.StatusCode.INVALID_ARGUMENT)):
+        assert worker.refusal("SyncVolumes", **valid | wrong) == code
+    assert worker.call("SyncVolumes", **valid, results=[{"volume": "x" * 1000, "job_id": 1, "step": 99}]).stored
+    assert "data" in cluster.verb("m1", "volumes", "list", "--worker", "python")
 
 
 def test_what_it_may_not_do_it_is_refused(cluster, worker, messages):

@@ -26,7 +26,23 @@
 
 enum { W1 = 1, W2, W3, W4, MINUTE_MS = 60 * 1000 };
 
-/* Validate and apply a request, whose JSON has ' for ". An invalid one becomes a refusal. */
+/* Parse and validate a request whose JSON has ' for ". The caller frees the result. */
+static inline ProtobufCMessage *parse_request(const struct operation *operation, const char *text,
+                                              Command__Problem **out_problem)
+{
+    scope(text_free) char *json = mem_string(text);
+    ProtobufCMessage *request;
+
+    for (char *quote = json; (quote = strchr(quote, '\''));)
+        *quote = '"';
+    ck_assert_int_eq(
+        json_parse(operation->request, (struct bytes){json, strlen(json)}, &request, out_problem),
+        0);
+    validate_request(request, out_problem);
+    return request;
+}
+
+/* Apply such a request. An invalid one becomes a refusal. */
 __attribute__((format(printf, 2, 3))) static inline void call(const char *name, const char *format,
                                                               ...)
 {
@@ -40,13 +56,9 @@ __attribute__((format(printf, 2, 3))) static inline void call(const char *name, 
     va_start(args, format);
     vsnprintf(json, sizeof json, format, args);
     va_end(args);
-    for (char *quote = json; (quote = strchr(quote, '\''));)
-        *quote = '"';
     problem_free(steal(w.result->problem));
-    ck_assert_int_eq(json_parse(operation->request, (struct bytes){json, strlen(json)}, &request,
-                                &w.result->problem),
-                     0);
-    if (validate_request(request, &w.result->problem) != 0)
+    request = parse_request(operation, json, &w.result->problem);
+    if (w.result->problem)
         return;
     rng_seed(&rng, w.index);
     command = command_build(operation, request, &(struct stamp){.time_ms = w.now_ms, .rng = &rng});
@@ -104,12 +116,19 @@ static inline void send_report(unsigned worker, Volume__Report *report)
     APPLY(CHANGE_VOLUME, change_volume, &body);
 }
 
+static inline void send_inventory(unsigned worker, Volume__Inventory *inventory)
+{
+    Volume__Report report = VOLUME__REPORT__INIT;
+
+    report.inventory = inventory;
+    send_report(worker, &report);
+}
+
 /* Report the worker's directories, which must be sorted and separated by spaces. */
 static inline void has_directories(unsigned worker, const char *names)
 {
     Volume__Directory directories[8], *pointers[8];
     Volume__Inventory inventory = VOLUME__INVENTORY__INIT;
-    Volume__Report report = VOLUME__REPORT__INIT;
     scope(text_free) char *text = mem_string(names);
 
     for (char *rest, *name = strtok_r(text, " ", &rest); name; name = strtok_r(NULL, " ", &rest)) {
@@ -120,8 +139,7 @@ static inline void has_directories(unsigned worker, const char *names)
     }
     inventory.directories = pointers;
     inventory.index = w.index;
-    report.inventory = &inventory;
-    send_report(worker, &report);
+    send_inventory(worker, &inventory);
 }
 
 /* Report a step of a job of "data"; it has failed unless `problem` is "". */

@@ -27,9 +27,9 @@ static char *removal_of(const struct advice *advice, const Operator__VolumeCopy 
 }
 
 /* Return how to go on without a copy whose data is gone. The caller frees the result. */
-static char *recovery_of(const struct advice *advice, const char *removal)
+static char *recovery_of(const struct advice *advice, bool is_usable, const char *removal)
 {
-    if (advice->volume->usable_count > 1 || !advice->volume->backed_up_at)
+    if (advice->volume->usable_count > is_usable || !advice->volume->backed_up_at)
         return mem_format("give up its data with %s", removal);
     return mem_format("restore the newest backup with `cais volumes restore %s`", advice->name);
 }
@@ -53,8 +53,9 @@ static void advise_on_usable(struct advice *advice, const Operator__VolumeCopy *
 
 static void advise_on_copy(struct advice *advice, const Operator__VolumeCopy *copy)
 {
+    bool is_usable = text_equals(copy->state, "present") || text_equals(copy->state, "claimed");
     scope(text_free) char *removal = removal_of(advice, copy);
-    scope(text_free) char *recovery = recovery_of(advice, removal);
+    scope(text_free) char *recovery = recovery_of(advice, is_usable, removal);
 
     if (text_equals(copy->state, "missing"))
         TROUBLE(advice,
@@ -64,7 +65,7 @@ static void advise_on_copy(struct advice *advice, const Operator__VolumeCopy *co
     else if (text_equals(copy->state, "superseded"))
         HINT(advice, "The old copy on %s is no longer used. Delete it with %s.", place_of(copy),
              removal);
-    else if (text_equals(copy->state, "present") || text_equals(copy->state, "claimed"))
+    else if (is_usable)
         advise_on_usable(advice, copy, removal, recovery);
     else if (copy->problem)
         TROUBLE(advice, "%s cannot delete its copy: %s", place_of(copy), copy->problem);

@@ -234,11 +234,11 @@ struct expectation {
 static void add_to_digest(struct expectation *e, const Volume__Volume *volume,
                           const Volume__Copy *copy)
 {
+    const struct volume_user *user =
+        copy->state == CLAIMED ? volume_users_find(&e->users, volume->name) : NULL;
     const uint64_t facts[] = {
-        volume->seq,
-        copy->changed_index,
-        job_involves(volume->job, e->worker_seq),
-        copy->state == CLAIMED && volume_users_find(&e->users, volume->name),
+        volume->seq,  copy->changed_index,       job_involves(volume->job, e->worker_seq),
+        user != NULL, user && user->has_started, /* Then there is a new directory to report. */
     };
 
     e->response->digest = crc32c(e->response->digest, facts, sizeof facts);
