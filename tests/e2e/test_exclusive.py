@@ -44,9 +44,10 @@ def cut(writer, task, worker, rng):
 
 
 def cut_briefly(writer, task, worker, rng):
-    """The link returns at about the time when the lease runs out. The length is the fault's, not a wait."""
+    """The link returns at about the time when the lease runs out."""
     writer.lab.cais("cut", worker, "*")
-    time.sleep(rng.uniform(0.3, 1.2) * SHORT_LEASE_S)
+    end = time.monotonic() + rng.uniform(0.3, 1.2) * SHORT_LEASE_S
+    wait_until("the cut has lasted long enough", lambda: time.monotonic() >= end, every=0.02)
     writer.lab.cais("heal")
 
 

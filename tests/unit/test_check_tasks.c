@@ -33,7 +33,7 @@ static const struct history places[] = {
 #define EXCLUSIVE(at, node, id) at " START " node " id=" id " exclusive=1\n"
 #define STOPPED_ROW(at)                                                                            \
     at " LOOK 1 index=4\n" at " TASK 1 id=" T1 " state=7 version=1 desired_stopped=1 "             \
-                                               "stop_code=3\n"
+       "stop_code=3\n"
 
 static const struct history exclusive[] = {
     {"one after the other", NULL, "",

@@ -213,11 +213,12 @@ TEST(a_lease_is_not_granted_while_its_expiry_is_in_flight)
 
 TEST(after_a_recovery_no_task_starts_for_a_lease)
 {
-    uint64_t since_ms = now_ms;
+    uint64_t since_ms;
 
     /* As after `cais restore`: worker_timeouts_load() sets this, and the leader passes it on. */
-    for (size_t i = 0; i < CORES; i++)
-        servers[i].core->dispatch.timeouts.return_until_ms = now_ms + NEVER_MS;
+    leader()->core->dispatch.timeouts.return_until_ms = now_ms + NEVER_MS;
+    run(LEASE_MS);
+    since_ms = now_ms;
     change_leader();
     place_task();
     ck_assert_int_eq(renew(FIRST, false), WAITS);

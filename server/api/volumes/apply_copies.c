@@ -1,4 +1,4 @@
-/* What becomes of copies that are deleted, and of those of departed workers and deleted clusters. */
+/* The records of deleted copies, of departed workers and of deleted clusters. */
 #include <errno.h>
 
 #include "proto/base/endian.h"

@@ -86,11 +86,11 @@ static int check_unused(struct apply *a, const Volume__Volume *volume, const Sta
                             "task %s may still use volume \"%.128s\" on the lost worker \"%.64s\": "
                             "if that machine is gone for good, run `cais workers remove` first",
                             user->task_id, volume->name, worker->name);
-    return apply_refuse(
-        a, IN_USE, "task %s uses volume \"%.128s\" on worker \"%.64s\": %s", user->task_id,
-        volume->name, worker->name,
-        *user->service ? apply_text(a, "scale service \"%.64s\" to 0 first", user->service)
-                       : "stop it first");
+    return apply_refuse(a, IN_USE, "task %s uses volume \"%.128s\" on worker \"%.64s\": %s",
+                        user->task_id, volume->name, worker->name,
+                        *user->service
+                            ? apply_text(a, "scale service \"%.64s\" to 0 first", user->service)
+                            : "stop it first");
 }
 
 /* Check whether there is no directory, or no agent that could be ordered to delete it. */

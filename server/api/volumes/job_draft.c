@@ -11,11 +11,11 @@
 /* Takes ownership of `obstacle`, and does nothing if it is NULL. */
 static void refuse(struct job_draft *draft, char *obstacle)
 {
-    static const char *const verbs[] = {"move", "back up", "restore"};
+    static const char *const actions[] = {"move", "back up", "restore"};
 
     if (obstacle)
         draft->problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                                     "cannot %s volume \"%.128s\": %s", verbs[draft->job->kind],
+                                     "cannot %s volume \"%.128s\": %s", actions[draft->job->kind],
                                      draft->volume->name, obstacle);
     free(obstacle);
 }
