@@ -165,6 +165,8 @@ static bool verify_chain(struct tls *tls, X509_STORE_CTX *store)
     must(trusted);
     if (is_other_protocol(tls))
         set_reason(tls, TLS_OTHER_PORT);
+    if (tls->is_move) /* A worker's certificate is a client's, also when it listens. */
+        X509_VERIFY_PARAM_set_purpose(X509_STORE_CTX_get0_param(store), X509_PURPOSE_SSL_CLIENT);
     is_valid = (!tls->has_pin || trust_pinned(tls, store, trusted)) && X509_verify_cert(store) == 1;
     error = X509_STORE_CTX_get_error(store);
     if (!is_valid)
