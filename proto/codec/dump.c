@@ -8,6 +8,7 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/events.pb-c.h"
+#include "proto/operator.pb-c.h"
 #include "proto/parameters.pb-c.h"
 #include "proto/state.pb-c.h"
 
@@ -142,8 +143,8 @@ static void dump_list(const ProtobufCMessage *message, const ProtobufCFieldDescr
     buffer_append_text(out, "]");
 }
 
-/* Return whether the field is a private key, a credential, or the value of a secret or parameter.
- */
+/* Return whether the field is a private key, the value of a secret or parameter, or is or may
+ * contain a credential. */
 static bool is_secret(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *field)
 {
     static const char *const names[] = {"api_key_value", "ca_key", "password",
@@ -153,6 +154,8 @@ static bool is_secret(const ProtobufCMessageDescriptor *type, const ProtobufCFie
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(field->name, names[i]) == 0)
             return true;
+    if (type == &operator__volume_backup_plan__descriptor)
+        return field->type == PROTOBUF_C_TYPE_STRING && strcmp(field->name, "container") != 0;
     return strcmp(field->name, "value") == 0 &&
            (type == &state__parameter__descriptor ||
             type == &state__parameter_version__descriptor ||

@@ -3,57 +3,23 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/task/repository.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/users.h"
 
-#define HIDDEN "***"
-
 /* ---- credentials */
-
-/* Hide what is between "://" and the line's last '@', since a password may contain anything. */
-static void hide_user_info(char **text)
-{
-    struct buffer out = {0};
-    const char *rest = *text, *scheme;
-
-    if (!rest)
-        return;
-    while ((scheme = strstr(rest, "://"))) {
-        const char *start = scheme + strlen("://");
-        const char *at = memrchr(start, '@', strcspn(start, "\n"));
-
-        buffer_append(&out, rest, (size_t)(start - rest));
-        buffer_append_text(&out, at ? HIDDEN : "");
-        rest = at ? at : start;
-    }
-    buffer_append_text(&out, rest);
-    message_set_text(text, mem_string(buffer_text(&out)));
-    buffer_fini(&out);
-}
-
-/* Hide the rest of the line from the first `mark` that follows `start`. */
-static void hide_parameters(char **text, const char *start, char mark)
-{
-    const char *from = *text ? strstr(*text, start) : NULL;
-    const char *end = from ? strchrnul(from, '\n') : NULL;
-    const char *at = from ? memchr(from, mark, (size_t)(end - from)) : NULL;
-
-    if (at)
-        message_set_text(text, mem_format("%.*s" HIDDEN "%s", (int)(at + 1 - *text), *text, end));
-}
 
 /* For a repository, and for restic's errors, which may quote it. `*text` may be NULL. */
 static void hide_in_repository(char **text)
 {
-    hide_user_info(text);
-    hide_parameters(text, "://", '?');
-    hide_parameters(text, "rclone:", ',');
+    if (*text)
+        message_set_text(text, repository_hide(*text));
 }
 
 static void hide_command(char **command)
 {
     if (*command && **command)
-        message_set_text(command, mem_string(HIDDEN));
+        message_set_text(command, mem_string(REPOSITORY_HIDDEN));
 }
 
 /* A caller whose access is limited, by policies or otherwise, may be one that can only list. */

@@ -5,6 +5,7 @@
 #include "proto/limits/names.h"
 #include "proto/limits/volumes.h"
 #include "proto/operator.pb-c.h"
+#include "proto/task/repository.h"
 #include "proto/task/volume_name.h"
 
 static void check_volume(struct check *check, const char *name, const char *cluster)
@@ -16,14 +17,11 @@ static void check_volume(struct check *check, const char *name, const char *clus
 
 static void check_repository(struct check *check, const char *repository)
 {
+    const char *problem = repository && *repository ? repository_problem(repository) : NULL;
+
     check_length(check, "plan.repository", repository, LIMIT_BACKUP_REPOSITORY_CHARS);
-    for (const char *at = repository; at && *at; at++)
-        if ((unsigned char)*at < ' ' || *at == '\177')
-            check_parameter(check, "plan.repository must not contain control characters.");
-    if (repository && *repository && *repository != '/' &&
-        (*repository == '-' || !strchr(repository, ':')))
-        check_parameter(check, "plan.repository must be an absolute path, or a restic repository "
-                               "with a prefix such as s3: or sftp:.");
+    if (problem)
+        check_parameter(check, "plan.repository %s.", problem);
 }
 
 static void check_plan(struct check *check, const Operator__VolumeBackupPlan *plan)
