@@ -24,6 +24,8 @@
 #include "server/worker/remote/enter_main.h"
 #include "server/worker/remote/exec_process.h"
 #include "server/worker/supervisor/shim.h"
+#include "server/worker/volumes/jobs/move/move.h"
+#include "server/worker/volumes/jobs/steps.h"
 #include "server/worker/volumes/sync/trash.h"
 #include "server/worker/worker_main.h"
 
@@ -73,6 +75,8 @@ static const struct cli_command commands[] = {
     {"watchdog", NULL, NULL, watchdog_main},
     {"relay", NULL, NULL, udp_relay_main},
     {"sabotage", NULL, NULL, fault_process_main},
+    {STEP_COMMAND, NULL, NULL, steps_main},
+    {MOVE_LINK_COMMAND, NULL, NULL, move_link_main},
     {TRASH_COMMAND, NULL, NULL, trash_main},
     {"version", "[--check]", "print the version; compare it with the cluster's", version_main},
 };

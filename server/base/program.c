@@ -191,6 +191,10 @@ int program_run(const struct program *program, struct buffer *output, char **out
                                 : program_await(program, pid, &status);
     if (output)
         read_tail(files.fds[1], OUTPUT_MAX_BYTES, output);
+    if (program->errors)
+        read_tail(files.fds[2], OUTPUT_MAX_BYTES, program->errors);
+    if (program->exit_status && ended && WIFEXITED(status))
+        *program->exit_status = WEXITSTATUS(status);
     if (!ended && files_overflow(&files)) {
         *out_problem = mem_format("%s: wrote more than %d MiB", name, OUTPUT_MAX_BYTES >> 20);
         return PROGRAM_FAILED;

@@ -30,6 +30,10 @@ struct program {
      * must then report why. May be NULL. */
     bool (*should_continue)(void *context, pid_t pid);
     void *context;
+    /* Optional outputs, for a caller that distinguishes failures: standard error is appended to
+     * `errors`, and *exit_status is set if the program exited by itself. */
+    struct buffer *errors;
+    int *exit_status;
 };
 
 /* Run the program and wait for it. Append its standard output to `output` (optional), even on

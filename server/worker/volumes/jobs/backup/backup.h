@@ -1,0 +1,15 @@
+/*
+ * Backs up and restores a volume with restic.
+ *
+ * A snapshot contains one directory, the volume, so that its own owner and mode are kept. Its host
+ * is "cais:CLUSTER:VOLUME", whichever worker took it.
+ */
+#pragma once
+
+#include "server/worker/volumes/jobs/step.h"
+
+/* COPY of a backup. The caller frees *out_snapshot, which is restic's id. */
+char *backup_save(const struct step *step, char **out_snapshot);
+
+/* COPY of a restore, into the incoming copy (incoming.h). The caller frees *out_snapshot. */
+char *backup_restore(const struct step *step, char **out_snapshot);

@@ -1,0 +1,89 @@
+/*
+ * A restore takes no lock, so that neither a read-only repository nor the lock of a worker that is
+ * gone prevents it. If its snapshot is pruned meanwhile, it fails.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/worker/runtime/tree.h"
+#include "server/worker/volumes/jobs/backup/backup.h"
+#include "server/worker/volumes/jobs/backup/restic.h"
+#include "server/worker/volumes/jobs/incoming.h"
+#include "storage/files/directory.h"
+
+/* restic lists the oldest first. The caller frees *out_snapshot. */
+static char *find_snapshot(struct restic *restic, char **out_snapshot)
+{
+    const Volume__Order *order = restic->step->order;
+    json_auto_t *list = NULL;
+    const char *id = NULL, *host = NULL;
+
+    if (RESTIC_RUN(restic, "snapshots", "--no-lock", "--json", "--latest=1",
+                   *order->snapshot ? order->snapshot : restic->host_option) != 0)
+        return steal(restic->problem);
+    list = json_loads(buffer_text(&restic->output), 0, NULL);
+    if (json_unpack(json_array_get(list, json_array_size(list) - 1), "{s:s, s:s}", "short_id", &id,
+                    "hostname", &host) < 0)
+        return *order->snapshot
+                   ? mem_format("the repository has no snapshot %s, or several", order->snapshot)
+                   : mem_format("the repository has no snapshot of volume \"%s\" in cluster \"%s\"",
+                                order->volume, order->cluster);
+    if (!text_starts_with(host, RESTIC_HOST_PREFIX))
+        return mem_format("snapshot %s is not a backup of a volume", id);
+    *out_snapshot = mem_string(id);
+    return NULL;
+}
+
+/* Make the only directory in `tree` the incoming copy. */
+static char *take_directory(const struct step *step, const char *tree)
+{
+    scope(directory_close) DIR *dir = NULL;
+    scope(text_free) char *incoming = incoming_path(step);
+    scope(text_free) char *path = NULL;
+    int r = directory_open(tree, &dir);
+    const char *name = directory_read(dir, &r);
+    struct stat st;
+
+    path = name ? mem_format("%s/%s", tree, name) : NULL;
+    if (!path || directory_read(dir, &r) || lstat(path, &st) < 0 || !S_ISDIR(st.st_mode))
+        return mem_string("the snapshot does not consist of one directory");
+    if (renameat(AT_FDCWD, path, AT_FDCWD, incoming) < 0)
+        return mem_format("cannot rename %s: %s", path, strerror(errno));
+    return NULL;
+}
+
+static char *extract(struct restic *restic, const char *snapshot)
+{
+    scope(text_free) char *tree = mem_format("%s/snapshot", restic->step->job_path);
+    int r = tree_remove(tree);
+
+    if (r < 0)
+        return mem_format("cannot delete %s: %s", tree, strerror(-r));
+    if (RESTIC_RUN(restic, "restore", "--no-lock", "--target", tree, snapshot) != 0)
+        return steal(restic->problem);
+    return take_directory(restic->step, tree);
+}
+
+char *backup_restore(const struct step *step, char **out_snapshot)
+{
+    scope(restic_fini) struct restic restic;
+    scope(text_free) char *snapshot = NULL;
+    char *problem = restic_init(&restic, step);
+
+    if (!problem)
+        problem = incoming_start(step);
+    if (!problem)
+        problem = find_snapshot(&restic, &snapshot);
+    if (!problem)
+        problem = extract(&restic, snapshot);
+    if (!problem)
+        problem = incoming_flush(step);
+    if (!problem)
+        *out_snapshot = steal(snapshot);
+    return problem;
+}

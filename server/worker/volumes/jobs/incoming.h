@@ -1,0 +1,29 @@
+/*
+ * The copy that a move or restore writes on its target, and its installation as the volume.
+ *
+ *   JOB/data        the copy
+ *   JOB/boot        the machine's boot id when it was started. After a restart, a file may have the
+ *                   right size and time but not its content, so the job fails
+ *   JOB/installing  its inode number, written once it is whole on disk
+ */
+#pragma once
+
+#include <stdint.h>
+
+#include "server/worker/volumes/jobs/step.h"
+
+/* Return JOB/data. The caller frees the result. */
+char *incoming_path(const struct step *step);
+
+/* Check that the copy could be installed, and start it again as an empty directory. */
+char *incoming_start(const struct step *step);
+
+/* Check that what an earlier process wrote is still there. */
+char *incoming_check(const struct step *step);
+
+/* Write the copy to disk. */
+char *incoming_flush(const struct step *step);
+
+/* Flush the copy and give it the volume's name, atomically. A directory that it replaces becomes
+ * JOB/data. May be repeated after a crash at any point. On failure the volume is as before. */
+char *incoming_install(const struct step *step, uint64_t *out_size_bytes);
