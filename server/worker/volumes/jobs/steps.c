@@ -26,8 +26,8 @@ static char *perform(const struct step *step, Volume__StepResult *result)
     if (order->kind == VOLUME__JOB_KIND__JOB_MOVE)
         return order->is_source ? move_send(step) : move_receive(step);
     if (order->kind == VOLUME__JOB_KIND__JOB_BACKUP)
-        return backup_save(step, &result->snapshot);
-    return backup_restore(step, &result->snapshot);
+        return volume_backup_save(step, &result->snapshot);
+    return volume_backup_restore(step, &result->snapshot);
 }
 
 static void run(const struct step *step)

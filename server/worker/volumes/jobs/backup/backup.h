@@ -9,7 +9,7 @@
 #include "server/worker/volumes/jobs/step.h"
 
 /* COPY of a backup. The caller frees *out_snapshot, which is restic's id. */
-char *backup_save(const struct step *step, char **out_snapshot);
+char *volume_backup_save(const struct step *step, char **out_snapshot);
 
 /* COPY of a restore, into the incoming copy (incoming.h). The caller frees *out_snapshot. */
-char *backup_restore(const struct step *step, char **out_snapshot);
+char *volume_backup_restore(const struct step *step, char **out_snapshot);

@@ -69,7 +69,7 @@ static char *extract(struct restic *restic, const char *snapshot)
     return take_directory(restic->step, tree);
 }
 
-char *backup_restore(const struct step *step, char **out_snapshot)
+char *volume_backup_restore(const struct step *step, char **out_snapshot)
 {
     scope(restic_fini) struct restic restic;
     scope(text_free) char *snapshot = NULL;

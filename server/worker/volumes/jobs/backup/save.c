@@ -130,7 +130,7 @@ static char *conclude(struct restic *restic, struct attempt *attempt)
     return NULL;
 }
 
-char *backup_save(const struct step *step, char **out_snapshot)
+char *volume_backup_save(const struct step *step, char **out_snapshot)
 {
     const Volume__Order *order = step->order;
     scope(restic_fini) struct restic restic;
