@@ -18,7 +18,7 @@
 #include "tests/sim/sim_manager_internal.h"
 
 enum {
-    CONTROLLERS_MAX = 10,
+    CONTROLLERS_MAX = 11,
     STEP_US = 20, /* Minimum time between two steps of one controller. */
     SCALE_AFTER_MS = 30000,
     RESPONSE_US = 300 * SIM_MS, /* On average. */
