@@ -11,6 +11,7 @@ static void item_fini(struct plan_item *item)
     free(item->events);
     free(item->seqs);
     free(item->reason);
+    waits_fini(&item->waits);
 }
 
 void plan_fini(struct plan *plan)

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "scheduler/service/traffic_shift.h"
+#include "scheduler/service/waits.h"
 
 /* Maximum tasks per item. Its command is applied in one step, which must not block the leader for
  * long. */
@@ -37,6 +38,7 @@ struct plan_item {
      * tasks left. */
     uint64_t *seqs;
     size_t count;
+    uint32_t member; /* PLAN_START: as in struct view_task. A member is started alone. */
     char *reason; /* PLAN_STOP: the tasks' stop reason, "Scaling activity initiated by (deployment
                    * ecs-svc/N)". PLAN_MOVE: a service event, or "". */
 
@@ -49,6 +51,8 @@ struct plan_item {
     bool shifts; /* PLAN_NOTE: `shift` is the traffic shift's next state after `from_step`. */
     struct shift_next shift;
     uint32_t from_step;
+    bool sets_waits; /* PLAN_NOTE: `waits` replaces the service's. */
+    struct waits waits;
 };
 
 /* All zeroes is an empty plan. */

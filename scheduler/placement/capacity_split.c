@@ -5,7 +5,6 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/placement/scale_in.h"
-#include "scheduler/view/in_flight.h"
 
 #define NONE SIZE_MAX
 
@@ -96,26 +95,6 @@ static uint32_t *count_tasks(const struct shares *shares, const struct deploymen
 
 /* ---- starts */
 
-/* Append `one` to `all`, and free `one`. */
-static void merge(struct view *view, struct place_result *all, struct place_result *one)
-{
-    if (one->placed) {
-        all->workers = mem_resize(all->workers, all->placed + one->placed, sizeof(uint64_t));
-        memcpy(all->workers + all->placed, one->workers, one->placed * sizeof(uint64_t));
-        flight_chain(view, one->token, all->token);
-        all->token = one->token;
-        all->placed += one->placed;
-    }
-    if (one->unplaced) {
-        all->unplaced += one->unplaced;
-        all->reason = one->reason;
-        all->missing = one->missing;
-        all->closest_seq = one->closest_seq;
-        memcpy(all->closest_id, one->closest_id, sizeof all->closest_id);
-    }
-    place_result_fini(one);
-}
-
 /* Keep Fargate's machines out of the result. A lack of capacity there becomes PLACE_CAPACITY;
  * reasons that users can fix are kept. */
 static void hide_fargate_machines(const struct view *view, uint32_t pool,
@@ -145,7 +124,7 @@ static void place_in(struct view *view, const struct place_group *group, uint32_
     place_group(view, &part, &result);
     if (result.unplaced && pool_is_hidden(pool))
         hide_fargate_machines(view, pool, &result);
-    merge(view, out, &result);
+    place_result_merge(view, out, &result);
 }
 
 void place_by_shares(struct view *view, const struct place_group *group,

@@ -83,6 +83,8 @@ static enum place_reason check_rules(const struct view *view, const struct place
 {
     enum place_reason reason = check_attributes(view, group->rules, worker);
 
+    if (reason == PLACE_OK && group->volumes.count && volumes_exclude(&group->volumes, worker->seq))
+        return PLACE_VOLUME;
     if (reason == PLACE_OK && group->rules->distinct && count_group_tasks(group, worker) > 0)
         return PLACE_DISTINCT;
     return reason;
@@ -153,6 +155,19 @@ enum place_reason filter_worker(const struct view *view, const struct place_grou
         return PLACE_AGENT;
     reason = check_rules(view, group, worker);
     return reason != PLACE_OK ? reason : check_capacity(worker, group->need);
+}
+
+enum place_reason filter_named_worker(const struct view *view, const struct place_group *group,
+                                      const struct shares *shares, const struct worker *worker)
+{
+    struct place_group named = *group;
+    struct need need = *group->need; /* Shallow copy. */
+
+    if (worker->cluster != group->cluster || !is_in_pools(shares, worker))
+        return PLACE_POOL;
+    need.pool = worker->pool;
+    named.need = &need;
+    return filter_worker(view, &named, worker);
 }
 
 /* Return how much the worker has left of the resource that `reason` names. */

@@ -30,6 +30,10 @@ bool filter_has_capacity(const struct worker *worker, const struct need *need);
 enum place_reason filter_worker(const struct view *view, const struct place_group *group,
                                 const struct worker *worker);
 
+/* Like filter_worker(), for a worker that may be in any of the shares' pools. */
+enum place_reason filter_named_worker(const struct view *view, const struct place_group *group,
+                                      const struct shares *shares, const struct worker *worker);
+
 /* Return the name of the resource that the worker is short of, such as "GPU", or NULL. Borrowed
  * from the view. */
 const char *filter_missing_resource(const struct view *view, const struct worker *worker,

@@ -2,15 +2,6 @@
 
 #include "scheduler/placement/filter.h"
 
-/* Return the pool in which the service would look for this worker. */
-static uint32_t pool_for(const struct shares *shares, const struct worker *worker)
-{
-    for (size_t i = 0; i < shares->count; i++)
-        if (shares->items[i].pool == worker->pool)
-            return worker->pool;
-    return shares->count > 0 ? shares->items[0].pool : POOL_COMMON;
-}
-
 /* `sum` has the CPU and memory of the services that were checked before. */
 static struct fit_result fit_service(const struct view *view, struct service *service,
                                      const struct worker *worker, struct need *sum)
@@ -21,9 +12,9 @@ static struct fit_result fit_service(const struct view *view, struct service *se
 
     need.cpu = sum->cpu += need.cpu;
     need.memory = sum->memory += need.memory;
-    need.pool = pool_for(&service->shares, worker);
+    group.volumes.count = 0; /* The job replaces an old copy, or is refused for it. */
     group.need = &need;
-    result.reason = filter_worker(view, &group, worker);
+    result.reason = filter_named_worker(view, &group, &service->shares, worker);
     if (result.reason == PLACE_RESOURCES)
         result.missing = filter_missing_resource(view, worker, &need);
     if (result.reason == PLACE_ATTRIBUTE)

@@ -11,6 +11,7 @@
 #include "proto/task/service_connect.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
+#include "scheduler/placement/home.h"
 #include "scheduler/placement/place_group.h"
 #include "scheduler/placement/select_worker.h"
 #include "scheduler/view/in_flight.h"
@@ -30,6 +31,7 @@ static const char *const reason_names[] = {
     [PLACE_VERSION] = "AGENT",
     [PLACE_ATTRIBUTE] = "ATTRIBUTE",
     [PLACE_MEMBER_OF] = "MemberOf placement constraint unsatisfied.",
+    [PLACE_VOLUME] = "VOLUME",
     [PLACE_DISTINCT] = "DistinctInstance placement constraint unsatisfied.",
     [PLACE_CPU] = "RESOURCE:CPU",
     [PLACE_MEMORY] = "RESOURCE:MEMORY",
@@ -134,6 +136,8 @@ char *place_hint_text(enum place_reason reason, const char *missing)
     case PLACE_VERSION:
         return mem_string("The tags cais:members and cais:exclusive need workers of "
                           "version " AGENT_STATEFUL_RELEASE " or newer: upgrade them.");
+    case PLACE_VOLUME:
+        return mem_string("See `cais volumes list`, and delete it with `cais volumes remove`.");
     case PLACE_ATTRIBUTE:
         return missing ? missing_attribute_hint(missing) : NULL;
     default:
@@ -150,22 +154,45 @@ struct place_group place_group_of(struct deployment *deployment, uint64_t now_ms
                                 .deployment = deployment,
                                 .need = &deployment->need,
                                 .rules = &deployment->rules,
+                                .volumes = service->tags.members ? (struct volume_set){0}
+                                                                 : deployment->volumes,
                                 .seed = now_ms ^ service->seq,
                                 .count = count,
                                 .now_ms = now_ms};
 }
 
-/* Create the flight and the result when the first task is placed. */
-static struct flight *start_flight(struct view *view, const struct place_group *group,
-                                   struct place_result *out)
+void place_hold(struct view *view, const struct place_group *group, struct worker *worker,
+                struct flight **flight, struct place_result *out)
 {
-    struct flight *flight = flight_begin(view, group->service, group->need);
+    if (!*flight) {
+        *flight = flight_begin(view, group->service, group->need);
+        if (group->task_group)
+            flight_join(*flight, group->task_group);
+        out->token = (*flight)->token;
+        out->workers = mem_new_array(uint64_t, group->count);
+    }
+    flight_hold(*flight, worker);
+    out->workers[out->placed++] = worker->seq;
+    out->unplaced--;
+}
 
-    if (group->task_group)
-        flight_join(flight, group->task_group);
-    out->token = flight->token;
-    out->workers = mem_new_array(uint64_t, group->count);
-    return flight;
+void place_result_merge(struct view *view, struct place_result *all, struct place_result *one)
+{
+    if (one->placed) {
+        all->workers = mem_resize(all->workers, all->placed + one->placed, sizeof(uint64_t));
+        memcpy(all->workers + all->placed, one->workers, one->placed * sizeof(uint64_t));
+        flight_chain(view, one->token, all->token);
+        all->token = one->token;
+        all->placed += one->placed;
+    }
+    if (one->unplaced) {
+        all->unplaced += one->unplaced;
+        all->reason = one->reason;
+        all->missing = one->missing;
+        all->closest_seq = one->closest_seq;
+        memcpy(all->closest_id, one->closest_id, sizeof all->closest_id);
+    }
+    place_result_fini(one);
 }
 
 static void pick_all(struct view *view, const struct place_group *group, struct flight **flight,
@@ -176,12 +203,8 @@ static void pick_all(struct view *view, const struct place_group *group, struct 
 
     pick_init(&pick, view, group);
     while (out->unplaced && (worker = pick_next(&pick))) {
-        if (!*flight)
-            *flight = start_flight(view, group, out);
-        flight_hold(*flight, worker);
+        place_hold(view, group, worker, flight, out);
         pick_taken(&pick);
-        out->workers[out->placed++] = worker->seq;
-        out->unplaced--;
     }
     pick_fini(&pick);
 }
@@ -233,6 +256,7 @@ void place(struct view *view, const struct place_request *request, struct place_
         .service = seqmap_get(&view->services, request->service_seq),
         .need = &need,
         .rules = &rules,
+        .volumes = volumes_find(view, &request->volumes),
         .seed = request->seed,
         .count = request->count,
     };
@@ -246,7 +270,8 @@ void place(struct view *view, const struct place_request *request, struct place_
     else
         group.task_group = task_group_hold(view, request->cluster_seq, request->group);
     shares_set(view, &shares, request->shares, request->share_count);
-    place_by_shares(view, &group, &shares, out);
+    home_place_preferring(view, &group, &shares, out);
+    free(group.volumes.items);
     free(shares.items);
     task_group_release(view, group.task_group);
     cache_expressions(view, &rules);

@@ -39,6 +39,7 @@ struct place_request {
     const struct view_quantity *resources;
     size_t resource_count;
     struct view_rules rules;
+    struct view_volumes volumes;     /* Workers that have them are preferred. */
     const char *group;               /* Task group of standalone tasks; NULL: none. */
     const struct view_share *shares; /* As in view_service. */
     size_t share_count;
@@ -58,6 +59,7 @@ enum place_reason {
     PLACE_VERSION,    /* No such worker's agent supports members and leases. */
     PLACE_ATTRIBUTE,  /* No worker has the attributes that the task definition requires. */
     PLACE_MEMBER_OF,  /* A memberOf constraint excludes the rest. */
+    PLACE_VOLUME,     /* The rest have a copy of a volume that no task may use. */
     PLACE_DISTINCT,   /* distinctInstance: the worker already has a task of the group. */
     PLACE_CPU,
     PLACE_MEMORY,

@@ -4,6 +4,7 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/placement/filter.h"
+#include "scheduler/view/worker_class.h"
 
 /* Range of the random numbers. */
 #define RANDOM_BITS 20u
@@ -237,8 +238,12 @@ static uint32_t tasks_of(const struct pick *pick, const struct worker *worker)
 
 static bool may_take(const struct pick *pick, const struct worker *worker)
 {
-    return filter_avoids(pick->group, worker) == pick->group->only_avoided &&
-           filter_allows(pick->view, pick->group, worker);
+    const struct place_group *group = pick->group;
+
+    if (group->zone_tasks && group->zone_tasks[worker->class->zone] > group->zone_tasks_max)
+        return false;
+    return filter_avoids(group, worker) == group->only_avoided &&
+           filter_allows(pick->view, group, worker);
 }
 
 /* Read workers from the index until the next one cannot beat the best candidate, even with no tasks

@@ -17,6 +17,8 @@ static char *describe_mismatch(const struct place_result *result)
         return mem_string("has insufficient memory available");
     case PLACE_PORTS:
         return mem_string("is already using a port required by your task");
+    case PLACE_VOLUME:
+        return mem_string("has an old copy of a volume of your task");
     case PLACE_VERSION:
         return mem_string("has an agent that is too old for your service");
     case PLACE_ATTRIBUTE:
@@ -91,6 +93,11 @@ char *event_steady(const char *service)
 char *event_scaling(const char *deployment_id)
 {
     return mem_format("Scaling activity initiated by (deployment %s)", deployment_id);
+}
+
+char *event_locked(const char *volume)
+{
+    return mem_format("The volume %s is being moved or restored.", volume);
 }
 
 char *event_emptying(enum view_emptying why)

@@ -13,3 +13,6 @@ char *event_steady(const char *service);
 /* Stop reasons. */
 char *event_scaling(const char *deployment_id);
 char *event_emptying(enum view_emptying why);
+
+/* The stopped reason of a task whose volume a job has locked. */
+char *event_locked(const char *volume);

@@ -4,13 +4,17 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/placement/capacity_split.h"
+#include "scheduler/placement/filter.h"
+#include "scheduler/placement/home.h"
 #include "scheduler/placement/place_group.h"
 #include "scheduler/placement/scale_in.h"
 #include "scheduler/schedule.h"
 #include "scheduler/service/bake.h"
 #include "scheduler/service/daemon.h"
 #include "scheduler/service/event_text.h"
+#include "scheduler/service/members.h"
 #include "scheduler/service/rolling_update.h"
+#include "scheduler/service/tied.h"
 #include "scheduler/service/traffic_shift_state.h"
 #include "scheduler/service/unhealthy.h"
 #include "scheduler/service/worker_balance.h"
@@ -18,7 +22,8 @@
 #include "scheduler/view/in_flight.h"
 
 enum {
-    HEALTH_BATCH_MS = 50, /* Tasks that become healthy within this time are handled together. */
+    FIRST_TASK_POLL_MS = 20, /* While another service places the first task on a volume. */
+    HEALTH_BATCH_MS = 50,    /* Tasks that become healthy within this time are handled together. */
 };
 
 /* The state of reconcile(), for one service or, if its deployments are independent, for one of them
@@ -34,6 +39,7 @@ struct context {
     struct deploy_next next;
     char **events; /* Service events that are not yet in a PLAN_NOTE. */
     size_t event_count;
+    struct waits waits; /* Those found so far. */
     uint32_t cost;
 };
 
@@ -136,6 +142,48 @@ static void wait_for_capacity(struct context *context, const struct place_result
     }
 }
 
+/* Place tasks at their home. Without one, a single task goes anywhere, and so founds it. */
+static void place_held(struct context *context, struct place_group *group, struct place_result *out)
+{
+    const struct shares *shares = &context->service->shares;
+    struct home home = home_find(context->view, group);
+
+    *out = (struct place_result){0};
+    if (home.worker) {
+        home_place(context->view, group, shares, home.worker, out);
+        home.is_blocked = !out->placed && !home_is_being_freed(home.worker, context->service);
+        out->unplaced = 0; /* More capacity elsewhere would not help. */
+    } else if (!home.is_blocked) {
+        group->count = 1;
+        place_by_shares(context->view, group, shares, out);
+    }
+    if (home.is_blocked)
+        waits_add(&context->waits, home.wait);
+}
+
+/* Services that share a new volume take turns, so that the second finds the first one's copy. */
+static void place_with_volumes(struct context *context, struct place_group *group,
+                               struct place_result *out)
+{
+    const struct volume_set *volumes = &group->volumes;
+
+    *out = (struct place_result){0};
+    for (size_t i = 0; i < volumes->count; i++) {
+        if (seqmap_get(&context->view->flights, volumes->items[i]->first_token)) {
+            work_queue_add_at(context->view, context->service,
+                              context->now_ms + FIRST_TASK_POLL_MS);
+            return;
+        }
+    }
+    if (context->primary->policy == VOLUMES_HOLD)
+        place_held(context, group, out);
+    else
+        home_place_preferring(context->view, group, &context->service->shares, out);
+    for (size_t i = 0; i < volumes->count; i++)
+        if (volumes->items[i]->copies.count == 0)
+            volumes->items[i]->first_token = out->token;
+}
+
 static void place_tasks(struct context *context, uint32_t wanted)
 {
     struct service *service = context->service;
@@ -143,7 +191,10 @@ static void place_tasks(struct context *context, uint32_t wanted)
                                               wanted < PLAN_TASKS_MAX ? wanted : PLAN_TASKS_MAX);
     struct place_result result;
 
-    place_by_shares(context->view, &group, &service->shares, &result);
+    if (context->primary->policy == VOLUMES_HOLD || context->primary->policy == VOLUMES_PREFER)
+        place_with_volumes(context, &group, &result);
+    else
+        place_by_shares(context->view, &group, &service->shares, &result);
     context->cost += (uint32_t)(result.placed + service->cluster->worker_count / 16);
     if (result.placed) {
         struct plan_item *item = plan_add(context->plan, PLAN_START, service->seq, result.token);
@@ -270,6 +321,22 @@ static const char *initiator(const struct context *context)
     return deployment->id ? deployment->id : "";
 }
 
+/* A held task is not stopped for a successor that is known to have no place. */
+static void keep_held_tasks(struct context *context)
+{
+    struct place_group group = place_group_of(context->primary, context->now_ms, 1);
+    struct home home = home_find(context->view, &group);
+    enum place_reason reason =
+        home.worker
+            ? filter_named_worker(context->view, &group, &context->service->shares, home.worker)
+            : PLACE_OK;
+
+    if (!home.is_blocked && (reason == PLACE_OK || reason >= PLACE_DISTINCT))
+        return;
+    waits_add(&context->waits, home.wait);
+    context->next.stop_old_running = 0;
+}
+
 static void stop(struct context *context)
 {
     const struct deploy_next *next = &context->next;
@@ -312,6 +379,11 @@ static void replace_unhealthy(struct context *context)
 
 /* ---- notes */
 
+static bool waits_changed(const struct context *context)
+{
+    return !waits_equal(&context->waits, &context->service->waits);
+}
+
 static struct plan_item *add_note(struct context *context)
 {
     struct service *service = context->service;
@@ -322,6 +394,9 @@ static struct plan_item *add_note(struct context *context)
         plan_item_add_event(item, context->events[i]);
     free(context->events);
     item->steady = service->steady;
+    item->sets_waits = waits_changed(context);
+    item->waits = context->waits;
+    context->waits = (struct waits){0};
     return item;
 }
 
@@ -352,7 +427,7 @@ static void report_progress(struct context *context)
     if (next->steady && !service->steady)
         add_event(context, event_steady(service->name));
     if (context->event_count == 0 && next->steady == service->steady &&
-        !has_health_to_report(context->primary))
+        !has_health_to_report(context->primary) && !waits_changed(context))
         return;
     item = add_note(context);
     item->healthy_seq = has_health_to_report(context->primary) ? context->primary->seq : 0;
@@ -395,7 +470,7 @@ static void report_updates(struct context *context, const struct updates *update
     if (steady && !context->service->steady)
         add_event(context, event_steady(context->service->name));
     if (context->event_count == 0 && updates->ended_count == 0 && !updates->newly_healthy &&
-        !updates->shifts && steady == context->service->steady)
+        !updates->shifts && steady == context->service->steady && !waits_changed(context))
         return;
     item = add_note(context);
     item->steady = steady;
@@ -454,6 +529,78 @@ static void drain(struct context *context)
         stop(context);
 }
 
+static void reconcile_members(struct context *context)
+{
+    struct deployment *primary = context->primary;
+    struct place_result unplaced;
+    bool is_whole = members_reconcile(context->view, context->service, context->now_ms,
+                                      context->plan, &context->waits, &unplaced);
+
+    context->cost += context->service->desired_count / 4;
+    context->next.stuck = false;
+    context->next.complete &= is_whole;
+    context->next.steady &= is_whole;
+    if (!unplaced.unplaced) {
+        view_deployment_unwait(primary);
+        return;
+    }
+    wait_for_capacity(context, &unplaced);
+    work_queue_add_at(context->view, context->service, primary->shortage.retry_ms);
+}
+
+static void reconcile_replicas(struct context *context)
+{
+    if (context->primary->policy == VOLUMES_HOLD && context->next.stop_old_running &&
+        context->now.desired_count > 0)
+        keep_held_tasks(context);
+    start(context);
+    stop(context);
+    replace_unhealthy(context);
+}
+
+static void reconcile_rolling(struct context *context)
+{
+    struct service *service = context->service;
+    bool may_move;
+
+    decide(context);
+    if (context->next.complete && bake_is_pending(context->view, context->primary, context->now_ms))
+        context->next.complete = context->next.steady = false;
+    if (service->tags.members)
+        reconcile_members(context);
+    else
+        reconcile_replicas(context);
+    report_progress(context);
+    may_move = context->next.steady && context->primary->policy != VOLUMES_HOLD;
+    if (may_move && service->flights == 0)
+        context->cost += balance_zones(context->view, service, context->now_ms, context->plan);
+    if (may_move && service->flights == 0)
+        context->cost += rebalance_workers(context->view, service, context->now_ms, context->plan);
+}
+
+/* The desired count is repeated because a note sets that of a daemon. */
+static void report_waits(struct context *context, bool steady)
+{
+    struct plan_item *item;
+
+    if (!waits_changed(context) && steady == context->service->steady)
+        return;
+    item = add_note(context);
+    item->steady = steady;
+    item->desired_count = context->service->desired_count;
+}
+
+static void reconcile_daemon(struct context *context)
+{
+    if (waits_changed(context)) {
+        report_waits(context, context->service->steady);
+        return;
+    }
+    context->cost +=
+        daemon_reconcile(context->view, context->service, context->now_ms, context->plan);
+    replace_unhealthy(context);
+}
+
 static void reconcile_service(struct context *context)
 {
     struct service *service = context->service;
@@ -465,30 +612,19 @@ static void reconcile_service(struct context *context)
         return;
     }
     update_health(context);
-    if (service->status == VIEW_SERVICE_ACTIVE && service->primary && service_is_daemon(service)) {
-        context->cost += daemon_reconcile(context->view, service, context->now_ms, context->plan);
-        replace_unhealthy(context);
-        return;
-    }
     if (service->status == VIEW_SERVICE_DRAINING) {
         drain(context);
-    } else if (service->independent) {
-        reconcile_each_deployment(context);
-    } else if (service->primary) {
-        decide(context);
-        if (context->next.complete &&
-            bake_is_pending(context->view, context->primary, context->now_ms))
-            context->next.complete = context->next.steady = false;
-        start(context);
-        stop(context);
-        replace_unhealthy(context);
-        report_progress(context);
-        if (context->next.steady && service->flights == 0)
-            context->cost += balance_zones(context->view, service, context->now_ms, context->plan);
-        if (context->next.steady && service->flights == 0)
-            context->cost +=
-                rebalance_workers(context->view, service, context->now_ms, context->plan);
+        return;
     }
+    tied_add_waits(context->view, service, &context->waits);
+    if (tied_stop_for_lock(context->view, service, context->plan, &context->waits))
+        report_waits(context, false);
+    else if (service->primary && service_is_daemon(service))
+        reconcile_daemon(context);
+    else if (service->independent)
+        reconcile_each_deployment(context);
+    else if (service->primary)
+        reconcile_rolling(context);
 }
 
 uint32_t reconcile(struct view *view, struct service *service, uint64_t now_ms, struct plan *plan)
@@ -501,5 +637,6 @@ uint32_t reconcile(struct view *view, struct service *service, uint64_t now_ms, 
                               .cost = 1};
 
     reconcile_service(&context);
+    waits_fini(&context.waits);
     return context.cost;
 }

@@ -4,6 +4,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/task/service_tags.h"
+#include "scheduler/service/tied.h"
 #include "scheduler/view/in_flight.h"
 
 static uint64_t due_ms(const struct task *task)
@@ -16,11 +17,14 @@ static uint64_t due_ms(const struct task *task)
     return timeout_ms == SERVICE_TAG_NEVER ? PLAN_NEVER : task->worker->silent_ms + timeout_ms;
 }
 
-static bool is_due(const struct worker *worker, uint64_t now_ms)
+static bool is_due(const struct view *view, const struct worker *worker, uint64_t now_ms)
 {
-    list_each (link, &worker->residents)
-        if (due_ms(list_entry(link, struct task, on_worker)) <= now_ms)
+    list_each (link, &worker->residents) {
+        const struct task *task = list_entry(link, struct task, on_worker);
+
+        if (due_ms(task) <= now_ms && !tied_outlasts_loss(view, task))
             return true;
+    }
     return false;
 }
 
@@ -46,7 +50,7 @@ uint64_t silent_workers(struct view *view, uint64_t now_ms, struct plan *plan)
             worker->silent_check_ms = now_ms + SILENT_GRACE_MS;
         } else if (now_ms >= worker->silent_check_ms) {
             worker->silent_check_ms = now_ms + SILENT_CHECK_MS;
-            if (is_due(worker, now_ms))
+            if (is_due(view, worker, now_ms))
                 lose(view, worker, plan);
         }
         if (worker->silent_check_ms < next_ms)

@@ -161,6 +161,8 @@ void view_worker_changed(struct view *view, struct worker *worker)
     if (!worker->cluster)
         return;
     worker_index_touch(worker);
+    list_each (link, &view->blocked)
+        work_queue_add(view, list_entry(link, struct service, blocked));
     list_each (link, &worker->cluster->waiting) {
         struct deployment *deployment = list_entry(link, struct deployment, waiting);
         struct place_group group = place_group_of(deployment, 0, 1);
@@ -284,6 +286,7 @@ struct view *view_new(void)
     must(view_pool_at(view, "FARGATE") == POOL_FARGATE);
     must(view_pool_at(view, "FARGATE_SPOT") == POOL_SPOT);
     list_init(&view->silent);
+    list_init(&view->blocked);
     return view;
 }
 
@@ -312,6 +315,7 @@ void view_free(struct view *view)
     view_release_all(view);
     view_tasks_free(view);
     view_services_free(view);
+    view_volumes_free(view);
     workers_free(view);
     must(view->clusters.count == 0); /* Clusters are freed with their last worker or service. */
     seqmap_fini(&view->clusters);

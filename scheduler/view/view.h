@@ -121,6 +121,14 @@ struct view_avoided {
     uint64_t until_ms;
 };
 
+/* The shared volumes that a task definition mounts, without duplicates; the written ones first. */
+struct view_volumes {
+    uint64_t cluster_seq;
+    const char *const *names;
+    size_t count;
+    size_t written_count;
+};
+
 struct view_deployment {
     uint64_t seq;
     const char *id; /* "ecs-svc/N" */
@@ -135,6 +143,8 @@ struct view_deployment {
     const struct view_quantity *resources;
     size_t resource_count;
     struct view_rules rules;
+    struct view_volumes volumes;
+    enum service_volumes policy; /* VOLUMES_HOLD, VOLUMES_PREFER, or either other value for none. */
     /* Back-off after failed starts: the earliest time to start a task. 0: immediately. */
     uint64_t start_after_ms;
     const struct view_avoided *avoided;
@@ -154,6 +164,32 @@ struct view_shift {
     uint64_t held_until_ms;
     const struct shift_hook *hooks;
     size_t hook_count;
+};
+
+/* What is stored about a member's newest task (member.Slot). */
+struct view_slot {
+    uint64_t deployment_seq;
+    uint32_t restarts;
+};
+
+/* The values are those of state.WaitReason. */
+enum view_wait_reason {
+    VIEW_WAIT_LOST,
+    VIEW_WAIT_DRAINING,
+    VIEW_WAIT_REMOVED,
+    VIEW_WAIT_UNFIT,
+    VIEW_WAIT_MISSING,
+    VIEW_WAIT_LOCKED,
+    VIEW_WAIT_AMBIGUOUS,
+    VIEW_WAIT_APART,
+};
+
+/* As state.Wait. */
+struct view_wait {
+    enum view_wait_reason reason;
+    uint64_t worker_seq;
+    uint32_t member; /* As in struct view_task. */
+    const char *volume;
 };
 
 struct view_service {
@@ -177,6 +213,10 @@ struct view_service {
     struct service_tags tags;
     const struct view_deployment *deployments; /* All of its deployments; at most one is primary. */
     size_t deployment_count;
+    const struct view_slot *slots; /* By member number. */
+    size_t slot_count;
+    const struct view_wait *waits; /* The stored ones. */
+    size_t wait_count;
 };
 
 #define VIEW_NEVER UINT64_MAX
@@ -205,6 +245,31 @@ struct view_task {
     /* According to its own checks or its load balancers (scheduler/service/unhealthy.h). */
     bool unhealthy;
     uint64_t started_ms; /* For a load balancer target, when it became RUNNING; otherwise 0. */
+    uint32_t member;     /* Its member number plus one; 0: it is not a member. */
+};
+
+/* Why no task may use a volume now. */
+enum view_lock { VIEW_UNLOCKED, VIEW_MOVING, VIEW_RESTORING };
+
+struct view_volume {
+    uint64_t seq;
+    uint64_t cluster_seq;
+    const char *name;
+    enum view_lock lock;
+};
+
+enum view_copy_state {
+    VIEW_COPY_USABLE,
+    VIEW_COPY_MISSING,
+    VIEW_COPY_RETIRED, /* Superseded, being removed or being written by a job. */
+};
+
+/* A volume's directory on one worker (volume.Copy). */
+struct view_copy {
+    enum view_copy_state state;
+    bool started_empty;
+    uint64_t used_ms;
+    const char *service; /* The last one to use it, or "". */
 };
 
 /* Return the phase for a state (state.TaskState as a number) and the desired status. */
@@ -230,11 +295,16 @@ void view_use_worker(struct view *view, uint64_t worker_seq, const struct view_u
 void view_put_service(struct view *view, const struct view_service *service);
 /* Removes the task if its phase is VIEW_TASK_STOPPED. */
 void view_put_task(struct view *view, const struct view_task *task);
+void view_put_volume(struct view *view, const struct view_volume *volume);
+/* A NULL `copy` removes it. Does nothing if the volume is unknown, so put that first. */
+void view_put_copy(struct view *view, uint64_t volume_seq, uint64_t worker_seq,
+                   const struct view_copy *copy);
 
 /* Remove a record. Does nothing if the seq is unknown. */
 void view_remove_worker(struct view *view, uint64_t worker_seq);
 void view_remove_service(struct view *view, uint64_t service_seq);
 void view_remove_task(struct view *view, uint64_t task_seq);
+void view_remove_volume(struct view *view, uint64_t volume_seq);
 
 /*
  * Release a flight: a change that was planned but not yet applied.

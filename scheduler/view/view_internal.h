@@ -12,6 +12,7 @@
 #pragma once
 
 #include "proto/base/list.h"
+#include "scheduler/service/waits.h"
 #include "scheduler/view/demand.h"
 #include "scheduler/view/group_counts.h"
 #include "scheduler/view/placement_rules.h"
@@ -19,6 +20,7 @@
 #include "scheduler/view/seqmap.h"
 #include "scheduler/view/textmap.h"
 #include "scheduler/view/view.h"
+#include "scheduler/view/view_volume.h"
 #include "scheduler/view/work_queue.h"
 #include "scheduler/view/worker_index.h"
 
@@ -126,6 +128,9 @@ struct deployment {
     char *id;
     struct need need;
     struct rules rules;
+    struct volume_set volumes; /* As its definition names them. */
+    size_t written_count;      /* The first so many are written. */
+    enum service_volumes policy;
     uint64_t start_after_ms;
     struct view_avoided *avoided;
     size_t avoided_count;
@@ -189,6 +194,10 @@ struct service {
     struct service_tags tags;
     struct uneven uneven;
     struct rebalancing rebalancing;
+    struct view_slot *slots;
+    size_t slot_count;
+    struct waits waits;  /* The stored ones. */
+    struct list blocked; /* In view->blocked while it has waits. */
 };
 
 struct task {
@@ -201,6 +210,7 @@ struct task {
     bool leaving;                  /* Set for this task; see also task_leaves(). */
     bool healthy;
     bool unhealthy; /* As in struct view_task. */
+    uint32_t member;
     uint64_t started_ms;
     uint64_t healthy_ms;
     struct list awaiting_health; /* In deployment->awaiting_health, until healthy_ms. */
@@ -209,9 +219,11 @@ struct task {
     struct list on_worker; /* worker->residents */
 };
 
+/* A task that its volume holds does not leave with its worker. */
 static inline bool task_leaves(const struct task *task)
 {
-    return task->leaving || task->worker->leaving;
+    return task->leaving || (task->worker->leaving &&
+                             !(task->deployment && task->deployment->policy == VOLUMES_HOLD));
 }
 
 /* Return a worker's free resources, which are negative if it came back with less than its tasks
@@ -246,6 +258,9 @@ struct view {
     struct seqmap services;
     struct seqmap tasks;
     struct seqmap flights;
+    struct seqmap volumes;
+    struct textmap volume_names;
+    struct list blocked; /* Services with waits. Any change of a worker queues them. */
     uint64_t last_token;
     char **zones; /* Names. */
     size_t zone_count;
@@ -296,6 +311,9 @@ void view_worker_changed(struct view *view, struct worker *worker);
 
 /* Set whether the worker's tasks are leaving. */
 void view_worker_leaving(struct view *view, struct worker *worker, bool leaving);
+
+/* Set a deployment's policy, which decides whether its tasks leave with their workers. */
+void view_deployment_policy(struct deployment *deployment, enum service_volumes policy);
 
 /* Add a deployment to the list of those that wait for capacity, or remove it. */
 void view_deployment_wait(struct deployment *deployment);

@@ -64,6 +64,7 @@ static void deployment_free(struct view *view, struct deployment *deployment)
     list_remove(&deployment->waiting);
     group_counts_fini(&deployment->group_counts);
     rules_fini(view, &deployment->rules);
+    volumes_of_deployment(view, deployment, NULL);
     need_fini(&deployment->need);
     free(deployment->avoided);
     free(deployment->id);
@@ -97,6 +98,8 @@ static void put_deployment(struct view *view, struct service *service,
     port_set_copy(&deployment->need.ports, from->ports, from->port_count);
     resource_set_copy(view, &deployment->need.resources, from->resources, from->resource_count);
     rules_set(view, &deployment->rules, &from->rules);
+    volumes_of_deployment(view, deployment, &from->volumes);
+    view_deployment_policy(deployment, from->policy);
     deployment->start_after_ms = from->start_after_ms;
     set_avoided(deployment, from);
     deployment->desired_count = from->desired_count;
@@ -173,6 +176,7 @@ struct service *view_service_at(struct view *view, uint64_t seq)
     service->seq = seq;
     list_init(&service->deployments);
     list_init(&service->daemon);
+    list_init(&service->blocked);
     seqmap_add(&view->services, seq, service);
     return service;
 }
@@ -181,6 +185,9 @@ static void service_free(struct view *view, struct service *service)
 {
     work_queue_remove(view, service);
     shift_free(service->shift);
+    list_remove(&service->blocked);
+    waits_fini(&service->waits);
+    free(service->slots);
     free(service->name);
     free(service->shares.items);
     free(service->group);
@@ -241,6 +248,20 @@ static void set_name(struct service *service, const char *name)
     service->group = mem_format("service:%s", name);
 }
 
+static void put_slots_and_waits(struct view *view, struct service *service,
+                                const struct view_service *from)
+{
+    free(service->slots);
+    service->slots = mem_copy(from->slots, from->slot_count * sizeof *from->slots);
+    service->slot_count = from->slot_count;
+    waits_fini(&service->waits);
+    for (size_t i = 0; i < from->wait_count; i++)
+        waits_add(&service->waits, from->waits[i]);
+    list_remove(&service->blocked);
+    if (from->wait_count > 0 && from->status == VIEW_SERVICE_ACTIVE)
+        list_append(&view->blocked, &service->blocked);
+}
+
 void view_put_service(struct view *view, const struct view_service *from)
 {
     struct service *service = view_service_at(view, from->seq);
@@ -263,6 +284,7 @@ void view_put_service(struct view *view, const struct view_service *from)
     service->balances = from->balances;
     service->tags = from->tags;
     service->known = true;
+    put_slots_and_waits(view, service, from);
     put_deployments(view, service, from);
     shares_set(view, &service->shares, from->shares, from->share_count);
     if (service->primary)

@@ -121,6 +121,7 @@ static void insert(struct view *view, const struct view_task *from)
     struct task *task = mem_new(struct task);
 
     task->seq = from->seq;
+    task->member = from->member;
     task->phase = from->phase;
     task->leaving = from->leaving;
     task->unhealthy = from->unhealthy;
@@ -218,6 +219,17 @@ void view_worker_leaving(struct view *view, struct worker *worker, bool leaving)
         count_in(task);
         queue_owner(view, task);
     }
+}
+
+void view_deployment_policy(struct deployment *deployment, enum service_volumes policy)
+{
+    if (deployment->policy == policy)
+        return;
+    list_each (link, &deployment->tasks)
+        count_out(list_entry(link, struct task, link));
+    deployment->policy = policy;
+    list_each (link, &deployment->tasks)
+        count_in(list_entry(link, struct task, link));
 }
 
 void view_tasks_free(struct view *view)

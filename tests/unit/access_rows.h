@@ -45,7 +45,7 @@ static const struct access_row cais_rows[] = {
      "ListEvents GetOverview ListTaskSummaries GetCost GetPrices PutPrices FindTaskLogs "
      "ListBackups",
      "*", .tagged = UNTAGGED},
-    {"ListVolumes", "*", .tagged = UNTAGGED},
+    {"ListVolumes ListWaits", "*", .tagged = UNTAGGED},
     {"DescribeVolume", "*", UNTAGGED, .members = "{'name':'data'}"},
     {"RevokeToken", "*", UNTAGGED, .members = "{'id':'01234567'}"},
     {"RemoveVolume", "*", UNTAGGED, .members = "{'name':'data'}"},

@@ -2,6 +2,7 @@
 #include "proto/operator.pb-c.h"
 #include "proto/operator_volumes.pb-c.h"
 #include "server/api/ecr/api.h"
+#include "server/api/ecs/task/tied.h"
 #include "server/api/logs/api.h"
 #include "server/api/operation.h"
 #include "server/api/operator/api.h"
@@ -14,6 +15,7 @@
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/read.h"
 #include "server/api/volumes/validate_job.h"
+#include "server/api/volumes/waits.h"
 
 #define OPERATION(Name, name)                                                                      \
     .api = &operator_api, #Name, &operator__##name##_request__descriptor,                          \
@@ -68,6 +70,7 @@ static const struct operation operations[] = {
      .render = render_list_volumes},
     {READ(DescribeVolume, describe_volume), .validate = validate_describe_volume,
      .render = render_describe_volume},
+    {READ(ListWaits, list_waits), .render = render_list_waits},
     {READ(ListEvents, list_events), .render = render_list_events},
     {READ(GetOverview, get_overview), .validate = validate_get_overview,
      .render = render_get_overview},
@@ -118,7 +121,7 @@ const struct api_definition operator_api = {
     .readable = true,
     API_ROWS(commands, command_count),
     API_TABLES(&join_token_table, &zone_table, &prices_table, &backups_table, &access_key_table,
-               &volume_table, &volume_copy_table),
+               &volume_table, &volume_copy_table, &member_slot_table),
     .rules = operator_rules,
     .check = check_volume_tables,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,

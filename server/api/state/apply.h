@@ -43,6 +43,8 @@ struct changed_task {
     State__HealthState targets;
     uint64_t started_ms;
     uint64_t protected_until_ms;
+    uint32_t member; /* Its member number plus one; 0: it is not a member. */
+    bool silent;
     bool desired_stopped;
     bool leaving;
     bool is_order; /* Its worker must be sent an order. */

@@ -5,6 +5,7 @@
 
 #include "proto/task/repository.h"
 #include "server/api/volumes/job.h"
+#include "server/api/volumes/policy.h"
 #include "server/api/volumes/users.h"
 
 /* ---- credentials */
@@ -85,6 +86,22 @@ static void add_user(const struct volume_user *user, Operator__VolumeCopy *copy)
     ADD(copy, users, out);
 }
 
+/* Add a service that uses the copy to those that it holds, if it does. */
+static int add_if_held(struct txn *txn, const struct volume_user *user, Operator__VolumeCopy *out)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    int r = user->service_seq ? table_service(txn, user->service_seq, &service) : TABLE_ABSENT;
+
+    if (r != 0 || policy_of_service(service) != VOLUMES_HOLD ||
+        (!user->is_written && service_tags_of(service).volumes != VOLUMES_HOLD))
+        return r < 0 ? err_up(r) : 0;
+    for (size_t i = 0; i < out->n_held_services; i++)
+        if (strcmp(out->held_services[i], service->name) == 0)
+            return 0;
+    ADD(out, held_services, mem_string(service->name));
+    return 0;
+}
+
 static int describe_users(struct txn *txn, const char *volume, uint64_t worker_seq,
                           Operator__VolumeCopy *out)
 {
@@ -94,11 +111,13 @@ static int describe_users(struct txn *txn, const char *volume, uint64_t worker_s
     SET(out, user_count, 0);
     if (r < 0)
         return err_up(r);
-    for (const struct volume_user *user = volume_users_find(&users, volume); user;
-         user = volume_users_next(&users, user))
+    for (const struct volume_user *user = volume_users_find(&users, volume); user && r == 0;
+         user = volume_users_next(&users, user)) {
         if (out->user_count++ < VOLUME_USERS_SHOWN)
             add_user(user, out);
-    return 0;
+        r = add_if_held(txn, user, out);
+    }
+    return err_up(r);
 }
 
 static const char *copy_state_name(Volume__CopyState state)

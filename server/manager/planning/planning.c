@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/codec/message.h"
 #include "scheduler/schedule.h"
 #include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/dispatch/worker_timeouts.h"
@@ -51,6 +52,34 @@ Command__Placement **planning_placements(struct core *core, const uint64_t *work
     return placements;
 }
 
+/* Return NULL for a task that is not a member. */
+static State__Member *member_of(uint32_t view_member)
+{
+    State__Member *member =
+        view_member ? (State__Member *)message_new(&state__member__descriptor) : NULL;
+
+    if (member)
+        member->number = view_member - 1;
+    return member;
+}
+
+static State__Waits *waits_of(const struct waits *from)
+{
+    State__Waits *waits = (State__Waits *)message_new(&state__waits__descriptor);
+
+    waits->items = mem_new_array(State__Wait *, from->count);
+    for (size_t i = 0; i < from->count; i++) {
+        State__Wait *wait = (State__Wait *)message_new(&state__wait__descriptor);
+
+        wait->reason = (State__WaitReason)from->items[i].reason;
+        wait->worker_seq = from->items[i].worker_seq;
+        wait->volume = mem_string(from->items[i].volume);
+        wait->member = member_of(from->items[i].member);
+        waits->items[waits->n_items++] = wait;
+    }
+    return waits;
+}
+
 static Command__Command *start_command(struct core *core, const struct plan_item *item)
 {
     Command__Command *command = command_new(core);
@@ -61,6 +90,7 @@ static Command__Command *start_command(struct core *core, const struct plan_item
     body->deployment_seq = item->deployment_seq;
     body->n_placements = item->count;
     body->placements = planning_placements(core, item->seqs, item->count);
+    body->placements[0]->member = member_of(item->member);
     body->event_id = new_uuid(core);
     command->body_case = COMMAND__COMMAND__BODY_PLACE_TASKS;
     command->place_tasks = body;
@@ -155,6 +185,8 @@ static Command__Command *note_command(struct core *core, const struct plan_item 
     body->gone = item->gone;
     body->desired_count = item->desired_count;
     body->healthy_deployment_seq = item->healthy_seq;
+    if (item->sets_waits)
+        body->waits = waits_of(&item->waits);
     if (item->shifts)
         body->shift = shift_step(item);
     body->n_drained_task_set_seqs = item->count;

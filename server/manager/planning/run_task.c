@@ -14,6 +14,7 @@
 #include "scheduler/placement/place.h"
 #include "server/api/command_build.h"
 #include "server/api/state/tables.h"
+#include "server/api/volumes/policy.h"
 #include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
@@ -114,6 +115,7 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
                                                     : mem_format("family:%s", definition->family);
     struct capacity capacity;
     struct task_needs needs;
+    struct mounted mounted;
     bool is_shared = false, answered = false;
     int r = run_capacity(core->txn, request, cluster, &capacity);
 
@@ -121,6 +123,7 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
         r = capacity_is_shared(core->txn, capacity.shares[0].pool, &is_shared);
     if (r == 0 && request->network_configuration)
         r = vpc_choice_read(core->txn, vpc_names_of(request->network_configuration), &network);
+    mounted_of(definition, &mounted);
     task_needs_init(&needs, definition, &requested);
     if (r == 0)
         place(core->view,
@@ -134,6 +137,7 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
                   .resources = needs.resources,
                   .resource_count = needs.resource_count,
                   .rules = needs.rules,
+                  .volumes = {cluster->seq, mounted.names, mounted.count, mounted.written_count},
                   .shares = capacity.shares,
                   .share_count = capacity.count,
                   .group = group,

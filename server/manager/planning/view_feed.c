@@ -9,6 +9,7 @@
 #include "proto/task/task_network.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables.h"
+#include "server/api/volumes/tables.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
 #include "server/manager/planning/view_service.h"
@@ -146,6 +147,7 @@ struct health_report {
     State__HealthState checks; /* From the containers' own health checks. */
     State__HealthState targets;
     uint64_t started_ms;
+    bool silent;
 };
 
 /* Compute view_task.healthy_ms. The load balancers' verdict counts together with the task's checks;
@@ -154,6 +156,8 @@ static uint64_t healthy_ms(const struct health_report *report, const struct feed
 {
     uint64_t at_ms = report->started_ms + time->healthy_after_ms;
 
+    if (report->silent)
+        return VIEW_NEVER;
     if (report->targets != STATE__HEALTH_STATE__HEALTH_NONE &&
         report->targets != STATE__HEALTH_STATE__HEALTH_HEALTHY)
         return VIEW_NEVER;
@@ -168,12 +172,15 @@ static uint64_t healthy_ms(const struct health_report *report, const struct feed
 
 /* Put the task's reported health into the view. Without load balancers an unhealthy task is
  * replaced immediately; otherwise the scheduler chooses when (scheduler/service/unhealthy.h). */
-static void set_health(struct view_task *put, const struct health_report *report,
+static void set_health(struct view_task *put, struct health_report *report,
                        const struct feed_time *time)
 {
     bool fails = report->checks == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
     bool balanced = report->targets != STATE__HEALTH_STATE__HEALTH_NONE;
 
+    /* A standby fails the checks of a load balancer that routes to the primary. */
+    if (put->member && balanced && report->checks != STATE__HEALTH_STATE__HEALTH_NONE)
+        report->targets = report->checks;
     put->healthy_ms = healthy_ms(report, time);
     put->leaving |= fails && !balanced;
     put->unhealthy = fails || report->targets == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
@@ -198,13 +205,14 @@ static int feed_task(struct view *view, struct txn *txn, const struct feed_time 
             .leaving = status->leaving,
             .cluster_seq = task->cluster_seq,
             .group = task->group,
+            .member = task->member ? task->member->number + 1 : 0,
             .protected_until_ms = status->protected_until_ms,
         };
 
-        set_health(
-            &put,
-            &(struct health_report){status->health, targets_health(status), status->started_ms},
-            time);
+        set_health(&put,
+                   &(struct health_report){status->health, targets_health(status),
+                                           status->started_ms, status->silent},
+                   time);
         view_put_task(view, &put);
     } else if (r == TABLE_ABSENT) {
         view_remove_task(view, seq);
@@ -230,11 +238,72 @@ static void update_from_change(struct view *view, const struct change *change,
         .deployment_seq = task->deployment_seq,
         .phase = view_task_phase(task->state, task->desired_stopped),
         .leaving = task->leaving,
+        .member = task->member,
         .protected_until_ms = task->protected_until_ms,
     };
 
-    set_health(&put, &(struct health_report){task->health, task->targets, task->started_ms}, time);
+    set_health(&put,
+               &(struct health_report){task->health, task->targets, task->started_ms, task->silent},
+               time);
     view_put_task(view, &put);
+}
+
+/* ---- volumes */
+
+static void put_volume(struct view *view, const Volume__Volume *volume)
+{
+    struct view_volume put = {volume->seq, volume->cluster_seq, volume->name, VIEW_UNLOCKED};
+
+    if (volume_is_locked(volume))
+        put.lock =
+            volume->job->kind == VOLUME__JOB_KIND__JOB_RESTORE ? VIEW_RESTORING : VIEW_MOVING;
+    view_put_volume(view, &put);
+}
+
+static void put_copy(struct view *view, const Volume__Copy *copy)
+{
+    struct view_copy put = {VIEW_COPY_USABLE, copy->started_empty, copy->used_ms, copy->service};
+
+    if (!copy_is_usable(copy))
+        put.state =
+            copy->state == VOLUME__COPY_STATE__COPY_MISSING ? VIEW_COPY_MISSING : VIEW_COPY_RETIRED;
+    view_put_copy(view, copy->volume_seq, copy->worker_seq, &put);
+}
+
+/* Feed a volume, and its copy on `worker_seq` unless that is 0. */
+static int feed_volume(struct view *view, struct txn *txn, uint64_t seq, uint64_t worker_seq)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    int r = table_get(txn, &volume_table, key_number(seq), &volume);
+
+    if (r == 0 && worker_seq != 0)
+        r = table_get(txn, &volume_copy_table, key_numbers(seq, worker_seq), &copy);
+    if (r < 0)
+        return err_up(r);
+    if (volume)
+        put_volume(view, volume);
+    else
+        view_remove_volume(view, seq);
+    if (copy)
+        put_copy(view, copy);
+    else
+        view_put_copy(view, seq, worker_seq, NULL);
+    return 0;
+}
+
+static int feed_volumes(struct view *view, struct txn *txn)
+{
+    scope(scan_fini) struct scan volumes = scan_all(txn, &volume_table);
+    scope(scan_fini) struct scan copies = scan_all(txn, &volume_copy_table);
+    const Volume__Volume *volume;
+    const Volume__Copy *copy;
+
+    while (scan_next(&volumes, &volume))
+        put_volume(view, volume);
+    while (scan_next(&copies, &copy))
+        put_copy(view, copy);
+    return err_up(volumes.error < 0 ? volumes.error : copies.error);
 }
 
 /* ---- all workers and services */
@@ -304,8 +373,10 @@ int view_feed(struct view *view, struct txn *txn, const struct feed_time *time,
         case CHANGE_QUEUE:
         case CHANGE_QUEUE_FILLING:
         case CHANGE_QUEUE_UNDELIVERED:
+            break;
         case CHANGE_VOLUME:
         case CHANGE_VOLUME_COPY:
+            r = feed_volume(view, txn, change->seq, change->worker_seq);
             break;
         }
         if (r < 0)
@@ -333,6 +404,8 @@ int view_feed_all(struct view *view, struct txn *txn, const struct feed_time *ti
     struct task_walk tasks = {view, time};
     int r = feed_workers_and_services(view, txn);
 
+    if (r == 0)
+        r = feed_volumes(view, txn);
     if (r == 0)
         r = table_all_tasks(txn, 0, each_task, &tasks);
     return err_up(r);

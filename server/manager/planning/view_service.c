@@ -9,7 +9,10 @@
 #include "server/api/ecs/deployment/breaker_limits.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/zone_balance.h"
+#include "server/api/ecs/task/tied.h"
 #include "server/api/state/tables.h"
+#include "server/api/volumes/policy.h"
+#include "server/api/volumes/tables.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
 #include "server/manager/planning/view_shift.h"
@@ -20,6 +23,7 @@ struct deployment_feed {
     struct view_avoided *avoided;
     State__TaskDefinition *definition; /* NULL if it does not exist. */
     struct task_needs needs;
+    struct mounted mounted;
 };
 
 struct deployments {
@@ -182,6 +186,57 @@ static uint64_t grace_ms(const Ecs__CreateServiceRequest *spec)
                : 0;
 }
 
+/* Call when the arrays no longer move. Below LEVEL_VOLUMES, volumes play no part in placement. */
+static int add_volumes(struct deployments *all)
+{
+    State__Settings *settings = NULL;
+    int r = 0;
+
+    for (size_t i = 0; i < all->count && r >= 0; i++) {
+        struct mounted *mounted = &all->feeds[i].mounted;
+
+        mounted_of(all->feeds[i].definition, mounted);
+        if (mounted->count > 0 && !settings)
+            r = table_settings(all->txn, &settings);
+        if (!settings || settings->level < LEVEL_VOLUMES)
+            continue;
+        all->items[i].volumes = (struct view_volumes){all->service->cluster_seq, mounted->names,
+                                                      mounted->count, mounted->written_count};
+        all->items[i].policy = policy_of_tasks(all->service, mounted);
+    }
+    state__settings__free_unpacked(settings, NULL);
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* Put the service together with its members' slots and its waits. */
+static int put_with_members(struct view *view, struct txn *txn, const State__Service *service,
+                            struct view_service *put)
+{
+    scope(scan_fini) struct scan scan =
+        scan_prefix(txn, &member_slot_table, key_number(service->seq));
+    struct view_slot *slots;
+    struct view_wait *waits;
+    const Member__Slot *slot;
+
+    put->slot_count = put->tags.members ? service->desired_count : 0;
+    put->slots = slots = mem_new_array(struct view_slot, put->slot_count);
+    while (put->slot_count > 0 && scan_next(&scan, &slot) && slot->number < put->slot_count)
+        slots[slot->number] = (struct view_slot){slot->deployment_seq, slot->restarts};
+    put->wait_count = service->waits ? service->waits->n_items : 0;
+    put->waits = waits = mem_new_array(struct view_wait, put->wait_count);
+    for (size_t i = 0; i < put->wait_count; i++) {
+        const State__Wait *wait = service->waits->items[i];
+
+        waits[i] = (struct view_wait){(enum view_wait_reason)wait->reason, wait->worker_seq,
+                                      wait->member ? wait->member->number + 1 : 0, wait->volume};
+    }
+    if (scan.error == 0)
+        view_put_service(view, put);
+    free(slots);
+    free(waits);
+    return err_up(scan.error);
+}
+
 static int put_service(struct view *view, struct txn *txn, const State__Service *service,
                        const struct view_shift *shift)
 {
@@ -190,6 +245,8 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
     struct deployments all = {.txn = txn, .service = service, .shift = shift};
     int r = table_deployments(txn, service->seq, add_deployment, &all);
 
+    if (r == 0)
+        r = add_volumes(&all);
     if (r == 0)
         r = service_capacity(txn, service->spec, &capacity);
     if (r == 0 && capacity.count > 0) /* A strategy's pools are all Fargate's, or none is. */
@@ -220,7 +277,7 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
             service_tags_read(service->spec->n_tags, service->spec->tags, &put.tags);
         for (size_t i = 0; i < all.count; i++)
             all.items[i].rules.stateful = put.tags.members || put.tags.exclusive;
-        view_put_service(view, &put);
+        r = put_with_members(view, txn, service, &put);
     }
     capacity_fini(&capacity);
     deployments_fini(&all);

@@ -15,6 +15,8 @@
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
+#include "server/api/volumes/policy.h"
+#include "server/api/volumes/waits.h"
 
 enum {
     EVENT_TASKS_MAX = 50, /* Maximum tasks listed in one event; the rest are only counted. */
@@ -133,6 +135,8 @@ static int place_for(struct apply *a, struct loaded *service, const State__Deplo
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    placing.has_members = service_tags_of(service->service).members;
+    placing.member_count = placing.has_members ? service->service->desired_count : 0;
     group = mem_format("service:%s", service->service->name);
     if (spec) {
         placing.enable_execute_command = spec->enable_execute_command;
@@ -313,6 +317,41 @@ static void set_daemon_count(struct apply *a, struct loaded *service, uint32_t d
     state_changes_add_service(a, service->service, STATE_CHANGE_DESIRED_COUNT, NULL);
 }
 
+static const State__Wait *find_wait(const State__Waits *waits, const State__Wait *wait)
+{
+    for (size_t i = 0; waits && i < waits->n_items; i++) {
+        const State__Wait *other = waits->items[i];
+
+        if (other->reason == wait->reason && other->worker_seq == wait->worker_seq &&
+            (other->member && wait->member ? other->member->number == wait->member->number
+                                           : other->member == wait->member))
+            return other;
+    }
+    return NULL;
+}
+
+/* Replace the service's waits. Those that go on keep their times, and new ones get an event. */
+static int set_waits(struct apply *a, struct loaded *service, State__Waits *waits)
+{
+    State__Service *record = service->service;
+    int r = 0;
+
+    for (size_t i = 0; i < waits->n_items && r == 0; i++) {
+        const State__Wait *known = find_wait(record->waits, waits->items[i]);
+        scope(text_free) char *text = NULL;
+
+        waits->items[i]->since_ms = known ? known->since_ms : a->now_ms;
+        if (!known)
+            r = wait_text(a->txn, record, waits->items[i], &text);
+        if (text)
+            r = service_add_event(a, service, "", text);
+    }
+    message_free((ProtobufCMessage *)record->waits);
+    record->waits = waits->n_items ? (State__Waits *)message_copy(&waits->base) : NULL;
+    service->changed = true;
+    return err_up(r);
+}
+
 int apply_note_service(struct apply *a, const void *message)
 {
     const Command__NoteService *body = message;
@@ -330,6 +369,8 @@ int apply_note_service(struct apply *a, const void *message)
         r = deployment_healthy(a, service, body->healthy_deployment_seq);
     for (size_t i = 0; i < body->n_drained_task_set_seqs && r == 0; i++)
         r = task_set_remove_if_drained(a, service->service, body->drained_task_set_seqs[i]);
+    if (r == 0 && body->waits)
+        r = set_waits(a, service, body->waits);
     if (r == 0 && body->shift)
         r = shift_advance(a, service, body->shift);
     if (r == 0 && body->gone)

@@ -14,6 +14,7 @@
 #include "server/api/ecs/instance/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/task/apply.h"
+#include "server/api/ecs/task/tied.h"
 #include "server/api/state/tables_write.h"
 
 static int invalid(struct apply *a, const char *text)
@@ -283,7 +284,7 @@ static int lose_task(struct apply *a, uint64_t seq, const char *reason)
 
 /* Check whether the task's service is configured to wait longer for a silent worker
  * (proto/task/service_tags.h). It never waits for a task that is being stopped. */
-static int service_waits(struct apply *a, uint64_t task_seq, uint64_t silent_ms, bool *out)
+static int service_waits(struct apply *a, uint64_t task_seq, const State__Worker *worker, bool *out)
 {
     struct task_pair pair = {0};
     struct service_tags tags = {0};
@@ -291,7 +292,9 @@ static int service_waits(struct apply *a, uint64_t task_seq, uint64_t silent_ms,
     int r = task_load(a, task_seq, &pair);
 
     *out = false;
-    if (r == 0 && (pair.task->service_seq == 0 || pair.status->desired_stopped))
+    if (r == 0)
+        r = tied_lose(a, &pair, worker, out);
+    if (r == 0 && (*out || pair.task->service_seq == 0 || pair.status->desired_stopped))
         return 0;
     if (r == 0)
         r = load_service(a, pair.task->service_seq, &service);
@@ -299,7 +302,8 @@ static int service_waits(struct apply *a, uint64_t task_seq, uint64_t silent_ms,
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (service->service->spec)
         service_tags_read(service->service->spec->n_tags, service->service->spec->tags, &tags);
-    *out = tags.lost_after_ms == SERVICE_TAG_NEVER || a->now_ms < silent_ms + tags.lost_after_ms;
+    *out = tags.lost_after_ms == SERVICE_TAG_NEVER ||
+           a->now_ms < worker->silent_ms + tags.lost_after_ms;
     return 0;
 }
 
@@ -312,7 +316,7 @@ static int lose_tasks(struct apply *a, const State__Worker *worker, bool all, co
         bool stays = false;
 
         if (!all)
-            r = service_waits(a, tasks.items[i], worker->silent_ms, &stays);
+            r = service_waits(a, tasks.items[i], worker, &stays);
         if (r == 0 && !stays)
             r = lose_task(a, tasks.items[i], reason);
     }

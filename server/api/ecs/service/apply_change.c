@@ -5,6 +5,8 @@
 #include "proto/base/mem.h"
 #include "server/api/ec2/map/map_names.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/task/tied.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
 enum {
@@ -83,6 +85,11 @@ int service_set_status(struct apply *a, struct loaded *service, State__ServiceSt
             return err_new(-EUCLEAN);
         count->count->active_services--;
         count->changed = true;
+    }
+    if (status == STATE__SERVICE_STATUS__SERVICE_INACTIVE) {
+        r = table_del_prefix(a->txn, &member_slot_table, key_number(record->seq));
+        if (r < 0)
+            return err_up(r);
     }
     record->status = status;
     service->changed = true;

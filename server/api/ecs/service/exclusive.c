@@ -1,9 +1,12 @@
 #include "server/api/ecs/service/exclusive.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/service/apply.h"
+
+enum { MEMBERS_NAME_CHARS = 58 }; /* NAME-4999 must be one DNS label. */
 
 static struct service_tags tags_of(const Ecs__CreateServiceRequest *spec)
 {
@@ -29,54 +32,70 @@ static bool shifts_traffic(const Ecs__DeploymentConfiguration *configuration)
            configuration->strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING;
 }
 
-static const char *find_conflict(const Ecs__CreateServiceRequest *spec)
+/* Return what is wrong with a service that has cais:exclusive or cais:members, or NULL. */
+static const char *find_conflict(const Ecs__CreateServiceRequest *spec,
+                                 const struct service_tags *tags)
 {
-    const struct service_tags tags = tags_of(spec);
-
-    if (!tags.exclusive)
-        return tags.lease_ms ? "The tag cais:lease needs the tag cais:exclusive=on." : NULL;
-    if (tags.lost_after_ms)
-        return "The tag cais:exclusive cannot be combined with cais:lost-after: use cais:lease to "
-               "set how long a silent worker's task is waited for.";
+    if (tags->lost_after_ms)
+        return "cannot be combined with cais:lost-after: use cais:exclusive and cais:lease to set "
+               "how long a silent worker's task is waited for";
     if (daemon_requested(spec))
-        return "The tag cais:exclusive needs the REPLICA scheduling strategy.";
+        return "needs the REPLICA scheduling strategy";
     if (service_is_external(spec) || service_is_code_deploy(spec))
-        return "The tag cais:exclusive needs the ECS deployment controller.";
+        return "needs the ECS deployment controller";
     if (shifts_traffic(spec->deployment_configuration))
-        return "The tag cais:exclusive needs the ROLLING deployment strategy, because the others "
-               "run two revisions at once.";
+        return "needs the ROLLING deployment strategy, because the others run two revisions at "
+               "once";
     return NULL;
 }
 
 int exclusive_check(struct apply *a, const Ecs__CreateServiceRequest *spec)
 {
-    const char *conflict = find_conflict(spec);
+    const struct service_tags tags = tags_of(spec);
+    const char *tag = tags.exclusive ? "exclusive" : "members";
+    const char *conflict = tags.exclusive || tags.members ? find_conflict(spec, &tags) : NULL;
 
-    return conflict ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", conflict)
+    if (tags.lease_ms && !tags.exclusive) {
+        tag = "lease";
+        conflict = "needs the tag cais:exclusive=on";
+    } else if (tags.members && spec->service_name &&
+               strlen(spec->service_name) > MEMBERS_NAME_CHARS) {
+        tag = "members";
+        conflict = "needs a service name of at most 58 characters";
+    } else if (tags.volumes != VOLUMES_DEFAULT && tags.volumes != VOLUMES_ANY &&
+               daemon_requested(spec)) {
+        tag = "volumes";
+        conflict = "must be any for a DAEMON service";
+    }
+    return conflict ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                   "The tag cais:%s %s.", tag, conflict)
                     : 0;
 }
 
 int exclusive_check_tagged(struct apply *a, const State__Service *service)
 {
-    State__Service *before;
-    bool was_exclusive;
+    scope(service_record_free) State__Service *before = NULL;
+    const struct service_tags tags = tags_of(service->spec);
+    bool changes_members;
     uint64_t live;
     int r = exclusive_check(a, service->spec);
 
-    if (r != 0 || exclusive_lease_ms(service->spec) == 0)
+    if (r != 0)
         return out_up(r);
     r = table_service(a->txn, service->seq, &before);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    was_exclusive = exclusive_lease_ms(before->spec) != 0;
-    state__service__free_unpacked(before, NULL);
+    changes_members = tags.members != tags_of(before->spec).members;
+    if (!changes_members && (!tags.exclusive || tags_of(before->spec).exclusive))
+        return 0;
     r = service_live_tasks(a, service->seq, &live);
-    if (r < 0 || was_exclusive || (live == 0 && service->shifting_deployment_seq == 0))
+    if (r < 0 || (live == 0 && service->shifting_deployment_seq == 0))
         return err_up(r);
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                        "The tag cais:exclusive cannot be switched on while the service has tasks "
-                        "or shifts traffic, because running tasks have no lease. Scale it to 0, "
-                        "wait until its tasks have stopped, and then add the tag.");
+                        "The tag %s while the service has tasks or shifts traffic. Scale it to 0, "
+                        "wait until its tasks have stopped, and then set the tag.",
+                        changes_members ? "cais:members cannot be changed"
+                                        : "cais:exclusive cannot be switched on");
 }
 
 int exclusive_vacancies(struct apply *a, const State__Service *service, size_t *out)

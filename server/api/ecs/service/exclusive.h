@@ -9,7 +9,7 @@
  * NULL. */
 uint32_t exclusive_lease_ms(const Ecs__CreateServiceRequest *spec);
 
-/* Refuse settings and tags that contradict cais:exclusive, or that need it. */
+/* Refuse settings and tags that contradict cais:exclusive, cais:members or cais:volumes. */
 int exclusive_check(struct apply *a, const Ecs__CreateServiceRequest *spec);
 
 /* The same for a service whose tags were changed. It may become exclusive only while it has no

@@ -62,7 +62,9 @@ struct placing {
     const struct attaching *attaching; /* ec2/attach/task_attachment.h */
     bool enable_execute_command;
     uint32_t lease_ms; /* 0: the tasks are not exclusive. */
-    bool external;     /* The launch type is EXTERNAL. */
+    bool has_members;
+    uint32_t member_count; /* With members: the desired count. */
+    bool external;         /* The launch type is EXTERNAL. */
 };
 
 /* The tags requested by RunTask or StartTask. */

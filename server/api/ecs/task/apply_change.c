@@ -4,7 +4,8 @@
  * Clusters and workers count pending tasks (before RUNNING) and running tasks (RUNNING until
  * STOPPED), according to the last report. A worker's CPU, memory and ports stay in use until
  * STOPPED. Deployments count pending and running tasks whose desired status is RUNNING, and
- * stopping tasks. When a task moves past RUNNING on its own, its desired status becomes STOPPED.
+ * stopping tasks; a silent task is pending there. When a task moves past RUNNING on its own, its
+ * desired status becomes STOPPED.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -81,7 +82,8 @@ static uint32_t *deployment_counter(State__Deployment *deployment, const State__
         return NULL;
     if (status->desired_stopped)
         return &deployment->stopping_count;
-    return reached_running(status) ? &deployment->running_count : &deployment->pending_count;
+    return reached_running(status) && !status->silent ? &deployment->running_count
+                                                      : &deployment->pending_count;
 }
 
 static int count_in_cluster(struct apply *a, const State__Task *task,
@@ -255,6 +257,8 @@ static void report_change(struct apply *a, const State__Task *task, const State_
                                      .targets = targets_health(status),
                                      .started_ms = status->started_ms,
                                      .protected_until_ms = status->protected_until_ms,
+                                     .member = task->member ? task->member->number + 1 : 0,
+                                     .silent = status->silent,
                                      .desired_stopped = status->desired_stopped,
                                      .leaving = status->leaving,
                                      .is_order = status->changed_index == a->index},

@@ -9,6 +9,7 @@
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/task/apply.h"
+#include "server/api/ecs/task/tied.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables_write.h"
 
@@ -190,6 +191,7 @@ static int create_task(struct apply *a, const struct placing *placing,
     task.created_ms = a->now_ms;
     task.enable_execute_command = placing->enable_execute_command;
     task.external = placing->external;
+    task.member = placement->member;
     task.lease_ms = placing->lease_ms;
     task.group = (char *)placing->group;
     task.started_by = (char *)placing->started_by;
@@ -199,6 +201,8 @@ static int create_task(struct apply *a, const struct placing *placing,
     attaching_assign(placing->attaching, worker, &task);
     status.state = STATE__TASK_STATE__TASK_PENDING;
     r = task_add(a, &task, &status);
+    if (r == 0)
+        r = tied_place(a, placing, &task, worker);
     message_free((ProtobufCMessage *)task.attachment);
     free(task.resources);
     return err_up(r);
@@ -257,6 +261,8 @@ int place_task(struct apply *a, const struct placing *placing, const Command__Pl
 
     if (r == 0 && !*out_refusal)
         r = check_worker(a, placing, placement->worker_seq, &worker, out_refusal);
+    if (r == 0 && !*out_refusal)
+        r = tied_check(a, placing, placement, worker, out_refusal);
     if (r < 0)
         return err_up(r);
     if (*out_refusal)

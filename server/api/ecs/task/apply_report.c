@@ -118,6 +118,7 @@ static void set_status(const struct apply *a, const State__Task *task, Command__
     bool started = report->state == STATE__TASK_STATE__TASK_RUNNING || report->started_ms != 0;
 
     after->state = report->state;
+    after->silent = false;
     if (report->pull_started_ms != 0 && after->pull_started_ms == 0) {
         after->pull_started_ms = clamp_time(report->pull_started_ms, task->created_ms, a->now_ms);
         after->pull_stopped_ms = clamp_time(report->pull_stopped_ms, task->created_ms, a->now_ms);
@@ -313,6 +314,8 @@ bool report_changes_task(const State__TaskStatus *status, Command__TaskReport *r
 {
     if (task_state_may_move(status->state, report->state))
         return true;
+    if (status->silent) /* Any report shows that the worker has the task. */
+        return true;
     if (report->state != status->state)
         return false;
     if (status->state == STATE__TASK_STATE__TASK_PENDING)
@@ -347,6 +350,7 @@ static int update_in_same_state(struct apply *a, const struct task_pair *pair,
 
     if (!report_changes_task(pair->status, report))
         return 0;
+    after.silent = false;
     after.health = health_of(report);
     set_containers(&stored, report, &after);
     fails = after.health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY &&

@@ -102,14 +102,18 @@ static int add_health_events(struct apply *a, const State__Task *task,
 
 int task_evaluate_health(struct apply *a, const struct task_pair *pair, State__TaskStatus *after)
 {
+    /* A member with checks of its own is judged by those alone. */
+    bool is_failing = task_is_unhealthy_target(after) &&
+                      (!pair->task->member || after->health == STATE__HEALTH_STATE__HEALTH_NONE ||
+                       after->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
     bool in_grace;
     int r = task_in_grace(a, pair, &in_grace);
 
     if (r < 0)
         return err_up(r);
-    if (!task_is_unhealthy_target(after))
+    if (!is_failing)
         after->health_told = false;
-    if (!task_is_unhealthy_target(after) || after->health_told || in_grace)
+    if (!is_failing || after->health_told || in_grace)
         return 0;
     after->health_told = true;
     r = add_health_events(a, pair->task, after);

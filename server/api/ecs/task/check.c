@@ -29,7 +29,7 @@ static int add_to_deployment(struct tables_check *c, const State__Task *task,
         return check_differs(c, "task %s: no deployment", task->id);
     if (status->desired_stopped)
         sum->stopping++;
-    else if (status->state < STATE__TASK_STATE__TASK_RUNNING)
+    else if (status->state < STATE__TASK_STATE__TASK_RUNNING || status->silent)
         sum->pending++;
     else
         sum->running++;

@@ -5,6 +5,7 @@
 #include "proto/codec/message.h"
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
+#include "server/api/volumes/waits.h"
 
 /* How many of the newest events are searched for a condition's reason. */
 enum { EVENTS_SEARCHED = 20 };
@@ -97,6 +98,11 @@ static int examine(struct txn *txn, const State__Service *service, struct row *r
     findings.reason_prefix = findings.is_failing ? ") (task " : ") was unable to ";
     if (r == 0 && (findings.is_failing || findings.is_short))
         r = table_service_events(txn, service->seq, find_reason, &findings);
+    if (r == 0 && service->waits && service->waits->n_items > 0) {
+        message_set_text(&row->summary->reason, NULL);
+        findings.is_failing = false;
+        r = wait_text(txn, service, service->waits->items[0], &row->summary->reason);
+    }
     row->condition = condition_of(&findings);
     row->summary->name = mem_string(service->name);
     row->summary->condition = mem_string(condition_names[row->condition]);

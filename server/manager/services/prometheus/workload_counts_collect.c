@@ -4,11 +4,12 @@
 
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/api/volumes/waits.h"
 #include "server/manager/services/prometheus/exposition.h"
 #include "server/manager/services/prometheus/volume_counts.h"
 #include "server/manager/services/prometheus/workload_counts.h"
 
-enum family { DESIRED, RUNNING, PENDING, FAILED_AT, CONNECTED, LOST, DRAINING, FAMILIES };
+enum family { DESIRED, RUNNING, PENDING, WAITING, FAILED_AT, CONNECTED, LOST, DRAINING, FAMILIES };
 
 static const struct {
     const char *name, *help;
@@ -18,6 +19,8 @@ static const struct {
                  "The service's tasks that are running and not being stopped."},
     [PENDING] = {"cais_service_tasks_pending",
                  "The service's tasks that are placed but not running yet."},
+    [WAITING] = {"cais_service_tasks_waiting",
+                 "Tasks that are tied to a worker where they cannot run or stay."},
     [FAILED_AT] = {"cais_service_deployment_failed_timestamp_seconds",
                    "When the service's newest deployment failed or was stopped, if it did."},
     [CONNECTED] = {"cais_workers_connected", "Workers that are connected to the leader."},
@@ -101,6 +104,20 @@ static int add_newest_deployment(struct count *count, uint64_t service_seq)
     return r < 0 ? err_up(r) : 0;
 }
 
+static void add_waits(struct count *count, const State__Service *service)
+{
+    for (unsigned reason = 0; reason < state__wait_reason__descriptor.n_values; reason++) {
+        uint64_t waiting = 0;
+
+        for (size_t i = 0; i < service->waits->n_items; i++)
+            waiting += service->waits->items[i]->reason == (State__WaitReason)reason;
+        set_labels(count, "service", service->name);
+        exposition_label(&count->labels, "reason", wait_reason_name((State__WaitReason)reason));
+        if (waiting > 0)
+            add(count, WAITING, waiting);
+    }
+}
+
 static int add_service(void *context, const State__Service *service)
 {
     struct count *count = context;
@@ -112,6 +129,8 @@ static int add_service(void *context, const State__Service *service)
     r = table_deployments(count->txn, service->seq, add_tasks, &tasks);
     if (r < 0)
         return err_up(r);
+    if (service->waits)
+        add_waits(count, service);
     set_labels(count, "service", service->name);
     add(count, DESIRED, service->desired_count);
     add(count, RUNNING, tasks.running);

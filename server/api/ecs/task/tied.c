@@ -1,0 +1,291 @@
+#include "server/api/ecs/task/tied.h"
+
+#include <errno.h>
+
+#include "proto/task/member.h"
+#include "proto/task/volume_name.h"
+#include "server/api/ecs/service/apply.h"
+#include "server/api/kit/tables_write.h"
+#include "server/api/volumes/policy.h"
+#include "server/api/volumes/tables_write.h"
+
+enum { QUICK_RESTART_MS = 10 * 60 * 1000 }; /* A task that lasted less counts in Slot.restarts. */
+
+const struct record_table member_slot_table = {TABLE_MEMBER_SLOT, &member__slot__descriptor,
+                                               .key = {"service_seq", "number"}};
+
+static void slot_free(Member__Slot *slot)
+{
+    member__slot__free_unpacked(slot, NULL);
+}
+SCOPED(Member__Slot *, slot_free);
+
+/* The shared volumes of one task. */
+struct uses {
+    struct mounted mounted; /* With the names that they have on disk. */
+    struct loaded *service; /* NULL: a standalone task, or one without volumes. */
+    size_t holding;         /* The first so many hold the task. */
+};
+
+/* The list stays empty on a Fargate worker of another cluster, which reports its directories as
+ * that cluster's. */
+static int read_uses(struct apply *a, const State__TaskDefinition *definition,
+                     const State__Task *task, const State__Worker *worker, struct uses *out)
+{
+    struct mounted *mounted = &out->mounted;
+    uint32_t level = 0;
+    int r;
+
+    out->service = NULL;
+    out->holding = 0;
+    mounted_of(definition, mounted);
+    r = mounted->count ? apply_level(a, &level) : 0;
+    if (r < 0 || level < LEVEL_VOLUMES || worker->cluster_seq != task->cluster_seq)
+        mounted->count = 0;
+    if (mounted->count == 0 || task->service_seq == 0)
+        return err_up(r);
+    r = load_service(a, task->service_seq, &out->service);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (policy_of_tasks(out->service->service, mounted) == VOLUMES_HOLD)
+        out->holding = task->member ? mounted->written_count : mounted->count;
+    for (size_t i = 0; task->member && i < mounted->written_count; i++) {
+        scope(text_free) char *member =
+            member_name(out->service->service->name, task->member->number);
+
+        mounted->names[i] = apply_text(a, "%s.%s", mounted->names[i], member);
+    }
+    return 0;
+}
+
+/* Get a worker that has, or should have, the volume's data; or 0. */
+static int find_holder(struct apply *a, const Volume__Volume *volume, uint64_t *out_worker_seq)
+{
+    scope(scan_fini) struct scan scan =
+        scan_prefix(a->txn, &volume_copy_table, key_number(volume->seq));
+    const Volume__Copy *copy;
+
+    *out_worker_seq = 0;
+    while (*out_worker_seq == 0 && scan_next(&scan, &copy))
+        if (copy_is_usable(copy) || copy->state == VOLUME__COPY_STATE__COPY_MISSING)
+            *out_worker_seq = copy->worker_seq;
+    return err_up(scan.error);
+}
+
+/* ---- checks */
+
+static int check_volume(struct apply *a, const State__Task *task, const char *name, bool holds,
+                        const char **out_refusal)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    uint64_t holder_seq = 0;
+    int r = table_volume_by_name(a->txn, task->cluster_seq, name, &volume);
+
+    if (r != 0)
+        return r > 0 ? 0 : err_up(r);
+    r = table_get(a->txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq), &copy);
+    if (r > 0)
+        r = holds ? find_holder(a, volume, &holder_seq) : 0;
+    if (volume_is_locked(volume) || holder_seq != 0 ||
+        (copy && !copy_is_usable(copy) && copy->state != VOLUME__COPY_STATE__COPY_MISSING))
+        *out_refusal = "VOLUME";
+    return err_up(r);
+}
+
+/* *out_last has no task if the member never had one, or that has expired. */
+static int read_slot(struct apply *a, const State__Task *task, Member__Slot **out,
+                     struct task_pair *out_last)
+{
+    int r = table_get_or_new(a->txn, &member_slot_table,
+                             key_numbers(task->service_seq, task->member->number), out);
+
+    if (r == 0 && (*out)->task_seq != 0)
+        r = task_load(a, (*out)->task_seq, out_last);
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* The tag and the desired count may have changed since the task was planned. */
+static int check_member(struct apply *a, const struct placing *placing, const State__Task *task,
+                        const char **out_refusal)
+{
+    scope(slot_free) Member__Slot *slot = NULL;
+    struct task_pair last = {0};
+    bool is_wanted =
+        task->member ? task->member->number < placing->member_count : !placing->has_members;
+    int r = is_wanted && task->member ? read_slot(a, task, &slot, &last) : 0;
+
+    if (!is_wanted || (last.status && last.status->state != STATE__TASK_STATE__TASK_STOPPED))
+        *out_refusal = "MEMBER";
+    return err_up(r);
+}
+
+int tied_check(struct apply *a, const struct placing *placing, const Command__Placement *placement,
+               const State__Worker *worker, const char **out_refusal)
+{
+    const State__Task task = {.cluster_seq = placing->cluster_seq,
+                              .worker_seq = worker->seq,
+                              .service_seq = placing->service_seq,
+                              .member = placement->member};
+    struct uses uses;
+    int r = check_member(a, placing, &task, out_refusal);
+
+    if (r < 0 || *out_refusal)
+        return err_up(r);
+    r = read_uses(a, placing->definition, &task, worker, &uses);
+    for (size_t i = 0; i < uses.mounted.count && r == 0 && !*out_refusal; i++)
+        r = check_volume(a, &task, uses.mounted.names[i], i < uses.holding, out_refusal);
+    return err_up(r);
+}
+
+/* ---- claims */
+
+static int report_empty(struct apply *a, struct loaded *service, const State__Task *task,
+                        const char *name, uint64_t holder_seq)
+{
+    const State__Worker *worker, *holder;
+    int r = read_worker(a, task->worker_seq, &worker);
+
+    if (r == 0)
+        r = read_worker(a, holder_seq, &holder);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    return err_up(service_add_event(
+        a, service, "",
+        apply_text(a,
+                   "(service %.64s) (task %s) starts on an empty volume %.128s on worker %.64s, "
+                   "although worker %.64s has a copy. To wait for the data instead, set the tag "
+                   "cais:volumes=hold.",
+                   service->service->name, task->id, name, worker->name, holder->name)));
+}
+
+/* Record that the task uses the volume on its worker. A task that is not new only fills a gap. */
+static int claim(struct apply *a, const struct uses *uses, const State__Task *task,
+                 const char *name, bool is_new)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    uint64_t holder_seq = 0;
+    int r;
+
+    if (!volume_name_is_valid(name)) /* It is too long, and the worker fails the task. */
+        return 0;
+    r = volume_get_or_add(a, task->cluster_seq, name, &volume);
+    if (r == 0)
+        r = table_get_or_new(a->txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq),
+                             &copy);
+    if (r < 0 || (copy->volume_seq != 0 && !is_new))
+        return err_up(r);
+    if (copy->volume_seq == 0) {
+        r = is_new ? find_holder(a, volume, &holder_seq) : 0;
+        copy->volume_seq = volume->seq;
+        copy->worker_seq = task->worker_seq;
+        copy->created_ms = a->now_ms;
+        copy->started_empty = holder_seq != 0;
+    }
+    copy->used_ms = a->now_ms;
+    text_set(&copy->service, uses->service ? uses->service->service->name : "");
+    if (r == 0 && holder_seq != 0 && uses->service)
+        r = report_empty(a, uses->service, task, name, holder_seq);
+    return err_up(r < 0 ? r : volume_copy_put(a, copy));
+}
+
+static int fill_slot(struct apply *a, const State__Task *task)
+{
+    scope(slot_free) Member__Slot *slot = NULL;
+    struct task_pair last = {0};
+    bool is_restart;
+    int r = read_slot(a, task, &slot, &last);
+
+    if (r < 0)
+        return err_up(r);
+    is_restart = last.task && slot->deployment_seq == task->deployment_seq &&
+                 a->now_ms < last.task->created_ms + QUICK_RESTART_MS;
+    slot->service_seq = task->service_seq;
+    slot->number = task->member->number;
+    slot->task_seq = task->seq;
+    slot->deployment_seq = task->deployment_seq;
+    slot->restarts = is_restart ? slot->restarts + 1 : 0;
+    apply_changed(a, CHANGE_SERVICE, task->service_seq);
+    return err_up(table_put(a->txn, &member_slot_table, slot));
+}
+
+int tied_place(struct apply *a, const struct placing *placing, const State__Task *task,
+               const State__Worker *worker)
+{
+    struct uses uses;
+    int r = read_uses(a, placing->definition, task, worker, &uses);
+
+    for (size_t i = 0; i < uses.mounted.count && r == 0; i++)
+        r = claim(a, &uses, task, uses.mounted.names[i], true);
+    return err_up(r == 0 && task->member ? fill_slot(a, task) : r);
+}
+
+/* ---- lost workers */
+
+static int is_being_restored(struct apply *a, const State__Task *task, const struct uses *uses,
+                             bool *out)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < uses->mounted.written_count && i < uses->mounted.count && r >= 0; i++) {
+        scope(volume_record_free) Volume__Volume *volume = NULL;
+
+        r = table_volume_by_name(a->txn, task->cluster_seq, uses->mounted.names[i], &volume);
+        *out |= volume && volume_is_locked(volume) &&
+                volume->job->kind == VOLUME__JOB_KIND__JOB_RESTORE;
+    }
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* A worker whose agent is older, or was down at the upgrade, has not reported its volumes. */
+static int claim_held(struct apply *a, const State__Task *task, const State__Worker *worker,
+                      bool *out_is_held, bool *out_is_restored)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    struct uses uses;
+    int r = table_task_definition(a->txn, task->family, task->revision, &definition);
+
+    if (r < 0)
+        return err_up(r);
+    r = read_uses(a, definition, task, worker, &uses);
+    for (size_t i = 0; i < uses.holding && r == 0; i++)
+        r = claim(a, &uses, task, uses.mounted.names[i], false);
+    *out_is_held = uses.holding > 0;
+    return err_up(r < 0 ? r : is_being_restored(a, task, &uses, out_is_restored));
+}
+
+static int mark_silent(struct apply *a, const struct task_pair *pair)
+{
+    State__TaskStatus after = *pair->status;
+    int r;
+
+    after.silent = true;
+    if (after.health != STATE__HEALTH_STATE__HEALTH_NONE)
+        after.health = STATE__HEALTH_STATE__HEALTH_UNKNOWN;
+    r = task_change(a, pair, &after, false);
+    return err_up(r < 0 ? r : service_leave_steady_state(a, pair->task->service_seq));
+}
+
+/* A held task that is to stop can be given up, since its successor runs on the same worker. A
+ * member needs more: an operator who has declared the worker, the service or the volume gone. */
+int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker *worker,
+              bool *out_stays)
+{
+    const State__Task *task = pair->task;
+    bool is_held = false, is_restored = false;
+    struct loaded *service;
+    int r = task->service_seq ? load_service(a, task->service_seq, &service) : TABLE_ABSENT;
+
+    *out_stays = false;
+    if (r != 0 || (!task->member && policy_of_service(service->service) != VOLUMES_HOLD))
+        return r < 0 ? err_up(r) : 0;
+    r = claim_held(a, task, worker, &is_held, &is_restored);
+    if (!pair->status->desired_stopped)
+        *out_stays = is_held || task->member;
+    else
+        *out_stays = task->member && !is_restored &&
+                     service->service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
+                     worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE;
+    return err_up(r == 0 && *out_stays && !pair->status->silent ? mark_silent(a, pair) : r);
+}

@@ -1,0 +1,24 @@
+/*
+ * The rules of apply for tasks with shared volumes, and for members. They do nothing below
+ * LEVEL_VOLUMES. The scheduler's side is scheduler/service/tied.h.
+ */
+#pragma once
+
+#include "proto/member.pb-c.h"
+#include "server/api/ecs/task/apply.h"
+
+/* Keyed by service seq and number. */
+extern const struct record_table member_slot_table;
+
+/* Set *out_refusal if the task's member has a live task, or its volumes rule out the worker. */
+int tied_check(struct apply *a, const struct placing *placing, const Command__Placement *placement,
+               const State__Worker *worker, const char **out_refusal);
+
+/* Record a new task in its member's slot, and in the copies of its volumes. */
+int tied_place(struct apply *a, const struct placing *placing, const State__Task *task,
+               const State__Worker *worker);
+
+/* Set *out_stays if the task must not be given up although its worker is lost; it is then marked as
+ * silent. */
+int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker *worker,
+              bool *out_stays);

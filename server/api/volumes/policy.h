@@ -1,0 +1,27 @@
+/*
+ * How a service's tasks follow their shared volumes: the tag cais:volumes and its default. Callers
+ * must check that the cluster has LEVEL_VOLUMES.
+ */
+#pragma once
+
+#include "proto/limits/ecs.h"
+#include "proto/state.pb-c.h"
+#include "proto/task/service_tags.h"
+
+/* The shared volumes that a definition mounts; the written ones first. Borrows their names. */
+struct mounted {
+    const char *names[LIMIT_VOLUMES];
+    size_t count;
+    size_t written_count;
+};
+
+/* `definition` may be NULL. */
+void mounted_of(const State__TaskDefinition *definition, struct mounted *out);
+
+/* Return the policy of a service whose tasks write to a shared volume. Never VOLUMES_DEFAULT. */
+enum service_volumes policy_of_service(const State__Service *service);
+
+/* Return the policy for those of its tasks that mount these volumes. */
+enum service_volumes policy_of_tasks(const State__Service *service, const struct mounted *mounted);
+
+struct service_tags service_tags_of(const State__Service *service);

@@ -1,0 +1,134 @@
+#include "server/api/volumes/waits.h"
+
+#include <errno.h>
+
+#include "proto/base/text.h"
+#include "proto/operator_volumes.pb-c.h"
+
+enum { WAITS_LISTED = 100 };
+
+const char *wait_reason_name(State__WaitReason reason)
+{
+    static const char *const names[] = {
+        "worker_lost",    "worker_draining", "worker_removed",   "worker_unfit",
+        "volume_missing", "volume_locked",   "volume_ambiguous", "volumes_apart",
+    };
+
+    return (size_t)reason < sizeof names / sizeof *names ? names[reason] : "unknown";
+}
+
+/* The caller frees the result. */
+static char *explain(const State__Wait *wait, const char *worker)
+{
+    const char *volume = wait->volume;
+
+    if (!*volume)
+        return mem_format("waits for worker %s, which is lost. Start it again. If it is gone for "
+                          "good, run `cais workers remove %s`.",
+                          worker, worker);
+    switch (wait->reason) {
+    case STATE__WAIT_REASON__WAIT_WORKER_LOST:
+        return mem_format("waits for worker %s, which has the volume %s and is lost. Start it "
+                          "again. If it is gone for good, run `cais volumes restore %s`.",
+                          worker, volume, volume);
+    case STATE__WAIT_REASON__WAIT_WORKER_DRAINING:
+        return mem_format("is held on worker %s, which takes no new tasks, by the volume %s. Run "
+                          "`cais volumes move %s`, or activate the worker and its zone.",
+                          worker, volume, volume);
+    case STATE__WAIT_REASON__WAIT_WORKER_UNFIT:
+        return mem_format("waits for worker %s, which has the volume %s but lacks capacity, a free "
+                          "port or a required attribute. Make space there, set maximumPercent to "
+                          "100, or run `cais volumes move %s`.",
+                          worker, volume, volume);
+    case STATE__WAIT_REASON__WAIT_WORKER_REMOVED:
+    case STATE__WAIT_REASON__WAIT_VOLUME_MISSING:
+        return mem_format("waits for the volume %s, which is no longer available on worker %s. Run "
+                          "`cais volumes restore %s`, or give up its data with `cais volumes "
+                          "remove %s`.",
+                          volume, worker, volume, volume);
+    case STATE__WAIT_REASON__WAIT_VOLUME_LOCKED:
+        return mem_format("waits while the volume %s is moved or restored.", volume);
+    case STATE__WAIT_REASON__WAIT_VOLUME_AMBIGUOUS:
+        return mem_format("waits because several workers have a copy of the volume %s. See `cais "
+                          "volumes show %s`, and remove the unwanted ones.",
+                          volume, volume);
+    default:
+        return mem_format("waits because its volumes are on different workers. Run `cais volumes "
+                          "move %s %s`.",
+                          volume, worker);
+    }
+}
+
+int wait_text(struct txn *txn, const State__Service *service, const State__Wait *wait, char **out)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    scope(text_free) char *text = NULL;
+    int r = wait->worker_seq ? table_worker(txn, wait->worker_seq, &worker) : 0;
+
+    if (r < 0)
+        return err_up(r);
+    text = explain(wait, worker ? worker->name : "(removed)");
+    *out = wait->member ? mem_format("(service %s) (member %u) %s", service->name,
+                                     wait->member->number, text)
+                        : mem_format("(service %s) %s", service->name, text);
+    return 0;
+}
+
+/* ---- ListWaits */
+
+static int add_wait(struct render *render, const State__Service *service, const char *cluster,
+                    const State__Wait *wait)
+{
+    const Operator__ListWaitsRequest *request = render->request;
+    Operator__ListWaitsResponse *response = render->response;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    Operator__TaskWait *out;
+    int r = wait->worker_seq ? table_worker(render->txn, wait->worker_seq, &worker) : 0;
+
+    if (r < 0)
+        return err_up(r);
+    if ((request->zone && !(worker && text_equals(worker->zone, request->zone))) ||
+        response->wait_count++ >= WAITS_LISTED)
+        return 0;
+    out = (Operator__TaskWait *)message_new(&operator__task_wait__descriptor);
+    ADD(response, waits, out);
+    out->cluster = mem_string(cluster);
+    out->service = mem_string(service->name);
+    out->reason = mem_string(wait_reason_name(wait->reason));
+    out->worker = worker ? mem_string(worker->name) : NULL;
+    out->zone = worker ? mem_string(worker->zone) : NULL;
+    out->volume = *wait->volume ? mem_string(wait->volume) : NULL;
+    if (wait->member)
+        SET(out, member, as_count(wait->member->number));
+    SET_TIME(out, since, wait->since_ms);
+    return err_up(wait_text(render->txn, service, wait, &out->text));
+}
+
+static int add_service(void *context, const State__Service *service)
+{
+    struct render *render = context;
+    const Operator__ListWaitsRequest *request = render->request;
+    const char *wanted = request->cluster ? request->cluster : request->service ? "default" : NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    int r;
+
+    if (!service->waits || service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE ||
+        (request->service && !text_equals(service->name, request->service)))
+        return WALK_CONTINUE;
+    r = table_cluster(render->txn, service->cluster_seq, &cluster);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (wanted && !text_equals(cluster->name, wanted))
+        return WALK_CONTINUE;
+    for (size_t i = 0; i < service->waits->n_items && r == 0; i++)
+        r = add_wait(render, service, cluster->name, service->waits->items[i]);
+    return err_up(r);
+}
+
+int render_list_waits(struct render *render)
+{
+    Operator__ListWaitsResponse *response = render->response;
+
+    response->has_wait_count = true;
+    return err_up(table_services(render->txn, 0, 0, add_service, render));
+}
