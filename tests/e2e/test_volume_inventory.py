@@ -16,9 +16,9 @@ MIB = 1 << 20
 IDLE_S = 3  # A new volume is measured again after 2 s.
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    with contextlib.closing(VolumeCluster(tmp_path_factory.mktemp("volumes"))) as made:
+@pytest.fixture
+def cluster(tmp_path):
+    with contextlib.closing(VolumeCluster(tmp_path)) as made:
         made.begin("w11")
         yield made
 
