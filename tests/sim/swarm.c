@@ -338,6 +338,13 @@ static void draw_leases(struct draw *draw, const struct sim *sim)
     draw->plan->lease_drift_ppm = (uint32_t)between(draw, 0, 80000);
 }
 
+/* Give a quarter of the clusters volumes and members. Uses a separate random stream. */
+static void draw_stateful(struct draw *draw, const struct sim *sim)
+{
+    sim_stream(sim, SIM_PLAN, 12, &draw->rng);
+    draw->plan->has_volumes = draw->plan->has_stateful = rng_below(&draw->rng, 4) == 0;
+}
+
 void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct sim_plan *out)
 {
     struct sim sim;
@@ -363,6 +370,7 @@ void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct s
     draw_controllers(&draw, &sim);
     draw_map(&draw, &sim);
     draw_leases(&draw, &sim);
+    draw_stateful(&draw, &sim);
 }
 
 /* ---- reducing a plan */
@@ -470,6 +478,8 @@ void swarm_print(const struct sim_plan *plan, FILE *to)
         fprintf(to, "metrics\n");
     if (plan->has_leases)
         fprintf(to, "leases; drift %uppm\n", plan->lease_drift_ppm);
+    if (plan->has_stateful)
+        fprintf(to, "volumes and members\n");
     if (plan->balanced)
         fprintf(to, "load balancers; sick targets %uppm\n", plan->targets_sick_ppm);
     for (size_t i = 0; i < plan->fault_count; i++) {
