@@ -256,7 +256,7 @@ void place(struct view *view, const struct place_request *request, struct place_
         .service = seqmap_get(&view->services, request->service_seq),
         .need = &need,
         .rules = &rules,
-        .volumes = volumes_find(view, &request->volumes),
+        .volumes = volumes_by_name(view, &request->volumes),
         .seed = request->seed,
         .count = request->count,
     };

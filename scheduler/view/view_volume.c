@@ -164,7 +164,7 @@ static void add_if_known(const struct view *view, struct volume_set *set, uint64
         set->items[set->count++] = volume;
 }
 
-struct volume_set volumes_find(const struct view *view, const struct view_volumes *names)
+struct volume_set volumes_by_name(const struct view *view, const struct view_volumes *names)
 {
     struct volume_set set = {.items = mem_new_array(struct volume *, names->count)};
 

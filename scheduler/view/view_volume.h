@@ -44,7 +44,7 @@ void volumes_of_deployment(struct view *view, struct deployment *deployment,
                            const struct view_volumes *from);
 
 /* Return those of the named volumes that have a record. The caller frees the result's items. */
-struct volume_set volumes_find(const struct view *view, const struct view_volumes *names);
+struct volume_set volumes_by_name(const struct view *view, const struct view_volumes *names);
 /* The same for a member. The written volumes are its own, and only they tie it. */
 struct volume_set volumes_of_member(const struct view *view, const struct deployment *deployment,
                                     uint32_t number);
