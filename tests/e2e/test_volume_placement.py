@@ -24,7 +24,7 @@ def test_a_held_task_waits_for_its_worker_and_a_preferring_one_reports_its_empty
     second, where = cluster.wait_running("db", other_than=first)
     assert where == home
 
-    cluster.kill(home)
+    cluster.kill_worker(home)
     cluster.wait_event("db", f"waits for worker {home}")
     assert cluster.service("db")["runningCount"] == 0
     wait_until("it is a metric", lambda: cluster.metric("cais_service_tasks_waiting", service="db", reason="worker_lost") == 1)
