@@ -174,7 +174,7 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
     if (r == 0)
         r = table_get_or_new(a->txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq),
                              &copy);
-    if (r < 0 || (copy->volume_seq != 0 && !is_new))
+    if (r != 0 || (copy->volume_seq != 0 && !is_new))
         return err_up(r);
     if (copy->volume_seq == 0) {
         r = is_new ? find_holder(a, volume, &holder_seq) : 0;
