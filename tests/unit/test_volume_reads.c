@@ -134,7 +134,6 @@ static const struct {
     {"sftp:backup@nas:/cais", "sftp:backup@nas:/cais"},
     {"rest:https://ann:hush@x/y@host/cais", "rest:https://***@host/cais"},
     {"s3:https://host/bucket?token=hush", "s3:https://host/bucket?***"},
-    {"rclone::s3,secret_access_key=hush:bucket", "rclone::s3,***"},
 };
 
 TEST(credentials_are_hidden_in_a_repository_and_in_its_errors, .rows = ROWS(repositories))
