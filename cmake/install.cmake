@@ -9,7 +9,8 @@ install(DIRECTORY deploy/prometheus DESTINATION ${data} OPTIONAL FILES_MATCHING 
 install(FILES README.md CHANGELOG.md CONTRIBUTING.md LICENSE deploy/debian/copyright DESTINATION ${docs})
 install(DIRECTORY docs DESTINATION ${docs} PATTERN samples EXCLUDE)
 # Terraform leaves its state and providers in samples that were run.
-install(DIRECTORY docs/samples/ DESTINATION ${docs}/examples PATTERN ".terraform*" EXCLUDE PATTERN "*.tfstate*" EXCLUDE)
+install(DIRECTORY docs/samples/ DESTINATION ${docs}/examples PATTERN ".terraform*" EXCLUDE PATTERN "*.tfstate*" EXCLUDE
+    PATTERN make-image PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 
 install(CODE "
     set(source \"${PROJECT_SOURCE_DIR}\")

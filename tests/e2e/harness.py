@@ -160,12 +160,12 @@ def free_port():
     raise AssertionError("no free port")
 
 
-def fetch(address, timeout=HANG_S):
-    """GET / there: the body, or None when nobody answers."""
+def fetch(address, timeout=HANG_S, path="/"):
+    """GET a path there: the body, or None when nobody answers."""
     host, port = address
     connection = http.client.HTTPConnection(host, port, timeout=timeout)
     try:
-        connection.request("GET", "/")
+        connection.request("GET", path)
         answer = connection.getresponse()
         return answer.read().decode().strip() if answer.status == 200 else None
     except (OSError, http.client.HTTPException):
