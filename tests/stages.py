@@ -157,7 +157,6 @@ def download_tools(run, tests):
         "CAIS_SEAWEEDFS": ("seaweedfs", "object_store", [ROOT / "deploy/from-conda-forge"], ["weed", "seaweedfs"]),
         "CAIS_JAVASCRIPT": ("javascript", "CAIS_JAVASCRIPT", [ROOT / "tests/interop/javascript/install"], []),
         "CAIS_BROWSER_TOOLS": ("browser", "CAIS_BROWSER_TOOLS", [ROOT / "tests/console/install"], []),
-        "E2E_DATABASES": ("databases", "import databases", [E2E / "databases.py"], []),
     }
     sources = "".join(pathlib.Path(str(test).partition("::")[0]).read_text() for test in tests)
     for folder, used_by, program, more in tools.values():
