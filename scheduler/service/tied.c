@@ -90,8 +90,7 @@ bool tied_outlasts_loss(const struct view *view, const struct task *task)
         return false;
     if (task->phase != VIEW_TASK_STOPPING)
         return true;
-    if (!task->member || deployment->service->status != VIEW_SERVICE_ACTIVE ||
-        task->worker->emptying == VIEW_DEREGISTERED)
+    if (!task->member || task->worker->emptying == VIEW_DEREGISTERED)
         return false;
     scope(volume_set_fini) struct volume_set volumes = volumes_of(view, task);
 

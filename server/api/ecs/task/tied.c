@@ -268,7 +268,7 @@ static int mark_silent(struct apply *a, const struct task_pair *pair)
 }
 
 /* A held task that is to stop can be given up, since its successor runs on the same worker. A
- * member needs more: an operator who has declared the worker, the service or the volume gone. */
+ * member needs more: an operator who has declared the worker or the volume gone. */
 int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker *worker,
               bool *out_stays)
 {
@@ -285,7 +285,7 @@ int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker
         *out_stays = is_held || task->member;
     else
         *out_stays = task->member && !is_restored &&
-                     service->service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
+
                      worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE;
     return err_up(r == 0 && *out_stays && !pair->status->silent ? mark_silent(a, pair) : r);
 }
