@@ -275,9 +275,11 @@ TEST(a_task_that_does_not_listen_is_running_after_a_while)
 static unsigned long orphans; /* The sum of the orphans' task numbers. */
 
 static void found_orphan(void *context, const char *task_id,
-                         const Ecs__RegisterTaskDefinitionRequest *definition)
+                         const Ecs__RegisterTaskDefinitionRequest *definition,
+                         const char *member_name)
 {
     (void)context;
+    (void)member_name;
     ck_assert_uint_eq(definition->n_container_definitions, 1);
     orphans += bench_number(task_id);
 }
