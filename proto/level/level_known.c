@@ -400,7 +400,6 @@ static const struct level_row rows[] = {
     {&operator__volume_backup_plan__descriptor, NULL, 3},
     {&member__slot__descriptor, NULL, 3},
     {&network__member_name__descriptor, NULL, 3},
-    {&command__stop_tasks__descriptor, "successor_deployment_seq", 3},
     {&state__task__descriptor, "lease_ms", 3},
     {&state__task_status__descriptor, "silent", 3},
 };
