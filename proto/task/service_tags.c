@@ -118,3 +118,12 @@ const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct servic
     }
     return problem;
 }
+
+struct service_tags service_tags_of(const Ecs__CreateServiceRequest *spec)
+{
+    struct service_tags tags = {0};
+
+    if (spec)
+        (void)service_tags_read(spec->n_tags, spec->tags, &tags);
+    return tags;
+}

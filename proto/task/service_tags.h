@@ -60,3 +60,6 @@ struct service_tags {
 
 /* Parse the tags. Returns NULL, or a static error message for the user. */
 const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct service_tags *out);
+
+/* Return the tags of a stored service, which were valid when they were set. `spec` may be NULL. */
+struct service_tags service_tags_of(const Ecs__CreateServiceRequest *spec);

@@ -30,19 +30,10 @@ void mounted_of(const State__TaskDefinition *definition, struct mounted *out)
     add_names(definition->spec, VOLUME_READ, out);
 }
 
-struct service_tags service_tags_of(const State__Service *service)
-{
-    struct service_tags tags = {0};
-
-    if (service->spec)
-        (void)service_tags_read(service->spec->n_tags, service->spec->tags, &tags);
-    return tags;
-}
-
 enum service_volumes policy_of_service(const State__Service *service)
 {
     const Ecs__CreateServiceRequest *spec = service->spec;
-    const struct service_tags tags = service_tags_of(service);
+    const struct service_tags tags = service_tags_of(spec);
     bool is_single =
         service->desired_count <= 1 && (service->maximum_percent <= 100 || tags.exclusive);
 
@@ -62,7 +53,7 @@ enum service_volumes policy_of_tasks(const State__Service *service, const struct
         return VOLUMES_ANY;
     if (mounted->written_count > 0)
         return policy_of_service(service);
-    tags = service_tags_of(service);
+    tags = service_tags_of(service->spec);
     if (tags.members || policy_of_service(service) == VOLUMES_ANY)
         return VOLUMES_ANY;
     return tags.volumes == VOLUMES_HOLD ? VOLUMES_HOLD : VOLUMES_PREFER;

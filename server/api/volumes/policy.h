@@ -23,5 +23,3 @@ enum service_volumes policy_of_service(const State__Service *service);
 
 /* Return the policy for those of its tasks that mount these volumes. */
 enum service_volumes policy_of_tasks(const State__Service *service, const struct mounted *mounted);
-
-struct service_tags service_tags_of(const State__Service *service);

@@ -269,12 +269,11 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
             .independent = shift || service_is_external(service->spec),
             .shift = shift,
             .balances = service->spec && balance_is_enabled(service->spec),
+            .tags = service_tags_of(service->spec),
             .deployments = all.items,
             .deployment_count = all.count,
         };
 
-        if (service->spec)
-            service_tags_read(service->spec->n_tags, service->spec->tags, &put.tags);
         for (size_t i = 0; i < all.count; i++)
             all.items[i].rules.stateful = put.tags.members || put.tags.exclusive;
         r = put_with_members(view, txn, service, &put);

@@ -7,7 +7,7 @@
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
-#include "server/api/ecs/service/exclusive.h"
+#include "server/api/ecs/service/tag_rules.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/task_tags.h"
 #include "server/api/kit/tables_write.h"
@@ -126,7 +126,7 @@ static int store(struct apply *a, const struct tagged *tagged)
     if (problem)
         return invalid(a, problem);
     if (tagged->kind == ARN_SERVICE)
-        r = exclusive_check_tagged(a, (const State__Service *)tagged->record);
+        r = tag_rules_check_change(a, (const State__Service *)tagged->record);
     if (r != 0)
         return out_up(r);
     if (tagged->kind != ARN_TASK_DEFINITION)

@@ -135,7 +135,7 @@ static int place_for(struct apply *a, struct loaded *service, const State__Deplo
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    placing.has_members = service_tags_of(service->service).members;
+    placing.has_members = service_tags_of(service->service->spec).members;
     placing.member_count = placing.has_members ? service->service->desired_count : 0;
     group = mem_format("service:%s", service->service->name);
     if (spec) {

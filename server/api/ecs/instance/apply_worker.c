@@ -287,7 +287,7 @@ static int lose_task(struct apply *a, uint64_t seq, const char *reason)
 static int service_waits(struct apply *a, uint64_t task_seq, const State__Worker *worker, bool *out)
 {
     struct task_pair pair = {0};
-    struct service_tags tags = {0};
+    struct service_tags tags;
     struct loaded *service;
     int r = task_load(a, task_seq, &pair);
 
@@ -300,8 +300,7 @@ static int service_waits(struct apply *a, uint64_t task_seq, const State__Worker
         r = load_service(a, pair.task->service_seq, &service);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (service->service->spec)
-        service_tags_read(service->service->spec->n_tags, service->service->spec->tags, &tags);
+    tags = service_tags_of(service->service->spec);
     *out = tags.lost_after_ms == SERVICE_TAG_NEVER ||
            a->now_ms < worker->silent_ms + tags.lost_after_ms;
     return 0;

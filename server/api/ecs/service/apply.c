@@ -12,9 +12,9 @@
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/cleared_fields.h"
-#include "server/api/ecs/service/exclusive.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/ecs/service/tag_rules.h"
 #include "server/api/state/tables_write.h"
 
 /* ECS's defaults for a REPLICA service. */
@@ -233,7 +233,7 @@ int apply_create_service(struct apply *a, const void *message)
     if (r == 0)
         r = check_free_name(a, cluster->seq, body);
     if (r == 0)
-        r = exclusive_check(a, body->request);
+        r = tag_rules_check(a, body->request);
     if (r == 0 && !service_is_external(body->request))
         r = find_definition(a, body->request->task_definition, &definition);
     if (r == 0)
@@ -415,7 +415,7 @@ static int check_rollouts(struct apply *a, const State__Service *service,
         after.deployment_configuration = request->deployment_configuration;
     r = connect_check_rollouts(a, &after);
     if (r == 0)
-        r = exclusive_check(a, &after);
+        r = tag_rules_check(a, &after);
     if (r == 0 && rollout)
         r = connect_check(a, service->seq, &after, rollout);
     return out_up(r);

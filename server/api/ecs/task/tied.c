@@ -284,8 +284,7 @@ int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker
     if (!pair->status->desired_stopped)
         *out_stays = is_held || task->member;
     else
-        *out_stays = task->member && !is_restored &&
-
-                     worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE;
+        *out_stays =
+            task->member && !is_restored && worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE;
     return err_up(r == 0 && *out_stays && !pair->status->silent ? mark_silent(a, pair) : r);
 }

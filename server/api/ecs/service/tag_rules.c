@@ -1,0 +1,81 @@
+#include "server/api/ecs/service/tag_rules.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "proto/task/service_tags.h"
+#include "server/api/ecs/service/apply.h"
+
+enum { MEMBERS_NAME_CHARS = 58 }; /* NAME-4999 must be one DNS label. */
+
+static bool shifts_traffic(const Ecs__DeploymentConfiguration *configuration)
+{
+    return configuration && configuration->has_strategy &&
+           configuration->strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING;
+}
+
+/* Return what is wrong with a service that has cais:exclusive or cais:members, or NULL. */
+static const char *find_conflict(const Ecs__CreateServiceRequest *spec,
+                                 const struct service_tags *tags)
+{
+    if (tags->lost_after_ms)
+        return "cannot be combined with cais:lost-after: use cais:exclusive and cais:lease to set "
+               "how long a silent worker's task is waited for";
+    if (daemon_requested(spec))
+        return "needs the REPLICA scheduling strategy";
+    if (service_is_external(spec) || service_is_code_deploy(spec))
+        return "needs the ECS deployment controller";
+    if (shifts_traffic(spec->deployment_configuration))
+        return "needs the ROLLING deployment strategy, because the others run two revisions at "
+               "once";
+    return NULL;
+}
+
+int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec)
+{
+    const struct service_tags tags = service_tags_of(spec);
+    const char *tag = tags.exclusive ? "exclusive" : "members";
+    const char *conflict = tags.exclusive || tags.members ? find_conflict(spec, &tags) : NULL;
+
+    if (tags.lease_ms && !tags.exclusive) {
+        tag = "lease";
+        conflict = "needs the tag cais:exclusive=on";
+    } else if (tags.members && spec->service_name &&
+               strlen(spec->service_name) > MEMBERS_NAME_CHARS) {
+        tag = "members";
+        conflict = "needs a service name of at most 58 characters";
+    } else if (tags.volumes != VOLUMES_DEFAULT && tags.volumes != VOLUMES_ANY &&
+               daemon_requested(spec)) {
+        tag = "volumes";
+        conflict = "must be any for a DAEMON service";
+    }
+    return conflict ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                   "The tag cais:%s %s.", tag, conflict)
+                    : 0;
+}
+
+int tag_rules_check_change(struct apply *a, const State__Service *service)
+{
+    scope(service_record_free) State__Service *before = NULL;
+    const struct service_tags tags = service_tags_of(service->spec);
+    bool changes_members;
+    uint64_t live;
+    int r = tag_rules_check(a, service->spec);
+
+    if (r != 0)
+        return out_up(r);
+    r = table_service(a->txn, service->seq, &before);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    changes_members = tags.members != service_tags_of(before->spec).members;
+    if (!changes_members && (!tags.exclusive || service_tags_of(before->spec).exclusive))
+        return 0;
+    r = service_live_tasks(a, service->seq, &live);
+    if (r < 0 || (live == 0 && service->shifting_deployment_seq == 0))
+        return err_up(r);
+    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                        "The tag %s while the service has tasks or shifts traffic. Scale it to 0, "
+                        "wait until its tasks have stopped, and then set the tag.",
+                        changes_members ? "cais:members cannot be changed"
+                                        : "cais:exclusive cannot be switched on");
+}
