@@ -92,6 +92,8 @@ void flight_chain(struct view *view, uint64_t token, uint64_t also)
 {
     struct flight *flight = seqmap_get(&view->flights, token);
 
+    while (flight->also)
+        flight = seqmap_get(&view->flights, flight->also);
     flight->also = also;
 }
 

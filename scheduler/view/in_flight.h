@@ -24,7 +24,8 @@ struct flight *flight_begin(struct view *view, struct service *service, const st
 /* Set the task group of standalone tasks. Call before flight_hold(). */
 void flight_join(struct flight *flight, struct task_group *task_group);
 
-/* Release flight `also` together with flight `token`. Both must exist, or `also` is 0. */
+/* Release flight `also` together with flight `token` and those chained to it. Both must exist,
+ * or `also` is 0. */
 void flight_chain(struct view *view, uint64_t token, uint64_t also);
 
 /* Reserve capacity for another task on a worker. */
