@@ -36,6 +36,7 @@ static const char *const variables[] = {
     "CAIS_LAB_DIR",
     "CAIS_LAB_MEMBER",
     "CAIS_LOGS",
+    "CAIS_MEMBER",
     "CAIS_MODE",
     "CAIS_NEW_PYTHON",
     "CAIS_PATIENCE",

@@ -224,6 +224,8 @@ static inline void ops_field(struct source *source, const ProtobufCFieldDescript
         ops_list(source, field, depth, message);
         return;
     }
+    if (message_type && strcmp(field->name, "member") == 0 && source_byte(source) % 16)
+        return; /* Only a service with members accepts it. */
     /* The command's own fields are nearly always set, and nested ones half of the time. */
     if (source_byte(source) % (depth <= 2 ? 16 : 2) == 1)
         return;

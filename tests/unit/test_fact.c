@@ -27,6 +27,10 @@ static void fill(struct fact *fact, enum fact_kind kind)
         fact->task.token = "t\n";
     else if (kind == FACT_CALL)
         fact->call.object = fact->call.token = "x=y";
+    else if (kind == FACT_START)
+        fact->run.member = "db-0";
+    else if (kind == FACT_DIRECTORY || kind == FACT_CLAIMED || kind == FACT_DISCARDED)
+        fact->volume.name = "data.db-0";
 }
 
 TEST(a_fact_is_read_back_as_it_was_printed, .rows = FACT_KINDS)
