@@ -10,6 +10,7 @@
 #include "proto/codec/json.h"
 #include "proto/level/agent_version.h"
 #include "server/api/operation.h"
+#include "server/api/render.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/orders.h"
 #include "server/manager/services/volumes/volume_scan.h"
@@ -75,6 +76,38 @@ static inline void ck_assert_refused_with(const char *part)
 {
     ck_assert_msg(w.result->problem, "not refused; expected: %s", part);
     ck_assert_contains(w.result->problem->text, part);
+}
+
+static struct caller caller = {.kind = CALLER_OPERATOR};
+
+/* Return the response, or the refusal's text. The request and the result have ' for ", and the
+ * latter is valid until the next call. */
+static inline const char *read_json(const char *name, const char *json)
+{
+    static struct buffer text;
+    const struct operation *operation = operation_named(name);
+    scope(message_free) ProtobufCMessage *request = NULL;
+    scope(message_free) ProtobufCMessage *response = message_new(operation->response);
+    struct render render = {.txn = w.txn, .caller = &caller, .response = response};
+
+    request = parse_request(operation, json, &render.problem);
+    render.request = request;
+    if (!render.problem)
+        ck_assert_int_ge(operation->render(&render), 0);
+    buffer_clear(&text);
+    if (render.problem)
+        buffer_append_text(&text, render.problem->text);
+    else
+        json_print(response, &text);
+    problem_free(render.problem);
+    for (char *quote = (char *)buffer_text(&text); (quote = strchr(quote, '"'));)
+        *quote = '\'';
+    return buffer_text(&text);
+}
+
+static inline void ck_assert_lacks(const char *text, const char *part)
+{
+    ck_assert_msg(!strstr(text, part), "\"%s\" has \"%s\"", text, part);
 }
 
 /* ---- workers */

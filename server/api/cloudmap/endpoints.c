@@ -163,7 +163,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     if (task_scan->endpoint_seq && !endpoint_of(task_scan))
         return WALK_CONTINUE;
     add_endpoint(task_scan->out, instance_of(task_scan, task, status),
-                 status->health == STATE__HEALTH_STATE__HEALTH_NONE ||
+                 (status->health == STATE__HEALTH_STATE__HEALTH_NONE && !status->silent) ||
                      status->health == STATE__HEALTH_STATE__HEALTH_HEALTHY);
     return WALK_CONTINUE;
 }

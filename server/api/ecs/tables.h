@@ -44,6 +44,6 @@ int table_newest_rollout(struct txn *txn, const struct record_table *table, uint
 /* Like table_all_workers(), but only for workers whose packed record contains `text`. The others
  * are not unpacked. */
 int table_workers_containing(struct txn *txn, const char *text, table_each_seq each, void *context);
-/* Check whether all of the worker's tasks that are not STOPPED belong to daemon services, so that
- * managed scaling may remove it. */
-int worker_is_idle(struct txn *txn, uint64_t worker_seq, bool *out);
+/* Check whether managed scaling may remove the worker: all of its tasks that are not STOPPED belong
+ * to daemon services, and none of its volumes holds a service. */
+int worker_is_idle(struct txn *txn, const State__Worker *worker, bool *out);

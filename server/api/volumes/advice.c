@@ -4,7 +4,7 @@
 
 struct advice {
     Operator__Volume *volume;
-    const char *name; /* The volume as a command names it: "data", or "data --cluster shop". */
+    const char *name; /* From volume_argument(). */
 };
 
 #define TROUBLE(advice, ...) ADD((advice)->volume, troubles, mem_format(__VA_ARGS__))
@@ -86,12 +86,15 @@ static void advise_on_backups(struct advice *advice)
              advice->name);
 }
 
+char *volume_argument(const char *name, const char *cluster)
+{
+    return text_equals(cluster, "default") ? mem_string(name)
+                                           : mem_format("%s --cluster %s", name, cluster);
+}
+
 void volume_add_advice(Operator__Volume *volume)
 {
-    scope(text_free) char *name =
-        text_equals(volume->cluster, "default")
-            ? mem_string(volume->name)
-            : mem_format("%s --cluster %s", volume->name, volume->cluster);
+    scope(text_free) char *name = volume_argument(volume->name, volume->cluster);
     struct advice advice = {volume, name};
 
     for (size_t i = 0; i < volume->n_copies; i++)

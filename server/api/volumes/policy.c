@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "proto/task/volume.h"
+#include "server/api/render.h"
+#include "server/api/volumes/tables.h"
 
 static void add_names(const Ecs__RegisterTaskDefinitionRequest *spec, enum volume_use use,
                       struct mounted *out)
@@ -57,4 +59,34 @@ enum service_volumes policy_of_tasks(const State__Service *service, const struct
     if (tags.members || policy_of_service(service) == VOLUMES_ANY)
         return VOLUMES_ANY;
     return tags.volumes == VOLUMES_HOLD ? VOLUMES_HOLD : VOLUMES_PREFER;
+}
+
+struct held_search {
+    const State__Worker *worker;
+    bool found;
+};
+
+static int check_copy(void *context, struct txn *txn, uint64_t volume_seq)
+{
+    struct held_search *search = context;
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    scope(service_record_free) State__Service *service = NULL;
+    int r = table_get(txn, &volume_copy_table, key_numbers(volume_seq, search->worker->seq), &copy);
+
+    if (r == 0 && copy_is_usable(copy) && *copy->service)
+        r = table_service_by_name(txn, search->worker->cluster_seq, copy->service, &service);
+    if (r < 0)
+        return err_up(r);
+    search->found = service && service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
+                    policy_of_service(service) == VOLUMES_HOLD;
+    return search->found ? WALK_STOP : WALK_CONTINUE;
+}
+
+int policy_holds_on_worker(struct txn *txn, const State__Worker *worker, bool *out)
+{
+    struct held_search search = {.worker = worker};
+    int r = table_volumes_of_worker(txn, worker->seq, check_copy, &search);
+
+    *out = search.found;
+    return err_up(r);
 }

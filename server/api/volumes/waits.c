@@ -4,6 +4,7 @@
 
 #include "proto/base/text.h"
 #include "proto/operator_volumes.pb-c.h"
+#include "server/api/volumes/describe.h"
 
 enum { WAITS_LISTED = 100 };
 
@@ -17,8 +18,8 @@ const char *wait_reason_name(State__WaitReason reason)
     return (size_t)reason < sizeof names / sizeof *names ? names[reason] : "unknown";
 }
 
-/* The caller frees the result. */
-static char *explain(const State__Wait *wait, const char *worker)
+/* `argument` is the volume as a command names it. The caller frees the result. */
+static char *explain(const State__Wait *wait, const char *worker, const char *argument)
 {
     const char *volume = wait->volume;
 
@@ -30,44 +31,50 @@ static char *explain(const State__Wait *wait, const char *worker)
     case STATE__WAIT_REASON__WAIT_WORKER_LOST:
         return mem_format("waits for worker %s, which has the volume %s and is lost. Start it "
                           "again. If it is gone for good, run `cais volumes restore %s`.",
-                          worker, volume, volume);
+                          worker, volume, argument);
     case STATE__WAIT_REASON__WAIT_WORKER_DRAINING:
         return mem_format("is held on worker %s, which takes no new tasks, by the volume %s. Run "
                           "`cais volumes move %s`, or activate the worker and its zone.",
-                          worker, volume, volume);
+                          worker, volume, argument);
     case STATE__WAIT_REASON__WAIT_WORKER_UNFIT:
         return mem_format("waits for worker %s, which has the volume %s but lacks capacity, a free "
                           "port or a required attribute. Make space there, set maximumPercent to "
                           "100, or run `cais volumes move %s`.",
-                          worker, volume, volume);
+                          worker, volume, argument);
     case STATE__WAIT_REASON__WAIT_WORKER_REMOVED:
     case STATE__WAIT_REASON__WAIT_VOLUME_MISSING:
         return mem_format("waits for the volume %s, which is no longer available on worker %s. Run "
                           "`cais volumes restore %s`, or give up its data with `cais volumes "
                           "remove %s`.",
-                          volume, worker, volume, volume);
+                          volume, worker, argument, argument);
     case STATE__WAIT_REASON__WAIT_VOLUME_LOCKED:
         return mem_format("waits while the volume %s is moved or restored.", volume);
     case STATE__WAIT_REASON__WAIT_VOLUME_AMBIGUOUS:
         return mem_format("waits because several workers have a copy of the volume %s. See `cais "
                           "volumes show %s`, and remove the unwanted ones.",
-                          volume, volume);
+                          volume, argument);
     default:
         return mem_format("waits because its volumes are on different workers. Run `cais volumes "
                           "move %s %s`.",
-                          volume, worker);
+                          argument, worker);
     }
 }
 
 int wait_text(struct txn *txn, const State__Service *service, const State__Wait *wait, char **out)
 {
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
+    scope(text_free) char *argument = NULL;
     scope(text_free) char *text = NULL;
-    int r = wait->worker_seq ? table_worker(txn, wait->worker_seq, &worker) : 0;
+    int r = table_cluster(txn, service->cluster_seq, &cluster);
 
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    r = wait->worker_seq ? table_worker(txn, wait->worker_seq, &worker) : 0;
     if (r < 0)
         return err_up(r);
-    text = explain(wait, worker ? worker->name : "(removed)");
+    argument = volume_argument(wait->volume, cluster->name);
+    text = explain(wait, worker ? worker->name : "(removed)", argument);
     *out = wait->member ? mem_format("(service %s) (member %u) %s", service->name,
                                      wait->member->number, text)
                         : mem_format("(service %s) %s", service->name, text);

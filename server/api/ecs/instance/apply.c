@@ -160,13 +160,13 @@ static int load_by_name(struct apply *a, const char *name, bool is_removal, stru
 static int scale_in(struct apply *a, struct loaded *loaded)
 {
     bool is_idle;
-    int r = worker_is_idle(a->txn, loaded->seq, &is_idle);
+    int r = worker_is_idle(a->txn, loaded->worker, &is_idle);
 
     if (r < 0)
         return err_up(r);
     if (!is_idle || loaded->worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
-                            "The worker has tasks, or is not ACTIVE.");
+                            "The worker has tasks or a volume that holds one, or is not ACTIVE.");
     r = worker_set_status(a, loaded, DRAINING);
     loaded->worker->scaled_in = true;
     return err_up(r);

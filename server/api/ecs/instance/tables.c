@@ -5,6 +5,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/api/volumes/policy.h"
 #include "storage/record.h"
 
 const struct record_table worker_table = {.id = TABLE_WORKER, &state__worker__descriptor};
@@ -155,8 +156,15 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     return r < 0 ? err_up(r) : !*is_idle;
 }
 
-int worker_is_idle(struct txn *txn, uint64_t worker_seq, bool *out)
+int worker_is_idle(struct txn *txn, const State__Worker *worker, bool *out)
 {
+    bool holds = false;
+    int r;
+
     *out = true;
-    return err_up(table_tasks_of_worker(txn, worker_seq, 0, each_task, out));
+    r = table_tasks_of_worker(txn, worker->seq, 0, each_task, out);
+    if (r == 0 && *out)
+        r = policy_holds_on_worker(txn, worker, &holds);
+    *out &= !holds;
+    return err_up(r);
 }

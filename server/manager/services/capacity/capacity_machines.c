@@ -78,7 +78,7 @@ static int describe(struct txn *txn, const State__Worker *worker, uint64_t wall_
     int r = find_closed_ms(txn, worker->zone, &closed_ms);
 
     if (r == 0)
-        r = worker_is_idle(txn, worker->seq, &is_idle);
+        r = worker_is_idle(txn, worker, &is_idle);
     if (r == 0)
         r = table_worker_usage(txn, worker->seq, &usage);
     if (r != 0)

@@ -1,0 +1,162 @@
+/* Test apply's rules for held tasks and members. */
+#include "server/api/ecs/tables.h"
+#include "server/api/volumes/waits.h"
+#include "tests/unit/volume_job_world.h"
+
+#define RUNNING STATE__TASK_STATE__TASK_RUNNING
+#define STOPPED STATE__TASK_STATE__TASK_STOPPED
+#define ARN     "arn:aws:ecs:us-east-1:1:service/default/"
+
+enum { NO_MEMBER = -1 };
+
+static State__Service *service_named(const char *name)
+{
+    State__Service *service = NULL;
+
+    ck_assert_int_eq(table_service_by_name(w.txn, 1, name, &service), 0);
+    return service;
+}
+
+/* Return whether the task was placed. */
+static bool place(const char *name, unsigned task, unsigned worker, int number)
+{
+    scope(service_record_free) State__Service *service = service_named(name);
+    Command__Placement placement = COMMAND__PLACEMENT__INIT, *placements[] = {&placement};
+    Command__PlaceTasks body = COMMAND__PLACE_TASKS__INIT;
+    State__Member member = STATE__MEMBER__INIT;
+
+    member.number = (uint32_t)number;
+    placement.member = number == NO_MEMBER ? NULL : &member;
+    placement.task_id = id_of(task);
+    placement.worker_seq = worker;
+    body.service_seq = service->seq;
+    body.deployment_seq = service->primary_deployment_seq;
+    body.placements = placements;
+    body.n_placements = 1;
+    body.event_id = "event";
+    APPLY(PLACE_TASKS, place_tasks, &body);
+    return w.result->n_task_ids == 1;
+}
+
+static void set_policy(const char *policy)
+{
+    call("TagResource", "{'resourceArn':'" ARN "db','tags':[{'key':'cais:volumes','value':'%s'}]}",
+         policy);
+    ck_assert_done();
+}
+
+static State__TaskState state_of(unsigned task)
+{
+    scope(task_status_record_free) State__TaskStatus *status = status_of(task);
+
+    return status->state;
+}
+
+static bool is_idle(unsigned seq)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    bool result;
+
+    ck_assert_int_eq(table_worker(w.txn, seq, &worker), 0);
+    ck_assert_int_eq(worker_is_idle(w.txn, worker, &result), 0);
+    return result;
+}
+
+TEST(a_held_task_is_placed_only_on_its_volume)
+{
+    end_task(W1, 1);
+    ck_assert(!place("db", 2, W2, NO_MEMBER));
+    ck_assert(place("db", 2, W1, NO_MEMBER));
+    ck_assert_copies("w1:present");
+}
+
+TEST(a_start_on_an_empty_volume_is_reported)
+{
+    set_policy("any");
+    end_task(W1, 1);
+    ck_assert(place("db", 2, W2, NO_MEMBER));
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'data'}"), "on w2 started empty");
+}
+
+TEST(only_a_held_task_outlasts_its_worker)
+{
+    lose_worker(W1);
+    ck_assert_int_eq(state_of(1), RUNNING);
+    set_policy("prefer");
+    lose_worker(W1);
+    ck_assert_int_eq(state_of(1), STOPPED);
+}
+
+TEST(managed_scaling_keeps_a_machine_whose_volume_holds_a_service)
+{
+    call("UpdateService", "{'service':'db','desiredCount':0}");
+    end_task(W1, 1);
+    ck_assert(!is_idle(W1));
+    ck_assert(is_idle(W2));
+    set_policy("prefer");
+    ck_assert(is_idle(W1));
+}
+
+/* It is asked to stop, or it crashes. */
+TEST(a_task_from_before_level_3_is_held_on_an_older_agent, .rows = 2)
+{
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+
+    world_close();
+    world_open();
+    bootstrap(LEVEL_VOLUMES - 1);
+    join(W1, "a", "0.2.0", "");
+    join(W2, "b", "0.2.0", "");
+    add_service("db", SHARED("data"), MOUNT("data"), 1, W1);
+    raise.level = LEVEL_VOLUMES;
+    APPLY(RAISE_LEVEL, raise_level, &raise);
+    if (_i == 0)
+        stop_task(id_of(1), "deployment");
+    report(W1, 1, STOPPED, w.now_ms, w.now_ms, "");
+    ck_assert(!place("db", 2, W2, NO_MEMBER));
+    ck_assert_copies("w1:claimed");
+}
+
+TEST(a_wait_names_the_cluster_in_its_command)
+{
+    State__Service service = STATE__SERVICE__INIT;
+    State__Wait wait = STATE__WAIT__INIT;
+    scope(text_free) char *text = NULL;
+
+    service.name = "db";
+    service.cluster_seq = create_cluster("shop");
+    wait.worker_seq = W1;
+    wait.volume = "data";
+    ck_assert_int_eq(wait_text(w.txn, &service, &wait, &text), 0);
+    ck_assert_contains(text, "waits for worker w1, which has the volume data and is lost");
+    ck_assert_contains(text, "`cais volumes restore data --cluster shop`");
+}
+
+/* ---- members */
+
+static void add_members(void)
+{
+    call("CreateService", "{'serviceName':'peer','taskDefinition':'db','desiredCount':2,"
+                          "'tags':[{'key':'cais:members','value':'on'}]}");
+    ck_assert_done();
+    for (unsigned number = 0; number < 2; number++) {
+        ck_assert(place("peer", 10 + number, W2 + number, (int)number));
+        report(W2 + number, 10 + number, RUNNING, w.now_ms, 0, "");
+    }
+}
+
+TEST(a_member_has_one_task_at_a_time)
+{
+    add_members();
+    ck_assert(!place("peer", 12, W2, 0));
+    ck_assert(!place("peer", 12, W2, 2));
+    ck_assert(!place("peer", 12, W2, NO_MEMBER));
+    stop_task(id_of(10), "deployment");
+    lose_worker(W2);
+    ck_assert(!place("peer", 12, W1, 0));
+    ck_assert_int_eq(state_of(10), RUNNING);
+    end_task(W3, 11);
+    ck_assert(place("peer", 12, W3, 1));
+}
+
+SUITE(.set_up = job_world_open, .tear_down = world_close);
