@@ -79,6 +79,22 @@ class Site:
             return sum(each["agentConnected"] for each in self.ecs.describe_container_instances(containerInstances=arns)["containerInstances"])
         wait_until(f"{connected} workers are connected", lambda: count() == connected)
 
+    def wait_for_wait(self, service, reason):
+        """Wait until the scheduler has decided that a task of the service must wait."""
+        name = f'cais_service_tasks_waiting{{cluster="default",service="{service}",reason="{reason}"}}'
+        api = self.lab.managers()[self.lab.leader()]["api"]
+        wait_until(f"{service} waits: {reason}", lambda: harness.exposed(api).get(name), every=0.2)
+
+    def lose_disk(self, service, member):
+        """The member's worker loses its power, and returns without the volume. Returns the task that ran there."""
+        (path,) = self.lab.directory.glob(f"w*/volumes/data.{service}-{member}")
+        worker = path.parts[-3]
+        (task,) = (task for task in self.tasks(service) if self.worker_of(task) == worker)
+        self.lab.cais("kill", "--tasks", worker)
+        shutil.rmtree(path)
+        self.start(worker)
+        return task
+
     def wait_healthy(self, service, count, other_than=()):
         """Wait until the service has this many tasks, all alive and healthy, and return them."""
         def healthy():

@@ -69,9 +69,7 @@ def test_the_checkers_find_a_lost_write_and_a_lost_quorum():
 
 def wait_held(site):
     """Wait until the scheduler has decided what to do about the lost worker. Without `hold` it starts another task."""
-    site.wait_for_workers(connected=2)
-    wait_until("the service waits", lambda: "WORKER LOST" in site.cais("volumes", "list"))
-    site.lab.catch_up()
+    site.wait_for_wait("postgres", "worker_lost")
 
 
 def deploy(site, task, worker):
@@ -203,6 +201,13 @@ def test_etcd_keeps_its_writes_and_its_quorum(site):
         site.wait_healthy("etcd", 3, other_than=tasks)
         check("loss of a zone, and a deployment")
 
+        lost = site.lose_disk("etcd", 1)
+        power_cuts[lost.id] = time.time()
+        site.wait_for_wait("etcd", "volume_missing")
+        site.follow("Replace a member")
+        site.wait_healthy("etcd", 3, other_than=[lost])
+        check("replacement of a member")
+
         if FAULTS:
             site.deploy("etcd")
             check("deployment")
@@ -225,4 +230,12 @@ def test_patroni_keeps_its_commits_when_the_primary_loses_power(site):
             site.deploy(service)
             writer.wait_writing()
             report(f"deployment of {service}", writer)
+        if FAULTS:
+            site.wait_for_primary()
+            lost = site.lose_disk("patroni", 1)
+            site.wait_for_wait("patroni", "volume_missing")
+            site.cais("volumes", "remove", "data.patroni-1", "--yes")
+            site.wait_healthy("patroni", 3, other_than=[lost])
+            writer.wait_writing()
+            report("replacement of a member", writer)
         assert not writer.lost
