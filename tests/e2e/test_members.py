@@ -23,6 +23,7 @@ for name in db-0 db-1 db-2; do until test "$(wget -qO- http://$name/)" = $name; 
 touch /tmp/ready
 sleep 3600 & wait"""
 CALL = 'test "$(wget -qO- http://db-1/)" = db-1'
+NETWORK = {"awsvpcConfiguration": {"subnets": [f"subnet-{zone}" for zone in harness.ZONES]}}
 
 
 def create(ecs, image):
@@ -35,8 +36,12 @@ def create(ecs, image):
             "healthCheck": {"command": ["CMD", "test", "-e", "/tmp/ready"], "interval": 5, "startPeriod": 300}}])
     ecs.register_task_definition(family="call", networkMode="bridge", containerDefinitions=[
         {"name": "call", "image": image, "memory": 64, "command": ["sh", "-c", CALL]}])
+    ecs.register_task_definition(family="migrate", networkMode="awsvpc", containerDefinitions=[
+        {"name": "app", "image": image, "memory": 64, "command": ["true"], "dependsOn": [{"containerName": "first", "condition": "SUCCESS"}]},
+        {"name": "first", "image": image, "memory": 64, "essential": False,
+         "command": ["sh", "-c", "for name in db-0 db-1 db-2; do timeout 30 wget -qO- http://$name/ || exit; done"]}])
     ecs.create_service(serviceName="db", taskDefinition="db", desiredCount=3, tags=[{"key": "cais:members", "value": "on"}],
-                       networkConfiguration={"awsvpcConfiguration": {"subnets": [f"subnet-{zone}" for zone in harness.ZONES]}})
+                       networkConfiguration=NETWORK)
 
 
 def history(lab, number):
@@ -101,6 +106,7 @@ def test_members_keep_their_names_and_volumes(tmp_path):
             members = healthy_members(lab, 3)
             assert lab.zones(members) == (1, 1, 1)
             assert run_to_end(lab.client(), "call") == 0
+            assert run_to_end(lab.client(), "migrate", networkConfiguration=NETWORK) == 0  # It connects while it is PENDING.
 
             outside.asked.clear()  # The first tasks may have started before their workers had the names.
             members = scale_in_and_out(lab, deploy(lab, members))

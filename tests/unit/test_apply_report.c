@@ -1,7 +1,9 @@
 /* Test reports in which the task's state does not change. */
 #include "tests/unit/apply_world.h"
+#include "tests/unit/target_world.h"
 
 static uint64_t worker;
+static State__NetworkInterface *interface; /* Of the next report. */
 
 /* Report the task with this container. Return whether the report contains an update. */
 static bool report_as(State__TaskState state, State__Container *container)
@@ -15,6 +17,7 @@ static bool report_as(State__TaskState state, State__Container *container)
     line.state = state;
     line.containers = &container;
     line.n_containers = 1;
+    line.interface = interface;
     body.worker_seq = worker;
     body.session = 1;
     body.reports = lines;
@@ -59,6 +62,28 @@ TEST(what_a_task_waits_for_is_shown)
     ck_assert(report_as(STATE__TASK_STATE__TASK_PENDING, &container));
     expect_reason("");
     ck_assert(!report_as(STATE__TASK_STATE__TASK_PENDING, &container));
+}
+
+/* Managers of level 2 would not store it. */
+TEST(a_pending_task_gets_its_address_from_level_3_on, .rows = 2)
+{
+    State__NetworkInterface reported = STATE__NETWORK_INTERFACE__INIT;
+    State__Container container = STATE__CONTAINER__INIT;
+    scope(task_status_record_free) State__TaskStatus *status = NULL;
+    char address[] = "10.96.0.7";
+
+    bootstrap(2 + (uint32_t)_i);
+    worker = register_worker(1, "", 4096, 4096, 1);
+    register_definition("web", 100, 100, 0);
+    place_tasks(create_service("web", "web", 1, 1), 1, 1, 1, worker);
+    container.name = "main";
+    reported.address = address;
+    interface = &reported;
+    ck_assert(report_as(STATE__TASK_STATE__TASK_PENDING, &container));
+    interface = NULL;
+    status = status_of(1);
+    ck_assert_int_eq(status->state, STATE__TASK_STATE__TASK_PENDING);
+    ck_assert_str_eq(status->interface ? status->interface->address : "", _i ? address : "");
 }
 
 TEST(containers_are_shown_as_they_are_now)

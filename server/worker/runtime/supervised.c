@@ -160,6 +160,13 @@ static void mark_ready(struct supervised *task)
         task->started_ms = clock_wall_ms();
 }
 
+/* Other workers drop a task's packets until they know its address, and a task may need to connect
+ * before it can be RUNNING. */
+static bool has_new_address(const struct supervised *task, const Command__TaskReport *report)
+{
+    return report->interface && !task->has_reported_address && task->spec && *task->spec->runtime;
+}
+
 /* Takes ownership of `report`. */
 static void forward_report(struct supervised *task, Command__TaskReport *report)
 {
@@ -168,12 +175,18 @@ static void forward_report(struct supervised *task, Command__TaskReport *report)
             task->ready_deadline_ms = clock_steady_ms() + PORTS_TIMEOUT_MS;
         if (waits_for_port(task)) {
             record_container_pids(task, report);
-            report_free(report);
             task->owner->wants_tick(task->owner->context);
-            return;
+            if (!has_new_address(task, report)) {
+                report_free(report);
+                return;
+            }
+            report->state = STATE__TASK_STATE__TASK_PENDING;
+            report->started_ms = 0;
+        } else {
+            mark_ready(task);
         }
-        mark_ready(task);
     }
+    task->has_reported_address |= report->interface != NULL;
     if (task->started_ms)
         report->started_ms = task->started_ms;
     if (report->state == STATE__TASK_STATE__TASK_STOPPED) {
@@ -183,7 +196,7 @@ static void forward_report(struct supervised *task, Command__TaskReport *report)
     task->owner->changed(task->owner->context, task, report);
 }
 
-/* A PENDING report matters only if a container has a reason for waiting. */
+/* A PENDING report matters only for a new address, or if a container has a reason for waiting. */
 static bool has_waiting_reason(const Command__TaskReport *report)
 {
     for (size_t i = 0; i < report->n_containers; i++)
@@ -212,7 +225,8 @@ void supervised_refresh(struct supervised *task)
     report = state->report;
     state->report = NULL;
     supervise__state__free_unpacked(state, NULL);
-    if (report->state > STATE__TASK_STATE__TASK_PENDING || has_waiting_reason(report))
+    if (report->state > STATE__TASK_STATE__TASK_PENDING || has_waiting_reason(report) ||
+        has_new_address(task, report))
         forward_report(task, report);
     else
         report_free(report);

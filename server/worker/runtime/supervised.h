@@ -65,6 +65,7 @@ struct supervised {
     pid_t container_pids[LIMIT_CONTAINERS]; /* One pid in each container, until `is_ready`. */
     bool is_stopped;
     bool stop_requested;
+    bool has_reported_address;
     bool is_ready; /* RUNNING was reported. */
     uint64_t
         ready_deadline_ms; /* Latest time to report RUNNING; 0: not all containers have started. */

@@ -20,6 +20,7 @@
 #include "server/api/elbv2/task_targets.h"
 
 enum {
+    LEVEL_EARLY_ADDRESS = 3, /* A PENDING task's address is stored. */
     /* A start counts as successful once the task has been RUNNING this long. */
     START_SUCCESS_MS = 10 * 1000,
     /* Consecutive failed starts that trigger the service's "unable to start" event. */
@@ -82,15 +83,19 @@ static void set_containers(struct stored_containers *stored, Command__TaskReport
     after->n_containers = count;
 }
 
-static void set_interface(const Command__TaskReport *report, State__TaskStatus *after)
+static int set_interface(struct apply *a, const State__Task *task,
+                         const Command__TaskReport *report, State__TaskStatus *after)
 {
+    bool is_first = !after->interface;
+
     if (!report->interface)
-        return;
+        return 0;
     text_cut(report->interface->address, ADDRESS_BYTES_MAX);
     text_cut(report->interface->mac, ADDRESS_BYTES_MAX);
     text_cut(report->interface->public_address, ADDRESS_BYTES_MAX);
     text_cut(report->interface->ipv6_address, ADDRESS_BYTES_MAX);
     after->interface = report->interface;
+    return is_first ? err_up(attachment_report_unfiltered(a, task, after->interface)) : 0;
 }
 
 static bool stopped_by_manager(const State__TaskStatus *status)
@@ -301,8 +306,8 @@ static bool any_has_reason(State__Container *const *containers, size_t count)
     return false;
 }
 
-/* Return whether a report changes what a pending task is waiting for. No other change to a pending
- * task is worth a command. */
+/* Return whether a report changes what a pending task is waiting for. Except for its address, no
+ * other change to a pending task is worth a command. */
 static bool wait_reason_changed(const State__TaskStatus *status, Command__TaskReport *report)
 {
     return (any_has_reason(report->containers, report->n_containers) ||
@@ -310,7 +315,13 @@ static bool wait_reason_changed(const State__TaskStatus *status, Command__TaskRe
            containers_differ(status, report);
 }
 
-bool report_changes_task(const State__TaskStatus *status, Command__TaskReport *report)
+static bool has_early_address(const State__TaskStatus *status, const Command__TaskReport *report)
+{
+    return status->state == STATE__TASK_STATE__TASK_PENDING && report->state == status->state &&
+           report->interface && !status->interface;
+}
+
+static bool changes_status(const State__TaskStatus *status, Command__TaskReport *report)
 {
     if (task_state_may_move(status->state, report->state))
         return true;
@@ -322,6 +333,11 @@ bool report_changes_task(const State__TaskStatus *status, Command__TaskReport *r
         return wait_reason_changed(status, report);
     return status->state == STATE__TASK_STATE__TASK_RUNNING &&
            (health_of(report) != status->health || containers_differ(status, report));
+}
+
+bool report_changes_task(const State__TaskStatus *status, Command__TaskReport *report)
+{
+    return has_early_address(status, report) || changes_status(status, report);
 }
 
 /* Ignore failed health checks during the grace period of a task with load balancers. */
@@ -338,18 +354,21 @@ static int apply_grace_period(struct apply *a, const struct task_pair *pair,
     return 0;
 }
 
-/* Apply a report that leaves the task's state unchanged: its health changed, or a container exited,
- * restarted or is waiting. */
+/* Apply a report that leaves the task's state unchanged: it has an address, its health changed, or
+ * a container exited, restarted or is waiting. */
 static int update_in_same_state(struct apply *a, const struct task_pair *pair,
                                 Command__TaskReport *report)
 {
     State__TaskStatus after = *pair->status;
     struct stored_containers stored;
+    uint32_t level = 0;
     bool fails;
-    int r = 0;
+    int r = has_early_address(pair->status, report) ? apply_level(a, &level) : 0;
 
-    if (!report_changes_task(pair->status, report))
-        return 0;
+    if (r == 0 && level >= LEVEL_EARLY_ADDRESS)
+        r = set_interface(a, pair->task, report, &after);
+    if (r < 0 || (level < LEVEL_EARLY_ADDRESS && !changes_status(pair->status, report)))
+        return err_up(r);
     after.silent = false;
     after.health = health_of(report);
     set_containers(&stored, report, &after);
@@ -386,10 +405,9 @@ static int apply_one(struct apply *a, uint64_t worker_seq, Command__TaskReport *
     after.health = health_of(report);
     set_status(a, pair.task, report, &after);
     set_containers(&stored, report, &after);
-    set_interface(report, &after);
     r = images_pin(a, &pair, &after);
-    if (r == 0 && after.interface && !pair.status->interface)
-        r = attachment_report_unfiltered(a, pair.task, after.interface);
+    if (r == 0)
+        r = set_interface(a, pair.task, report, &after);
     if (r < 0)
         return err_up(r);
     r = task_change(a, &pair, &after, false);
