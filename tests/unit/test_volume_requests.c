@@ -179,6 +179,12 @@ TEST(a_member_avoids_the_workers_and_zones_of_the_others)
     call("CancelVolumeJob", "{'name':'data.db-0'}");
     lose_worker(W2);
     ck_assert_uint_eq(chosen_for("data.db-0"), W4);
+    call("CancelVolumeJob", "{'name':'data.db-0'}");
+    lose_worker(W4);
+    call("MoveVolume", "{'name':'data.db-0'}"); /* Only w3 is left, in the zone of w1. */
+    ck_assert_refused_with("has another member");
+    call("MoveVolume", "{'name':'data.db-0','worker':'w3'}");
+    ck_assert_done();
 }
 
 static char *fits_only_on_w2(void *context, const uint64_t *service_seqs, size_t count,

@@ -67,6 +67,25 @@ static char *copy_obstacle(const struct search *search, const struct site *site)
     return NULL;
 }
 
+/* Return the number of the service's other members in the zone. */
+static int64_t members_in(const struct search *search, const char *zone)
+{
+    int64_t count = 0;
+
+    for (size_t i = 0; i < search->ties.members.count; i++)
+        count += search->member_zones[i] && strcmp(search->member_zones[i], zone) == 0;
+    return count;
+}
+
+/* The loss of one zone could then cost the quorum, so only the operator may choose that. */
+static bool crowds_zone(const struct search *search, const State__Worker *worker)
+{
+    const State__Worker *source = search->newest ? search->newest->worker : NULL;
+
+    return !search->name && source &&
+           members_in(search, worker->zone) > members_in(search, source->zone);
+}
+
 static char *task_obstacle(const struct search *search, const State__Worker *worker)
 {
     const struct seq_set *services = &search->ties.services;
@@ -74,6 +93,10 @@ static char *task_obstacle(const struct search *search, const State__Worker *wor
 
     if (seq_set_has(&search->ties.members, worker->seq))
         return mem_format("worker \"%s\" has another member of its service: choose another worker",
+                          worker->name);
+    if (crowds_zone(search, worker))
+        return mem_format("the zone of worker \"%s\" has another member of its service: name the "
+                          "worker in the command to accept that",
                           worker->name);
     if (search->fit)
         reason = search->fit->obstacle(search->fit->context, services->items, services->count,
@@ -113,9 +136,7 @@ static void rank(const struct search *search, const struct candidate *candidate,
     out[0] = newest && newest->copy->worker_seq == worker->seq;
     out[1] = seq_set_has(&search->ties.companions, worker->seq);
     out[2] = newest && newest->worker && strcmp(newest->worker->zone, worker->zone) == 0;
-    out[3] = 0;
-    for (size_t i = 0; i < search->ties.members.count; i++)
-        out[3] -= search->member_zones[i] && strcmp(search->member_zones[i], worker->zone) == 0;
+    out[3] = -members_in(search, worker->zone);
     out[4] = (int64_t)worker->memory - candidate->usage->memory;
 }
 
