@@ -21,7 +21,7 @@ from harness import wait_until
 
 SAMPLES = harness.ROOT / "docs/samples/databases"
 IMAGE = pathlib.Path(os.environ.get("E2E_DATABASES", harness.ROOT / "build" / "databases"))
-LAB = ("--workers", "3", "--runtime", "runc")
+LAB = ("--workers", "6", "--runtime", "runc")  # Each zone has a second worker, for drains.
 PASSWORD = "long password"
 POLLED = ("cais exec", "cais logs")
 OF_THE_LAB = ("image=", "cais lab up", "alias aws=")  # The guide's commands that Site replaces.
@@ -70,14 +70,14 @@ class Site:
         return self.lab.tasks(self.ecs, service)
 
     def worker_of(self, task):
-        (name,) = (name for name, worker in self.lab.workers().items() if worker["zone"] == task.zone)
-        return name
+        (path,) = self.lab.directory.glob(f"w*/tasks/{task.id}")
+        return path.parts[-3]
 
-    def wait_for_workers(self, connected=3):
+    def wait_for_workers(self, lost=0):
         def count():
             arns = self.ecs.list_container_instances()["containerInstanceArns"]
-            return sum(each["agentConnected"] for each in self.ecs.describe_container_instances(containerInstances=arns)["containerInstances"])
-        wait_until(f"{connected} workers are connected", lambda: count() == connected)
+            return sum(not each["agentConnected"] for each in self.ecs.describe_container_instances(containerInstances=arns)["containerInstances"])
+        wait_until(f"{lost} workers are lost", lambda: count() == lost)
 
     def wait_for_wait(self, service, reason):
         """Wait until the scheduler has decided that a task of the service must wait."""

@@ -79,7 +79,7 @@ def deploy(site, task, worker):
 def drain(site, task, worker):
     site.cais("workers", "drain", worker, "--move-volumes")
     (moved,) = site.wait_healthy("postgres", 1, other_than=[task])
-    assert moved.zone != task.zone
+    assert site.worker_of(moved) != worker
     site.cais("workers", "activate", worker)
 
 
@@ -107,7 +107,7 @@ def cut_all_power(site, task, worker):
         site.lab.cais("fail-zone", zone)
     for zone in set(harness.ZONES) - {task.zone}:
         site.lab.cais("restore-zone", zone)
-    site.wait_for_workers(connected=2)
+    site.wait_for_workers(lost=2)
     site.lab.cais("restore-zone", task.zone)
 
 
@@ -194,7 +194,7 @@ def test_etcd_keeps_its_writes_and_its_quorum(site):
         # A deployment starts while a zone is down, and has to wait for it.
         site.lab.cais("fail-zone", tasks[0].zone)
         power_cuts[tasks[0].id] = time.time()
-        site.wait_for_workers(connected=2)
+        site.wait_for_workers(lost=2)
         site.ecs.update_service(service="etcd", forceNewDeployment=True)
         writer.wait_writing()
         site.lab.cais("restore-zone", tasks[0].zone)
@@ -211,9 +211,10 @@ def test_etcd_keeps_its_writes_and_its_quorum(site):
         if FAULTS:
             site.deploy("etcd")
             check("deployment")
-        for worker in list(site.lab.workers())[:None if FAULTS else 1]:
+        for worker in list(map(site.worker_of, site.tasks("etcd")))[:None if FAULTS else 1]:
             site.cais("workers", "drain", worker, "--move-volumes")
-            assert worker not in map(site.worker_of, check(f"drain of {worker}"))
+            tasks = check(f"drain of {worker}")
+            assert worker not in map(site.worker_of, tasks) and site.lab.zones(tasks) == (1, 1, 1)
             site.cais("workers", "activate", worker)
     assert sum(1 for _, stopped in databases.etcd_lives(site.lab).values() if stopped) >= 3
 
