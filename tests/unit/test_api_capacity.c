@@ -66,6 +66,28 @@ TEST(fargate_serves_every_cluster_from_level_2_on)
     ck_assert_uint_eq(count_run_in("mine"), 2);
 }
 
+TEST(an_event_warns_of_a_volume_that_fargate_does_not_track)
+{
+    char ids[WORLD_WORKERS][33];
+    json_auto_t *json = NULL;
+    scope(text_free) char *events = NULL;
+
+    world_raise_level(2);
+    world_raise_level(3);
+    do_ok("CreateCluster", "{\"clusterName\":\"mine\"}");
+    do_ok("RegisterTaskDefinition",
+          "{\"family\":\"db\",\"cpu\":\"256\",\"memory\":\"512\",\"requiresCompatibilities\":["
+          "\"FARGATE\"],\"volumes\":[{\"name\":\"data\",\"dockerVolumeConfiguration\":{\"scope\":"
+          "\"shared\"}}],\"containerDefinitions\":[{\"name\":\"app\",\"image\":\"busybox\","
+          "\"mountPoints\":[{\"sourceVolume\":\"data\",\"containerPath\":\"/data\"}]}]}");
+    do_ok("CreateService", "{\"cluster\":\"mine\",\"serviceName\":\"db\",\"taskDefinition\":\"db\","
+                           "\"desiredCount\":3,\"launchType\":\"FARGATE\"}");
+    place_service(1, 1, ids);
+    json = ecs_ok("DescribeServices", "{\"cluster\":\"mine\",\"services\":[\"db\"]}");
+    events = json_dumps(json, 0);
+    ck_assert_ptr_nonnull(strstr(events, "may start on an empty volume data"));
+}
+
 /* The fake leader places tasks on the workers round-robin. */
 TEST(tasks_say_whose_capacity_they_use)
 {

@@ -132,6 +132,35 @@ TEST(a_wait_names_the_cluster_in_its_command)
     ck_assert_contains(text, "`cais volumes restore data --cluster shop`");
 }
 
+static void note_wait(void)
+{
+    scope(service_record_free) State__Service *service = service_named("db");
+    Command__NoteService body = COMMAND__NOTE_SERVICE__INIT;
+    State__Wait wait = STATE__WAIT__INIT, *items[] = {&wait};
+    State__Waits waits = STATE__WAITS__INIT;
+
+    wait.worker_seq = W1;
+    wait.volume = "data";
+    waits.items = items;
+    waits.n_items = 1;
+    body.service_seq = service->seq;
+    body.waits = &waits;
+    APPLY(NOTE_SERVICE, note_service, &body);
+    ck_assert_done();
+}
+
+TEST(a_wait_keeps_its_time_and_is_listed_by_service_or_zone)
+{
+    note_wait();
+    w.now_ms += MINUTE_MS;
+    note_wait();
+    ck_assert_contains(read_json("ListWaits", "{'service':'db'}"), "'since':1700000000");
+    ck_assert_contains(read_json("ListWaits", "{'zone':'a'}"), "'reason':'worker_lost'");
+    ck_assert_lacks(read_json("ListWaits", "{'zone':'b'}"), "worker_lost");
+    ck_assert_lacks(read_json("ListWaits", "{'service':'web'}"), "worker_lost");
+    ck_assert_lacks(read_json("ListWaits", "{'cluster':'shop'}"), "worker_lost");
+}
+
 /* ---- members */
 
 static void add_members(void)

@@ -26,6 +26,7 @@ struct uses {
     struct mounted mounted; /* With the names that they have on disk. */
     struct loaded *service; /* NULL: a standalone task, or one without volumes. */
     size_t holding;         /* The first so many hold the task. */
+    const char *untracked;  /* A written volume that is left out of `mounted`, or NULL. */
 };
 
 /* The list stays empty on a Fargate worker of another cluster, which reports its directories as
@@ -39,10 +40,15 @@ static int read_uses(struct apply *a, const State__TaskDefinition *definition,
 
     out->service = NULL;
     out->holding = 0;
+    out->untracked = NULL;
     mounted_of(definition, mounted);
     r = mounted->count ? apply_level(a, &level) : 0;
-    if (r < 0 || level < LEVEL_VOLUMES || worker->cluster_seq != task->cluster_seq)
+    if (r < 0 || level < LEVEL_VOLUMES) {
         mounted->count = 0;
+    } else if (worker->cluster_seq != task->cluster_seq) {
+        out->untracked = mounted->written_count ? mounted->names[0] : NULL;
+        mounted->count = 0;
+    }
     if (mounted->count == 0 || task->service_seq == 0)
         return err_up(r);
     r = load_service(a, task->service_seq, &out->service);
@@ -160,6 +166,22 @@ static int report_empty(struct apply *a, struct loaded *service, const State__Ta
                    service->service->name, task->id, name, worker->name, holder->name)));
 }
 
+static int report_untracked(struct apply *a, const State__Task *task, const char *name)
+{
+    struct loaded *service;
+    int r = task->service_seq ? load_service(a, task->service_seq, &service) : TABLE_ABSENT;
+
+    if (r != 0 || policy_of_service(service->service) == VOLUMES_ANY)
+        return r < 0 ? err_up(r) : 0;
+    return err_up(service_add_event(
+        a, service, "",
+        apply_text(a,
+                   "(service %.64s) (task %s) may start on an empty volume %.128s, because Fargate "
+                   "does not track this cluster's volumes. To keep the data, run the service on "
+                   "the cluster's own workers.",
+                   service->service->name, task->id, name)));
+}
+
 /* Record that the task uses the volume on its worker. A task that is not new only fills a gap. */
 static int claim(struct apply *a, const struct uses *uses, const State__Task *task,
                  const char *name, bool is_new)
@@ -219,6 +241,8 @@ int tied_place(struct apply *a, const struct placing *placing, const State__Task
 
     for (size_t i = 0; i < uses.mounted.count && r == 0; i++)
         r = claim(a, &uses, task, uses.mounted.names[i], true);
+    if (r == 0 && uses.untracked)
+        r = report_untracked(a, task, uses.untracked);
     return err_up(r == 0 && task->member ? fill_slot(a, task) : r);
 }
 
