@@ -161,19 +161,16 @@ struct place_group place_group_of(struct deployment *deployment, uint64_t now_ms
                                 .now_ms = now_ms};
 }
 
-void place_hold(struct view *view, const struct place_group *group, struct worker *worker,
-                struct flight **flight, struct place_result *out)
+struct flight *place_start_flight(struct view *view, const struct place_group *group,
+                                  struct place_result *out)
 {
-    if (!*flight) {
-        *flight = flight_begin(view, group->service, group->need);
-        if (group->task_group)
-            flight_join(*flight, group->task_group);
-        out->token = (*flight)->token;
-        out->workers = mem_new_array(uint64_t, group->count);
-    }
-    flight_hold(*flight, worker);
-    out->workers[out->placed++] = worker->seq;
-    out->unplaced--;
+    struct flight *flight = flight_begin(view, group->service, group->need);
+
+    if (group->task_group)
+        flight_join(flight, group->task_group);
+    out->token = flight->token;
+    out->workers = mem_new_array(uint64_t, group->count);
+    return flight;
 }
 
 void place_result_merge(struct view *view, struct place_result *all, struct place_result *one)
@@ -270,7 +267,10 @@ void place(struct view *view, const struct place_request *request, struct place_
     else
         group.task_group = task_group_hold(view, request->cluster_seq, request->group);
     shares_set(view, &shares, request->shares, request->share_count);
-    home_place_preferring(view, &group, &shares, out);
+    if (group.volumes.count > 0)
+        home_place_preferring(view, &group, &shares, out);
+    else
+        place_by_shares(view, &group, &shares, out);
     free(group.volumes.items);
     free(shares.items);
     task_group_release(view, group.task_group);

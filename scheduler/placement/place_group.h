@@ -5,6 +5,7 @@
 
 #include "scheduler/placement/place.h"
 #include "scheduler/view/demand.h"
+#include "scheduler/view/in_flight.h"
 #include "scheduler/view/placement_rules.h"
 #include "scheduler/view/view_internal.h"
 
@@ -32,9 +33,21 @@ struct place_group {
 /* Build a group for tasks of a deployment. now_ms is also the seed. */
 struct place_group place_group_of(struct deployment *deployment, uint64_t now_ms, size_t count);
 
+/* Create the flight and the result for the group's first task. */
+struct flight *place_start_flight(struct view *view, const struct place_group *group,
+                                  struct place_result *out);
+
 /* Place one more of the group's tasks on a worker that can take it. *flight starts as NULL. */
-void place_hold(struct view *view, const struct place_group *group, struct worker *worker,
-                struct flight **flight, struct place_result *out);
+static inline void place_hold(struct view *view, const struct place_group *group,
+                              struct worker *worker, struct flight **flight,
+                              struct place_result *out)
+{
+    if (!*flight)
+        *flight = place_start_flight(view, group, out);
+    flight_hold(*flight, worker);
+    out->workers[out->placed++] = worker->seq;
+    out->unplaced--;
+}
 
 /* Append `one` to `all`, and free `one`. */
 void place_result_merge(struct view *view, struct place_result *all, struct place_result *one);
