@@ -197,7 +197,7 @@ TEST(scaling_in_takes_no_worker_that_has_tasks_or_that_the_operator_drains)
     for (unsigned id = 1; id <= 2; id++) {
         scale_in(id);
         ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
-                          "The worker has tasks, or is not ACTIVE.");
+                          "The worker has tasks or a volume that holds one, or is not ACTIVE.");
     }
     ck_assert_worker(busy, ACTIVE, 0, 0);
     ck_assert(!is_scaled_in(busy) && !is_scaled_in(drained));
