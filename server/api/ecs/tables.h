@@ -30,6 +30,10 @@ struct key task_definition_key(const char *family, uint32_t revision);
 int table_families(struct txn *txn, const char *prefix, const char *after,
                    int (*each)(void *context, const char *family, bool active), void *context);
 
+/* Get the definition of the service's primary deployment. It may have neither. */
+int table_service_definition(struct txn *txn, const State__Service *service,
+                             State__TaskDefinition **out);
+
 /* ---- rollouts; `table` is service_revision_table or service_deployment_table */
 
 /* Scan a service's records, newest first. */

@@ -4,6 +4,7 @@
 
 #include "proto/task/member.h"
 #include "proto/task/volume.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 
 bool seq_set_has(const struct seq_set *set, uint64_t seq)
@@ -54,12 +55,9 @@ static int add_holders(const struct reader *reader, const char *name, struct seq
 
 static int add_companions(const struct reader *reader, const State__Service *service)
 {
-    scope(deployment_record_free) State__Deployment *primary = NULL;
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
-    int r = table_deployment(reader->txn, service->seq, service->primary_deployment_seq, &primary);
+    int r = table_service_definition(reader->txn, service, &definition);
 
-    if (r == 0)
-        r = table_task_definition(reader->txn, primary->family, primary->revision, &definition);
     for (size_t i = 0; r == 0 && definition->spec && i < definition->spec->n_volumes; i++) {
         const Ecs__Volume *volume = definition->spec->volumes[i];
         scope(text_free) char *name = NULL;

@@ -205,6 +205,7 @@ static int check_can_run_after_update(struct apply *a, const Ecs__CreateServiceR
                                       const State__TaskDefinition *definition)
 {
     Ecs__CreateServiceRequest after = ECS__CREATE_SERVICE_REQUEST__INIT;
+    int r;
 
     if (spec)
         after = *spec;
@@ -218,7 +219,8 @@ static int check_can_run_after_update(struct apply *a, const Ecs__CreateServiceR
         after.network_configuration = request->network_configuration;
     after.n_load_balancers = load_balancers_after(spec, request).count;
     after.load_balancers = (Ecs__LoadBalancer **)load_balancers_after(spec, request).items;
-    return out_up(check_can_run(a, &after, definition));
+    r = check_can_run(a, &after, definition);
+    return out_up(r != 0 ? r : tag_rules_check_capacity(a, &after, definition));
 }
 
 int apply_create_service(struct apply *a, const void *message)
@@ -238,6 +240,8 @@ int apply_create_service(struct apply *a, const void *message)
         r = find_definition(a, body->request->task_definition, &definition);
     if (r == 0)
         r = service_choose_capacity(a, cluster, body->request);
+    if (r == 0)
+        r = tag_rules_check_capacity(a, body->request, definition);
     if (r == 0)
         r = registry_check(a, body->request->n_service_registries,
                            body->request->service_registries);

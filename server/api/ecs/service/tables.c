@@ -55,6 +55,19 @@ int table_deployment(struct txn *txn, uint64_t service_seq, uint64_t deployment_
     return table_get(txn, &ecs_deployment_table, key_numbers(service_seq, deployment_seq), out);
 }
 
+int table_service_definition(struct txn *txn, const State__Service *service,
+                             State__TaskDefinition **out)
+{
+    State__Deployment *primary;
+    int r = table_deployment(txn, service->seq, service->primary_deployment_seq, &primary);
+
+    if (r != 0)
+        return r > 0 ? r : err_up(r);
+    r = table_task_definition(txn, primary->family, primary->revision, out);
+    state__deployment__free_unpacked(primary, NULL);
+    return r > 0 ? r : err_up(r);
+}
+
 struct service_walk {
     int (*each)(void *context, const State__Service *service);
     void *context;

@@ -3,8 +3,11 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/task/provider.h"
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/volumes/policy.h"
 
 enum { MEMBERS_NAME_CHARS = 58 }; /* NAME-4999 must be one DNS label. */
 
@@ -54,13 +57,48 @@ int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec)
                     : 0;
 }
 
+/* A Fargate worker has one directory of each name for the tasks of all clusters. To send tasks to
+ * their volumes there would make the services of different clusters meet on the same data. */
+int tag_rules_check_capacity(struct apply *a, const Ecs__CreateServiceRequest *spec,
+                             const State__TaskDefinition *definition)
+{
+    const struct service_tags tags = service_tags_of(spec);
+    const char *conflict = NULL;
+    struct mounted mounted;
+
+    if (!service_is_fargate(spec))
+        return 0;
+    mounted_of(definition, &mounted);
+    if (tags.volumes == VOLUMES_HOLD || tags.volumes == VOLUMES_PREFER)
+        conflict = "cais:volumes must be any";
+    else if (tags.members && mounted.written_count > 0)
+        conflict = "cais:members cannot give members their own volumes";
+    if (!conflict)
+        return 0;
+    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                        "The tag %s on Fargate, whose workers serve every cluster. Run the service "
+                        "on the cluster's own workers, for example with the launch type EC2.",
+                        conflict);
+}
+
+static int check_stored(struct apply *a, const State__Service *service)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    int r = tag_rules_check(a, service->spec);
+
+    if (r != 0)
+        return out_up(r);
+    r = table_service_definition(a->txn, service, &definition);
+    return r < 0 ? err_up(r) : out_up(tag_rules_check_capacity(a, service->spec, definition));
+}
+
 int tag_rules_check_change(struct apply *a, const State__Service *service)
 {
     scope(service_record_free) State__Service *before = NULL;
     const struct service_tags tags = service_tags_of(service->spec);
     bool changes_members;
     uint64_t live;
-    int r = tag_rules_check(a, service->spec);
+    int r = check_stored(a, service);
 
     if (r != 0)
         return out_up(r);

@@ -8,6 +8,10 @@
 /* Refuse a service whose settings and tags contradict each other. */
 int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec);
 
-/* The same after its tags were changed. It may become exclusive, or gain or lose members, only
+/* Refuse tags that the service's capacity cannot honour. `definition` may be NULL. */
+int tag_rules_check_capacity(struct apply *a, const Ecs__CreateServiceRequest *spec,
+                             const State__TaskDefinition *definition);
+
+/* Both checks, after its tags were changed. It may become exclusive, or gain or lose members, only
  * while it has no tasks, because a task gets its lease and its number when it is placed. */
 int tag_rules_check_change(struct apply *a, const State__Service *service);
