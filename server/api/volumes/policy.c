@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/task/volume.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/api/volumes/tables.h"
 
@@ -61,32 +62,82 @@ enum service_volumes policy_of_tasks(const State__Service *service, const struct
     return tags.volumes == VOLUMES_HOLD ? VOLUMES_HOLD : VOLUMES_PREFER;
 }
 
+/* ---- workers that hold a service */
+
 struct held_search {
+    struct txn *txn;
     const State__Worker *worker;
-    bool found;
+    bool has_copy, found;
 };
 
-static int check_copy(void *context, struct txn *txn, uint64_t volume_seq)
+static bool is_held(const State__Service *service)
+{
+    return service && service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
+           policy_of_service(service) == VOLUMES_HOLD;
+}
+
+/* *out stays NULL unless the worker has a usable copy. */
+static int read_usable(const struct held_search *search, uint64_t volume_seq, Volume__Copy **out)
+{
+    int r = table_get(search->txn, &volume_copy_table, key_numbers(volume_seq, search->worker->seq),
+                      out);
+
+    if (r == 0 && !copy_is_usable(*out))
+        copy_record_free(steal(*out));
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* This finds members, and services whose definition has changed since. */
+static int check_last_user(void *context, struct txn *txn, uint64_t volume_seq)
 {
     struct held_search *search = context;
     scope(copy_record_free) Volume__Copy *copy = NULL;
     scope(service_record_free) State__Service *service = NULL;
-    int r = table_get(txn, &volume_copy_table, key_numbers(volume_seq, search->worker->seq), &copy);
+    int r = read_usable(search, volume_seq, &copy);
 
-    if (r == 0 && copy_is_usable(copy) && *copy->service)
+    if (copy && *copy->service)
         r = table_service_by_name(txn, search->worker->cluster_seq, copy->service, &service);
     if (r < 0)
         return err_up(r);
-    search->found = service && service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
-                    policy_of_service(service) == VOLUMES_HOLD;
+    search->has_copy |= copy != NULL;
+    search->found = is_held(service);
+    return search->found ? WALK_STOP : WALK_CONTINUE;
+}
+
+static int check_sharer(void *context, const State__Service *service)
+{
+    struct held_search *search = context;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    struct mounted mounted;
+    int r;
+
+    if (!is_held(service) || service_tags_of(service->spec).members)
+        return WALK_CONTINUE;
+    r = table_service_definition(search->txn, service, &definition);
+    mounted_of(definition, &mounted);
+    if (policy_of_tasks(service, &mounted) != VOLUMES_HOLD)
+        mounted.count = 0;
+    for (size_t i = 0; i < mounted.count && r >= 0 && !search->found; i++) {
+        scope(volume_record_free) Volume__Volume *volume = NULL;
+        scope(copy_record_free) Volume__Copy *copy = NULL;
+
+        r = table_volume_by_name(search->txn, service->cluster_seq, mounted.names[i], &volume);
+        if (r == 0)
+            r = read_usable(search, volume->seq, &copy);
+        search->found = copy != NULL;
+    }
+    if (r < 0)
+        return err_up(r);
     return search->found ? WALK_STOP : WALK_CONTINUE;
 }
 
 int policy_holds_on_worker(struct txn *txn, const State__Worker *worker, bool *out)
 {
-    struct held_search search = {.worker = worker};
-    int r = table_volumes_of_worker(txn, worker->seq, check_copy, &search);
+    struct held_search search = {.txn = txn, .worker = worker};
+    int r = table_volumes_of_worker(txn, worker->seq, check_last_user, &search);
 
+    if (r == 0 && search.has_copy && !search.found)
+        r = table_services(txn, worker->cluster_seq, 0, check_sharer, &search);
     *out = search.found;
     return err_up(r);
 }

@@ -25,6 +25,6 @@ enum service_volumes policy_of_service(const State__Service *service);
 /* Return the policy for those of its tasks that mount these volumes. */
 enum service_volumes policy_of_tasks(const State__Service *service, const struct mounted *mounted);
 
-/* Get whether the worker has a copy that holds the service that used it last. That service may have
- * no task now, and would wait for this worker when it gets one. */
+/* Get whether the worker has a copy that holds a service. That service may have no task now,
+ * and would wait for this worker when it gets one. */
 int policy_holds_on_worker(struct txn *txn, const State__Worker *worker, bool *out);
