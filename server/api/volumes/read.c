@@ -76,19 +76,40 @@ static int add_worker(void *context, struct txn *txn, uint64_t seq)
     return WALK_CONTINUE;
 }
 
+int render_cluster_filter(struct render *render, const char *name, uint64_t *out_seq)
+{
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    int r = name ? table_cluster_by_name(render->txn, name, &cluster) : 0;
+
+    *out_seq = cluster ? cluster->seq : 0;
+    if (r > 0)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
+                             "there is no cluster \"" QUOTED "\"", name);
+    return err_up(r);
+}
+
+/* An empty list would say that there are no volumes. */
+static int check_level(struct render *render)
+{
+    scope(settings_record_free) State__Settings *settings = NULL;
+    int r = table_settings(render->txn, &settings);
+
+    if (r == 0 && settings->level < LEVEL_VOLUMES)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
+                             "volumes are tracked from level %d on, and the cluster is at level "
+                             "%u: finish the upgrade of all managers",
+                             LEVEL_VOLUMES, settings->level);
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int find_filters(struct listing *listing)
 {
     struct render *render = listing->render;
     const Operator__ListVolumesRequest *request = render->request;
-    scope(cluster_record_free) State__Cluster *cluster = NULL;
-    int r = request->cluster ? table_cluster_by_name(render->txn, request->cluster, &cluster) : 0;
+    int r = render_cluster_filter(render, request->cluster, &listing->cluster_seq);
 
-    if (r > 0)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
-                             "there is no cluster \"" QUOTED "\"", request->cluster);
-    listing->cluster_seq = cluster ? cluster->seq : 0;
-    if (r < 0 || !request->worker)
-        return err_up(r);
+    if (r != 0 || !request->worker)
+        return render_up(r);
     r = table_workers_containing(render->txn, request->worker, add_worker, listing);
     if (r == 0 && listing->worker_count == 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
@@ -180,6 +201,8 @@ int render_list_volumes(struct render *render)
     uint64_t after_seq;
     int r = page_number(render, request->next_token, &after_seq);
 
+    if (r == 0)
+        r = check_level(render);
     if (r == 0)
         r = find_filters(&listing);
     if (r == 0)

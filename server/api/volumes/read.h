@@ -10,3 +10,6 @@ validate_operation validate_list_volumes, validate_describe_volume;
 
 int render_list_volumes(struct render *render);
 int render_describe_volume(struct render *render);
+
+/* Get the seq of the cluster that a listing is limited to, or 0 if `name` is NULL. */
+int render_cluster_filter(struct render *render, const char *name, uint64_t *out_seq);

@@ -5,6 +5,7 @@
 #include "proto/base/text.h"
 #include "proto/operator_volumes.pb-c.h"
 #include "server/api/volumes/describe.h"
+#include "server/api/volumes/read.h"
 
 enum { WAITS_LISTED = 100 };
 
@@ -114,28 +115,42 @@ static int add_wait(struct render *render, const State__Service *service, const 
 static int add_service(void *context, const State__Service *service)
 {
     struct render *render = context;
-    const Operator__ListWaitsRequest *request = render->request;
-    const char *wanted = request->cluster ? request->cluster : request->service ? "default" : NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r;
 
-    if (!service->waits || service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE ||
-        (request->service && !text_equals(service->name, request->service)))
+    if (!service->waits || service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
         return WALK_CONTINUE;
     r = table_cluster(render->txn, service->cluster_seq, &cluster);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (wanted && !text_equals(cluster->name, wanted))
-        return WALK_CONTINUE;
     for (size_t i = 0; i < service->waits->n_items && r == 0; i++)
         r = add_wait(render, service, cluster->name, service->waits->items[i]);
     return err_up(r);
 }
 
+static int add_named_service(struct render *render, uint64_t cluster_seq, const char *name)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    int r = table_service_by_name(render->txn, cluster_seq, name, &service);
+
+    if (r > 0)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_FOUND,
+                             "there is no service \"" QUOTED "\"", name);
+    return err_up(r < 0 ? r : add_service(render, service));
+}
+
 int render_list_waits(struct render *render)
 {
+    const Operator__ListWaitsRequest *request = render->request;
+    const char *cluster = request->cluster || !request->service ? request->cluster : "default";
     Operator__ListWaitsResponse *response = render->response;
+    uint64_t cluster_seq;
+    int r = render_cluster_filter(render, cluster, &cluster_seq);
 
+    if (r != 0)
+        return render_up(r);
     response->has_wait_count = true;
-    return err_up(table_services(render->txn, 0, 0, add_service, render));
+    if (request->service)
+        return render_up(add_named_service(render, cluster_seq, request->service));
+    return err_up(table_services(render->txn, cluster_seq, 0, add_service, render));
 }
