@@ -67,18 +67,18 @@ int backup_verify(int fd, struct bytes secret, struct backup_report *out);
 int backup_verify_with_kek(int fd, const struct disk_kek *kek, struct backup_report *out);
 void backup_report_fini(struct backup_report *report);
 
-/* Check whether a manager can start from this state. If not, set *out_problem to an error message
- * that the caller frees. */
-typedef int backup_check(struct txn *txn, char **out_problem);
+/* Prepare this state for a manager, in a write transaction. If none can start from it, set
+ * *out_problem to an error message that the caller frees. */
+typedef int backup_prepare(struct txn *txn, char **out_problem);
 
 /* Restore a backup into DIR/state, creating DIR if necessary. The whole file is verified first.
- * Then the tables are built in DIR/incoming, checked, and moved into place atomically and durably.
+ * Then the tables are built in DIR/incoming, prepared, and moved into place atomically and durably.
  * After any failure, DIR has no state.
  *
  * The state belongs to no manager yet and has no log; see log_restored_get(). Its term is
  * BACKUP_TERMS above the backup's, so that nobody obeys orders issued after the backup. `fd` must
  * be a regular file. If the backup is encrypted, so is the directory, with the same secret. */
-int backup_restore(int fd, const char *dir, struct bytes secret, backup_check *check,
+int backup_restore(int fd, const char *dir, struct bytes secret, backup_prepare *prepare,
                    struct backup_report *out);
 
 SCOPED(struct backup *, backup_free);

@@ -25,7 +25,7 @@ struct restore {
     const char *dir;
     struct bytes secret;
     struct disk_key *key; /* Set if the backup is encrypted. */
-    backup_check *check;
+    backup_prepare *prepare;
     int dir_fd;   /* Locked. */
     bool created; /* The directory did not exist before. */
     char *incoming;
@@ -108,9 +108,10 @@ static int mark_restored(struct txn *txn, const struct backup_report *report)
     return r < 0 ? err_up(r) : err_up(log_restored_put(txn, report->cluster));
 }
 
-static int check_state(const struct restore *restore, struct txn *txn, struct backup_report *report)
+static int prepare_state(const struct restore *restore, struct txn *txn,
+                         struct backup_report *report)
 {
-    int r = restore->check(txn, &report->problem);
+    int r = restore->prepare(txn, &report->problem);
 
     if (r < 0)
         return err_up(r);
@@ -125,7 +126,7 @@ static int finish(struct restore *restore, struct backup_report *report)
     if (r == 0)
         r = mark_restored(txn, report);
     if (r == 0)
-        r = check_state(restore, txn, report);
+        r = prepare_state(restore, txn, report);
     if (r != 0)
         return r < 0 ? err_up(r) : r;
     r = txn_commit(steal(txn));
@@ -182,13 +183,13 @@ static int restore_in(struct restore *restore, int fd, struct backup_report *rep
     return r == -EEXIST ? BACKUP_EXISTS : r < 0 ? err_up(r) : r;
 }
 
-int backup_restore(int fd, const char *dir, struct bytes secret, backup_check *check,
+int backup_restore(int fd, const char *dir, struct bytes secret, backup_prepare *prepare,
                    struct backup_report *out)
 {
     struct restore restore = {
         .dir = dir,
         .secret = secret,
-        .check = check,
+        .prepare = prepare,
         .dir_fd = -1,
         .incoming = mem_format("%s/incoming", dir),
         .state = mem_format("%s/state", dir),

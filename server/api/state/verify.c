@@ -16,6 +16,7 @@
 #include "server/api/operation.h"
 #include "server/api/state/state_changes_internal.h"
 #include "server/api/state/tables_check.h"
+#include "server/api/volumes/apply.h"
 #include "storage/verify_records.h"
 
 #define PROBLEM(report, ...) ((report)->problem = mem_format(__VA_ARGS__))
@@ -157,7 +158,7 @@ static int unsupported_level(struct txn *txn, uint32_t *out)
     return 0;
 }
 
-int storage_check_restored(struct txn *txn, char **out_problem)
+int storage_prepare_restored(struct txn *txn, char **out_problem)
 {
     struct storage_report found = {0};
     uint32_t level;
@@ -173,7 +174,7 @@ int storage_check_restored(struct txn *txn, char **out_problem)
         *out_problem = mem_format("it is at level %u, but this version of cais supports levels up "
                                   "to %u: restore it with a newer version",
                                   level, levels_known.highest);
-    return err_up(r);
+    return err_up(r < 0 || *out_problem ? r : volumes_drop_orders(txn));
 }
 
 /* ---- dump */

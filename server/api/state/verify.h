@@ -27,8 +27,9 @@ int storage_verify(struct txn *txn, struct storage_report *out);
 void storage_report_fini(struct storage_report *report);
 
 /* Check that this version can run a manager from a restored state (storage/backup.h). If not, set
- * *out_problem to an error message that the caller frees; otherwise leave it untouched. */
-int storage_check_restored(struct txn *txn, char **out_problem);
+ * *out_problem to an error message that the caller frees. Otherwise drop the state's orders for
+ * volumes. */
+int storage_prepare_restored(struct txn *txn, char **out_problem);
 
 /* Pass every log entry and record as one line of JSON to `line`, which returns 0, or -errno to be
  * passed up. */

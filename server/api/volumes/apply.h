@@ -28,6 +28,14 @@ int volumes_release_worker(struct apply *a, const State__Worker *worker, bool *o
 /* Delete a bounded number of the records of deleted clusters' volumes. Disks are not touched. */
 int volumes_expire(struct apply *a);
 
+/* ---- restored managers (restored.c) */
+
+/* Fail all jobs, and forget the copies that are being written or deleted. The orders in a backup
+ * may have been carried out long ago, and repeating one could destroy newer data. Workers report
+ * the directories that they still have. This is not a command: call it before the state has a log.
+ */
+int volumes_drop_orders(struct txn *txn);
+
 /* ---- tables_check() (check.c) */
 
 int check_volume_tables(struct tables_check *c);

@@ -235,7 +235,7 @@ int restore_main(int argc, char **argv)
     fd = unlock_read(argv[0], &unlock, &secret) ? open_file(argv[0], names[0]) : -1;
     if (fd < 0)
         return EXIT_FAILED;
-    r = backup_restore(fd, names[1], bytes_of(&secret), storage_check_restored, &report);
+    r = backup_restore(fd, names[1], bytes_of(&secret), storage_prepare_restored, &report);
     close(fd);
     if (r == 0 && json) {
         print_json(&report, names[0], names[1]);
