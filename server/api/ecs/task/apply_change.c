@@ -18,7 +18,6 @@
 #include "server/api/ec2/map/map_names.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/service/apply.h"
-#include "server/api/ecs/task/tied.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
 
@@ -298,8 +297,6 @@ int task_change(struct apply *a, const struct task_pair *pair, State__TaskStatus
         r = map_update_task(a, pair->task, pair->status, after);
     if (r == 0)
         r = map_update_name(a, pair->task, pair->status, after);
-    if (r == 0 && after->desired_stopped && !pair->status->desired_stopped)
-        r = tied_leave(a, pair);
     if (r == 0)
         r = table_put_task_status(a->txn, pair->task, pair->status, after);
     if (r < 0)

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 
-#include "proto/level/agent_version.h"
 #include "proto/task/member.h"
 #include "proto/task/volume_name.h"
 #include "server/api/ecs/service/apply.h"
@@ -246,7 +245,7 @@ int tied_place(struct apply *a, const struct placing *placing, const State__Task
     return err_up(r == 0 && task->member ? fill_slot(a, task) : r);
 }
 
-/* ---- tasks that are lost or stop */
+/* ---- tasks that are lost */
 
 static int is_being_restored(struct apply *a, const State__Task *task, const struct uses *uses,
                              bool *out)
@@ -263,7 +262,7 @@ static int is_being_restored(struct apply *a, const State__Task *task, const str
     return r < 0 ? err_up(r) : 0;
 }
 
-/* A worker whose agent is older, or was down at the upgrade, has not reported its volumes. */
+/* A worker that is lost right after the upgrade may not have reported its volumes. */
 static int claim_held(struct apply *a, const State__Task *task, const State__Worker *worker,
                       bool *out_is_held, bool *out_is_restored)
 {
@@ -312,22 +311,4 @@ int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker
         *out_stays =
             task->member && !is_restored && worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE;
     return err_up(r == 0 && *out_stays && !pair->status->silent ? mark_silent(a, pair) : r);
-}
-
-int tied_leave(struct apply *a, const struct task_pair *pair)
-{
-    bool is_held, is_restored = false;
-    const State__Worker *worker;
-    struct loaded *service;
-    int r;
-
-    if (pair->task->service_seq == 0 || pair->status->started_ms == 0 || pair->status->silent)
-        return 0;
-    r = load_service(a, pair->task->service_seq, &service);
-    if (r != 0 || policy_of_service(service->service) != VOLUMES_HOLD)
-        return r < 0 ? err_up(r) : 0;
-    r = read_worker(a, pair->task->worker_seq, &worker);
-    if (r != 0 || agent_is_stateful(worker->version))
-        return r < 0 ? err_up(r) : 0;
-    return err_up(claim_held(a, pair->task, worker, &is_held, &is_restored));
 }

@@ -22,7 +22,3 @@ int tied_place(struct apply *a, const struct placing *placing, const State__Task
  * silent. */
 int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker *worker,
               bool *out_stays);
-
-/* Call when a task is first meant to stop. If it is held on a worker whose agent does not report
- * volumes, record them now, so that its successor stays there. */
-int tied_leave(struct apply *a, const struct task_pair *pair);

@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "server/api/operation.h"
+#include "server/api/volumes/apply.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
+#include "server/manager/services/volumes/older_agents.h"
 #include "server/manager/services/volumes/volume_scan.h"
 
 enum { SCAN_MS = 1000 };
@@ -12,6 +14,7 @@ enum { SCAN_MS = 1000 };
 struct volume_jobs {
     struct controller controller;
     unsigned pending_count; /* Commands that the core has not completed. */
+    uint64_t done_seq;      /* For older_agents_scan(). */
 };
 
 /* Internal operation: clients cannot call it. */
@@ -24,10 +27,17 @@ static struct volume_jobs *jobs_of(struct controller *controller)
 }
 
 /* A refusal only means that the tables have changed since the scan. */
-static void advance_done(struct controller *controller, struct submission *submission)
+static void command_done(struct controller *controller, struct submission *submission)
 {
     (void)submission;
     jobs_of(controller)->pending_count--;
+}
+
+static void submit(struct controller *controller, const struct operation *operation,
+                   ProtobufCMessage *request)
+{
+    jobs_of(controller)->pending_count++;
+    controller_submit(controller, operation, request, command_done, NULL);
 }
 
 /* The limits on backups count those in the tables, so a scan waits for the last one's commands. */
@@ -35,6 +45,7 @@ static uint64_t volume_jobs_run(struct controller *controller)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct volume_commands commands = {0};
+    struct volume_reports reports = {0};
     int r;
 
     if (jobs_of(controller)->pending_count > 0)
@@ -42,13 +53,14 @@ static uint64_t volume_jobs_run(struct controller *controller)
     r = read_stale(controller->host.env, &txn);
     if (r == 0)
         r = volume_scan(txn, controller->wall_ms, &commands);
+    if (r == 0)
+        r = older_agents_scan(txn, &jobs_of(controller)->done_seq, &reports);
     if (r < 0)
         log_error("volume_jobs.failed error=\"%s\"", strerror(-r));
-    for (size_t i = 0; i < commands.count; i++) {
-        jobs_of(controller)->pending_count++;
-        controller_submit(controller, &advance_volume, &commands.items[i]->base, advance_done,
-                          NULL);
-    }
+    for (size_t i = 0; i < commands.count; i++)
+        submit(controller, &advance_volume, &commands.items[i]->base);
+    for (size_t i = 0; i < reports.count; i++)
+        submit(controller, &report_volumes_operation, &reports.items[i]->base);
     return controller->now_ms + SCAN_MS;
 }
 
