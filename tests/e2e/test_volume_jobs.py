@@ -320,37 +320,71 @@ FAULTS = [(kill_agent, "target"), (volume_jobs.kill_steps, "target"), (kill_agen
           (cut_power, "target"), (volume_jobs.kill_steps, "source"), (lose_worker, "target"), (cut_power, "source")]
 
 
-def test_a_job_that_is_killed_at_any_moment_leaves_one_whole_copy(lab, saved):
-    volume, backed_up, _ = saved
-    seed = int(os.environ.get("CAIS_SEED", "1"))
-    rng = random.Random(seed)
-    seconds = {}  # Of each kind of job without faults, from the first two rounds.
-    for number in range(-2, int(os.environ.get("E2E_FAULTS", "5"))):
-        kind = ("move", "restore")[number % 2]
-        source = volume.worker()
-        target = rng.choice(volume.others() + [source] * (kind == "restore"))
-        (volume.path(source) / "round").write_text(str(number))
-        before = contents(volume.path(source))
+class Campaign:
+    """Moves and restores in turn. The first two run without a fault, to learn how long each kind takes."""
 
-        what = f"seed {seed}, round {number}"
+    def __init__(self, volume, rounds, first_fault=0):
+        self.volume, self.first_fault = volume, first_fault
+        self.seed = int(os.environ.get("CAIS_SEED", "1"))
+        self.rng = random.Random(self.seed)
+        self.numbers = range(-2, int(os.environ.get("E2E_FAULTS", rounds)))
+        self.seconds = {}
+
+    def run(self, number):
+        """Return how the round ended, "move", "restore" or "failure", once the volume is where the job says."""
+        volume, lab, kind = self.volume, self.volume.lab, ("move", "restore")[number % 2]
+        source = volume.worker()
+        target = self.rng.choice(volume.others() + [source] * (kind == "restore"))
+        what = f"seed {self.seed}, round {number}"
         started = json.loads(volume.run(kind, target, *["--replace"] * (kind == "restore"), "--no-wait", "--json"))["job"]
         if number >= 0:
-            fault, victim = FAULTS[number % len(FAULTS)]
+            fault, victim = FAULTS[(self.first_fault + number) % len(FAULTS)]
             what += f", {fault.__name__} of the {victim}"
-            volume_jobs.pause(rng.uniform(0, seconds[kind]))
+            volume_jobs.pause(self.rng.uniform(0, self.seconds[kind]))
             fault(lab, source if victim == "source" else target)
             wait_until("all workers are connected", lambda: are_workers_connected(lab))
         job = volume.wait_for_end()
-        seconds.setdefault(kind, job["endedAt"] - job["startedAt"])
-        print(what := f"{what}: the {kind} ended in {job['step']}: {job.get('problem', 'done')}")
+        self.seconds.setdefault(kind, job["endedAt"] - job["startedAt"])
+        print(f"{what}: the {kind} ended in {job['step']}: {job.get('problem', 'done')}")
 
-        assert job["id"] == started["id"] and (number >= 0 or "problem" not in job), what
-        worker, whole = (source, before) if "problem" in job else (target, before if kind == "move" else backed_up)
-        assert volume.worker() == worker and contents(volume.path(worker)) == whole, what
+        assert job["id"] == started["id"] and (number >= 0 or "problem" not in job)
+        assert volume.worker() == (source if "problem" in job else target)
         for other, state in volume.copies().items():
             if state == "superseded":
                 volume.run("remove", "--worker", other, "--yes")
         volume.wait_until_tidy()
+        return "failure" if "problem" in job else kind
+
+
+def test_a_job_that_is_killed_at_any_moment_leaves_one_whole_copy(saved):
+    volume, backed_up, _ = saved
+    campaign = Campaign(volume, rounds=3)
+    for number in campaign.numbers:
+        (volume.path() / "round").write_text(str(number))
+        before = contents(volume.path())
+        whole = backed_up if campaign.run(number) == "restore" else before
+        assert contents(volume.path()) == whole
+
+
+def test_a_job_that_is_killed_beside_a_task_loses_no_write(lab, image, saved):
+    volume = Volume(lab, "busy", image, volume_jobs.APPENDER)
+    volume.serve()
+    volume.run("backup", *saved[2])
+    backed_up = set(restic(saved[2][1], "dump", "--no-lock", volume.show()["backupSnapshot"], "/busy/lines").split())
+    campaign, given_up = Campaign(volume, rounds=2, first_fault=3), set()
+    for number in campaign.numbers:
+        before = volume.printed_by_all()
+        outcome = campaign.run(number)
+        task = volume.task()
+        count = len(volume.printed(task))
+        wait_until("a task writes again", lambda: (now := volume.task()) != task or len(volume.printed(now)) > count)
+        acknowledged = volume.printed_by_all()
+        stored = set((volume.path() / "lines").read_text().split())
+        if outcome == "restore":
+            assert backed_up <= stored and stored & before <= backed_up
+            given_up = acknowledged - stored
+        assert acknowledged - given_up <= stored
+    volume.stop_serving()
 
 
 # ---- last, because it removes a worker

@@ -1,8 +1,13 @@
 """Tasks follow their shared volumes: the tag cais:volumes and its default."""
 import contextlib
+import errno
+import os
+import subprocess
 
 import pytest
 
+import harness
+import released
 from harness import wait_until
 from volume_cluster import VolumeCluster
 
@@ -50,3 +55,95 @@ def test_a_held_task_waits_for_its_worker_and_a_preferring_one_reports_its_empty
     assert cluster.wait_running("db") == (second, home)
     cluster.ecs.update_service(service="db", forceNewDeployment=True)
     assert cluster.wait_running("db", other_than=second)[1] == home
+
+
+def starts(cluster, volume):
+    """Worker -> the ids of the tasks that have written to its directory of the volume."""
+    return {path.parts[-4]: path.read_text().split() for path in cluster.path.glob(f"w*/volumes/{volume}/starts")}
+
+
+def tag(cluster, service, **tags):
+    cluster.ecs.tag_resource(resourceArn=cluster.service(service)["serviceArn"], tags=[{"key": f"cais:{key}", "value": value} for key, value in tags.items()])
+
+
+def test_services_of_0_2_0_are_held_while_its_agents_still_run(tmp_path):
+    with contextlib.closing(VolumeCluster(tmp_path)) as cluster:
+        cluster.programs = dict.fromkeys(("m1", "w11", "w12"), released.program("0.2.0"))
+        cluster.begin("w11", "w12")
+        cluster.add_service("db")
+        cluster.add_service("rolling", configuration={"minimumHealthyPercent": 100, "maximumPercent": 200})
+        (db, home), (rolling, rolling_home) = cluster.wait_running("db"), cluster.wait_running("rolling")
+        cluster.stop("m1")
+        del cluster.programs["m1"]
+        cluster.again("m1")
+        cluster.wait_copies("rolling", **{rolling_home: "present"})
+
+        tag(cluster, "rolling", volumes="hold")
+        cluster.ecs.update_service(service="rolling", forceNewDeployment=True)
+        successor, _ = cluster.wait_running("rolling", other_than=rolling)
+        assert starts(cluster, "rolling") == {rolling_home: [rolling, successor]}
+
+        cluster.add_service("peer", members="on")
+        cluster.wait_event("peer", "0.3")  # An older agent would give the member neither its name nor its volume.
+        cluster.kill_worker(home)
+        cluster.wait_event("db", f"waits for worker {home}")
+        del cluster.programs[home]
+        cluster.start_workers(home)
+        assert cluster.wait_running("peer")[1] == home
+        assert cluster.wait_running("db") == (db, home) and starts(cluster, "db") == {home: [db]}
+
+
+def fill_disk(path):
+    with open(path, "wb", buffering=0) as file, pytest.raises(OSError, match=os.strerror(errno.ENOSPC)):
+        while True:
+            file.write(bytes(1 << 16))
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="it mounts a small disk")
+def test_tasks_that_fail_on_a_full_disk_stay_with_their_volumes(tmp_path):
+    command = "head -c 65536 /dev/zero >data/$CAIS_TASK_ID && echo $CAIS_TASK_ID >>data/starts && exec sleep 1000"
+    services = {"db": "db", "peer": "peer.peer-0"}
+    with contextlib.ExitStack() as stack:
+        (tmp_path / "w11").mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16m,mode=700", "small", tmp_path / "w11"], check=True)
+        stack.callback(subprocess.run, ["umount", "--lazy", tmp_path / "w11"], check=True)
+        cluster = stack.enter_context(contextlib.closing(VolumeCluster(tmp_path)))
+        cluster.begin("w11")
+        cluster.add_service("db", command=command)
+        cluster.add_service("peer", command=command, members="on")
+        first = {service: cluster.wait_running(service)[0] for service in services}
+        cluster.start_workers("w12")
+
+        fill_disk(tmp_path / "w11/filler")
+        for task in first.values():
+            cluster.ecs.stop_task(task=task)
+        wait_until("two successors of each have failed", lambda: all(len(cluster.tasks(service, "STOPPED")) >= 3 for service in services))
+        (tmp_path / "w11/filler").unlink()
+        for service, volume in services.items():
+            last, _ = cluster.wait_running(service, other_than=first[service])
+            assert starts(cluster, volume) == {"w11": [first[service], last]}
+        assert not list(tmp_path.glob("w12/volumes/[!.]*"))
+
+
+def test_managers_that_are_restored_do_not_delete_a_volume_again(cluster):
+    cluster.add_service("db")
+    _, home = cluster.wait_running("db")
+    cluster.wait_copies("db", **{home: "present"})
+    cluster.stop_tasks("db")
+    cluster.kill_worker(home)
+    cluster.volumes("remove", "db", "--yes")
+    cluster.wait_copies("db", **{home: "removing"})
+    cluster.verb("m1", "backup", cluster.path / "old.backup")
+    cluster.start_workers(home)
+    cluster.wait_copies("db")
+    (cluster.path / home / "volumes/db").mkdir()
+    (cluster.path / home / "volumes/db/starts").write_text("newer\n")
+
+    cluster.kill("m1")
+    (cluster.path / "m1").rename(cluster.path / "m1.old")
+    assert harness.Lab.verb("restore", cluster.path / "old.backup", cluster.path / "m1").returncode == 0
+    cluster.bootstrap()
+    cluster.wait_copies("db", **{home: "present"})
+    cluster.ecs.update_service(service="db", desiredCount=1)
+    task, _ = cluster.wait_running("db")
+    assert starts(cluster, "db") == {home: ["newer", task]}

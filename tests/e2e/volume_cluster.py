@@ -73,7 +73,7 @@ class VolumeCluster(managers.Managers):
 
     def copies(self, volume):
         """The volume's copies by their workers' names."""
-        listed = json.loads(self.volumes("list", "--json").stdout)["volumes"]
+        listed = json.loads(wait_until("volumes are listed", lambda: self.volumes("list", "--json").stdout))["volumes"]
         return {copy["worker"]: copy for each in listed if each["name"] == volume for copy in each["copies"]}
 
     def wait_copies(self, volume, **states):

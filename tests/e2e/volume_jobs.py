@@ -4,6 +4,7 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import signal
 import stat
 import time
@@ -15,6 +16,9 @@ ALONE = {"minimumHealthyPercent": 0, "maximumPercent": 100}
 # It continues the numbers in data/count, and prints each once it is written.
 COUNTER = """trap exit TERM; touch data/count; n=$(wc -l <data/count)
              while :; do n=$((n + 1)); echo $n >>data/count; echo $n; sleep 0.05; done"""
+# It appends lines that no other task writes to data/lines, and prints each once it is written.
+APPENDER = """trap exit TERM; n=0
+              while :; do n=$((n + 1)); echo busy:$CAIS_TASK_ID:$n >>data/lines || exit; echo busy:$CAIS_TASK_ID:$n; sleep 0.05; done"""
 
 
 def contents(root):
@@ -70,6 +74,14 @@ class Volume:
 
     def printed(self, task):
         return wait_until("the task's log", lambda: [log.read_text() for log in self.lab.directory.glob(f"w*/*/{task}/main.stdout.log")])[0].split()
+
+    def printed_by_all(self):
+        """Return the lines of all tasks that have run APPENDER."""
+        def lines(log):
+            with contextlib.suppress(FileNotFoundError):  # An ended task's log is moved.
+                return re.findall(r"^(busy:\S+)\n", log.read_text(), re.M)
+            return []
+        return {line for log in self.lab.directory.glob("w*/*/*/main.stdout.log") for line in lines(log)}
 
     def stop_serving(self):
         self.ecs.delete_service(service=self.name, force=True)

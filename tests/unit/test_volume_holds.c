@@ -1,6 +1,9 @@
 /* Test apply's rules for held tasks and members. */
 #include "server/api/ecs/tables.h"
+#include "server/api/volumes/apply.h"
+#include "server/api/volumes/inventory.h"
 #include "server/api/volumes/waits.h"
+#include "server/manager/services/volumes/older_agents.h"
 #include "tests/unit/volume_job_world.h"
 
 #define RUNNING STATE__TASK_STATE__TASK_RUNNING
@@ -97,10 +100,40 @@ TEST(managed_scaling_keeps_a_machine_whose_volume_holds_a_service)
     ck_assert(is_idle(W1));
 }
 
-/* It is asked to stop, or it crashes. */
-TEST(a_task_from_before_level_3_is_held_on_an_older_agent, .rows = 2)
+/* The other service only prefers the volume, and has used it last. */
+TEST(managed_scaling_keeps_a_held_volume_that_is_shared)
+{
+    add_service("dump", SHARED("data"), MOUNT("data"), 2, W1);
+    call("TagResource",
+         "{'resourceArn':'" ARN "dump','tags':[{'key':'cais:volumes','value':'prefer'}]}");
+    end_task(W1, 1);
+    end_task(W1, 2);
+    ck_assert(!is_idle(W1));
+    set_policy("prefer");
+    ck_assert(is_idle(W1));
+}
+
+/* Return the number of reports. */
+static size_t scan_older_agents(uint64_t *done_seq, bool are_lost)
+{
+    struct volume_reports reports = {0};
+    Command__ChangeVolume body = COMMAND__CHANGE_VOLUME__INIT;
+
+    ck_assert_int_eq(older_agents_scan(w.txn, done_seq, &reports), 0);
+    for (size_t i = 0; i < reports.count; i++) {
+        body.request_case = COMMAND__CHANGE_VOLUME__REQUEST_REPORT;
+        body.report = reports.items[i];
+        if (!are_lost)
+            APPLY(CHANGE_VOLUME, change_volume, &body);
+        message_free(&body.report->base);
+    }
+    return reports.count;
+}
+
+TEST(a_task_from_before_level_3_is_held_on_an_older_agent)
 {
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    uint64_t done_seq = 0;
 
     world_close();
     world_open();
@@ -108,13 +141,15 @@ TEST(a_task_from_before_level_3_is_held_on_an_older_agent, .rows = 2)
     join(W1, "a", "0.2.0", "");
     join(W2, "b", "0.2.0", "");
     add_service("db", SHARED("data"), MOUNT("data"), 1, W1);
+    ck_assert_uint_eq(scan_older_agents(&done_seq, false), 0);
     raise.level = LEVEL_VOLUMES;
     APPLY(RAISE_LEVEL, raise_level, &raise);
-    if (_i == 0)
-        stop_task(id_of(1), "deployment");
-    report(W1, 1, STOPPED, w.now_ms, w.now_ms, "");
-    ck_assert(!place("db", 2, W2, NO_MEMBER));
-    ck_assert_copies("w1:claimed");
+    ck_assert_uint_eq(scan_older_agents(&done_seq, true), 1);
+    ck_assert_uint_eq(scan_older_agents(&done_seq, false), 1);
+    ck_assert_uint_eq(scan_older_agents(&done_seq, false), 0);
+    ck_assert_uint_eq(done_seq, W2);
+    ck_assert_copies("w1:present");
+    ck_assert(!place("db", 2, W2, NO_MEMBER)); /* Also while its predecessor runs. */
 }
 
 TEST(a_wait_names_the_cluster_in_its_command)
@@ -157,8 +192,122 @@ TEST(a_wait_keeps_its_time_and_is_listed_by_service_or_zone)
     ck_assert_contains(read_json("ListWaits", "{'service':'db'}"), "'since':1700000000");
     ck_assert_contains(read_json("ListWaits", "{'zone':'a'}"), "'reason':'worker_lost'");
     ck_assert_lacks(read_json("ListWaits", "{'zone':'b'}"), "worker_lost");
-    ck_assert_lacks(read_json("ListWaits", "{'service':'web'}"), "worker_lost");
-    ck_assert_lacks(read_json("ListWaits", "{'cluster':'shop'}"), "worker_lost");
+    ck_assert_contains(read_json("ListWaits", "{'cluster':'default'}"), "worker_lost");
+    create_cluster("shop");
+    ck_assert_contains(read_json("ListWaits", "{'cluster':'shop'}"), "'waitCount':0");
+}
+
+TEST(the_waits_of_an_unknown_service_or_cluster_are_refused)
+{
+    ck_assert_contains(read_json("ListWaits", "{'service':'web'}"), "there is no service 'web'");
+    ck_assert_contains(read_json("ListWaits", "{'cluster':'shop'}"), "there is no cluster 'shop'");
+}
+
+TEST(volumes_are_not_listed_below_their_level)
+{
+    world_close();
+    world_open();
+    bootstrap(LEVEL_VOLUMES - 1);
+    ck_assert_contains(read_json("ListVolumes", "{}"), "tracked from level 3 on");
+}
+
+/* ---- Fargate */
+
+#define TAG(key, value) "'tags':[{'key':'cais:" key "','value':'" value "'}]"
+#define ON_FARGATE      "'capacityProviderStrategy':[{'capacityProvider':'FARGATE','weight':1}]"
+
+static void add_fargate_definition(const char *family, const char *mounts)
+{
+    call("PutClusterCapacityProviders", "{'cluster':'default','capacityProviders':['FARGATE'],"
+                                        "'defaultCapacityProviderStrategy':[]}");
+    ck_assert_done();
+    call("RegisterTaskDefinition",
+         "{'family':'%s','cpu':'256','memory':'512','volumes':[" SHARED(
+             "data") "],"
+                     "'containerDefinitions':[{'name':'main','image':'i','mountPoints':[%s]}]}",
+         family, mounts);
+    ck_assert_done();
+}
+
+static const char *const tying_tags[] = {TAG("volumes", "hold"), TAG("volumes", "prefer"),
+                                         TAG("members", "on")};
+
+TEST(no_request_ties_a_service_on_fargate_to_a_volume, .rows = 3)
+{
+    static const char create[] =
+        "{'serviceName':'%s','taskDefinition':'small','desiredCount':0,%s,%s}";
+
+    add_fargate_definition("small", MOUNT("data"));
+    call("CreateService", create, "a", "'launchType':'FARGATE'", tying_tags[_i]);
+    ck_assert_refused_with("on Fargate");
+
+    call("CreateService", create, "b", ON_FARGATE, TAG("volumes", "any"));
+    ck_assert_done();
+    call("TagResource", "{'resourceArn':'" ARN "b',%s}", tying_tags[_i]);
+    ck_assert_refused_with("on Fargate");
+
+    call("CreateService", create, "c", "'launchType':'EC2'", tying_tags[_i]);
+    ck_assert_done();
+    call("UpdateService", "{'service':'c','forceNewDeployment':true," ON_FARGATE "}");
+    ck_assert_refused_with("on Fargate");
+
+    call("PutClusterCapacityProviders",
+         "{'cluster':'default','capacityProviders':['FARGATE'],"
+         "'defaultCapacityProviderStrategy':[{'capacityProvider':'FARGATE','weight':1}]}");
+    call("CreateService", create, "d", "'schedulingStrategy':'REPLICA'", tying_tags[_i]);
+    ck_assert_refused_with("on Fargate");
+}
+
+TEST(members_on_fargate_have_no_volumes)
+{
+    add_fargate_definition("bare", "");
+    add_fargate_definition("small", MOUNT("data"));
+    call("CreateService", "{'serviceName':'a','taskDefinition':'bare','desiredCount':0," ON_FARGATE
+                          "," TAG("members", "on") "}");
+    ck_assert_done();
+    call("UpdateService", "{'service':'a','taskDefinition':'small'}");
+    ck_assert_refused_with("on Fargate");
+}
+
+/* ---- restored managers */
+
+static size_t count_removals(unsigned worker)
+{
+    scope(message_free) ProtobufCMessage *message = message_new(&volume__sync_response__descriptor);
+    Volume__SyncResponse *response = (Volume__SyncResponse *)message;
+
+    ck_assert_int_eq(inventory_expect(w.txn, worker, response), 0);
+    return response->n_removals;
+}
+
+/* After the backup, the volume was moved back to w1. */
+TEST(restored_managers_do_not_repeat_a_removal)
+{
+    call("MoveVolume", "{'name':'data','worker':'w2'}");
+    run_to_end();
+    ck_assert_uint_eq(count_removals(W1), 1);
+    ck_assert_int_eq(volumes_drop_orders(w.txn), 0);
+    ck_assert_uint_eq(count_removals(W1), 0);
+    has_directories(W1, "data");
+    has_directories(W2, "");
+    ck_assert_copies("w1:present w2:missing");
+}
+
+/* After the backup, the job ended and tasks wrote to the new copy. */
+TEST(restored_managers_do_not_repeat_a_job, .rows = 2 * 2)
+{
+    if (_i % 2)
+        call("RestoreVolume", "{'name':'data','worker':'w2','replace':true," PLAN "}");
+    else
+        call("MoveVolume", "{'name':'data','worker':'w2'}");
+    run_until(_i / 2 ? INSTALL : COPY);
+    ck_assert_int_eq(volumes_drop_orders(w.txn), 0);
+    ck_assert_ptr_null(order_of(W1));
+    ck_assert_ptr_null(order_of(W2));
+    ck_assert_uint_eq(count_removals(W1) + count_removals(W2), 0);
+    ck_assert_contains(data()->last_job->problem, "restored from a backup");
+    has_directories(W2, "data");
+    ck_assert_copies("w1:present w2:present");
 }
 
 /* ---- members */
