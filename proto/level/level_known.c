@@ -376,6 +376,7 @@ static const struct level_row rows[] = {
     {&ec2__modify_subnet_attribute_request__descriptor, "private_dns_hostname_type_on_launch", 3},
     {&command__change_volume__descriptor, NULL, 3},
     {&command__expire_leases__descriptor, NULL, 3},
+    {&command__remove_task_definitions__descriptor, NULL, 3},
     {&state__member__descriptor, NULL, 3},
     {&state__wait__descriptor, NULL, 3},
     {&state__waits__descriptor, NULL, 3},

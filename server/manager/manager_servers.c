@@ -17,6 +17,7 @@
 #include "server/manager/services/alarms/alarms.h"
 #include "server/manager/services/backups/backups.h"
 #include "server/manager/services/capacity/capacity_scaler.h"
+#include "server/manager/services/definitions/unused_definitions.h"
 #include "server/manager/services/dns/dns_server.h"
 #include "server/manager/services/experiments/experiments.h"
 #include "server/manager/services/gateway/image_registry.h"
@@ -218,6 +219,7 @@ static void add_controllers(struct manager *manager)
     runner_add(manager->runner, scaler_new(&rules, &sources));
     runner_add(manager->runner, experiments_new(options->experiment_limit));
     runner_add(manager->runner, volume_jobs_new());
+    runner_add(manager->runner, unused_definitions_new());
     if (manager->metrics)
         runner_add(manager->runner, alarms_new(manager->metrics));
     if (options->metrics_mb > 0)

@@ -177,6 +177,7 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_DELETE_SERVICE, apply_delete_service},
     {COMMAND__COMMAND__BODY_REGISTER_WORKER, apply_register_worker},
     {COMMAND__COMMAND__BODY_LOSE_WORKERS, apply_lose_workers},
+    {COMMAND__COMMAND__BODY_REMOVE_TASK_DEFINITIONS, apply_remove_task_definitions},
     {COMMAND__COMMAND__BODY_EXPIRE_LEASES, apply_expire_leases},
     {COMMAND__COMMAND__BODY_PUT_ATTRIBUTES, apply_put_attributes},
     {COMMAND__COMMAND__BODY_DELETE_ATTRIBUTES, apply_delete_attributes},

@@ -434,6 +434,21 @@ static int check_family(struct tables_check *c, const State__TaskDefinition *def
     return 0;
 }
 
+/* A family's record outlives its newest revision, which was inactive when it was removed. */
+static int count_if_removed(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    struct tables_check *c = context;
+    scope(text_free) char *family = mem_format("%.*s", (int)key.len, (const char *)key.base);
+    struct family known;
+    int r = value.len == sizeof known ? table_family(txn, family, &known) : TABLE_ABSENT;
+
+    if (r != 0 || known.newest_active >= known.newest)
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
+    r = table_has(txn, &task_definition_table, task_definition_key(family, known.newest));
+    c->keys[TABLE_FAMILY] += r == TABLE_ABSENT;
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
+}
+
 static int check_definitions(struct tables_check *c)
 {
     scope(scan_fini) struct scan scan = scan_all(c->txn, &task_definition_table);
@@ -442,6 +457,8 @@ static int check_definitions(struct tables_check *c)
 
     while (r == 0 && scan_next(&scan, &definition))
         r = check_family(c, definition);
+    if (r == 0 && scan.error == 0)
+        r = record_walk(c->txn, TABLE_FAMILY, &(struct key){0}, 0, count_if_removed, c);
     return err_up(r < 0 ? r : scan.error);
 }
 

@@ -1,4 +1,5 @@
-/* RegisterTaskDefinition, DeregisterTaskDefinition, DeleteTaskDefinitions. */
+/* RegisterTaskDefinition, DeregisterTaskDefinition, DeleteTaskDefinitions, RemoveTaskDefinitions.
+ */
 #include <stdlib.h>
 
 #include "proto/arn/arn.h"
@@ -8,6 +9,8 @@
 #include "proto/task/task_network.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/apply_shared.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
 enum {
@@ -139,18 +142,24 @@ int apply_deregister_task_definition(struct apply *a, const void *message)
     return result_definition(a, definition);
 }
 
+/* Return TABLE_ABSENT unless `text` names an existing revision by its number. */
+static int find_numbered(struct apply *a, const char *text, State__TaskDefinition **out)
+{
+    scope(text_free) char *family = NULL;
+    uint32_t revision = 0;
+
+    if (arn_parse_task_definition(text, &family, &revision) != 0 || revision == 0)
+        return TABLE_ABSENT;
+    return table_task_definition(a->txn, family, revision, out);
+}
+
 /* Mark a revision as deleted. One that cannot be deleted is left unchanged, and the response
  * reports it as a failure. */
 static int delete_definition(struct apply *a, const char *text)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
-    char *family = NULL;
-    uint32_t revision = 0;
-    int r = TABLE_ABSENT;
+    int r = find_numbered(a, text, &definition);
 
-    if (arn_parse_task_definition(text, &family, &revision) == 0 && revision > 0)
-        r = table_task_definition(a->txn, family, revision, &definition);
-    free(family);
     if (r != 0 || definition->active || definition->delete_requested_ms)
         return r < 0 ? err_up(r) : 0;
     definition->delete_requested_ms = a->now_ms;
@@ -167,4 +176,21 @@ int apply_delete_task_definitions(struct apply *a, const void *message)
     for (size_t i = 0; r == 0 && i < body->request->n_task_definitions; i++)
         r = delete_definition(a, body->request->task_definitions[i]);
     return err_up(r);
+}
+
+/* The family's record stays, so that the number is not used again. */
+int apply_remove_task_definitions(struct apply *a, const void *message)
+{
+    const Command__RemoveTaskDefinitions *body = message;
+
+    for (size_t i = 0; i < body->n_task_definitions; i++) {
+        scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+        int r = find_numbered(a, body->task_definitions[i], &definition);
+
+        if (r == 0 && definition->delete_requested_ms)
+            r = table_del(a->txn, &task_definition_table, definition);
+        if (r < 0)
+            return err_up(r);
+    }
+    return 0;
 }

@@ -14,6 +14,7 @@
 enum { SCANNED_MAX = 10000 };
 
 struct families {
+    struct txn *txn;
     Ecs__ListTaskDefinitionFamiliesResponse *response;
     Ecs__TaskDefinitionFamilyStatus__Value status;
     size_t max;
@@ -27,6 +28,18 @@ static bool matches_status(const struct families *list, bool active)
            active == (list->status == ECS__TASK_DEFINITION_FAMILY_STATUS__VALUE__ACTIVE);
 }
 
+/* A family whose revisions have all been removed is omitted. */
+static int add_family(struct families *list, const char *family, bool active)
+{
+    scope(scan_fini) struct scan scan =
+        scan_prefix(list->txn, &task_definition_table, key_under(family));
+    State__TaskDefinition *definition;
+
+    if (active || scan_next(&scan, &definition))
+        ADD(list->response, families, mem_string(family));
+    return err_up(scan.error);
+}
+
 static int list_family(void *context, const char *family, bool active)
 {
     struct families *list = context;
@@ -38,9 +51,7 @@ static int list_family(void *context, const char *family, bool active)
     }
     list->scanned_count++;
     memcpy(list->last, family, strlen(family) + 1);
-    if (matches_status(list, active))
-        ADD(list->response, families, mem_string(family));
-    return WALK_CONTINUE;
+    return matches_status(list, active) ? err_up(add_family(list, family, active)) : WALK_CONTINUE;
 }
 
 /* Refuses a token that was issued for a different prefix. */
@@ -62,6 +73,7 @@ int render_list_task_definition_families(struct render *render)
     const Ecs__ListTaskDefinitionFamiliesRequest *request = render->request;
     const char *prefix = request->family_prefix ? request->family_prefix : "";
     struct families list = {
+        .txn = render->txn,
         .response = render->response,
         .status =
             request->has_status ? request->status : ECS__TASK_DEFINITION_FAMILY_STATUS__VALUE__ALL,
