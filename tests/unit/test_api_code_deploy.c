@@ -411,6 +411,48 @@ TEST(a_deployment_is_the_services_own)
                            "{'deploymentId':'%s'}", id);
 }
 
+static const struct {
+    const char *operation, *request;
+} deletions[] = {
+    {"DeleteDeploymentGroup", "{" GROUP "}"},
+    {"DeleteApplication", "{'applicationName':'shop'}"},
+};
+
+TEST(deployments_end_and_go_with_their_group, .rows = ROWS(deletions))
+{
+    scope(text_free) char *stopped = NULL, *active = NULL;
+    json_t *json;
+
+    world_raise_level(3);
+    make_deployment_group("");
+    stopped = deploy("");
+    code_do("StopDeployment", "{'deploymentId':'%s','autoRollbackEnabled':true}", stopped);
+    BACK();
+    END(WENT_BACK);
+    active = deploy("");
+    GO(PRODUCTION_TRAFFIC_SHIFT, 100);
+    code_do(deletions[_i].operation, "%s", deletions[_i].request);
+    ck_assert_code_refuses("GetDeployment", "DeploymentDoesNotExistException", active,
+                           "{'deploymentId':'%s'}", active);
+    json = code_ok("ListDeployments", "{}");
+    ck_assert_uint_eq(count_at(json, "deployments"), 0);
+    json_decref(json);
+    if (_i == 1)
+        code_do("CreateApplication", "{'applicationName':'shop','computePlatform':'ECS'}");
+    make_deployment_group("");
+    free(deploy("")); /* Refused while another is active. */
+}
+
+TEST(below_level_3_a_deployment_outlives_its_group)
+{
+    scope(text_free) char *id = NULL;
+
+    make_deployment_group("");
+    id = deploy("");
+    code_do("DeleteDeploymentGroup", "{" GROUP "}");
+    ck_assert_status(id, "InProgress");
+}
+
 TEST(it_waits_for_a_user)
 {
     scope(text_free) char *id = NULL;

@@ -13,7 +13,12 @@
 #include "server/api/ecs/service/service.h"
 #include "server/api/state/quota.h"
 
-enum { UUID_CHARS = 36 };
+enum {
+    UUID_CHARS = 36,
+    /* Bounds the work of DeleteApplication. The records of further groups' deployments are deleted
+     * with their service deployments. Changing it requires a new level. */
+    HISTORIES_DELETED_MAX = 50,
+};
 
 /* ---- lookups */
 
@@ -82,7 +87,21 @@ static int update_application(struct apply *a, const Codedeploy__UpdateApplicati
     return r < 0 ? err_up(r) : err_up(table_put(a->txn, &code_application_table, record));
 }
 
-/* As in CodeDeploy, deleting a nonexistent application succeeds. Running deployments continue. */
+static int delete_groups(struct apply *a, const State__CodeApplication *application)
+{
+    scope(scan_fini) struct scan scan =
+        scan_prefix(a->txn, &deployment_group_table, key_under(application->id));
+    State__DeploymentGroup *group;
+
+    for (size_t count = 1; scan_next(&scan, &group); count++) {
+        scan.error = end_group_deployments(a, group, count <= HISTORIES_DELETED_MAX);
+        if (scan.error == 0)
+            scan.error = table_del(a->txn, &deployment_group_table, group);
+    }
+    return err_up(scan.error);
+}
+
+/* As in CodeDeploy, deleting a nonexistent application succeeds. */
 static int delete_application(struct apply *a, const Codedeploy__DeleteApplicationRequest *request)
 {
     scope(code_application_record_free) State__CodeApplication *record = NULL;
@@ -91,7 +110,7 @@ static int delete_application(struct apply *a, const Codedeploy__DeleteApplicati
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    r = table_del_prefix(a->txn, &deployment_group_table, key_under(record->id));
+    r = delete_groups(a, record);
     return r < 0 ? err_up(r) : err_up(table_del(a->txn, &code_application_table, record));
 }
 
@@ -285,7 +304,8 @@ static int delete_group(struct apply *a, const Codedeploy__DeleteDeploymentGroup
                       key_texts(application->id, request->deployment_group_name), &record);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    return err_up(table_del(a->txn, &deployment_group_table, record));
+    r = end_group_deployments(a, record, true);
+    return r < 0 ? err_up(r) : err_up(table_del(a->txn, &deployment_group_table, record));
 }
 
 /* ---- tags */

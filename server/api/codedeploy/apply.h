@@ -19,3 +19,8 @@ int find_group_service(struct apply *a, const Codedeploy__CreateDeploymentGroupR
 int create_code_deployment(struct apply *a, const Command__ChangeCodeDeploy *body);
 int stop_code_deployment(struct apply *a, const Codedeploy__StopDeploymentRequest *request);
 int continue_code_deployment(struct apply *a, const Codedeploy__ContinueDeploymentRequest *request);
+
+/* Stop the active deployment of a group that is being deleted, without a rollback. With
+ * `deletes_history`, also delete the group's deployments of its service. */
+int end_group_deployments(struct apply *a, const State__DeploymentGroup *group,
+                          bool deletes_history);

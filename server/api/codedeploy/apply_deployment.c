@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/codedeploy/apply.h"
 #include "server/api/codedeploy/group.h"
@@ -14,9 +15,10 @@
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/load_balancers.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/listener/forward_share.h"
 
-enum { SERVICE_DEPLOYMENT_ID_CHARS = 27 };
+enum { SERVICE_DEPLOYMENT_ID_CHARS = 27, LEVEL_DEPLOYMENTS_END_WITH_GROUP = 3 };
 
 /* ---- the load balancer, in the form that ECS deployments use */
 
@@ -348,4 +350,66 @@ int continue_code_deployment(struct apply *a, const Codedeploy__ContinueDeployme
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_NOT_READY,
                             "The deployment %s is not in that wait state.", record->id);
     return 0;
+}
+
+/* ---- the deployments of a deleted group */
+
+/* Read the group's service, whatever its status. The caller frees *out. */
+static int read_group_service(struct txn *txn, const State__DeploymentGroup *group,
+                              State__Service **out)
+{
+    const Codedeploy__ECSService *names = group->spec->ecs_services[0];
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(text_free) char *cluster_name = NULL, *service_name = NULL;
+    int r;
+
+    if (!names->service_name || arn_parse_cluster(names->cluster_name, &cluster_name) != 0 ||
+        arn_parse_member(names->service_name, "service", &service_name) != 0)
+        return TABLE_ABSENT;
+    r = table_cluster_by_name(txn, cluster_name, &cluster);
+    if (r == 0)
+        r = table_service_by_name(txn, cluster->seq, service_name, out);
+    return r > 0 ? TABLE_ABSENT : err_up(r);
+}
+
+static int end_if_of_group(struct apply *a, const State__DeploymentGroup *group,
+                           const State__Service *service, const State__ServiceDeployment *rollout)
+{
+    scope(code_deployment_record_free) State__CodeDeployment *record = NULL;
+    struct loaded *loaded;
+    int r =
+        table_get(a->txn, &code_deployment_table, key_text(rollout->code_deployment_id), &record);
+
+    if (r != 0 || strcmp(record->group_id, group->id) != 0)
+        return r < 0 ? err_up(r) : 0;
+    if (rollout->deployment_seq == service->shifting_deployment_seq &&
+        !code_progress_of(record, rollout).is_over) {
+        r = load_service(a, service->seq, &loaded);
+        if (r == 0)
+            r = shift_halt(a, loaded, "CodeDeploy: the deployment group was deleted.");
+    }
+    return r < 0 ? err_up(r) : err_up(code_deployment_delete(a, rollout));
+}
+
+int end_group_deployments(struct apply *a, const State__DeploymentGroup *group,
+                          bool deletes_history)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    scope(scan_fini) struct scan scan = {0};
+    State__ServiceDeployment *rollout;
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    if (r < 0 || level < LEVEL_DEPLOYMENTS_END_WITH_GROUP)
+        return err_up(r);
+    r = read_group_service(a->txn, group, &service);
+    if (r != 0 || (!deletes_history && service->shifting_deployment_seq == 0))
+        return r < 0 ? err_up(r) : 0;
+    scan = scan_rollouts(a->txn, &service_deployment_table, service->seq);
+    while (scan_next(&scan, &rollout)) { /* Only the newest can be active. */
+        scan.error = end_if_of_group(a, group, service, rollout);
+        if (!deletes_history)
+            break;
+    }
+    return err_up(scan.error);
 }
