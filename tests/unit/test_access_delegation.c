@@ -2,6 +2,8 @@
  * permissions. Also tests policies with unsupported condition keys. */
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "server/api/ecs/render_shared.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/iam/unsupported.h"
 #include "server/manager/services/logs/destination.h"
 #include "tests/unit/access_world.h"
@@ -165,6 +167,43 @@ TEST(a_family_starts_the_revision_that_was_checked, .rows = ROWS(by_family))
     answer = race_with_registration(
         (struct race){by_family[_i].operation, by_family[_i].request, .registers_last = true});
     ck_assert_str_eq(text_at(answer, by_family[_i].started), ARN "task-definition/late:1");
+    close_access();
+}
+
+#define APP_SPEC_OF(content)                                                                       \
+    "{" DEPLOYMENT_GROUP ",'revision':{'revision_type':'AppSpecContent','app_spec_content':{"      \
+    "'content':'" content "'}}}"
+
+static const char *const app_specs[] = {
+    APP_SPEC_OF(
+        "{version: 0.0, Resources: [{late: {Type: AWS::ECS::Service, Properties: {"
+        "TaskDefinition: late, LoadBalancerInfo: {ContainerName: Main, ContainerPort: 80}}}}]}"),
+    APP_SPEC_OF("# TaskDefinition: late\\n{version: 0.0, Resources: [{s: {Type: AWS::ECS::Service, "
+                "Properties: {taskDefinition: " ARN "task-definition/late, LoadBalancerInfo: {"
+                "ContainerName: Main, ContainerPort: 80}}}}]}"),
+};
+
+TEST(a_family_in_an_app_spec_starts_the_revision_that_was_checked, .rows = ROWS(app_specs))
+{
+    scope(json_decref) json_t *answer = NULL;
+    scope(deployment_record_free) State__Deployment *primary = NULL;
+    scope(scan_fini) struct scan scan = {0};
+    struct txn *txn;
+
+    open_access();
+    call_ok_as(&administrator, "codedeploy:StopDeployment", "{'deployment_id':'$deployment'}");
+    call_ok_as(&administrator, "ecs:RegisterTaskDefinition", "{'family':'late'," CONTAINERS "}");
+    eve_may(ALLOW_ALL ",{'Effect':'Deny','Action':'iam:PassRole','Resource':'*'}");
+    answer = race_with_registration(
+        (struct race){"codedeploy:CreateDeployment", app_specs[_i], .registers_last = true});
+    ck_assert_msg(number_at(answer, "status") == 200, "%s", error_text(answer));
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    scan = scan_all(txn, &ecs_deployment_table);
+    while (scan_next(&scan, &primary) && strcmp(primary->family, "late") != 0)
+        continue;
+    ck_assert_ptr_nonnull(primary = scan_take(&scan));
+    ck_assert_uint_eq(primary->revision, 1);
+    txn_abort(txn);
     close_access();
 }
 

@@ -218,6 +218,9 @@ TEST(a_schedule_that_deletes_itself_still_runs_its_task)
 {
     const Ecs__RunTaskRequest *request;
 
+    json_decref(ecs_ok("RegisterTaskDefinition",
+                       "{\"family\":\"job\",\"containerDefinitions\":"
+                       "[{\"name\":\"app\",\"image\":\"i\",\"memory\":64}]}"));
     done(
         "POST /schedules/nightly-report-of-the-whole-shop",
         "{'ScheduleExpression':'at(2023-11-15T00:00:00)','ActionAfterCompletion':'DELETE'," EXACT

@@ -17,6 +17,9 @@ static void open_with_queues(void)
     make_role("e", "events", "`ecs:RunTask`,`ecs:TagResource`,`events:InvokeApiDestination`");
     make_queue("q", "");
     make_queue("dead", "");
+    json_decref(ecs_ok("RegisterTaskDefinition",
+                       "{\"family\":\"job\",\"containerDefinitions\":"
+                       "[{\"name\":\"app\",\"image\":\"i\",\"memory\":64}]}"));
 }
 
 /* Create a rule that matches events whose source is `name`. */
@@ -304,7 +307,7 @@ TEST(a_task_is_run_with_what_its_target_says)
         "'placementStrategy':[{'type':'spread','field':'instanceId'}],'platformVersion':'LATEST',"
         "'propagateTags':'TASK_DEFINITION','referenceId':'ref','startedBy':'events-rule/"
         "shop','tags':[{"
-        "'key':'a','value':'1'}],'taskDefinition':'job',");
+        "'key':'a','value':'1'}],'taskDefinition':'job:1',");
 
     rule(
         "shop",
@@ -430,6 +433,9 @@ static const struct {
     {TASKS AS_ROLE ",'EcsParameters':{'TaskDefinitionArn':'job'},'InputPath':'$.detail'",
      "RunTask"},
     {TASKS AS_ROLE ",'EcsParameters':{'TaskDefinitionArn':'strong'}", "iam:PassRole"},
+    /* These could be registered, with any role, before the RunTask is applied. */
+    {TASKS AS_ROLE ",'EcsParameters':{'TaskDefinitionArn':'later'}", "TaskDefinition not found."},
+    {TASKS AS_ROLE ",'EcsParameters':{'TaskDefinitionArn':'job:2'}", "TaskDefinition not found."},
     {TASKS ",'RoleArn':'" ROLE(
          "plain") "','EcsParameters':{'TaskDefinitionArn':'job','Tags':[{'Key':'a','Value':'b'}]}",
      "ecs:TagResource"},

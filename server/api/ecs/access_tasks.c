@@ -53,7 +53,7 @@ static int find_definition_to_run(struct access *access, const char *text, const
     int r = find_definition(access, text, out_arn, out);
 
     access->is_definition_missing =
-        *out ? definition_is_unpinned(access->request) : strcmp(*out_arn, "*") != 0;
+        *out ? definition_is_unpinned(text) : strcmp(*out_arn, "*") != 0;
     return err_up(r);
 }
 

@@ -10,6 +10,7 @@
 #include "proto/limits/consensus.h"
 #include "proto/task/empty_lists.h"
 #include "proto/task/exit_codes.h"
+#include "server/api/codedeploy/app_spec_pin.h"
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/cleared_fields.h"
@@ -267,6 +268,8 @@ static int pin_definition(struct http_exchange *exchange)
     scope(txn_abort) struct txn *txn = NULL;
     int r = read_stale(exchange->api->config.env, &txn);
 
+    if (r == 0)
+        r = app_spec_pin(txn, exchange->parsed_request);
     return err_up(r < 0 ? r : definition_pin(txn, exchange->parsed_request));
 }
 

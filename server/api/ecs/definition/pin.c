@@ -8,43 +8,41 @@
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
 
-/* Return the member that names a family without a revision, or NULL. The caller frees *out_family
- * in either case. */
-static const ProtobufCFieldDescriptor *find_unpinned(const ProtobufCMessage *request,
-                                                     char **out_family)
+/* The caller frees *out_family, whatever the result. */
+static bool parse_unpinned(const char *text, char **out_family)
 {
-    const ProtobufCMessageDescriptor *type = request->descriptor;
-    const ProtobufCFieldDescriptor *field =
-        protobuf_c_message_descriptor_get_field_by_name(type, "task_definition");
-    const char *text;
     uint32_t revision;
 
-    if (!field)
-        field = protobuf_c_message_descriptor_get_field_by_name(type, "task_definition_arn");
-    text = field ? message_const_member(request, char *, field->offset) : NULL;
-    if (!text || arn_parse_task_definition(text, out_family, &revision) != 0)
-        return NULL;
-    return revision == 0 ? field : NULL;
+    return text && arn_parse_task_definition(text, out_family, &revision) == 0 && revision == 0;
 }
 
-bool definition_is_unpinned(const ProtobufCMessage *request)
+bool definition_is_unpinned(const char *text)
 {
     scope(text_free) char *family = NULL;
 
-    return find_unpinned(request, &family) != NULL;
+    return parse_unpinned(text, &family);
+}
+
+int definition_pin_text(struct txn *txn, char **text)
+{
+    scope(task_definition_record_free) State__TaskDefinition *newest = NULL;
+    scope(text_free) char *family = NULL;
+    int r = parse_unpinned(*text, &family) ? table_task_definition_newest(txn, family, &newest)
+                                           : TABLE_ABSENT;
+
+    if (r == 0)
+        message_set_text(text, mem_format("%s:%u", *text, newest->revision));
+    return r < 0 ? err_up(r) : 0;
 }
 
 int definition_pin(struct txn *txn, ProtobufCMessage *request)
 {
-    scope(task_definition_record_free) State__TaskDefinition *newest = NULL;
-    scope(text_free) char *family = NULL;
-    const ProtobufCFieldDescriptor *field = find_unpinned(request, &family);
-    int r = field ? table_task_definition_newest(txn, family, &newest) : TABLE_ABSENT;
-    char **text;
+    const ProtobufCMessageDescriptor *type = request->descriptor;
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field_by_name(type, "task_definition");
 
-    if (r != 0)
-        return r < 0 ? err_up(r) : 0;
-    text = &message_member(request, char *, field->offset);
-    message_set_text(text, mem_format("%s:%u", *text, newest->revision));
-    return 0;
+    if (!field)
+        field = protobuf_c_message_descriptor_get_field_by_name(type, "task_definition_arn");
+    return field ? err_up(definition_pin_text(txn, &message_member(request, char *, field->offset)))
+                 : 0;
 }

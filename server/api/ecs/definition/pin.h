@@ -10,9 +10,12 @@
 
 #include "storage/env/env.h"
 
-/* Return whether the request names a task definition family without a revision. */
-bool definition_is_unpinned(const ProtobufCMessage *request);
+/* Return whether `text` names a task definition family without a revision. */
+bool definition_is_unpinned(const char *text);
 
-/* If so, and the family has an active revision, append the newest active revision to that
- * member. */
+/* If so, and the family has an active revision, append the newest active revision to *text, which
+ * is reallocated. */
+int definition_pin_text(struct txn *txn, char **text);
+
+/* Do that to the request's member that names a task definition, if it has one. */
 int definition_pin(struct txn *txn, ProtobufCMessage *request);

@@ -3,7 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
+#include "server/api/ecs/definition/pin.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/events/content/document.h"
 #include "server/api/events/tables.h"
 #include "server/api/events/targets/input.h"
@@ -148,6 +151,22 @@ static struct job *add_to_job(struct attempt_state *attempt_state)
     return job;
 }
 
+/* Make the request name the revision whose roles are checked (pin.h). One that does not exist yet
+ * must not be requested, because it could be registered before the request is applied. */
+static int pin_revision(struct txn *txn, Ecs__RunTaskRequest *request, bool *out_exists)
+{
+    scope(text_free) char *family = NULL;
+    uint32_t revision;
+    int r = definition_pin(txn, &request->base);
+
+    if (r == 0)
+        r = arn_parse_task_definition(request->task_definition, &family, &revision);
+    if (r == 0)
+        r = table_has(txn, &task_definition_table, task_definition_key(family, revision));
+    *out_exists = r == 0;
+    return r < 0 ? err_up(r) : 0;
+}
+
 /* A repeat of this attempt uses the same token, and so starts no second task. The next attempt has
  * a different token, because a token also remembers that no task was placed. */
 static int begin_tasks(struct attempt_state *attempt_state)
@@ -157,6 +176,7 @@ static int begin_tasks(struct attempt_state *attempt_state)
     scope(text_free) char *error =
         run_task_request(attempt_state->backlog->target, attempt_state->input, &message);
     Ecs__RunTaskRequest *request = (Ecs__RunTaskRequest *)message;
+    bool exists;
     int r;
 
     if (error) {
@@ -167,9 +187,13 @@ static int begin_tasks(struct attempt_state *attempt_state)
     request->client_token =
         mem_format("events-%" PRIx64 "-%" PRIx64 "-%" PRIu32, invocation->created_ms,
                    invocation->seq, invocation->attempts);
-    r = target_refusal(&attempt_state->invoking->rights, message, &error);
+    r = pin_revision(attempt_state->invoking->rights.txn, request, &exists);
+    if (r == 0)
+        r = target_refusal(&attempt_state->invoking->rights, message, &error);
     if (error)
         refuse(attempt_state, NO_PERMISSIONS, error);
+    else if (r == 0 && !exists)
+        refuse(attempt_state, "ERROR_FROM_TARGET", "TaskDefinition not found.");
     else if (r == 0)
         add_to_job(attempt_state)->request = steal(message);
     return err_up(r);

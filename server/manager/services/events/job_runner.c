@@ -64,7 +64,7 @@ static void end_refused(struct job_runner *job_runner, struct job *job,
 
     if (problem->code == COMMAND__ERROR_CODE__ERROR_SERVER)
         finish_job(job_runner, job, NULL);
-    /* The token was already used, before the target was changed. */
+    /* The token was already used, before the target or its family was changed. */
     else if (problem->code == COMMAND__ERROR_CODE__ERROR_CONFLICT)
         finish_job(job_runner, job, &delivered);
     else
