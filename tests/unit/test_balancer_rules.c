@@ -385,6 +385,29 @@ TEST(a_client_stays_with_its_group)
     ck_assert_uint_eq(who_answers_with(cookie), TWO);
 }
 
+static Balancer__Configuration *weighted_tcp(int first, int second)
+{
+    Balancer__Configuration *lb_config = weighted(first, second, true);
+
+    message_set_text(&lb_config->listeners[0]->protocol, mem_string("TCP"));
+    for (size_t i = 0; i < lb_config->n_groups; i++)
+        message_set_text(&lb_config->groups[i]->protocol, mem_string("TCP"));
+    return lb_config;
+}
+
+TEST(a_tcp_client_stays_with_its_group)
+{
+    unsigned count;
+
+    serve(1, weighted_tcp(1, 0));
+    until_answers(PORT, ONE);
+    serve(2, weighted_tcp(0, 1));
+    until_answers(PORT, TWO);
+    serve(3, weighted_tcp(1, 1));
+    count = count_first(30);
+    ck_assert_msg(count == 0 || count == 30, "%u of 30 at the first group", count);
+}
+
 static Balancer__Configuration *sticky(const char *type)
 {
     Balancer__Configuration *lb_config = configuration();

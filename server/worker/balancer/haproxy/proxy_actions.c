@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
+#include "server/worker/balancer/haproxy/proxy_file.h"
 
 #define GROUP_COOKIE "AWSALBTG"
 #define OWN          ".own" /* Key suffix for a group's own (not cumulative) weight. */
@@ -277,6 +278,13 @@ static void append_sticky_choices(struct buffer *out, const struct actions *acti
     }
 }
 
+void actions_append_source_pick(struct buffer *out, const struct actions *actions)
+{
+    if (stickiness_of(actions))
+        buffer_append_format(
+            out, "    tcp-request content set-var(txn.pick) src,crc32(1),mod(%d)\n", WEIGHTS_TOTAL);
+}
+
 void actions_append_forward(struct buffer *out, const struct actions *actions)
 {
     struct share shares[MAX_SHARES];
@@ -286,7 +294,7 @@ void actions_append_forward(struct buffer *out, const struct actions *actions)
         append_choice(out, actions, shares[0].group->seq, " TRUE");
         return;
     }
-    if (stickiness_of(actions)) {
+    if (stickiness_of(actions) && !protocol_is_opaque(actions->listener->protocol)) {
         append_sticky_choices(out, actions, shares, count, GROUP_COOKIE);
         append_sticky_choices(out, actions, shares, count, GROUP_COOKIE CORS);
     }

@@ -41,6 +41,10 @@ void actions_append_log_vars(struct buffer *out, const struct actions *actions);
 /* Append the lines that respond to a request or modify it. */
 void actions_append_response(struct buffer *out, const struct actions *actions);
 
+/* For a TCP or TLS listener with group stickiness, append the line that replaces the random choice
+ * of a group by a hash of the client's address, which all nodes compute alike. */
+void actions_append_source_pick(struct buffer *out, const struct actions *actions);
+
 /* Append the lines that choose a backend. They must come after all actions_append_response()
  * lines. */
 void actions_append_forward(struct buffer *out, const struct actions *actions);

@@ -298,6 +298,7 @@ static void append_tcp(struct buffer *out, const struct proxy_file *file,
     buffer_append_format(out, "    mode tcp\n    timeout client-fin %us\n", tcp_idle_s(listener));
     proxy_append_keepalive(out, "cli", tcp_idle_s(listener));
     append_pick(out, file, listener, "tcp-request content");
+    append_actions(out, file, listener, actions_append_source_pick);
 }
 
 void proxy_listener_append(struct buffer *out, const struct proxy_file *file,
