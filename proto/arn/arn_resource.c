@@ -15,6 +15,23 @@ static char *cluster_of(const char *text)
     return end ? mem_format("%.*s", (int)(end - cluster), cluster) : NULL;
 }
 
+/* Return whether `text` is "capacity-provider/NAME". */
+static bool parse_provider(const char *text, struct arn_resource *out)
+{
+    return strchr(text, '/') == strrchr(text, '/') &&
+           arn_parse_member(text, "capacity-provider", &out->name) == 0;
+}
+
+/* Return whether `text` is "task-set/CLUSTER/SERVICE/ecs-svc/N". */
+static bool parse_task_set(const char *text, struct arn_resource *out)
+{
+    if (arn_parse_task_set(text, &out->name) != 0)
+        return false;
+    out->cluster = cluster_of(text);
+    out->service = cluster_of(strchr(text, '/') + 1);
+    return true;
+}
+
 int arn_parse_resource(const char *text, struct arn_resource *out)
 {
     static const char *const members[ARN_KINDS] = {
@@ -30,6 +47,10 @@ int arn_parse_resource(const char *text, struct arn_resource *out)
         found.kind = ARN_CLUSTER;
     } else if (arn_parse_task_definition(text, &found.name, &found.revision) == 0) {
         found.kind = ARN_TASK_DEFINITION;
+    } else if (parse_provider(text, &found)) {
+        found.kind = ARN_CAPACITY_PROVIDER;
+    } else if (parse_task_set(text, &found)) {
+        found.kind = ARN_TASK_SET;
     } else {
         found.kind = ARN_SERVICE;
         while (found.kind < ARN_KINDS && arn_parse_member(text, members[found.kind], &found.name))
@@ -45,6 +66,7 @@ int arn_parse_resource(const char *text, struct arn_resource *out)
 void arn_resource_fini(struct arn_resource *resource)
 {
     free(resource->cluster);
+    free(resource->service);
     free(resource->name);
     *resource = (struct arn_resource){0};
 }

@@ -9,6 +9,8 @@
 enum arn_kind {
     ARN_CLUSTER,
     ARN_TASK_DEFINITION,
+    ARN_CAPACITY_PROVIDER,
+    ARN_TASK_SET,
     ARN_SERVICE,
     ARN_TASK,
     ARN_CONTAINER_INSTANCE,
@@ -17,8 +19,9 @@ enum arn_kind {
 
 struct arn_resource {
     enum arn_kind kind;
-    char *cluster; /* NULL: a cluster or task definition, or a short ARN. */
-    char *name;    /* A cluster's, family's or service's name, or an id. */
+    char *cluster; /* NULL: a kind that is not in a cluster, or a short ARN. */
+    char *service; /* Only for a task set. */
+    char *name;    /* A cluster's, family's, provider's or service's name, or an id. */
     uint32_t revision;
 };
 

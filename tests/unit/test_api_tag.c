@@ -83,6 +83,33 @@ TEST(what_makes_no_sense_is_refused, .rows = ROWS(refusals))
                           refusals[_i].text);
 }
 
+#define POOL "{\"resourceArn\":\"" ARN "capacity-provider/pool\""
+
+TEST(a_capacity_provider_s_tags_can_be_changed_from_level_3)
+{
+    static const char tag[] = POOL ",\"tags\":[{\"key\":\"a\",\"value\":\"1\"}]}";
+    json_t *json;
+
+    world_raise_level(2);
+    do_ok("CreateCapacityProvider",
+          "{\"name\":\"pool\",\"autoScalingGroupProvider\":{\"autoScalingGroupArn\":\"pool\"},"
+          "\"tags\":[{\"key\":\"k\",\"value\":\"v\"}]}");
+    ck_assert_uint_eq(tag_count(ARN "capacity-provider/pool"), 1);
+    ck_assert_ecs_refused("TagResource", tag, "InvalidParameterException",
+                          "Tagging a capacity provider requires cluster level 3.");
+    world_raise_level(3);
+    do_ok("TagResource", tag);
+    do_ok("UntagResource", POOL ",\"tagKeys\":[\"k\"]}");
+    json = ecs_ok("DescribeCapacityProviders",
+                  "{\"capacityProviders\":[\"pool\"],\"include\":[\"TAGS\"]}");
+    ck_assert_uint_eq(count_at(json, "capacityProviders.0.tags"), 1);
+    ck_assert_str_eq(text_at(json, "capacityProviders.0.tags.0.key"), "a");
+    json_decref(json);
+    do_ok("DeleteCapacityProvider", "{\"capacityProvider\":\"pool\"}");
+    ck_assert_ecs_refused("TagResource", tag, "ResourceNotFoundException",
+                          "The specified capacity provider was not found.");
+}
+
 TEST(a_service_s_own_tags_are_checked_when_they_change_too)
 {
     do_ok("CreateService",

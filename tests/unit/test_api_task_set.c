@@ -60,6 +60,29 @@ TEST(one_is_shown_as_ecs_shows_it)
     free(id);
 }
 
+TEST(its_tags_can_be_changed)
+{
+    scope(text_free) char *id = create_set();
+    scope(text_free) char *resource =
+        mem_format("\"resourceArn\":\"" ARN "task-set/default/web/%s\"", id);
+    json_t *json;
+
+    world_raise_level(2);
+    world_raise_level(3);
+    json_decref(ecs_ok("TagResource", "{%s,\"tags\":[{\"key\":\"a\",\"value\":\"1\"}]}", resource));
+    json_decref(ecs_ok("UntagResource", "{%s,\"tagKeys\":[\"k\"]}", resource));
+    json = ecs_ok("ListTagsForResource", "{%s}", resource);
+    ck_assert_uint_eq(count_at(json, "tags"), 1);
+    json_decref(json);
+    json = ecs_ok("DescribeTaskSets", "{" WEB_SERVICE ",\"include\":[\"TAGS\"]}");
+    ck_assert_str_eq(text_at(json, "taskSets.0.tags.0.key"), "a");
+    json_decref(json);
+    ck_assert_ecs_refused("UntagResource",
+                          "{\"resourceArn\":\"" ARN
+                          "task-set/default/web/ecs-svc/1\",\"tagKeys\":[\"k\"]}",
+                          "ResourceNotFoundException", "The specified task set was not found.");
+}
+
 TEST(a_service_shows_them_instead_of_deployments)
 {
     char *id = create_set();

@@ -143,12 +143,30 @@ int access_ecs_cluster(struct access *access)
     return r < 0 ? err_up(r) : err_up(need_clusters(access));
 }
 
+/* A task set, deployment or revision has its service's tags, and whatever is allowed or denied on
+ * the service applies to it too. */
+static int need_subresource(struct access *access, const char *kind, const char *cluster,
+                            const char *service, const char *id)
+{
+    const char *service_arn = access_arn(access, "ecs", "service/%s/%s", cluster, service);
+    struct access_need *need =
+        access_need(access, access_arn(access, "ecs", "%s/%s/%s/%s", kind, cluster, service, id));
+    int r = put_tags(access, need, service_arn);
+
+    put_cluster(access, need, cluster);
+    access_key(access, need, "ecs:service", service_arn);
+    access_add_alternative(access, need, need->action, service_arn);
+    return err_up(r);
+}
+
 /* Tagging operations name a resource of any type by its ARN, which includes its cluster. */
 static int need_tagged(struct access *access, const char *arn)
 {
     scope(arn_resource_fini) struct arn_resource resource = {0};
 
-    (void)arn_parse_resource(arn, &resource);
+    if (arn_parse_resource(arn, &resource) == 0 && resource.kind == ARN_TASK_SET)
+        return err_up(need_subresource(access, "task-set", resource.cluster, resource.service,
+                                       resource.name));
     return err_up(access_ecs_keys(access, access_need(access, access_own_arn(access, arn)),
                                   resource.cluster));
 }
@@ -272,22 +290,6 @@ int access_service(struct access *access)
     if (r == 0)
         r = access_ecs(access);
     return r < 0 ? err_up(r) : err_up(pass_service_roles(access, definition));
-}
-
-/* A task set, deployment or revision has its service's tags, and whatever is allowed or denied on
- * the service applies to it too. */
-static int need_subresource(struct access *access, const char *kind, const char *cluster,
-                            const char *service, const char *id)
-{
-    const char *service_arn = access_arn(access, "ecs", "service/%s/%s", cluster, service);
-    struct access_need *need =
-        access_need(access, access_arn(access, "ecs", "%s/%s/%s/%s", kind, cluster, service, id));
-    int r = put_tags(access, need, service_arn);
-
-    put_cluster(access, need, cluster);
-    access_key(access, need, "ecs:service", service_arn);
-    access_add_alternative(access, need, need->action, service_arn);
-    return err_up(r);
 }
 
 static int need_task_set(struct access *access, const char *text)

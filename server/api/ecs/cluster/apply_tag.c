@@ -14,6 +14,8 @@
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
+enum { LEVEL_PROVIDER_AND_SET_TAGS = 3 };
+
 static int invalid(struct apply *a, const char *text)
 {
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
@@ -23,15 +25,25 @@ static int find(struct apply *a, const char *arn, struct tagged *out)
 {
     static const char *const names[ARN_KINDS] = {
         [ARN_TASK_DEFINITION] = "task definition",
+        [ARN_CAPACITY_PROVIDER] = "capacity provider",
+        [ARN_TASK_SET] = "task set",
         [ARN_SERVICE] = "service",
         [ARN_TASK] = "task",
         [ARN_CONTAINER_INSTANCE] = "container instance",
     };
     scope(arn_resource_fini) struct arn_resource resource = {0};
-    int r;
+    uint32_t level;
+    int r = apply_level(a, &level);
 
+    if (r < 0)
+        return err_up(r);
     if (arn_parse_resource(arn, &resource) == ARN_MALFORMED)
         return invalid(a, "Invalid arn syntax");
+    if ((resource.kind == ARN_CAPACITY_PROVIDER || resource.kind == ARN_TASK_SET) &&
+        level < LEVEL_PROVIDER_AND_SET_TAGS)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                            "Tagging a %s requires cluster level %d.", names[resource.kind],
+                            LEVEL_PROVIDER_AND_SET_TAGS);
     r = tagged_find(a->txn, &resource, out);
     if (r > 0 && resource.kind == ARN_CLUSTER)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND, "Cluster not found.");
@@ -97,6 +109,10 @@ static int put_record(struct txn *txn, const struct tagged *tagged)
     case ARN_TASK_DEFINITION:
         return err_up(
             table_put_task_definition(txn, (const State__TaskDefinition *)tagged->record));
+    case ARN_CAPACITY_PROVIDER:
+        return err_up(table_put(txn, &capacity_provider_table, tagged->record));
+    case ARN_TASK_SET:
+        return err_up(table_put(txn, &service_revision_table, tagged->record));
     case ARN_SERVICE:
         return err_up(table_put_service(txn, (const State__Service *)tagged->record));
     case ARN_TASK:
@@ -129,7 +145,7 @@ static int store(struct apply *a, const struct tagged *tagged)
         r = tag_rules_check_change(a, (const State__Service *)tagged->record);
     if (r != 0)
         return out_up(r);
-    if (tagged->kind != ARN_TASK_DEFINITION)
+    if (tagged->seq != 0)
         apply_changed(a, kinds[tagged->kind], tagged->seq);
     return err_up(put_record(a->txn, tagged));
 }

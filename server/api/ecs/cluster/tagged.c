@@ -4,6 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/state/tables.h"
 
 /* Point `out` at the tags in a message. In an unpacked record, a submessage that was never
@@ -39,6 +40,40 @@ static int find_definition(struct txn *txn, const struct arn_resource *resource,
     if (!definition->spec)
         return TABLE_ABSENT;
     TAGS_OF(definition->spec, out);
+    return 0;
+}
+
+static int find_provider(struct txn *txn, const char *name, struct tagged *out)
+{
+    State__CapacityProvider *provider;
+    int r = table_get(txn, &capacity_provider_table, key_text(name), &provider);
+
+    if (r != 0)
+        return r > 0 ? TABLE_ABSENT : err_up(r);
+    out->record = &provider->base;
+    if (!provider->active || !provider->spec)
+        return TABLE_ABSENT;
+    TAGS_OF(provider->spec, out);
+    return 0;
+}
+
+/* The tags are in the request that created it, so a task set of CodeDeploy is not found. */
+static int find_task_set(struct txn *txn, uint64_t cluster_seq, const struct arn_resource *resource,
+                         struct tagged *out)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    State__ServiceRevision *revision;
+    int r = table_service_by_name(txn, cluster_seq, resource->service, &service);
+
+    if (r == 0)
+        r = table_newest_rollout(txn, &service_revision_table, service->seq, resource->name,
+                                 &revision);
+    if (r != 0)
+        return r > 0 ? TABLE_ABSENT : err_up(r);
+    out->record = &revision->base;
+    if (!revision->task_set || service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
+        return TABLE_ABSENT;
+    TAGS_OF(revision->task_set, out);
     return 0;
 }
 
@@ -102,6 +137,8 @@ static int find_member(struct txn *txn, const struct arn_resource *resource, str
     state__cluster__free_unpacked(cluster, NULL);
     if (resource->kind == ARN_SERVICE)
         return find_service(txn, cluster_seq, resource->name, out);
+    if (resource->kind == ARN_TASK_SET)
+        return find_task_set(txn, cluster_seq, resource, out);
     if (resource->kind == ARN_TASK)
         return find_task(txn, cluster_seq, resource->name, out);
     return find_worker(txn, cluster_seq, resource->name, out);
@@ -116,6 +153,8 @@ int tagged_find(struct txn *txn, const struct arn_resource *resource, struct tag
         r = find_cluster(txn, resource, &found);
     else if (resource->kind == ARN_TASK_DEFINITION)
         r = find_definition(txn, resource, &found);
+    else if (resource->kind == ARN_CAPACITY_PROVIDER)
+        r = find_provider(txn, resource->name, &found);
     else
         r = find_member(txn, resource, &found);
     if (r == 0)

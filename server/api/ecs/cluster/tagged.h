@@ -9,8 +9,8 @@
 
 struct tagged {
     enum arn_kind kind;
-    uint64_t seq;             /* Not set for a task definition. */
-    ProtobufCMessage *record; /* state.Cluster, TaskDefinition, Service, Task or Worker. */
+    uint64_t seq;             /* Only for a cluster, service, task or worker. */
+    ProtobufCMessage *record; /* For a task set, its state.ServiceRevision. */
     Ecs__Tag ***tags;         /* Points into the record, as does tag_count. */
     size_t *tag_count;
 };
