@@ -403,3 +403,26 @@ TEST(from_level_3_a_policy_needs_space_only_for_its_missing_alarms)
     try_put_tracking(40, false);
     assert_no_space(); /* And the high alarm is unchanged, as APPLY() checks. */
 }
+
+TEST(from_level_3_a_policy_that_is_refused_for_its_second_alarm_does_not_put_the_first)
+{
+    Cloudwatch__PutCompositeAlarmRequest composite = CLOUDWATCH__PUT_COMPOSITE_ALARM_REQUEST__INIT;
+    Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    scope(text_free) char *low = NULL, *expected = NULL;
+
+    raise.level = 3;
+    APPLY(RAISE_LEVEL, raise_level, &raise);
+    put_tracking(10, false);
+    low = own_alarm(false);
+    delete_alarm(low);
+    composite.alarm_name = low;
+    composite.alarm_rule = "TRUE";
+    body.request_case = COMMAND__CHANGE_ALARM__REQUEST_PUT_COMPOSITE_ALARM;
+    body.put_composite_alarm = &composite;
+    APPLY(CHANGE_ALARM, change_alarm, &body);
+    ck_assert_done();
+    try_put_tracking(20, false); /* APPLY() checks that a refusal changes nothing. */
+    expected = mem_format("The alarm %s already exists with a different type.", low);
+    ck_assert_refused(COMMAND__ERROR_CODE__ERROR_VALIDATION, expected);
+}

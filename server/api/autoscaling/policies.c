@@ -115,12 +115,35 @@ int policy_drop_alarms(struct apply *a, const State__Scaling *scaling,
     return r < 0 || !customized(policy) ? err_up(r) : err_up(alarm_drop(a, low));
 }
 
+/* Refuse before either alarm is put if a composite alarm has the name of the second. */
+static int check_low_name(struct apply *a, const State__Scaling *scaling,
+                          const State__ScalingPolicy *policy)
+{
+    enum { LEVEL_CHECKS_LOW_NAME = 3 };
+    scope(text_free) char *name = scaling_alarm_name(scaling, policy, false);
+    scope(alarm_record_free) State__Alarm *alarm = NULL;
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    if (r == 0 && level >= LEVEL_CHECKS_LOW_NAME)
+        r = table_alarm(a->txn, name, &alarm);
+    if (alarm && alarm->composite)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                            "The alarm %.255s already exists with a different type.", name);
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int put_alarms(struct apply *a, const State__Scaling *scaling,
                       const State__ScalingPolicy *policy)
 {
-    int r = customized(policy) ? put_alarm(a, scaling, policy, true) : 0;
+    int r;
 
-    return r != 0 || !customized(policy) ? out_up(r) : out_up(put_alarm(a, scaling, policy, false));
+    if (!customized(policy))
+        return 0;
+    r = check_low_name(a, scaling, policy);
+    if (r == 0)
+        r = put_alarm(a, scaling, policy, true);
+    return out_up(r != 0 ? r : put_alarm(a, scaling, policy, false));
 }
 
 /* Refuse unless there is space for the policy's alarms. `policy` is NULL if it is new. An existing
