@@ -42,6 +42,8 @@ void attributes_put(const struct attribute_list *list, const char *name, const c
     Ecs__MapEntry **entries = *list->entries, *entry;
     size_t kept = 0;
 
+    if (!name) /* Only in a request that was not validated. */
+        return;
     for (size_t i = 0; i < *list->count; i++) {
         if (is_same(entries[i]->key, name))
             ecs__map_entry__free_unpacked(entries[i], NULL);
