@@ -26,7 +26,7 @@ static uint32_t random_value(uint64_t seed, uint64_t turn)
 static void redraw_random(const struct pick *pick, struct candidate *candidate)
 {
     uint64_t seed = pick->group->seed ^ candidate->worker->seq << 32;
-    uint32_t step = pick->is_random ? random_value(seed, candidate->group_tasks) : 0;
+    uint32_t step = random_value(seed, candidate->group_tasks);
 
     if (candidate->random_key < UINT32_MAX - step)
         candidate->random_key += step;
@@ -223,7 +223,8 @@ static struct candidate candidate_of(const struct pick *pick, struct worker *wor
 {
     struct candidate candidate = {.seq = worker->seq, .worker = worker, .group_tasks = group_tasks};
 
-    redraw_random(pick, &candidate);
+    if (pick->is_random)
+        redraw_random(pick, &candidate);
     set_key(pick, &candidate);
     return candidate;
 }
@@ -449,7 +450,8 @@ static void update_leaf(const struct pick *pick, struct branch *leaf)
 
     take_best(leaf);
     taken.group_tasks++;
-    redraw_random(pick, &taken);
+    if (pick->is_random)
+        redraw_random(pick, &taken);
     set_key(pick, &taken);
     if (!group->rules->distinct && filter_has_capacity(taken.worker, group->need))
         put_back(leaf, &taken);
