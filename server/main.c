@@ -16,6 +16,7 @@
 #include "server/setup/setup.h"
 #include "server/worker/balancer/udp/relay_server.h"
 #include "server/worker/images/images_main.h"
+#include "server/worker/images/prefetch_job.h"
 #include "server/worker/impair/fault_process.h"
 #include "server/worker/lease/watchdog.h"
 #include "server/worker/network/names/name_server.h"
@@ -75,6 +76,7 @@ static const struct cli_command commands[] = {
     {"watchdog", NULL, NULL, watchdog_main},
     {"relay", NULL, NULL, udp_relay_main},
     {"sabotage", NULL, NULL, fault_process_main},
+    {PREFETCH_COMMAND, NULL, NULL, prefetch_job_main},
     {STEP_COMMAND, NULL, NULL, steps_main},
     {MOVE_LINK_COMMAND, NULL, NULL, move_link_main},
     {TRASH_COMMAND, NULL, NULL, trash_main},

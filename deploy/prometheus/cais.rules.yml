@@ -77,6 +77,15 @@ groups:
             The disks of {{ $value }} workers are nearly full; they are IMPAIRED in aws ecs
             describe-container-instances. Free some space, for example with cais images remove.
 
+      - alert: CaisFailoverNeedsRegistry
+        expr: max by (job) (cais_workers_images_missing) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $value }} workers lack an image of a service that may move to them. Their logs say
+            why, in images.prefetch_failed.
+
   - name: cais-volumes
     rules:
       - alert: CaisTaskWaitsForWorker

@@ -1,5 +1,5 @@
 /*
- * Checks whether services could run on a worker that is given, as the target of a volume's move is.
+ * Checks which services could run on a given worker.
  */
 #pragma once
 
@@ -16,3 +16,14 @@ struct fit_result {
  * their volumes are does not matter. A service that the view does not have fits anywhere. */
 struct fit_result fit_services(const struct view *view, const uint64_t *service_seqs, size_t count,
                                uint64_t worker_seq);
+
+struct fit_candidate {
+    uint64_t service_seq, deployment_seq;
+    const char *service; /* Borrowed from the view. */
+};
+
+/* List the deployments that have a running task, and whose tasks the worker could be given if it
+ * had capacity and their volumes. Daemons are left out, since their tasks never move. */
+void fit_candidates(const struct view *view, uint64_t worker_seq,
+                    void (*each)(void *context, const struct fit_candidate *candidate),
+                    void *context);

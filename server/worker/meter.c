@@ -9,6 +9,7 @@
 #include "server/base/clock.h"
 #include "server/base/log.h"
 #include "server/worker/check.h"
+#include "server/worker/images/prefetch.h"
 #include "server/worker/oci/oci_choice.h"
 #include "server/worker/usage.h"
 
@@ -167,6 +168,7 @@ static void on_measured(uv_work_t *work, int status)
         update_disk_state(meter);
         update_container_state(meter);
         notify_health(meter);
+        meter->usage->images_missing = prefetch_missing_count(meter->config.prefetch);
     }
     meter->is_busy = !meter->is_closed && meter->is_registered && send_report(meter);
     worker__usage__free_unpacked(steal(meter->usage), NULL);

@@ -15,11 +15,13 @@
 
 struct meter;
 struct oci_choice;
+struct prefetch;
 
 struct meter_config {
     struct manager_link *link;       /* Borrowed until meter_close(), as are `dir` and `choice`. */
     const char *dir;                 /* The worker's directory. */
     const struct oci_choice *choice; /* The OCI runtime in use; NULL without containers. */
+    const struct prefetch *prefetch; /* Borrowed too; may be NULL. */
     const Worker__RegisterRequest *identity;
     /* Called after each check with the reason why the worker cannot start tasks, or "". The string
      * is borrowed. May be NULL. */

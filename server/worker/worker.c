@@ -16,6 +16,7 @@
 #include "server/disk/key_change.h"
 #include "server/net/address.h"
 #include "server/worker/balancer/balancer.h"
+#include "server/worker/images/prefetch.h"
 #include "server/worker/impair/impairer.h"
 #include "server/worker/logs/log_shipper.h"
 #include "server/worker/metadata/metadata.h"
@@ -55,6 +56,7 @@ struct worker {
     struct map_watch *map;
     struct impairer *impairer;   /* NULL if fault injection is disabled. */
     struct volume_sync *volumes; /* NULL if tasks are hollow. */
+    struct prefetch *prefetch;   /* NULL if no images are pulled ahead. */
     bool is_powered_off;   /* An experiment is simulating a power cut, so the core gets no turns. */
     bool serves_balancers; /* These three fields are saved for reopening the balancer. */
     bool encrypts;
@@ -103,6 +105,8 @@ static void run_turn(uv_prepare_t *prepare)
         impairer_turn(worker->impairer, is_registered);
     if (worker->volumes)
         volume_sync_turn(worker->volumes, is_registered);
+    if (worker->prefetch)
+        prefetch_turn(worker->prefetch, is_registered);
     if (!worker->is_powered_off)
         set_deadline(worker, now_ms);
 }
@@ -326,6 +330,7 @@ static void close_parts(struct worker *worker)
     impairer_close(worker->impairer);
     remote_listener_close(worker->remote_listener);
     meter_close(worker->meter);
+    prefetch_close(worker->prefetch);
     log_shipper_close(worker->shipper);
     balancer_close(worker->balancer);
     name_agent_close(worker->names);
@@ -485,8 +490,24 @@ static void open_volumes(struct worker *worker, uv_loop_t *loop)
     worker->volumes = volume_sync_open(loop, &volumes);
 }
 
+static void open_prefetch(struct worker *worker, uv_loop_t *loop,
+                          const struct worker_config *config)
+{
+    const struct prefetch_config prefetch = {
+        .link = worker->link,
+        .identity = worker_core_identity(worker->core),
+        .dir = worker->dir,
+        .secrets_dir = config->secrets,
+        .api = worker->metadata ? metadata_urls(worker->metadata)->api : NULL,
+        .budget_bytes = config->prefetch_bytes,
+    };
+
+    if (config->oci && config->prefetch_bytes > 0)
+        worker->prefetch = prefetch_open(loop, &prefetch);
+}
+
 /* Open the components that call the leader outside the session: usage reports, metadata, remote
- * commands, load balancers, the network map, volumes and fault injection. */
+ * commands, images, load balancers, the network map, volumes and fault injection. */
 static void open_side_channels(struct worker *worker, uv_loop_t *loop,
                                const struct worker_config *config)
 {
@@ -498,9 +519,11 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
                                                                    .dir = worker->dir,
                                                                    .identity = identity,
                                                                    .choice = worker->choice});
+    open_prefetch(worker, loop, config);
     worker->meter = meter_new(loop, &(struct meter_config){.link = worker->link,
                                                            .dir = worker->dir,
                                                            .choice = worker->choice,
+                                                           .prefetch = worker->prefetch,
                                                            .identity = identity,
                                                            .on_checked = on_health_checked,
                                                            .context = worker});

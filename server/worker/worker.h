@@ -54,6 +54,7 @@ struct worker_config {
     bool own_users; /* This and `cgroups` are as in runtime_config. */
     bool cgroups;
     uint64_t ended_log_bytes;      /* As in runtime_config. */
+    uint64_t prefetch_bytes;       /* The budget of images/prefetch.h; 0 disables it. */
     bool metadata;                 /* Serve the task metadata endpoint (metadata.h). */
     bool serves_balancers;         /* Act as a load balancer node (balancer/balancer.h). */
     bool accepts_faults;           /* Accept fault injection by experiments (impair/impairer.h). */

@@ -256,6 +256,7 @@ int worker_main(int argc, char **argv)
             .own_users = can_have_own_users(&options, dir),
             .cgroups = options.cgroups,
             .ended_log_bytes = (uint64_t)options.ended_logs_mib << 20,
+            .prefetch_bytes = (uint64_t)options.images.prefetch_mb << 20,
             .metadata = strcmp(options.runtime, "hollow") != 0,
             .serves_balancers = options.balancer != NULL,
             .serves_dns = has_networks(&options),

@@ -40,6 +40,8 @@ enum {
     MAX_ENDED_LOGS_MIB = 1 << 30,
     MAX_IMAGE_PULLS = 100,
     MAX_IMAGE_GB = 1 << 20,
+    PREFETCH_MB = 10240,
+    MAX_PREFETCH_MB = 1 << 30,
     MAX_IMAGE_KEEP_S = 10000 * 24 * 3600,
     MAX_BUILT_IN = 16,    /* Number of attributes that the worker adds after parsing its options. */
     MAX_NAME_CHARS = 128, /* Maximum length of an attribute's name and value, as in ECS. */
@@ -649,6 +651,10 @@ const struct flag worker_flags[] = {
      FIELD(images.free_percent), 1, 99},
     {"image-keep", "TIME", "remove an image that has been unused for this long [7d]",
      FIELD(images.keep_s), 1, MAX_IMAGE_KEEP_S},
+    {"prefetch-mb", "MIB",
+     "space for the images of services that may move here, so that they start without their "
+     "registry; 0 pulls none ahead [10240]",
+     FIELD(images.prefetch_mb), 0, MAX_PREFETCH_MB},
     DISK_FLAGS(struct worker_options),
     {0},
 };
@@ -708,6 +714,7 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
         .cpu = machine_cpu(),
         .memory = machine_memory(),
         .ended_logs_mib = ENDED_LOGS_MIB,
+        .images.prefetch_mb = PREFETCH_MB,
         .overlay_port = OVERLAY_PORT,
     };
     out->arguments = flags_parse(worker_flags, argp, argc, argv, out);

@@ -83,9 +83,9 @@ class Worker:
         assert answer.ca == self.authority
         self.dial(self.key, answer.certificate)
 
-    def register(self):
+    def register(self, **more):
         return self.call("Register", session=self.session, cluster="default", name="python", zone="a", address="127.0.0.1",
-                         cpu=1024, memory=1024)
+                         cpu=1024, memory=1024, **more)
 
 
 @pytest.fixture
@@ -145,6 +145,31 @@ def test_only_a_valid_inventory_of_the_current_session_is_stored(cluster, worker
         assert worker.refusal("SyncVolumes", **valid | wrong) == code
     assert worker.call("SyncVolumes", **valid, results=[{"volume": "x" * 1000, "job_id": 1, "step": 99}]).stored
     assert "data" in cluster.verb("m1", "volumes", "list", "--worker", "python")
+
+
+def test_a_prefetch_has_the_login_and_no_other_secret(cluster, worker, messages):
+    worker.join(token_of(cluster))
+    worker.register(attributes=[{"name": "ecs.capability.secrets.asm.environment-variables"}])
+    ecs, prefetch = cluster.client("m1"), importlib.import_module("prefetch_pb2")
+    arns = {name: cluster.client("m1", service="secretsmanager").create_secret(Name=name, SecretString=f"{name} value")["ARN"]
+            for name in ("login", "password")}
+    ecs.register_task_definition(family="f", containerDefinitions=[{
+        "name": "c", "image": "images.example/web:v1", "memory": 16, "repositoryCredentials": {"credentialsParameter": arns["login"]},
+        "secrets": [{"name": "PASSWORD", "valueFrom": arns["password"]}]}])
+    ecs.create_service(serviceName="web", taskDefinition="f", desiredCount=1)
+    (task,) = harness.wait_until("a task", lambda: worker.call("Pull", session=worker.session).assignments)
+    assert not worker.call("Prefetch", prefetch, session=worker.session).deployments  # Its digest is not known yet.
+
+    digest = "sha256:" + "ab" * 32
+    worker.call("Report", session=worker.session, reports=[{
+        "task_id": task.task_id, "state": messages.state__pb2.TASK_RUNNING, "started_ms": 1, "containers": [{"name": "c", "image_digest": digest}]}])
+    answer = worker.call("Prefetch", prefetch, session=worker.session, handled=[0, 99, 99])
+    assert [(image.reference, image.digest) for image in answer.order.images] == [("images.example/web:v1", digest)]
+    assert [secret.value for secret in answer.order.secrets] == ["login value"]
+    again = worker.call("Prefetch", prefetch, session=worker.session, handled=answer.deployments)
+    assert again.deployments == answer.deployments and not again.HasField("order")
+    assert worker.call("Prefetch", prefetch, session=worker.session + 1) == prefetch.PrefetchResponse(outcome=messages.REGISTER)
+    assert worker.refusal("Prefetch", messages=prefetch, worker_id=uuid.uuid4().hex) == grpc.StatusCode.PERMISSION_DENIED
 
 
 def test_what_it_may_not_do_it_is_refused(cluster, worker, messages):

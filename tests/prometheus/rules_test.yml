@@ -138,6 +138,7 @@ tests:
       - {series: 'cais_raft_applied_index{job="cais", instance="m1"}', values: 9x70}
       - {series: 'cais_workers_lost{job="cais", instance="m1", cluster="c", zone="a"}', values: 2x70}
       - {series: 'cais_workers_disk_short{job="cais", instance="m1"}', values: 1x70}
+      - {series: 'cais_workers_images_missing{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_raft_term{job="cais", instance="m1"}', values: 1+1x70}
       - {series: 'cais_disk_full{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_disk_free_bytes{job="cais", instance="m1"}', values: 9x70}
@@ -157,6 +158,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="CaisWorkersLost"}', value: 1}
           - {labels: '{alertname="CaisWorkerDiskIsShort"}', value: 1}
+          - {labels: '{alertname="CaisFailoverNeedsRegistry"}', value: 1}
           - {labels: '{alertname="CaisLeaderChangesOften"}', value: 1}
           - {labels: '{alertname="CaisDiskIsFull"}', value: 1}
           - {labels: '{alertname="CaisDiskIsShort"}', value: 1}

@@ -7,6 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "proto/prefetch.pb-c.h"
 #include "proto/task/listen_variables.h"
 #include "proto/task/member.h"
 #include "proto/task/task_override.h"
@@ -161,6 +162,15 @@ Lease__RenewResponse *dispatch_renew_response(const struct core *core, Worker__O
     return response;
 }
 
+static Prefetch__PrefetchResponse *prefetch_response(Worker__Outcome outcome)
+{
+    Prefetch__PrefetchResponse *response = mem_new(Prefetch__PrefetchResponse);
+
+    prefetch__prefetch_response__init(response);
+    response->outcome = outcome;
+    return response;
+}
+
 void dispatch_answer_certify(struct core *core, struct rpc *rpc, Worker__Outcome outcome,
                              char *message)
 {
@@ -190,6 +200,9 @@ void dispatch_answer_outcome(struct core *core, struct rpc *rpc, Worker__Outcome
         return;
     case RPC_RENEW:
         core_answer_rpc(core, rpc, &dispatch_renew_response(core, outcome)->base);
+        return;
+    case RPC_PREFETCH:
+        core_answer_rpc(core, rpc, &prefetch_response(outcome)->base);
         return;
     }
 }
@@ -458,19 +471,20 @@ static bool is_same(const char *role, const char *other)
     return role == other || (role && other && strcmp(role, other) == 0);
 }
 
-static int add_secrets_as(struct assembly *all, const struct secrets_wanted *wanted)
+int dispatch_add_external_values(const struct core *core, const State__Settings *settings,
+                                 const struct secrets_wanted *wanted,
+                                 Worker__PullResponse *response)
 {
-    const struct core *core = all->core;
     struct registry_hosts hosts = {.name = core->config.registry};
     char **addresses;
-    int r = dispatch_add_secrets(core->txn, all->settings, wanted, all->response);
+    int r = dispatch_add_secrets(core->txn, settings, wanted, response);
 
     if (r == 0 && core->config.has_store)
-        r = dispatch_add_files(core->txn, all->settings, wanted, core->wall_ms, all->response);
+        r = dispatch_add_files(core->txn, settings, wanted, core->wall_ms, response);
     if (r < 0 || !task_definition_uses_registries(wanted->definition))
         return err_up(r);
     hosts.addresses = addresses = manager_addresses(core, true, &hosts.address_count);
-    r = dispatch_add_logins(core->txn, all->settings, &hosts, wanted, core->wall_ms, all->response);
+    r = dispatch_add_logins(core->txn, settings, &hosts, wanted, core->wall_ms, response);
     for (size_t i = 0; i < hosts.address_count; i++)
         free(addresses[i]);
     free(addresses);
@@ -493,7 +507,9 @@ static int add_secrets_of(struct assembly *all, const Worker__Definition *defini
             continue;
         any = true;
         last = role;
-        r = add_secrets_as(all, &(struct secrets_wanted){definition->spec, role});
+        r = dispatch_add_external_values(all->core, all->settings,
+                                         &(struct secrets_wanted){definition->spec, role},
+                                         all->response);
     }
     return err_up(r);
 }

@@ -7,6 +7,7 @@
 #include "proto/lease.pb-c.h"
 #include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/dispatch/pending_orders.h"
+#include "server/manager/dispatch/secrets.h"
 
 /* Create responses with an outcome, the leader and the term, but no orders. The caller frees the
  * result. */
@@ -27,6 +28,11 @@ void dispatch_answer_outcome(struct core *core, struct rpc *rpc, Worker__Outcome
  * from, committed or not. */
 void dispatch_add_managers(const struct core *core, Worker__PullResponse *response);
 uint64_t dispatch_managers_index(const struct core *core);
+
+/* Add the secrets, environment files and registry logins that a task of the definition needs. */
+int dispatch_add_external_values(const struct core *core, const State__Settings *settings,
+                                 const struct secrets_wanted *wanted,
+                                 Worker__PullResponse *response);
 
 /* Build a worker's orders: everything that changed for it after version `since`, or everything if
  * that is 0. Call within a turn. The caller frees *out, which is NULL if this leader has no

@@ -1,7 +1,7 @@
 /*
  * Handles workers' calls on the leader: finds the caller's session and passes the call on
- * (register.h, pulls.h, reports.h, leases.h). Responses are built in assignments.h, and the
- * leader's per-worker state is in sessions.h.
+ * (register.h, pulls.h, reports.h, leases.h, prefetch_calls.h). Responses are built in
+ * assignments.h, and the leader's per-worker state is in sessions.h.
  */
 #include "server/manager/dispatch/dispatch.h"
 
@@ -9,7 +9,9 @@
 
 #include "proto/base/err.h"
 #include "proto/lease.pb-c.h"
+#include "proto/prefetch.pb-c.h"
 #include "server/manager/dispatch/assignments.h"
+#include "server/manager/dispatch/prefetch_calls.h"
 #include "server/manager/dispatch/pulls.h"
 #include "server/manager/dispatch/register.h"
 #include "server/manager/dispatch/reports.h"
@@ -91,6 +93,21 @@ static int handle_renew(struct core *core, struct rpc *rpc)
     return err_up(r);
 }
 
+/* This call is no sign of life: it also comes from an agent that takes no orders. */
+static int handle_prefetch(struct core *core, struct rpc *rpc)
+{
+    const Prefetch__PrefetchRequest *request = (const Prefetch__PrefetchRequest *)rpc->request;
+    struct session *session;
+    int r = sessions_identify(&core->dispatch.sessions, core->txn, request->worker_id,
+                              request->session, &session);
+
+    if (r == 0 && session)
+        r = prefetch_calls_answer(core, session->worker_seq, rpc);
+    else if (r == 0)
+        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REGISTER);
+    return err_up(r);
+}
+
 static int handle_rpc(struct core *core, struct rpc *rpc, struct list *reports)
 {
     rpc->deadline_ms = core->now_ms + APPLY_TIMEOUT_MS;
@@ -104,6 +121,8 @@ static int handle_rpc(struct core *core, struct rpc *rpc, struct list *reports)
         return err_up(enrol_handle(core, rpc));
     else if (rpc->kind == RPC_RENEW)
         return err_up(handle_renew(core, rpc));
+    else if (rpc->kind == RPC_PREFETCH)
+        return err_up(handle_prefetch(core, rpc));
     else
         return err_up(rpc->kind == RPC_PULL ? handle_pull(core, rpc)
                                             : handle_report(core, rpc, reports));

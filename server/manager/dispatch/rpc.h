@@ -16,6 +16,7 @@ enum rpc_kind {
     RPC_PULL,
     RPC_REPORT,
     RPC_RENEW,
+    RPC_PREFETCH,
 };
 
 struct rpc {

@@ -13,6 +13,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
 #include "proto/lease.pb-c.h"
+#include "proto/prefetch.pb-c.h"
 #include "server/api/state/tables.h"
 #include "server/manager/certificates/sign.h"
 #include "server/manager/consensus/core/visibility.h"
@@ -78,6 +79,8 @@ static const struct method {
      offsetof(Worker__ReportRequest, worker_id)},
     {"/worker.Dispatcher/Renew", RPC_RENEW, &lease__renew_request__descriptor,
      offsetof(Lease__RenewRequest, worker_id)},
+    {"/worker.Dispatcher/Prefetch", RPC_PREFETCH, &prefetch__prefetch_request__descriptor,
+     offsetof(Prefetch__PrefetchRequest, worker_id)},
 };
 
 /* ---- certificates */

@@ -225,6 +225,7 @@ static void walk_worker(struct usages_walk *walk, const struct worker_reports *w
 
     walk->workers++;
     walk->disk_short += usage && usage->disk_short;
+    walk->images_missing += usage && usage->images_missing > 0;
     for (size_t i = 0; usage && i < usage->n_tasks; i++)
         if (usage->tasks[i]->id.len == USAGES_ID_BYTES && usage->tasks[i]->group < usage->n_groups)
             walk_task(walk, worker_reports->worker, usage, usage->tasks[i],

@@ -117,8 +117,12 @@ static void add_workers(const struct usages_walk *walk, struct buffer *out)
         "cais_workers_measured %zu\n"
         "# HELP cais_workers_disk_short Reporting workers whose disk is nearly full.\n"
         "# TYPE cais_workers_disk_short gauge\n"
-        "cais_workers_disk_short %zu\n",
-        walk->workers, walk->disk_short);
+        "cais_workers_disk_short %zu\n"
+        "# HELP cais_workers_images_missing Reporting workers that lack an image of a service that "
+        "may move to them.\n"
+        "# TYPE cais_workers_images_missing gauge\n"
+        "cais_workers_images_missing %zu\n",
+        walk->workers, walk->disk_short, walk->images_missing);
 }
 
 void usages_metrics(struct usages *usages, uint64_t now_ms, struct buffer *out)

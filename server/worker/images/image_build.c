@@ -140,14 +140,16 @@ static int build_once(const struct image_source *wanted, const char *hex, int lo
 
 /* Return whether a second attempt may succeed: a damaged blob is fetched again, and on a full disk
  * unused images are removed first. */
-static bool prepare_retry(const struct image_store *store, int r, const char *problem)
+static bool prepare_retry(const struct image_source *wanted, int r, const char *problem)
 {
+    const struct image_store *store = wanted->store;
     bool is_full = r == -ENOSPC || (problem && strcasestr(problem, "no space left"));
     size_t count = 0;
 
     if (r == IMAGE_DAMAGED)
         return true;
-    if (!is_full || store->settings->pull_behavior == OCI__PULL_BEHAVIOR__PREFER_CACHED)
+    if (!is_full || wanted->request->room ||
+        store->settings->pull_behavior == OCI__PULL_BEHAVIOR__PREFER_CACHED)
         return false;
     return image_collect(store, true, &count) == 0 && count > 0;
 }
@@ -160,7 +162,7 @@ int image_build(const struct image_source *wanted, const char *hex, int lock, ch
 
     if (r == 0)
         r = build_once(wanted, hex, lock, false, &problem);
-    if (r != 0 && prepare_retry(store, r, problem) && image_discard(store, hex) == 0) {
+    if (r != 0 && prepare_retry(wanted, r, problem) && image_discard(store, hex) == 0) {
         text_free(steal(problem));
         r = build_once(wanted, hex, lock, true, &problem);
     }

@@ -179,6 +179,17 @@ static bool is_low_on_space(const struct image_store *store)
     return space.f_bavail * 100 / space.f_blocks < store->settings->keep_free_percent;
 }
 
+uint64_t image_spare_bytes(const struct image_store *store)
+{
+    struct statvfs space;
+    uint64_t kept;
+
+    if (statvfs(store->path, &space) < 0)
+        return 0;
+    kept = space.f_blocks * store->settings->keep_free_percent / 100;
+    return space.f_bavail > kept ? (space.f_bavail - kept) * space.f_frsize : 0;
+}
+
 static uint64_t unused_s(const struct candidate *candidate)
 {
     uint64_t now_s = clock_wall_ms() / 1000, used_s = (uint64_t)candidate->used.tv_sec;

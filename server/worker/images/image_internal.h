@@ -227,6 +227,9 @@ int image_sweep(const struct image_store *store);
  * Sets *out_count to the number removed. */
 int image_collect(const struct image_store *store, bool all, size_t *out_count);
 
+/* Return how much may be written before disk space counts as low. */
+uint64_t image_spare_bytes(const struct image_store *store);
+
 /* Remove blobs and by-name files that belong to no image. */
 int image_collect_orphans(const struct image_store *store);
 

@@ -17,6 +17,7 @@ struct image_options {
     size_t insecure_count;
     unsigned pulls, limit_gb, free_percent;
     int64_t keep_s;
+    unsigned prefetch_mb; /* 0 disables prefetching. It is not saved. */
 };
 
 /* Handle --image-pull and --insecure-registry. Both borrow the value, and exit the program if it is

@@ -9,9 +9,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -150,6 +152,29 @@ static int fetch_in_slot(const struct pull *pull, const char *hex, int lock, cha
     return r < 0 ? err_up(r) : r;
 }
 
+/* An image's blobs take up to as much space again as its files. */
+static int fetch_if_room(const struct pull *pull, const char *hex, int lock, char **out_problem)
+{
+    struct image_room *room = pull->request->room;
+    uint64_t *limit = &pull->store.settings->unpacked_limit;
+
+    *limit = MIN(*limit, MIN(room->budget_bytes, image_spare_bytes(&pull->store) / 2));
+    if (*limit > room->refused_bytes + room->refused_bytes / 4) {
+        scope(text_free) char *too_large = image_layer_too_large(*limit);
+        int r = fetch_in_slot(pull, hex, lock, out_problem);
+
+        if (r != IMAGE_REFUSED || !strstr(*out_problem, too_large))
+            return r < 0 ? err_up(r) : r;
+        text_free(steal(*out_problem));
+        room->refused_bytes = *limit;
+        (void)image_collect_orphans(&pull->store);
+    }
+    *out_problem = mem_format("it does not fit into the %" PRIu64 " MiB that --prefetch-mb and the "
+                              "free disk space leave",
+                              *limit >> 20);
+    return IMAGE_REFUSED;
+}
+
 /* Query the source, and fetch the image if it is missing. Holds no fetch slot during the query, so
  * that an unresponsive source delays no other pulls. */
 static int resolve_and_fetch(const struct pull *pull, char hex[IMAGE_HEX_CHARS + 1],
@@ -165,7 +190,7 @@ static int resolve_and_fetch(const struct pull *pull, char hex[IMAGE_HEX_CHARS +
         r = image_use(store, hex, pull->request->task_id, out);
     if (r != IMAGE_ABSENT)
         return r < 0 ? err_up(r) : r;
-    r = fetch_in_slot(pull, hex, lock, out_problem);
+    r = (pull->request->room ? fetch_if_room : fetch_in_slot)(pull, hex, lock, out_problem);
     if (r == 0)
         r = image_use(store, hex, pull->request->task_id, out);
     if (r == IMAGE_ABSENT) /* The image was just built, but cannot be read. */
@@ -229,7 +254,7 @@ static int resolve_shared(const struct pull *pull, Oci__Image **out, char **out_
     r = resolve_and_fetch(pull, hex, out, out_problem);
     if (r == 0) /* If this fails, for example on a full disk, the next task queries again. */
         write_name(pull, hex, "");
-    if (r == IMAGE_REFUSED)
+    if (r == IMAGE_REFUSED && !pull->request->room) /* A task that waits has more room. */
         save_problem(pull, *out_problem);
     return r < 0 ? err_up(r) : r;
 }

@@ -41,6 +41,14 @@ struct image_progress {
     uint64_t silent_ms; /* Time since the last change. */
 };
 
+/* The space for an image that no task needs yet. */
+struct image_room {
+    uint64_t budget_bytes;
+    /* The image is known not to fit into this much, and is not fetched again until there is clearly
+     * more. image_acquire() updates it. */
+    uint64_t refused_bytes;
+};
+
 struct image_request {
     /* As in a container definition: "busybox", "repository/image:tag",
      * "host:port/repository/image@sha256:..."; or "oci:PATH[:tag]", "docker-archive:PATH". */
@@ -53,6 +61,9 @@ struct image_request {
     /* HOST:PORT of a proxy on this machine, to query over plain HTTP instead of the registry. May
      * be NULL or "". */
     const char *through;
+    /* If set, the image must fit into this and leave the disk its free share, and no other image is
+     * removed for it. */
+    struct image_room *room;
     /* Called on the caller's thread a few times per second during the call. May be NULL. */
     void (*progress)(void *context, const struct image_progress *progress);
     void *context;

@@ -202,6 +202,27 @@ char *secret_read_login(const struct secret_sources *sources, const char *value_
                       value_from);
 }
 
+char *secret_image_login(const struct secret_sources *sources, const char *image,
+                         const char *credentials, const char *api, struct image_login *out)
+{
+    const Worker__Secret *login = secret_login(sources, image);
+    const char *host = login && api ? strstr(api, "://") : NULL;
+
+    if (credentials)
+        return secret_read_login(sources, credentials, &out->username, &out->password);
+    if (host)
+        *out = (struct image_login){mem_string("AWS"), mem_string(login->value),
+                                    mem_string(host + strlen("://"))};
+    return NULL;
+}
+
+void image_login_fini(struct image_login *login)
+{
+    free(login->username);
+    free(login->password);
+    free(login->address);
+}
+
 /* ---- environment files */
 
 /* Windows ends lines with "\r\n". */

@@ -53,6 +53,24 @@ const Worker__Secret *secret_login(const struct secret_sources *sources, const c
 char *secret_read_login(const struct secret_sources *sources, const char *value_from,
                         char **out_username, char **out_password);
 
+/* How to pull an image. Members that are not needed are NULL. */
+struct image_login {
+    char *username, *password;
+    char *address; /* HOST:PORT to contact instead of the registry. */
+};
+
+/* `credentials` is NULL, or the secret of repositoryCredentials. Without
+ * it, an image in the managers' registry is pulled through `api`, the local URL of their API, which
+ * may be NULL. *out must be zeroed. */
+char *secret_image_login(const struct secret_sources *sources, const char *image,
+                         const char *credentials, const char *api, struct image_login *out);
+void image_login_fini(struct image_login *login);
+
+static inline void image_login_fini_scoped(struct image_login *login)
+{
+    image_login_fini(login);
+}
+
 /* Return whether this environment file is in the operator's directory `dir`, which may be NULL. */
 bool environment_file_is_local(const char *dir, const char *arn);
 

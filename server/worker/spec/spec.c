@@ -323,19 +323,22 @@ static char *set_containers(const struct spec_source *spec_source, Supervise__Sp
 
 /* ---- externally stored values: variables and registry logins */
 
-/* An image in the managers' registry is pulled through any manager, like tasks' API requests. */
 static char *set_login(const struct spec_source *spec_source, Supervise__Container *out,
-                       const char *image)
+                       const Ecs__ContainerDefinition *definition)
 {
-    const Worker__Secret *login = secret_login(&spec_source->secrets, image);
-    const char *host = login && spec_source->api ? strstr(spec_source->api, "://") : NULL;
+    const Ecs__RepositoryCredentials *registry = definition->repository_credentials;
+    struct image_login login = {0};
+    char *problem = secret_image_login(
+        &spec_source->secrets, definition->image ? definition->image : "",
+        registry ? registry->credentials_parameter : NULL, spec_source->api, &login);
 
-    if (!host)
-        return NULL;
-    out->registry_username = mem_string("AWS");
-    out->registry_password = mem_string(login->value);
-    out->registry_address = mem_string(host + strlen("://"));
-    return NULL;
+    if (login.username) {
+        out->registry_username = login.username;
+        out->registry_password = login.password;
+    }
+    if (login.address)
+        out->registry_address = login.address;
+    return problem;
 }
 
 static char *set_router(const struct spec_source *spec_source, Supervise__Container *out)
@@ -354,18 +357,12 @@ static char *set_router(const struct spec_source *spec_source, Supervise__Contai
 static char *set_external_values(const struct spec_source *spec_source, Supervise__Container *out)
 {
     const Ecs__ContainerDefinition *definition = spec_find(spec_source->definition, out->name);
-    const Ecs__RepositoryCredentials *registry = definition->repository_credentials;
     char *problem =
         spec_environment(spec_source, out, definition, find_override(spec_source, out->name));
 
     if (!problem && definition->firelens_configuration)
         problem = set_router(spec_source, out);
-    if (problem || !spec_source->runtime)
-        return problem;
-    if (!registry)
-        return set_login(spec_source, out, definition->image ? definition->image : "");
-    return secret_read_login(&spec_source->secrets, registry->credentials_parameter,
-                             &out->registry_username, &out->registry_password);
+    return problem || !spec_source->runtime ? problem : set_login(spec_source, out, definition);
 }
 
 /* Return whether plain processes cannot meet this requirement. They can have their own address

@@ -1,0 +1,10 @@
+/*
+ * Answers a worker's Prefetch: which services it could be given tasks of, and what it needs to pull
+ * the images of one of them. The worker's side is server/worker/images/prefetch.h.
+ */
+#pragma once
+
+#include "server/manager/consensus/core/core_internal.h"
+
+/* Respond to the call, unless this fails. Reads at most one task definition. */
+int prefetch_calls_answer(struct core *core, uint64_t worker_seq, struct rpc *rpc);
