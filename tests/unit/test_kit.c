@@ -2,7 +2,9 @@
 #include <errno.h>
 
 #include "proto/sns.pb-c.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
+#include "server/api/kit/peek.h"
 #include "server/api/kit/rules.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operation.h"
@@ -291,4 +293,27 @@ TEST(every_operation_is_validated)
     for (size_t i = 0; i < operation_count(); i++)
         ck_assert_msg(operation_at(i)->validate || operation_at(i)->api->rules, "%s",
                       operation_at(i)->name);
+}
+
+TEST(a_field_is_read_without_unpacking_its_record)
+{
+    State__Worker worker = STATE__WORKER__INIT;
+    struct outline_member member;
+    bool result;
+
+    worker.zone = "east";
+    worker.name = "west";
+    worker.health_ms = 300;
+    ck_assert_int_eq(table_put_at(w.txn, &worker_table, key_number(9), &worker), 0);
+    ck_assert_int_eq(table_peek_field(w.txn, &worker_table, 9, "health_ms", &member), 0);
+    ck_assert_uint_eq(member.value, 300);
+    ck_assert_int_eq(table_peek_field(w.txn, &worker_table, 9, "removed_ms", &member), 0);
+    ck_assert_uint_eq(member.value, 0);
+    ck_assert_int_eq(table_peek_field(w.txn, &worker_table, 8, "zone", &member), -EUCLEAN);
+    ck_assert(table_peek_equals(w.txn, &worker_table, 9, "zone", "east", &result) == 0 && result);
+    ck_assert(table_peek_equals(w.txn, &worker_table, 9, "zone", "eas", &result) == 0 && !result);
+    ck_assert(table_peek_equals(w.txn, &worker_table, 9, "zone", "west", &result) == 0 && !result);
+    ck_assert(table_peek_equals(w.txn, &worker_table, 9, "address", "", &result) == 0 && result);
+    ck_assert(table_contains_text(w.txn, &worker_table, "west", &result) == 0 && result);
+    ck_assert(table_contains_text(w.txn, &worker_table, "north", &result) == 0 && !result);
 }

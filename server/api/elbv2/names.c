@@ -134,7 +134,8 @@ static bool parse_id(struct part part, char out[BALANCING_ID_CHARS + 1])
     if (part.len != BALANCING_ID_CHARS ||
         strspn(part.at, "0123456789abcdef") < (size_t)BALANCING_ID_CHARS)
         return false;
-    snprintf(out, BALANCING_ID_CHARS + 1, "%.*s", (int)part.len, part.at);
+    memcpy(out, part.at, part.len);
+    out[part.len] = '\0';
     return true;
 }
 
@@ -142,7 +143,8 @@ static bool parse_name(struct part part, char out[BALANCING_NAME_CHARS + 1])
 {
     if (part.len == 0 || part.len > BALANCING_NAME_CHARS)
         return false;
-    snprintf(out, BALANCING_NAME_CHARS + 1, "%.*s", (int)part.len, part.at);
+    memcpy(out, part.at, part.len);
+    out[part.len] = '\0';
     return true;
 }
 

@@ -7,9 +7,11 @@
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/elbv2/words.h"
+#include "server/api/kit/peek.h"
 #include "server/api/operator/tables.h"
 
 /* ---- service events */
@@ -302,14 +304,12 @@ struct draining {
 
 static int each_draining(void *context, struct txn *txn, uint64_t seq)
 {
-    scope(task_status_record_free) State__TaskStatus *status = NULL;
     struct draining *draining = context;
-    int r = table_task_status(txn, seq, &status);
+    struct outline_member until_ms;
+    int r = table_peek_field(txn, &task_status_table, seq, "drain_until_ms", &until_ms);
 
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (status->drain_until_ms <= draining->by_ms)
-        return 0;
+    if (r < 0 || until_ms.value <= draining->by_ms)
+        return err_up(r);
     draining->seqs = mem_resize(draining->seqs, draining->count + 1, sizeof *draining->seqs);
     draining->seqs[draining->count++] = seq;
     return 0;

@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "proto/limits/names.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/task_targets.h"
+#include "server/api/kit/peek.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
@@ -20,17 +22,16 @@ struct touch {
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
     struct touch *touch = context;
-    State__Worker *worker;
-    int r = table_worker(txn, seq, &worker);
+    bool is_in_zone;
+    int r = table_peek_equals(txn, &worker_table, seq, "zone", touch->zone, &is_in_zone);
 
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (strcmp(worker->zone, touch->zone) == 0) {
+    if (r < 0)
+        return err_up(r);
+    if (is_in_zone) {
         apply_changed(touch->a, CHANGE_WORKER, seq);
         touch->seqs = mem_resize(touch->seqs, touch->count + 1, sizeof *touch->seqs);
         touch->seqs[touch->count++] = seq;
     }
-    state__worker__free_unpacked(worker, NULL);
     return 0;
 }
 
@@ -39,7 +40,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 static int touch_workers(struct apply *a, const char *zone, bool fence)
 {
     struct touch touch = {.a = a, .zone = zone};
-    int r = table_all_workers(a->txn, 0, each_worker, &touch);
+    int r = table_workers_containing(a->txn, zone, each_worker, &touch);
 
     if (r == 0 && touch.count == 0)
         r = table_has(a->txn, &zone_table, key_text(zone));

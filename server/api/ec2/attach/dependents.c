@@ -8,6 +8,7 @@
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/api/kit/peek.h"
 
 struct search {
     struct txn *txn;
@@ -110,9 +111,12 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 int dependent_find(struct txn *txn, const char *id, char **out)
 {
     struct search search = {.txn = txn, .id = id};
+    bool may_be_in_service = false;
     int r = search_balancers(&search);
 
     if (r == 0 && !search.found)
+        r = table_contains_text(txn, &service_revision_table, id, &may_be_in_service);
+    if (r == 0 && may_be_in_service)
         r = table_services(txn, 0, 0, each_service, &search);
     if (r == 0 && !search.found)
         r = table_attached_tasks(txn, each_task, &search);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/err.h"
+#include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/outline.h"
 #include "server/api/ec2/tables.h"
@@ -68,8 +69,6 @@ static int add_record(void *context, struct txn *txn, struct bytes key, struct b
     struct resource_record record = record_of(inventory, value);
 
     (void)txn, (void)key;
-    inventory->records =
-        message_array_grow(inventory->records, inventory->record_count, sizeof record);
     inventory->records[inventory->record_count++] = record;
     if (!record.is_packed)
         add_item(inventory, record.bytes);
@@ -79,7 +78,13 @@ static int add_record(void *context, struct txn *txn, struct bytes key, struct b
 int inventory_read_records(struct inventory *inventory, struct txn *txn,
                            const State__Settings *settings)
 {
+    size_t count;
+    int r = txn_count(txn, TABLE_NETWORK_RESOURCE, &count);
+
+    if (r < 0)
+        return err_up(r);
     inventory->settings = settings;
+    inventory->records = mem_resize(NULL, count, sizeof *inventory->records);
     return err_up(table_resources(txn, add_record, inventory));
 }
 

@@ -12,6 +12,7 @@
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/kit/peek.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
@@ -216,14 +217,10 @@ static int each_service(void *context, const State__Service *service)
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
     struct usage_search *search = context;
-    State__Task *task;
-    int r = table_task(txn, seq, &task);
+    int r = table_peek_equals(txn, &ecs_task_table, seq, "capacity_provider", search->name,
+                              &search->found);
 
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    search->found = strcmp(task->capacity_provider, search->name) == 0;
-    state__task__free_unpacked(task, NULL);
-    return search->found;
+    return r < 0 ? err_up(r) : search->found;
 }
 
 /* Searches for the cluster's tasks on the workers of this pool. */
@@ -235,15 +232,11 @@ struct pool_walk {
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
     struct pool_walk *walk = context;
-    State__Worker *worker;
     bool is_in_pool;
-    int r = table_worker(txn, seq, &worker);
+    int r =
+        table_peek_equals(txn, &worker_table, seq, "capacity_provider", walk->pool, &is_in_pool);
 
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    is_in_pool = strcmp(worker->capacity_provider, walk->pool) == 0;
-    state__worker__free_unpacked(worker, NULL);
-    if (is_in_pool)
+    if (r == 0 && is_in_pool)
         r = table_tasks_of_worker(txn, seq, 0, each_task, walk->search);
     return r < 0 ? err_up(r) : walk->search->found;
 }

@@ -29,30 +29,33 @@ static int find_user(struct apply *a, const void *request, State__Identity **out
 
 struct keys {
     const char *user;
-    size_t count;
-    char *first; /* Owned id of the first key after `after`. */
-    const char *after;
+    char **ids;
+    size_t n_ids;
 };
+
+static void keys_fini(struct keys *keys)
+{
+    for (size_t i = 0; i < keys->n_ids; i++)
+        free(keys->ids[i]);
+    free(keys->ids);
+}
 
 static int each_key(void *context, const State__AccessKey *key)
 {
     struct keys *keys = context;
 
-    if (strcasecmp(key->user, keys->user) != 0)
-        return WALK_CONTINUE;
-    keys->count++;
-    if (!keys->first && strcmp(key->id, keys->after) > 0)
-        keys->first = mem_string(key->id);
+    if (strcasecmp(key->user, keys->user) == 0)
+        ADD(keys, ids, mem_string(key->id));
     return WALK_CONTINUE;
 }
 
 int count_keys(struct apply *a, const char *user, size_t *out)
 {
-    struct keys keys = {.user = user, .after = ""};
+    struct keys keys = {.user = user};
     int r = table_access_keys(a->txn, each_key, &keys);
 
-    free(keys.first);
-    *out = keys.count;
+    *out = keys.n_ids;
+    keys_fini(&keys);
     return err_up(r);
 }
 
@@ -77,18 +80,12 @@ static int rename_key(struct apply *a, const char *id, const char *user)
 
 int rename_in_keys(struct apply *a, const char *before, const char *new_name)
 {
-    scope(text_free) char *id = mem_string("");
-    int r = 0;
+    struct keys keys = {.user = before};
+    int r = table_access_keys(a->txn, each_key, &keys);
 
-    while (r == 0 && id) {
-        struct keys keys = {.user = before, .after = id};
-
-        r = table_access_keys(a->txn, each_key, &keys);
-        free(id);
-        id = keys.first;
-        if (r == 0 && id)
-            r = rename_key(a, id, new_name);
-    }
+    for (size_t i = 0; i < keys.n_ids && r == 0; i++)
+        r = rename_key(a, keys.ids[i], new_name);
+    keys_fini(&keys);
     return err_up(r);
 }
 
