@@ -158,6 +158,8 @@ enum fact_kind {
     /* member: a command has changed a member's task; node 0. One command's facts are in descending
      * order of numbers. */
     FACT_MEMBER,
+
+    FACT_EMPTIED, /* Nothing is left of what workload_deletions.h has created; node 0. */
     FACT_KINDS,
 };
 

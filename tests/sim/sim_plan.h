@@ -120,6 +120,7 @@ struct sim_plan {
     bool has_leases;      /* There is an exclusive service. */
     bool has_volumes;     /* Workers report and move their shared volumes. */
     bool has_stateful;    /* A client runs services with volumes and members. */
+    bool has_deletions;   /* A client creates and deletes resources of many kinds. */
 
     /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */

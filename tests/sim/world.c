@@ -432,7 +432,7 @@ static unsigned first_level(const struct sim_plan *plan)
     const bool needs_level =
         plan->has_capacity || plan->has_backups || (plan->has_map && plan->level == 0);
 
-    if ((plan->has_leases || plan->has_volumes) && plan->level < 3)
+    if ((plan->has_leases || plan->has_volumes || plan->has_deletions) && plan->level < 3)
         return 3;
     return needs_level && plan->level < 2 ? 2 : plan->level;
 }
