@@ -90,10 +90,10 @@ TEST(many_revisions_go_in_several_commands_and_others_stay)
 
 TEST(a_task_keeps_its_revision_until_its_record_expires)
 {
-    scope(text_free) char *task = run_one("");
     Command__Expire body = COMMAND__EXPIRE__INIT;
     Command__Command command = COMMAND__COMMAND__INIT;
 
+    free(run_one(""));
     delete_web(1);
     ck_assert_uint_eq(pass(), 0);
     lose_worker(1);
