@@ -52,6 +52,7 @@ static const struct cli_command commands[] = {
     {"workers", "COMMAND …", "manage workers: list, drain, activate", workers_main},
     {"zone", "COMMAND …", "manage zones: list, evacuate, fence, return", zone_main},
     {"volumes", "COMMAND …", "manage volumes: list, move, backup, restore", volumes_main},
+    {"addresses", "COMMAND …", "manage floating addresses: add, list, remove", addresses_main},
     {"managers", "COMMAND …", "manage managers: list, remove, promote, demote, transfer",
      managers_main},
     {"token", "COMMAND …", "manage join tokens: create, rotate, revoke, list", token_main},

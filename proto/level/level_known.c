@@ -23,6 +23,7 @@
 #include "proto/member.pb-c.h"
 #include "proto/network.pb-c.h"
 #include "proto/operator.pb-c.h"
+#include "proto/operator_addresses.pb-c.h"
 #include "proto/scaling.pb-c.h"
 #include "proto/sns.pb-c.h"
 #include "proto/sqs.pb-c.h"
@@ -377,6 +378,11 @@ static const struct level_row rows[] = {
     {&command__change_volume__descriptor, NULL, 3},
     {&command__expire_leases__descriptor, NULL, 3},
     {&command__remove_task_definitions__descriptor, NULL, 3},
+    {&command__change_address__descriptor, NULL, 3},
+    {&operator__floating_address__descriptor, NULL, 3},
+    {&operator__address_node__descriptor, NULL, 3},
+    {&operator__add_address_request__descriptor, NULL, 3},
+    {&operator__remove_address_request__descriptor, NULL, 3},
     {&state__member__descriptor, NULL, 3},
     {&state__wait__descriptor, NULL, 3},
     {&state__waits__descriptor, NULL, 3},

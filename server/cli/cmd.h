@@ -31,6 +31,7 @@ int volumes_main(int argc, char **argv);
 int token_main(int argc, char **argv);
 
 /* `cais keys COMMAND`: access keys for the API. */
+int addresses_main(int argc, char **argv);
 int keys_main(int argc, char **argv);
 
 /* `cais events`: the state change log. */

@@ -33,6 +33,7 @@
 #include "server/manager/retire.h"
 #include "server/manager/services/audit/audit_trail.h"
 #include "server/manager/services/backups/backups.h"
+#include "server/manager/services/balancing/address_reports.h"
 #include "server/manager/services/balancing/group_traffic.h"
 #include "server/manager/services/dns/dns_server.h"
 #include "server/manager/services/gateway/image_registry.h"
@@ -167,6 +168,7 @@ static int open_all(struct manager *manager)
     if (r < 0)
         return manager_failed(manager, "load the identity of this manager", manager->options.dir,
                               r);
+    manager->transport.live = live_managers_new(manager->startup.self.member.id);
     manager_open_metrics(manager);
     manager_open_audit(manager);
     r = manager_open_core(manager);
@@ -195,6 +197,7 @@ static void close_threads(struct manager *manager)
     outbound_close(&manager->outbound);
     /* Closed before the API, to which it passes tasks' connections. */
     rpc_server_close(manager->rpc);
+    manager_close_floating(manager);
     api_close(manager->api);
     api_close(manager->operators);
     image_registry_free(manager->gateway.images);
@@ -226,7 +229,8 @@ static void on_stop_signal(uv_signal_t *handle, int number)
     struct manager *manager = handle->data;
 
     log_info("manager.stopping signal=%d", number);
-    uv_stop(&manager->loop);
+    if (!manager_hand_over(manager))
+        uv_stop(&manager->loop);
 }
 
 /* Stop the loop, unless the manager is already stopping. */
@@ -252,6 +256,7 @@ static void init_loop(struct manager *manager)
     manager->traffic = group_traffic_new(manager->options.scale_out_after_ms < TRAFFIC_SPAN_MS
                                              ? manager->options.scale_out_after_ms
                                              : TRAFFIC_SPAN_MS);
+    manager->address_reports = address_reports_new();
     manager->mailbox = peer_mailbox_open(&manager->loop, manager_send, manager);
     must_succeed(uv_signal_start(&manager->term, on_stop_signal, SIGTERM));
     must_succeed(uv_signal_start(&manager->interrupt, on_stop_signal, SIGINT));
@@ -308,6 +313,8 @@ int manager_main(int argc, char **argv)
     tallies_free(manager->counters);
     usages_free(manager->usages);
     group_traffic_free(manager->traffic);
+    address_reports_free(manager->address_reports);
+    live_managers_free(manager->transport.live);
     core_free(manager->core);
     fatal_note_close(manager->fatal_note);
     manager_store_close(&manager->store);

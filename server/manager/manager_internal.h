@@ -51,9 +51,11 @@ struct manager {
     struct backups *backups;
     struct usages *usages;
     struct group_traffic *traffic;
+    struct address_reports *address_reports;
     struct missed *missed; /* NULL if this manager stores no metrics. */
     struct outbound outbound;
-    struct dns_server *dns; /* NULL if DNS is not served. */
+    struct dns_server *dns;        /* NULL if DNS is not served. */
+    struct floating_api *floating; /* NULL if the API is only on loopback. */
 
     struct core_status logged_status; /* The status as last logged. */
     uint32_t level;                   /* The level as last seen; 0 before that. */
@@ -80,3 +82,10 @@ void manager_open_logs(struct manager *manager);
 /* manager_servers.c: start serving, and start the controllers. A nonzero result has already been
  * logged. */
 int manager_open_servers(struct manager *manager);
+
+/* manager_floating.c: serve at floating addresses. Closed before the API and DNS. */
+void manager_open_floating(struct manager *manager);
+void manager_close_floating(struct manager *manager);
+/* Let the machine's worker move those addresses away, and then stop the loop. Returns false if the
+ * machine holds none, or if this was called before. */
+bool manager_hand_over(struct manager *manager);

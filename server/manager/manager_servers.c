@@ -188,6 +188,8 @@ static int open_rpc(struct manager *manager)
         .certificate_life_s = manager->options.certificate_life_s,
         .env = manager->store.env,
         .traffic = manager->traffic,
+        .addresses = manager->address_reports,
+        .managers = manager->transport.live,
         .logs = manager->logs,
         .zone = manager->startup.self.member.zone,
         .remote_broker = &remote_broker,
@@ -238,7 +240,8 @@ static int open_dns(struct manager *manager)
         return 0;
     address_set_port(&at,
                      port ? (uint16_t)port : (uint16_t)(address_port(&at) + MANAGER_DNS_OFFSET));
-    r = dns_server_open(&(struct dns_server_config){manager->store.env, &at, &manager->pause_gate},
+    r = dns_server_open(&(struct dns_server_config){manager->store.env, &at, &manager->pause_gate,
+                                                    manager->transport.live},
                         &manager->dns);
     if (r < 0 && port != 0)
         return manager_failed(manager, "listen for DNS", address_format(&at, text), r);
@@ -333,5 +336,8 @@ int manager_open_servers(struct manager *manager)
     r = runner_start(manager->runner);
     if (r < 0)
         return manager_failed(manager, "start the controllers", manager->options.dir, r);
-    return open_dns(manager);
+    r = open_dns(manager);
+    if (r == 0)
+        manager_open_floating(manager);
+    return r;
 }

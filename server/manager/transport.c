@@ -37,6 +37,7 @@ void transport_set_members(struct transport *transport, const struct member *mem
 {
     memcpy(transport->members, members, count * sizeof *members);
     transport->member_count = count;
+    live_managers_set_members(transport->live, members, count);
     if (transport->inquiries)
         inquiries_set_members(transport->inquiries, members, count);
     if (transport->peers)
@@ -90,6 +91,7 @@ static void on_hello(void *context, uint64_t peer, const Peer__Hello *hello)
         return;
     if (transport->inquiries)
         inquiries_on_hello(transport->inquiries, peer, hello);
+    live_managers_set_connected(transport->live, peer, hello != NULL);
     core_peer_hello(transport->core_loop->core, peer, hello);
     core_loop_due(transport->core_loop);
 }

@@ -9,6 +9,7 @@
 #include "server/manager/consensus/members/peers.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/remote/remote.h"
+#include "server/manager/services/dns/live_managers.h"
 #include "server/manager/services/experiments/blackout.h"
 
 struct transport {
@@ -17,6 +18,7 @@ struct transport {
     struct remote_broker *remote_broker; /* NULL if there are no operator sessions. */
     struct inquiries *inquiries;         /* NULL if queries to all managers are not handled. */
     struct blackout *blackout;           /* If NULL, vigil frames are not answered. */
+    struct live_managers *live;          /* Set before the core opens. */
     bool is_silent;                      /* All frames except vigil frames are dropped. */
     /* The current members; empty until the core reports them. */
     struct member members[LIMIT_MANAGERS];

@@ -33,5 +33,8 @@ void address_set_port(struct sockaddr_storage *address, uint16_t port);
 /* Return whether family, host and port are equal. */
 bool address_equals(const struct sockaddr_storage *a, const struct sockaddr_storage *b);
 
+/* Return whether the host is 0.0.0.0 or ::, which stand for all of the machine's addresses. */
+bool address_is_any(const struct sockaddr_storage *address);
+
 /* Return whether this IPv4 or IPv6 address is a loopback address. */
 bool address_is_loopback(const struct sockaddr *socket_address);

@@ -100,7 +100,7 @@ static void run_turn(uv_prepare_t *prepare)
     if (worker->names)
         name_agent_turn(worker->names, is_registered);
     if (worker->balancer)
-        balancer_turn(worker->balancer, is_registered);
+        balancer_turn(worker->balancer, is_registered, worker_core_is_refused(worker->core));
     if (worker->impairer)
         impairer_turn(worker->impairer, is_registered);
     if (worker->volumes)

@@ -37,6 +37,9 @@ workers drain: w1
 workers activate: w1
 workers reclaim: w2
 volumes list:
+addresses add: 192.0.2.100
+addresses list:
+addresses remove: 192.0.2.100
 zone list:
 zone evacuate: us-east-1c --no-wait
 zone fence: us-east-1c --no-wait

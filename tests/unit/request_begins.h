@@ -663,5 +663,7 @@ static const struct {
     {"operator.RemoveWorker", "{\"name\":\"@worker_id\"}"},
     {"operator.GetCost", "{\"period\":\"?hour|day|month\",\"groupBy\":[\"?service|zone\"]}"},
     {"operator.PutPrices", "{\"currency\":\"EUR\",\"prices\":[{\"vcpuHour\":0.5}]}"},
+    {"operator.AddAddress", "{\"address\":\"?192.168.1.100|192.168.1.101\"}"},
+    {"operator.RemoveAddress", "{\"address\":\"?192.168.1.100|192.168.1.101\"}"},
     {"operator.SetZone", "{\"name\":\"us-east-1a\",\"status\":\"?OPEN|EVACUATING|FENCED\"}"},
 };

@@ -2,6 +2,8 @@
 #include "proto/balancing/node_addresses.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/elbv2/tables_write.h"
+#include "server/api/kit/tables_write.h"
+#include "server/api/operator/addresses/api.h"
 #include "tests/unit/apply_world.h"
 
 #define T(text) ((char *)(uintptr_t)(text))
@@ -168,6 +170,29 @@ TEST(udp_listeners_have_a_list_and_ports_of_their_own)
     ck_assert_uint_eq(out->n_udp_listeners, 2);
     ck_assert_uint_eq(out->udp_listeners[0]->seq, 22);
     ck_assert_uint_eq(out->udp_listeners[1]->seq, 23);
+    balancer__configuration__free_unpacked(out, NULL);
+}
+
+TEST(a_port_of_a_floating_address_leads_to_one_listener_in_all_zones)
+{
+    Operator__FloatingAddress floating = OPERATOR__FLOATING_ADDRESS__INIT;
+    Balancer__Configuration *out;
+
+    floating.address = T("10.0.0.100");
+    ck_assert_int_eq(table_put(w.txn, &floating_address_table, &floating), 0);
+    put_balancer(1, "here", 0, "subnet-eu-1a");
+    put_balancer(2, "there", 1, "subnet-eu-1b");
+    put_listener(2, 21, 80, GROUP);
+    put_listener(1, 22, 80, GROUP);
+    protocol = "TCP_UDP";
+    put_listener(1, 23, 81, GROUP);
+    protocol = "HTTP";
+    out = read_configuration();
+    ck_assert_uint_eq(out->n_floating_addresses, 1);
+    ck_assert_uint_eq(out->listeners[0]->n_floating_addresses, 0);
+    ck_assert_str_eq(out->listeners[1]->floating_addresses[0], "10.0.0.100");
+    ck_assert_str_eq(out->udp_listeners[0]->floating_addresses[0], "10.0.0.100");
+    ck_assert_ptr_nonnull(strstr(out->missing_listener, "port 80"));
     balancer__configuration__free_unpacked(out, NULL);
 }
 

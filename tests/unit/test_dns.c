@@ -126,6 +126,32 @@ static void expect(const char *name, ldns_rr_type type, ldns_pkt_rcode rcode, si
     ldns_pkt_free(answer);
 }
 
+TEST(zones_have_the_live_managers_as_their_name_servers)
+{
+    const struct member members[] = {{.id = 1, .host = "10.0.0.1"},
+                                     {.id = 2, .host = "10.0.0.2"},
+                                     {.id = 3, .host = "2001:db8::3"},
+                                     {.id = 4, .host = "m4.example"},
+                                     {.id = 5, .host = "10.0.0.5"}};
+    struct live_managers *live = live_managers_new(1);
+
+    for (uint64_t id = 2; id <= 6; id++)
+        live_managers_set_connected(live, id, true);
+    live_managers_set_connected(live, 5, false);
+    live_managers_set_members(live, members, 5);
+    dns_answerer_set_managers(oracle, live);
+    live_managers_free(live);
+    expect("internal", LDNS_RR_TYPE_NS, LDNS_RCODE_NOERROR, 1);
+    expect("elb.internal", LDNS_RR_TYPE_NS, LDNS_RCODE_NOERROR, 1);
+    expect("elb.internal", LDNS_RR_TYPE_SOA, LDNS_RCODE_NOERROR, 1);
+    expect("us-east-1.elb.internal", LDNS_RR_TYPE_NS, LDNS_RCODE_NOERROR, 0);
+    expect("none.elb.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0);
+    expect("ns.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 2);
+    expect("ns.elb.internal", LDNS_RR_TYPE_AAAA, LDNS_RCODE_NOERROR, 1);
+    expect("Managers.elb.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 2);
+    expect("managers.elb.internal", LDNS_RR_TYPE_NS, LDNS_RCODE_NOERROR, 0);
+}
+
 TEST(names_that_are_there_and_others)
 {
     add_instance(1);

@@ -8,6 +8,7 @@
 #include "proto/base/hex.h"
 #include "proto/codec/message.h"
 #include "server/api/elbv2/attributes.h"
+#include "server/api/elbv2/configuration_floating.h"
 #include "server/api/elbv2/configuration_group.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/words.h"
@@ -245,7 +246,7 @@ static int read_listeners(struct reading *reading)
     out->n_udp_listeners = drop_duplicates(out->udp_listeners, out->n_udp_listeners);
     assign_shared_address(out->listeners, out->n_listeners, reading->addresses);
     assign_shared_address(out->udp_listeners, out->n_udp_listeners, reading->addresses);
-    return 0;
+    return err_up(configuration_float_listeners(reading->txn, out));
 }
 
 static int read_all(struct reading *reading)
@@ -260,6 +261,8 @@ static int read_all(struct reading *reading)
     r = configuration_add_groups(reading->txn, reading->node, &reading->groups, reading->out);
     if (r == 0)
         r = configuration_add_certificates(reading->txn, &reading->certificates, reading->out);
+    if (r == 0)
+        r = configuration_add_floating(reading->txn, reading->node, reading->out);
     return err_up(r);
 }
 

@@ -5,6 +5,7 @@
 #include "server/api/ecs/task/tied.h"
 #include "server/api/logs/api.h"
 #include "server/api/operation.h"
+#include "server/api/operator/addresses/api.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/backups.h"
 #include "server/api/operator/console/api.h"
@@ -71,6 +72,10 @@ static const struct operation operations[] = {
     {READ(DescribeVolume, describe_volume), .validate = validate_describe_volume,
      .render = render_describe_volume},
     {READ(ListWaits, list_waits), .render = render_list_waits},
+    {CHANGE(AddAddress, add_address), .render = render_managed, .grows = true},
+    {CHANGE(RemoveAddress, remove_address), .render = render_managed},
+    {OPERATION(ListAddresses, list_addresses), .kind = OPERATION_READS_LOCAL,
+     .render = render_list_addresses, .finding = &operator__address_finding__descriptor},
     {READ(ListEvents, list_events), .render = render_list_events},
     {READ(GetOverview, get_overview), .validate = validate_get_overview,
      .render = render_get_overview},
@@ -110,6 +115,7 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CREATE_ACCESS_KEY, apply_create_access_key},
     {COMMAND__COMMAND__BODY_DELETE_ACCESS_KEY, apply_delete_access_key},
     {COMMAND__COMMAND__BODY_CHANGE_VOLUME, apply_change_volume},
+    {COMMAND__COMMAND__BODY_CHANGE_ADDRESS, apply_change_address},
 };
 
 const struct api_definition operator_api = {
@@ -121,7 +127,7 @@ const struct api_definition operator_api = {
     .readable = true,
     API_ROWS(commands, command_count),
     API_TABLES(&join_token_table, &zone_table, &prices_table, &backups_table, &access_key_table,
-               &volume_table, &volume_copy_table, &member_slot_table),
+               &volume_table, &volume_copy_table, &member_slot_table, &floating_address_table),
     .rules = operator_rules,
     .check = check_volume_tables,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,

@@ -3,9 +3,11 @@
 
 #include "proto/arn/arn.h"
 #include "proto/limits/access.h"
+#include "proto/limits/addresses.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/operator.pb-c.h"
+#include "server/api/operator/addresses/api.h"
 #include "server/api/operator/api.h"
 
 enum { ID_CHARS = 8, DIGEST_CHARS = 64 };
@@ -80,6 +82,15 @@ static void check_key_id(struct check *check, const char *id)
             "Access key id must be twenty letters and digits, as shown by `cais keys list`.");
 }
 
+/* ---- floating addresses */
+
+static void check_address(struct check *check, const char *address)
+{
+    if (!floating_address_is_valid(address))
+        check_parameter(check, "The address must be a unicast IPv4 address such as 192.168.1.100, "
+                               "and not a loopback, link-local or task address (10.64.0.0/10).");
+}
+
 #define NAME(what)                                                                                 \
     "name", .min = 1, .max = LIMIT_NAME_CHARS, .error = what " name is missing or invalid."
 #define NEW_TOKEN .only = "CreateToken RotateToken"
@@ -98,6 +109,8 @@ const struct field_rule operator_rules[] = {
     {NAME("Volume"), .only = "RemoveVolume", .required = true},
     {"cluster", .only = "RemoveVolume", .max = LIMIT_NAME_CHARS},
     {"worker", .only = "RemoveVolume", .max = LIMIT_NAME_CHARS},
+    {"address", .only = "AddAddress RemoveAddress", .text = check_address},
+    {"router_id", .min = 1, .max = LIMIT_ROUTER_ID},
     {"after", .only = "ListEvents", .max = INT64_MAX},
     {"latest", .only = "ListEvents", .max = INT32_MAX},
     {.only = "ListEvents", .check = check_event_start},

@@ -7,9 +7,11 @@
 #include "server/net/grpc/grpc_server.h"
 #include "storage/env/env.h"
 
+struct live_managers;
 struct name_calls;
 
-struct name_calls *name_calls_new(uv_loop_t *loop, struct env *env); /* Borrows both arguments. */
+/* Borrows all arguments. `managers` may be NULL. */
+struct name_calls *name_calls_new(uv_loop_t *loop, struct env *env, struct live_managers *managers);
 void name_calls_free(struct name_calls *calls);
 
 /* Takes ownership of `call`, unless the path is for another handler, in which case it returns

@@ -445,7 +445,8 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
         uv_timer_start(&server->key_timer, poll_for_secret, 0, KEY_POLL_MS);
     if (config->env && config->core)
         server->node_calls = node_calls_open(
-            &server->loop, &(struct node_calls_config){config->core, config->env, config->traffic});
+            &server->loop, &(struct node_calls_config){config->core, config->env, config->traffic,
+                                                       config->addresses});
     if (config->env && config->core)
         server->map_calls = map_calls_open(&server->loop, config->core, config->env);
     if (config->env && config->core)
@@ -457,7 +458,7 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
     if (config->env && config->core)
         server->volume_calls = volume_calls_open(&server->loop, config->core, config->env);
     if (config->env)
-        server->name_calls = name_calls_new(&server->loop, config->env);
+        server->name_calls = name_calls_new(&server->loop, config->env, config->managers);
     if (config->api)
         server->tasks = task_api_new(&server->loop, config->api);
     r = config->remote_broker

@@ -17,9 +17,11 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/limits/addresses.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
 #include "server/net/tls/pem.h"
+#include "storage/files/file.h"
 
 enum {
     TLS_HANDSHAKE = 22,
@@ -27,6 +29,7 @@ enum {
     SPREAD_CLIENTS = 1024,
     NO_FD_RETRY_MS = 100,  /* Retry delay after running out of file descriptors. */
     START_RETRY_MS = 5000, /* Retry delay after a daemon pool failed to start. */
+    SOCKET_COUNT = 1 + LIMIT_FLOATING_ADDRESSES,
 };
 
 /* A libmicrohttpd thread. It must never get more clients than its daemon's limit, or 0.9.75 leaks a
@@ -62,11 +65,12 @@ struct api_listener {
     /* Descriptors from api_listener_adopt(), queued for the thread. Guarded by `lock`. */
     int *adopted;
     size_t adopted_count;
+    int sockets[SOCKET_COUNT]; /* That of `config`, then the extra ones or -1. Guarded by `lock`. */
 
     /* Private to the accept thread. */
     struct new_connection *new_connections; /* In order of arrival. */
     size_t new_connection_count;
-    struct pollfd *poll_fds; /* WAKE, SOCKET, and one for each new connection. */
+    struct pollfd *poll_fds; /* WAKE, then one for each socket and each new connection. */
     struct daemon_pool *http;
     struct daemon_pool *https; /* Serves the current certificate; NULL if there is none yet. */
     struct daemon_pool **old_pools;
@@ -75,7 +79,7 @@ struct api_listener {
     bool logged_no_certificate; /* The missing certificate has been logged. */
 };
 
-enum { WAKE, SOCKET, NEW_CONNECTIONS };
+enum { WAKE, SOCKETS, NEW_CONNECTIONS = SOCKETS + SOCKET_COUNT };
 
 /* ---- daemon pools */
 
@@ -351,19 +355,31 @@ bool api_listener_adopt(struct api_listener *api_listener, int fd)
     return true;
 }
 
+void api_listener_set_extra(struct api_listener *api_listener, size_t index, int fd)
+{
+    must(1 + index < SOCKET_COUNT);
+    pthread_mutex_lock(&api_listener->lock);
+    file_close(api_listener->sockets[1 + index]);
+    api_listener->sockets[1 + index] = fd;
+    pthread_mutex_unlock(&api_listener->lock);
+    wake(api_listener);
+}
+
 /* Accept a connection. Return -errno if none is waiting or accepting fails. */
-static int accept_one(struct api_listener *api_listener)
+static int accept_one(struct api_listener *api_listener, size_t index)
 {
     struct new_connection new_connection = {.from_len = sizeof new_connection.from};
     int r;
 
     if (!reserve_slot(api_listener))
         return -EAGAIN;
+    pthread_mutex_lock(&api_listener->lock);
     new_connection.fd =
-        accept4(api_listener->config.socket, (struct sockaddr *)&new_connection.from,
+        accept4(api_listener->sockets[index], (struct sockaddr *)&new_connection.from,
                 &new_connection.from_len, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (new_connection.fd < 0) {
-        r = -errno;
+    r = new_connection.fd < 0 ? -errno : 0;
+    pthread_mutex_unlock(&api_listener->lock);
+    if (r < 0) {
         release_slot(api_listener);
         return r;
     }
@@ -376,12 +392,12 @@ static bool is_full(struct api_listener *api_listener)
     return atomic_load(&api_listener->connection_count) >= api_listener->config.max_connections;
 }
 
-static void accept_all(struct api_listener *api_listener)
+static void accept_all(struct api_listener *api_listener, size_t index)
 {
     int r = 0;
 
     while (r == 0)
-        r = accept_one(api_listener);
+        r = accept_one(api_listener, index);
     if (r == -EMFILE || r == -ENFILE)
         poll(api_listener->poll_fds, 1, NO_FD_RETRY_MS);
 }
@@ -400,8 +416,11 @@ static void poll_events(struct api_listener *api_listener)
     api_listener->poll_fds =
         mem_resize(api_listener->poll_fds, NEW_CONNECTIONS + count, sizeof(struct pollfd));
     api_listener->poll_fds[WAKE] = (struct pollfd){.fd = api_listener->wake, .events = POLLIN};
-    api_listener->poll_fds[SOCKET] = (struct pollfd){
-        .fd = is_full(api_listener) ? -1 : api_listener->config.socket, .events = POLLIN};
+    pthread_mutex_lock(&api_listener->lock);
+    for (size_t i = 0; i < SOCKET_COUNT; i++)
+        api_listener->poll_fds[SOCKETS + i] = (struct pollfd){
+            .fd = is_full(api_listener) ? -1 : api_listener->sockets[i], .events = POLLIN};
+    pthread_mutex_unlock(&api_listener->lock);
     for (size_t i = 0; i < count; i++)
         api_listener->poll_fds[NEW_CONNECTIONS + i] =
             (struct pollfd){.fd = api_listener->new_connections[i].fd, .events = POLLIN};
@@ -417,8 +436,9 @@ static void *thread_main(void *context)
         poll_events(api_listener);
         dispatch_new_connections(api_listener);
         add_adopted(api_listener);
-        if (api_listener->poll_fds[SOCKET].revents)
-            accept_all(api_listener);
+        for (size_t i = 0; i < SOCKET_COUNT; i++)
+            if (api_listener->poll_fds[SOCKETS + i].revents)
+                accept_all(api_listener, i);
         stop_old_pools(api_listener);
     }
     return NULL;
@@ -444,6 +464,8 @@ int api_listener_open(const struct api_listener_config *config, struct api_liste
     int r;
 
     api_listener->config = *config;
+    for (size_t i = 0; i < SOCKET_COUNT; i++)
+        api_listener->sockets[i] = i == 0 ? config->socket : -1;
     must_succeed(pthread_mutex_init(&api_listener->lock, NULL));
     api_listener->cpu_count = (size_t)get_nprocs();
     api_listener->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -497,7 +519,8 @@ void api_listener_free(struct api_listener *api_listener)
     free(api_listener->new_connections);
     free(api_listener->poll_fds);
     https_free(api_listener->config.https);
-    close(api_listener->config.socket);
+    for (size_t i = 0; i < SOCKET_COUNT; i++)
+        file_close(api_listener->sockets[i]);
     if (api_listener->wake >= 0)
         close(api_listener->wake);
     free(api_listener);

@@ -51,6 +51,11 @@ uint16_t api_listener_port(const struct api_listener *api_listener);
  * if the connection limit is reached. Callable from any thread until api_listener_shutdown(). */
 bool api_listener_adopt(struct api_listener *api_listener, int fd);
 
+/* Also accept clients from this listening socket, or -1 for none. Takes ownership of `fd`, and
+ * closes the previous socket with this index, which is below LIMIT_FLOATING_ADDRESSES. Callable
+ * from any thread. */
+void api_listener_set_extra(struct api_listener *api_listener, size_t index, int fd);
+
 /* For MHD_OPTION_NOTIFY_CONNECTION. */
 void api_listener_notify(void *server_thread, struct MHD_Connection *connection,
                          void **socket_context, enum MHD_ConnectionNotificationCode what);

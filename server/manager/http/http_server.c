@@ -745,6 +745,11 @@ bool api_adopt_connection(struct api *api, int fd)
     return api_listener_adopt(api->listener, fd);
 }
 
+void api_set_extra_socket(struct api *api, size_t index, int fd)
+{
+    api_listener_set_extra(api->listener, index, fd);
+}
+
 uint16_t api_port(const struct api *api)
 {
     return api_listener_port(api->listener);

@@ -86,5 +86,8 @@ void api_close(struct api *api);
  * connection limit is reached. Callable from any thread until api_close(). */
 bool api_adopt_connection(struct api *api, int fd);
 
+/* See api_listener_set_extra(). */
+void api_set_extra_socket(struct api *api, size_t index, int fd);
+
 /* Return the port that the API listens on. */
 uint16_t api_port(const struct api *api);

@@ -9,15 +9,17 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/api/operator/addresses/api.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
+#include "server/manager/services/dns/live_managers.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
 #include "storage/files/file.h"
 
 /* Detects that a file was replaced or rewritten. */
-struct stamp {
+struct file_stamp {
     ino_t inode;
     off_t size;
     struct timespec changed;
@@ -25,17 +27,18 @@ struct stamp {
 
 /* The inputs of a certificate. If they change, there is a new certificate. */
 struct source {
-    struct stamp files[2];   /* The operator's files. */
-    struct buffer authority; /* For a self-issued certificate: the authority that signed it. */
-    int64_t renew_s;         /* For a self-issued certificate: when to reissue it. */
+    struct file_stamp files[2]; /* The operator's files. */
+    struct buffer authority;    /* For a self-issued certificate: the authority that signed it. */
+    char *names;                /* For a self-issued certificate: all of its names. */
+    int64_t renew_s;            /* For a self-issued certificate: when to reissue it. */
 };
 
 struct https {
     struct https_config config;
-    char *names;            /* The names in a self-issued certificate. */
-    struct source active;   /* Valid if has_active. */
-    struct source offered;  /* Last returned by https_refresh(). */
-    struct stamp warned[2]; /* The files for which a warning was logged. */
+    char *names;                 /* Those that do not come from the tables. */
+    struct source active;        /* Valid if has_active. */
+    struct source offered;       /* Last returned by https_refresh(). */
+    struct file_stamp warned[2]; /* The files for which a warning was logged. */
     bool has_active;
 };
 
@@ -45,7 +48,7 @@ static char *all_names(const struct https_config *config)
 {
     bool has_host = config->host && authority_names_are_valid(config->host);
 
-    return mem_format("localhost,127.0.0.1,::1%s%s%s%s", has_host ? "," : "",
+    return mem_format("localhost,127.0.0.1,::1," MANAGERS_NAME "%s%s%s%s", has_host ? "," : "",
                       has_host ? config->host : "", config->names ? "," : "",
                       config->names ? config->names : "");
 }
@@ -65,6 +68,8 @@ void https_free(struct https *https)
         return;
     buffer_fini(&https->active.authority);
     buffer_fini(&https->offered.authority);
+    free(https->active.names);
+    free(https->offered.names);
     free(https->names);
     free(https);
 }
@@ -73,6 +78,7 @@ void https_mark_active(struct https *https)
 {
     struct buffer authority = https->active.authority;
 
+    free(https->active.names);
     https->active = https->offered;
     https->offered = (struct source){.authority = authority};
     https->has_active = true;
@@ -122,15 +128,15 @@ int https_check(const struct https_config *config)
     return r < 0 ? err_new(r) : 0;
 }
 
-static struct stamp stamp_of(const char *path)
+static struct file_stamp stamp_of(const char *path)
 {
     struct stat st;
 
-    return stat(path, &st) == 0 ? (struct stamp){st.st_ino, st.st_size, st.st_mtim}
-                                : (struct stamp){0};
+    return stat(path, &st) == 0 ? (struct file_stamp){st.st_ino, st.st_size, st.st_mtim}
+                                : (struct file_stamp){0};
 }
 
-static bool are_same(const struct stamp a[2], const struct stamp b[2])
+static bool are_same(const struct file_stamp a[2], const struct file_stamp b[2])
 {
     for (int i = 0; i < 2; i++)
         if (a[i].inode != b[i].inode || a[i].size != b[i].size ||
@@ -141,7 +147,7 @@ static bool are_same(const struct stamp a[2], const struct stamp b[2])
 }
 
 /* Log that the files are unusable, once per version of the files. */
-static void warn_once(struct https *https, const struct stamp files[2], int r)
+static void warn_once(struct https *https, const struct file_stamp files[2], int r)
 {
     if (are_same(files, https->warned))
         return;
@@ -156,7 +162,7 @@ static int refresh_from_files(struct https *https, struct buffer *out_certificat
                               struct buffer *out_key)
 {
     const struct https_config *config = &https->config;
-    const struct stamp files[2] = {stamp_of(config->certificate), stamp_of(config->key)};
+    const struct file_stamp files[2] = {stamp_of(config->certificate), stamp_of(config->key)};
     scope(pem_wipe) struct buffer certificate = {0}, key = {0};
     int r;
 
@@ -175,6 +181,22 @@ static int refresh_from_files(struct https *https, struct buffer *out_certificat
 
 /* ---- self-issued certificates */
 
+/* Set https->offered.names to the names that a certificate needs now. */
+static int read_names(struct https *https, struct txn *txn)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &floating_address_table);
+    scope(buffer_fini) struct buffer names = {0};
+    const Operator__FloatingAddress *record;
+
+    buffer_append_text(&names, https->names);
+    while (scan_next(&scan, &record))
+        if (record->api && floating_address_is_valid(record->address))
+            buffer_append_format(&names, ",%s", record->address);
+    free(https->offered.names);
+    https->offered.names = mem_string(buffer_text(&names));
+    return err_up(scan.error);
+}
+
 /* Return whether the self-issued certificate is still good. It is not if the clock was set back to
  * before it was issued. */
 static bool is_current(const struct https *https, const State__Settings *settings, int64_t now_s)
@@ -183,6 +205,7 @@ static bool is_current(const struct https *https, const State__Settings *setting
 
     return https->has_active && now_s < https->active.renew_s &&
            now_s >= https->active.renew_s - https->config.lifetime_s &&
+           strcmp(https->active.names, https->offered.names) == 0 &&
            settings->ca_certificate.len == authority->len &&
            memcmp(settings->ca_certificate.data, authority->base, authority->len) == 0;
 }
@@ -196,8 +219,8 @@ static int issue_certificate(struct https *https, const State__Settings *setting
 
     if (authority_open(certificate, key, &authority) != 0)
         return HTTPS_NONE;
-    authority_issue_https(authority, https->names, now_s, https->config.lifetime_s, out_certificate,
-                          out_key);
+    authority_issue_https(authority, https->offered.names, now_s, https->config.lifetime_s,
+                          out_certificate, out_key);
     https->offered.renew_s = now_s + https->config.lifetime_s / 2;
     https->offered.authority.len = 0;
     buffer_append(&https->offered.authority, certificate.base, certificate.len);
@@ -211,7 +234,8 @@ static int refresh_from_authority(struct https *https, int64_t now_s,
     State__Settings *settings = NULL;
     int r = HTTPS_NONE;
 
-    if (read_stale(https->config.env, &txn) == 0 && table_settings(txn, &settings) == 0)
+    if (read_stale(https->config.env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
+        read_names(https, txn) == 0)
         r = is_current(https, settings, now_s)
                 ? HTTPS_UNCHANGED
                 : issue_certificate(https, settings, now_s, out_certificate, out_key);

@@ -5,7 +5,8 @@
  * The operator's files are checked for each client, so renewal tools need not notify the manager. A
  * pair that cannot be read or does not match is ignored. A self-issued certificate is created when
  * the first client connects, because a joining manager has no authority until it has the state. It
- * is reissued at half of its lifetime, or when the cluster's authority changes.
+ * is reissued at half of its lifetime, or when the cluster's authority or the floating addresses
+ * of the API change.
  *
  * Not thread-safe.
  */

@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
+#include "server/worker/balancer/floating/addresses.h"
 #include "server/worker/balancer/haproxy/master_request.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/haproxy/proxy.h"
@@ -30,6 +31,7 @@ enum {
 struct balancer {
     struct balancer_config config;
     struct node *node;
+    struct addresses *addresses;
     struct watch_client *client;
     uint64_t called_ms;         /* When the last call began. */
     struct buffer last_request; /* The packed request of the last call. */
@@ -51,6 +53,8 @@ static bool on_result(void *context, struct watch_result *result)
             watch_client_pause(balancer->client, APPLY_MS);
         node_use(balancer->node, response->version, steal(response->configuration));
     }
+    if (response)
+        addresses_use(balancer->addresses, response);
     return response != NULL;
 }
 
@@ -71,6 +75,7 @@ static void call_leader(struct balancer *balancer, uint64_t now_ms)
     request->worker_id = mem_string(balancer->config.identity->worker_id);
     request->session = balancer->config.identity->session;
     node_report(balancer->node, request);
+    addresses_report(balancer->addresses, request);
     pack(request, &packed);
     if (watch_client_state(balancer->client) == WATCH_DUE ||
         packed.len != balancer->last_request.len ||
@@ -95,12 +100,13 @@ static void save_listeners(struct balancer *balancer)
         balancer->listeners = mem_string(buffer_text(&list));
 }
 
-void balancer_turn(struct balancer *balancer, bool is_registered)
+void balancer_turn(struct balancer *balancer, bool is_registered, bool is_refused)
 {
     uint64_t now_ms = clock_steady_ms(), report_ms = balancer->called_ms + MIN_CALL_INTERVAL_MS;
 
     if (balancer->has_changes || !balancer->listeners)
         save_listeners(balancer);
+    addresses_set_refused(balancer->addresses, is_refused);
     watch_client_set_registered(balancer->client, is_registered);
     if (!is_registered)
         return;
@@ -155,6 +161,8 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
     }
     balancer->config = *config;
     balancer->dir = mem_string(config->dir);
+    balancer->addresses = addresses_open(
+        loop, &(struct addresses_config){balancer->node, dir, on_node_changed, balancer});
     balancer->client = watch_client_open(loop, &client);
     *out = balancer;
     return 0;
@@ -164,6 +172,7 @@ void balancer_close(struct balancer *balancer)
 {
     if (!balancer)
         return;
+    addresses_close(balancer->addresses);
     watch_client_close(balancer->client);
     node_close(balancer->node);
     buffer_fini(&balancer->last_request);
@@ -192,6 +201,7 @@ void balancer_leave(uv_loop_t *loop, const char *dir)
 
     if (access(node, F_OK) < 0)
         return;
+    addresses_leave(node);
     if (network_listeners_write(dir, &(struct buffer){0}) < 0)
         log_error("balancer.ports_left_open error=\"%s\"", err_trace());
     master_request(loop, node, "show proc", on_leave_processes, NULL);

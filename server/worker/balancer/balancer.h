@@ -25,14 +25,15 @@ struct balancer_config {
  * balancer_close(). */
 int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct balancer **out);
 
-/* Call on each turn. */
-void balancer_turn(struct balancer *balancer, bool is_registered);
+/* Call on each turn. `is_refused`: the managers have refused to register the worker. */
+void balancer_turn(struct balancer *balancer, bool is_registered, bool is_refused);
 
-/* Close `balancer`, which may be NULL; HAProxy keeps running. */
+/* Close `balancer`, which may be NULL; HAProxy keeps running. Floating addresses are handed over
+ * first (floating/addresses.h). */
 void balancer_close(struct balancer *balancer);
 
-/* Stop any HAProxy and UDP relay left running in `dir`, for a worker that is no longer a balancer
- * node. Does not wait for them. */
+/* Stop any HAProxy, UDP relay and keepalived left running for `dir`, for a worker that is no longer
+ * a balancer node. Does not wait for them. */
 void balancer_leave(uv_loop_t *loop, const char *dir);
 
 /* Return NULL if this machine can be a balancer node, or else the reason and a remedy, which the

@@ -22,8 +22,10 @@ static int try_to_bind(const char *address, uint32_t port, bool shared)
     if (fd < 0)
         return err_new(-errno);
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    if (shared)
+    if (shared) {
         setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &yes, sizeof yes);
+        setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &yes, sizeof yes);
+    }
     if (bind(fd, (const struct sockaddr *)&at, sizeof at) < 0)
         r = -errno;
     close(fd);

@@ -9,8 +9,8 @@
 /* Return 0, or -EADDRINUSE, -EACCES, -EADDRNOTAVAIL, -EINVAL, ... */
 int bind_trial(const char *address, uint32_t port);
 
-/* Like bind_trial(), but with SO_REUSEPORT, for an address shared with other nodes of the same user
- * on this machine. */
+/* Like bind_trial(), for an address shared with other nodes: the machine need not have it now, and
+ * nodes of the same user on this machine may listen there too. */
 int bind_shared_trial(const char *address, uint32_t port);
 
 /* "10.0.0.5:80" or "[2001:db8::5]:80". The caller frees the result. */

@@ -172,6 +172,28 @@ static void drop_busy_shared_addresses(const struct node *node,
     }
 }
 
+/* The same for floating addresses. A listener that cannot have its own address either is left out
+ * and retried as a whole, so it keeps them. */
+static void drop_busy_floating_addresses(Balancer__Configuration *configuration,
+                                         Balancer__Listener *listener)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < listener->n_floating_addresses; i++) {
+        char *address = listener->floating_addresses[i];
+        int r = bind_shared_trial(address, listener->port);
+
+        if (r == 0 || bind_shared_trial(listener->address, listener->port) < 0) {
+            listener->floating_addresses[kept++] = address;
+            continue;
+        }
+        message_set_text(&configuration->missing_listener,
+                         bind_problem(address, listener->port, r));
+        free(address);
+    }
+    listener->n_floating_addresses = kept;
+}
+
 void node_use(struct node *node, uint64_t version, Balancer__Configuration *configuration)
 {
     if (node->hold_start_ms)
@@ -183,6 +205,8 @@ void node_use(struct node *node, uint64_t version, Balancer__Configuration *conf
         return;
     }
     drop_busy_shared_addresses(node, configuration);
+    for (size_t i = 0; i < configuration->n_listeners; i++)
+        drop_busy_floating_addresses(configuration, configuration->listeners[i]);
     switch_configuration(node, version, configuration);
     save_configuration(node);
 }
@@ -244,6 +268,34 @@ void node_report(struct node *node, Balancer__BalanceRequest *request)
     node_udp_report(node, request);
 }
 
+static const char *missing_listener(const struct node *node)
+{
+    const Balancer__Configuration *all = node->configuration;
+
+    for (size_t i = 0; i < all->n_listeners; i++)
+        if (all->listeners[i]->n_floating_addresses > 0 && node->problems[i].whole)
+            return node->problems[i].whole;
+    if (node_udp_has_errors(node))
+        return "the port of a UDP listener cannot be opened";
+    return *all->missing_listener ? all->missing_listener : NULL;
+}
+
+bool node_fitness(const struct node *node, struct node_fitness *out)
+{
+    bool is_serving = proxy_is_running(node->proxy) && node->serves;
+    bool is_first_start = node->is_unused && node->start_count <= 1;
+
+    if (!node->configuration || !node->was_polled)
+        return false;
+    *out = (struct node_fitness){
+        .configuration = node->configuration,
+        .is_applied = node->applied_version == node->version,
+        .is_down = node->configuration->n_listeners > 0 && !is_serving && !is_first_start,
+        .missing_listener = missing_listener(node),
+    };
+    return true;
+}
+
 void node_report_traffic(struct node *node, Balancer__BalanceRequest *request)
 {
     const Balancer__Configuration *all = node->configuration;
@@ -269,7 +321,7 @@ static void on_proxy_exit(void *context)
 
     log_warning("balancer.haproxy_ended dir=\"%s\"", node->dir);
     node->processes = (struct processes){0};
-    node->serves = false;
+    node->serves = node->is_unused = false;
     node->next_poll_ms = 0;
     if (node->configuration)
         node_start_failed(node);

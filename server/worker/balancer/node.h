@@ -46,6 +46,17 @@ uint64_t node_version(const struct node *node);
 /* Fill in the applied version and the state of targets and listeners. */
 void node_report(struct node *node, Balancer__BalanceRequest *request);
 
+/* What a node could serve at a floating address. The pointers are borrowed until its next turn. */
+struct node_fitness {
+    const Balancer__Configuration *configuration;
+    bool is_applied; /* That configuration has been applied. */
+    bool is_down;    /* HAProxy should be serving, and is not. Its very first start is excused. */
+    const char *missing_listener; /* Why a listener is not served; NULL if all are. */
+};
+
+/* Return false while the node has no configuration, or does not know HAProxy's state. */
+bool node_fitness(const struct node *node, struct node_fitness *out);
+
 /* Append a line for each address and port that the node listens on (network_listeners.h), omitting
  * ports held by another program. Return false if the node has no configuration yet. */
 bool node_list_listeners(const struct node *node, struct buffer *out);

@@ -122,6 +122,7 @@ struct node {
     struct processes processes; /* As of the last poll. */
     bool health_changed;        /* The health of a target has changed. */
     bool serves;                /* HAProxy is serving, so target health is worth reporting. */
+    bool is_unused;             /* HAProxy has not run since the node last had no listeners. */
     bool was_polled; /* HAProxy has been polled at least once, so targets may be assigned to slots.
                       */
     bool needs_poll; /* Poll as soon as no changes are left, because sessions may have ended. */
@@ -173,6 +174,9 @@ bool node_udp_send(struct node *node, uint64_t now_ms);
 /* Add the relay's state to a report: targets with flows are not idle, and ports may have failed to
  * open. */
 void node_udp_report(const struct node *node, Balancer__BalanceRequest *request);
+
+/* Return whether the relay has failed to open a port. */
+bool node_udp_has_errors(const struct node *node);
 
 /* Add the open flows, and the counters since the last call. */
 void node_udp_measure(struct node *node, Balancer__Measurements *all);

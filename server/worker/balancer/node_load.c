@@ -116,6 +116,8 @@ bool node_list_listeners(const struct node *node, struct buffer *out)
         buffer_append_format(out, "%s:%u\n", listener->address, listener->port);
         if (*listener->shared_address)
             buffer_append_format(out, "%s:%u\n", listener->shared_address, listener->port);
+        for (size_t j = 0; j < listener->n_floating_addresses; j++)
+            buffer_append_format(out, "%s:%u\n", listener->floating_addresses[j], listener->port);
         if (*listener->ipv6_address && !node->problems[i].ipv6)
             buffer_append_format(out, "[%s]:%u\n", listener->ipv6_address, listener->port);
     }

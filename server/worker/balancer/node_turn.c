@@ -145,8 +145,10 @@ static void ensure_running(struct node *node, uint64_t now_ms)
     bool is_wanted = node->configuration->n_listeners + node->configuration->n_udp_listeners > 0;
     uint64_t start_ms = node->hold_start_ms > node->load_ms ? node->hold_start_ms : node->load_ms;
 
-    if (!is_wanted)
+    if (!is_wanted) {
+        node->is_unused = true;
         mark_applied(node);
+    }
     if (proxy_is_running(node->proxy) || !is_wanted)
         sleep_until(node, now_ms, is_wanted ? node->next_poll_ms : now_ms + POLL_MS);
     else if (now_ms < start_ms)
@@ -167,8 +169,7 @@ void node_turn(struct node *node)
     if (node->was_polled && node_udp_send(node, now_ms))
         return;
     if (!node->was_polled || now_ms >= node->next_poll_ms)
-        start_poll(node,
-                   now_ms); /* NOLINT(bugprone-branch-clone): the order of cases is what counts. */
+        start_poll(node, now_ms); /* NOLINT(bugprone-branch-clone): the order of cases counts. */
     else if (!node->processes.worker)
         ensure_running(node, now_ms);
     else if (!node->loading.in_progress && now_ms >= node->load_ms && node_needs_load(node))

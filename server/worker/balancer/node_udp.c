@@ -43,8 +43,9 @@ static void plan_add_group(Balancer__UdpPlan *plan, const struct node *node, uin
     plan->groups[plan->n_groups++] = node_group_for_relay(&node->groups[at], all->groups[at]);
 }
 
+/* `shared_address` is NULL for the node's own address. */
 static void plan_add_port(Balancer__UdpPlan *plan, const struct node *node,
-                          const Balancer__Listener *listener, bool is_shared)
+                          const Balancer__Listener *listener, const char *shared_address)
 {
     const struct actions actions = {node->configuration, listener, listener->default_actions,
                                     listener->n_default_actions, 0};
@@ -52,9 +53,9 @@ static void plan_add_port(Balancer__UdpPlan *plan, const struct node *node,
     struct share shares[MAX_SHARES];
 
     port->listener_seq = listener->seq;
-    port->address = mem_string(is_shared ? listener->shared_address : listener->address);
+    port->address = mem_string(shared_address ? shared_address : listener->address);
     port->port = listener->port;
-    port->is_shared = is_shared;
+    port->is_shared = shared_address != NULL;
     port->n_shares = actions_shares(&actions, shares);
     port->shares = mem_new_array(Balancer__UdpShare *, port->n_shares + 1);
     for (size_t i = 0; i < port->n_shares; i++) {
@@ -63,6 +64,7 @@ static void plan_add_port(Balancer__UdpPlan *plan, const struct node *node,
         port->shares[i]->weight = port->n_shares == 1 ? 1 : shares[i].weight; /* As with TCP. */
         plan_add_group(plan, node, shares[i].group->seq);
     }
+    plan->ports = message_array_grow(plan->ports, plan->n_ports, sizeof(Balancer__UdpPort *));
     plan->ports[plan->n_ports++] = port;
 }
 
@@ -72,12 +74,15 @@ static Balancer__UdpPlan *plan_new(const struct node *node)
     Balancer__UdpPlan *plan = (Balancer__UdpPlan *)message_new(&balancer__udp_plan__descriptor);
 
     plan->source = mem_string(node->source ? node->source : "");
-    plan->ports = mem_new_array(Balancer__UdpPort *, 2 * all->n_udp_listeners + 1);
     plan->groups = mem_new_array(Balancer__UdpGroup *, all->n_groups + 1);
     for (size_t i = 0; i < all->n_udp_listeners; i++) {
-        plan_add_port(plan, node, all->udp_listeners[i], false);
-        if (*all->udp_listeners[i]->shared_address)
-            plan_add_port(plan, node, all->udp_listeners[i], true);
+        const Balancer__Listener *listener = all->udp_listeners[i];
+
+        plan_add_port(plan, node, listener, NULL);
+        if (*listener->shared_address)
+            plan_add_port(plan, node, listener, listener->shared_address);
+        for (size_t j = 0; j < listener->n_floating_addresses; j++)
+            plan_add_port(plan, node, listener, listener->floating_addresses[j]);
     }
     return plan;
 }
@@ -296,6 +301,14 @@ void node_udp_report(const struct node *node, Balancer__BalanceRequest *request)
 
         node_report_problem(request, udp->plan->ports[i]->listener_seq, problem);
     }
+}
+
+bool node_udp_has_errors(const struct node *node)
+{
+    for (size_t i = 0; node->udp.status && i < node->udp.status->n_errors; i++)
+        if (node->udp.status->errors[i] != 0)
+            return true;
+    return false;
 }
 
 void node_udp_measure(struct node *node, Balancer__Measurements *all)

@@ -506,6 +506,11 @@ const struct manager_list *session_managers(const struct session *session)
     return &session->managers;
 }
 
+bool session_is_refused(const struct session *session)
+{
+    return session->refusal != NULL;
+}
+
 bool session_is_registered(const struct session *session)
 {
     return session->phase >= REPORTING;

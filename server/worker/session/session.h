@@ -99,3 +99,6 @@ const struct manager_list *session_managers(const struct session *session);
 
 /* Whether the worker is registered with a leader, as far as it knows. */
 bool session_is_registered(const struct session *session);
+
+/* Return whether a manager has refused the worker since it last registered. */
+bool session_is_refused(const struct session *session);

@@ -132,6 +132,11 @@ const Worker__RegisterRequest *worker_core_identity(const struct worker_core *co
     return &core->identity;
 }
 
+bool worker_core_is_refused(const struct worker_core *core)
+{
+    return session_is_refused(core->session);
+}
+
 bool worker_core_is_registered(const struct worker_core *core)
 {
     return session_is_registered(core->session);

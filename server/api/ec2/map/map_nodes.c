@@ -78,6 +78,8 @@ static void add_listeners(Network__Node *node, const struct balancer *balancer,
         add_listener(node, listener->address, port, udp);
         if (*listener->shared_address)
             add_listener(node, listener->shared_address, port, udp);
+        for (size_t j = 0; j < listener->n_floating_addresses; j++)
+            add_listener(node, listener->floating_addresses[j], port, udp);
         if (*listener->ipv6_address)
             add_listener(node, listener->ipv6_address, port, udp);
     }

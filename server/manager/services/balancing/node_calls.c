@@ -8,6 +8,7 @@
 #include "proto/base/endian.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/operation.h"
@@ -16,6 +17,7 @@
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/watch_server.h"
+#include "server/manager/services/balancing/address_reports.h"
 #include "server/manager/services/balancing/group_traffic.h"
 #include "server/manager/services/balancing/verdicts.h"
 #include "server/net/tls/identity.h"
@@ -76,13 +78,21 @@ static void forget_all(struct node_calls *calls)
 
 /* ---- responses */
 
-static void respond(struct node *node, uint64_t version, Balancer__Configuration *configuration)
+/* Borrows `configuration`, which may be NULL. */
+static void respond(const struct node_calls *calls, struct node *node, uint64_t version,
+                    Balancer__Configuration *configuration)
 {
-    Balancer__BalanceResponse response = BALANCER__BALANCE_RESPONSE__INIT;
+    scope(message_free) ProtobufCMessage *message =
+        message_new(&balancer__balance_response__descriptor);
+    Balancer__BalanceResponse *response = (Balancer__BalanceResponse *)message;
 
-    response.version = version;
-    response.configuration = configuration;
-    parked_call_reply(&node->parked, &response.base);
+    if (calls->config.addresses)
+        address_reports_add_rivals(calls->config.addresses, node->worker_seq, clock_steady_ms(),
+                                   response);
+    response->version = version;
+    response->configuration = configuration;
+    parked_call_reply(&node->parked, message);
+    response->configuration = NULL;
 }
 
 /* Never returns 0, which means that a node has no configuration. */
@@ -117,7 +127,7 @@ static int serve(struct node_calls *calls, struct txn *txn, const State__Setting
     verdicts_expect(calls->verdicts, node->worker_seq, version, core_loop_now_ms());
     node->is_behind |= version != node->applied_version;
     if (node->parked.call && version != node->applied_version)
-        respond(node, version, configuration);
+        respond(calls, node, version, configuration);
     balancer__configuration__free_unpacked(configuration, NULL);
     return 0;
 }
@@ -207,7 +217,7 @@ static void expire_calls(struct node_calls *calls, uint64_t now_ms)
     while ((parked = watch_server_expired(calls->server, now_ms))) {
         struct node *node = list_entry(parked, struct node, parked);
 
-        respond(node, node->applied_version, NULL);
+        respond(calls, node, node->applied_version, NULL);
     }
 }
 
@@ -341,6 +351,8 @@ static void handle_balance(struct node_calls *calls, struct grpc_call *call,
     watch_server_park(calls->server, &node->parked, call, node->since_ms + WAIT_MS);
     if (calls->config.traffic)
         group_traffic_put(calls->config.traffic, request, node->since_ms);
+    if (calls->config.addresses)
+        address_reports_put(calls->config.addresses, node->worker_seq, request, clock_steady_ms());
     calls->has_updates |=
         verdicts_record(calls->verdicts, node->worker_seq, request, node->since_ms);
 }

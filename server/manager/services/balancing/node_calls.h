@@ -15,12 +15,14 @@
 #include "server/manager/consensus/core/core.h"
 #include "server/net/grpc/grpc_server.h"
 
+struct address_reports;
 struct node_calls;
 
 struct node_calls_config {
-    struct core *core;             /* Borrowed until node_calls_close(), like `env`. */
-    struct env *env;               /* The tables, read only. */
-    struct group_traffic *traffic; /* Receives the nodes' traffic counts; may be NULL. */
+    struct core *core;                 /* Borrowed until node_calls_close(), like `env`. */
+    struct env *env;                   /* The tables, read only. */
+    struct group_traffic *traffic;     /* Receives the nodes' traffic counts; may be NULL. */
+    struct address_reports *addresses; /* Receives their floating addresses; may be NULL. */
 };
 
 struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_config *config);

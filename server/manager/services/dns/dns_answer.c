@@ -13,6 +13,7 @@
 #include "server/api/cloudmap/endpoints.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
+#include "server/api/elbv2/names.h"
 #include "server/api/render.h"
 #include "server/manager/guard.h"
 #include "server/manager/services/dns/dns_balancer.h"
@@ -20,11 +21,12 @@
 enum {
     HEADER_BYTES = 12,
     INSTANCE_TTL_S = 60, /* An instance's address does not change. */
-    SRV_NUMBERS = 3,     /* Priority, weight, port. */
-    CACHE_SIZE = 32,     /* Number of services whose endpoints are cached. */
-    CACHE_MS = 100,      /* Lifetime of a cache entry. */
-    ADDRESS_BYTES = 16,  /* Minimum size of an address record. */
-    SRV_BYTES = 64,      /* Typical size of an SRV record. */
+    MANAGER_TTL_S = 2,
+    SRV_NUMBERS = 3,    /* Priority, weight, port. */
+    CACHE_SIZE = 32,    /* Number of services whose endpoints are cached. */
+    CACHE_MS = 100,     /* Lifetime of a cache entry. */
+    ADDRESS_BYTES = 16, /* Minimum size of an address record. */
+    SRV_BYTES = 64,     /* Typical size of an SRV record. */
 };
 
 static inline void pkt_free(ldns_pkt *pkt)
@@ -42,6 +44,8 @@ struct cache_entry {
 
 struct dns_answerer {
     struct env *env;
+    struct cidr managers[LIMIT_MANAGERS];
+    size_t manager_count;
     struct dns_nodes *nodes;
     struct cache_entry cache[CACHE_SIZE];
 };
@@ -63,6 +67,11 @@ void dns_answerer_free(struct dns_answerer *answerer)
     free(answerer);
 }
 
+void dns_answerer_set_managers(struct dns_answerer *answerer, struct live_managers *managers)
+{
+    answerer->manager_count = live_managers_read(managers, answerer->managers);
+}
+
 /* The state of one query while it is being answered. */
 struct resolution {
     struct dns_answerer *answerer;
@@ -75,6 +84,7 @@ struct resolution {
 
     State__Namespace *zone_record;
     State__Registry *registry;
+    bool is_managers;  /* The name stands for the managers. */
     char *instance_id; /* The requested instance; NULL for all instances of the service. */
     const Discovery__Instance **found;
     size_t count;
@@ -268,6 +278,15 @@ static ldns_rr *soa_record(const State__Namespace *zone_record)
     return ldns_rr_new_frm_str(&record, text, 0, NULL, NULL) == LDNS_STATUS_OK ? record : NULL;
 }
 
+/* Returns NULL if the server's name would be too long. */
+static ldns_rr *ns_record(const State__Namespace *zone_record)
+{
+    scope(text_free) char *server = mem_format("ns.%s", zone_record->name);
+    ldns_rdf *name = ldns_dname_new_frm_str(server);
+
+    return name ? record_new(LDNS_RR_TYPE_NS, zone_record->name, INSTANCE_TTL_S, name) : NULL;
+}
+
 /* ---- the answer */
 
 /* Return the service's settings (with the TTL) for this record type, or NULL if it has no such
@@ -338,6 +357,24 @@ static void push_instances(const struct resolution *resolution, ldns_pkt *answer
     }
 }
 
+static void push_managers(const struct resolution *resolution, ldns_pkt *answer)
+{
+    const struct dns_answerer *answerer = resolution->answerer;
+    ldns_rr_type type = ldns_rr_get_type(resolution->question_rr);
+    size_t first = ldns_get_random();
+
+    for (size_t i = 0; i < answerer->manager_count; i++) {
+        const struct cidr *address = &answerer->managers[(first + i) % answerer->manager_count];
+
+        if (type == (address->is_ipv6 ? LDNS_RR_TYPE_AAAA : LDNS_RR_TYPE_A))
+            push(answer, LDNS_SECTION_ANSWER,
+                 record_new(
+                     type, resolution->name, MANAGER_TTL_S,
+                     ldns_rdf_new_frm_data(address->is_ipv6 ? LDNS_RDF_TYPE_AAAA : LDNS_RDF_TYPE_A,
+                                           cidr_len(address), address->bytes)));
+    }
+}
+
 static ldns_pkt *answer_new(const struct resolution *resolution, ldns_pkt_rcode rcode)
 {
     ldns_pkt *answer = ldns_pkt_new();
@@ -376,8 +413,12 @@ static ldns_pkt *answer_with(const struct resolution *resolution, size_t all)
     ldns_pkt_set_tc(answer, resolution->answer_count < all);
     if (resolution->registry)
         push_instances(resolution, answer);
+    else if (resolution->is_managers)
+        push_managers(resolution, answer);
     else if (ldns_rr_get_type(resolution->question_rr) == LDNS_RR_TYPE_SOA)
         push(answer, LDNS_SECTION_ANSWER, soa_record(resolution->zone_record));
+    else if (ldns_rr_get_type(resolution->question_rr) == LDNS_RR_TYPE_NS)
+        push(answer, LDNS_SECTION_ANSWER, ns_record(resolution->zone_record));
     if (ldns_pkt_ancount(answer) == 0)
         push(answer, LDNS_SECTION_AUTHORITY, soa_record(resolution->zone_record));
     return answer;
@@ -520,15 +561,40 @@ static int find_targets(struct resolution *resolution)
     return 0;
 }
 
+/* Answer for a name in the load balancers' zone that is no load balancer's. The region's name
+ * exists because names below it do (RFC 8020). */
+static int answer_in_balancer_zone(struct resolution *resolution, struct buffer *out)
+{
+    scope(settings_record_free) State__Settings *settings = NULL;
+    scope(text_free) char *region = NULL;
+    int r = table_settings(resolution->txn, &settings);
+
+    if (r < 0)
+        return err_up(r);
+    region = mem_format("%s." BALANCER_DOMAIN, settings ? settings->region : "");
+    state__namespace__free_unpacked(resolution->zone_record, NULL);
+    resolution->zone_record = dns_balancer_zone();
+    resolution->is_managers = strcasecmp(resolution->name, MANAGERS_NAME) == 0 ||
+                              strcasecmp(resolution->name, "ns." BALANCER_DOMAIN) == 0;
+    if (resolution->is_managers || strcasecmp(resolution->name, BALANCER_DOMAIN) == 0)
+        answer_found(resolution, out);
+    else if (strcasecmp(resolution->name, region) == 0)
+        answer_with_rcode(resolution, LDNS_RCODE_NOERROR, out);
+    else
+        answer_with_rcode(resolution, LDNS_RCODE_NXDOMAIN, out);
+    return 0;
+}
+
 /* Answer for a name that is in no namespace. */
-static void answer_foreign(struct resolution *resolution, struct buffer *out)
+static int answer_foreign(struct resolution *resolution, struct buffer *out)
 {
     if (dns_balancer_owns(resolution->name))
-        resolution->zone_record = dns_balancer_zone();
-    else if (discovery_name_is_in(resolution->name, CONNECT_DOMAIN))
+        return err_up(answer_in_balancer_zone(resolution, out));
+    if (discovery_name_is_in(resolution->name, CONNECT_DOMAIN))
         resolution->zone_record = connect_zone();
     answer_with_rcode(resolution,
                       resolution->zone_record ? LDNS_RCODE_NXDOMAIN : LDNS_RCODE_REFUSED, out);
+    return 0;
 }
 
 static int look_up(struct resolution *resolution, struct buffer *out)
@@ -545,19 +611,21 @@ static int look_up(struct resolution *resolution, struct buffer *out)
     if (r <= 0 || resolution->zone_record)
         return r < 0 ? err_up(r) : 0;
     r = find_namespace(resolution, &rest);
-    if (r > 0)
-        answer_foreign(resolution, out);
     if (r != 0)
-        return r < 0 ? err_up(r) : 0;
+        return err_up(r < 0 ? r : answer_foreign(resolution, out));
     if (*rest != '\0') {
         r = find_registry(resolution, rest);
         if (r == 0)
             r = find_instances(resolution);
         shuffle(resolution->found, resolution->count);
     }
-    if (r == 0)
-        answer_found(resolution, out);
-    return r > 0 ? err_up(answer_absent(resolution, rest, out)) : err_up(r);
+    if (r > 0 && !resolution->registry && dns_balancer_owns(resolution->name))
+        return err_up(answer_in_balancer_zone(resolution, out)); /* It is inside `internal`. */
+    resolution->is_managers = r > 0 && strcasecmp(rest, "ns") == 0;
+    if (r != 0 && !resolution->is_managers)
+        return err_up(r < 0 ? r : answer_absent(resolution, rest, out));
+    answer_found(resolution, out);
+    return 0;
 }
 
 /* Return the queried name without the trailing dot. The caller frees the result. */

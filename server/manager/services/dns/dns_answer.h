@@ -5,7 +5,8 @@
  *
  *   web.internal            A, AAAA or SRV, per the service's DnsConfig: all healthy instances
  *   ID.web.internal         one instance; this is the target of an SRV record
- *   internal                SOA
+ *   internal                SOA and NS
+ *   ns.internal             A or AAAA: the managers that are alive, unless a service has this name
  *
  * It also answers queries for load balancers, and those of Service Connect proxies
  * (service_connect.h).
@@ -13,6 +14,7 @@
 #pragma once
 
 #include "proto/base/bytes.h"
+#include "server/manager/services/dns/live_managers.h"
 #include "storage/env/env.h"
 
 enum {
@@ -27,6 +29,9 @@ struct dns_answerer;
 
 struct dns_answerer *dns_answerer_new(struct env *env); /* Borrows `env`. */
 void dns_answerer_free(struct dns_answerer *answerer);
+
+/* Copy the managers that are alive now, for the next answers. Takes a lock. */
+void dns_answerer_set_managers(struct dns_answerer *answerer, struct live_managers *managers);
 
 /* Answer a query, which may be arbitrary bytes. Appends the answer to `out`, or nothing if there is
  * none. `max_bytes` limits the answer unless the query specifies a size; what does not fit is

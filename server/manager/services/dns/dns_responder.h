@@ -8,7 +8,8 @@
 
 struct dns_responder;
 
-struct dns_responder *dns_responder_new(struct env *env); /* Borrows `env`. */
+/* Borrows both arguments. `managers` may be NULL. */
+struct dns_responder *dns_responder_new(struct env *env, struct live_managers *managers);
 void dns_responder_free(struct dns_responder *responder);
 
 void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes query,

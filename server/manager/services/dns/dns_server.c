@@ -11,6 +11,7 @@
 #include "proto/base/must.h"
 #include "server/manager/services/dns/dns_responder.h"
 #include "server/net/address.h"
+#include "server/net/floating.h"
 #include "server/net/stream.h"
 
 enum {
@@ -26,7 +27,8 @@ enum {
 
 struct dns_server {
     struct dns_responder *responder;
-    struct pause_gate *pause_gate;
+    struct dns_server_config config; /* Without `at`. */
+    bool is_at_any;                  /* It listens at all addresses of the machine. */
     uv_thread_t thread;
     uv_loop_t loop;
     uv_async_t stop;
@@ -51,7 +53,7 @@ struct tcp_connection {
 static void answer(struct dns_server *server, struct bytes query, size_t max_bytes,
                    struct buffer *out)
 {
-    pause_gate_wait(server->pause_gate);
+    pause_gate_wait(server->config.pause_gate);
     dns_respond(server->responder, uv_now(&server->loop), query, max_bytes, out);
 }
 
@@ -210,6 +212,19 @@ static void run(void *context)
     uv_run(&server->loop, UV_RUN_DEFAULT);
 }
 
+/* `socket` is as in listener_config. */
+static int listen_for_tcp(struct dns_server *server, const struct sockaddr_storage *at, int socket)
+{
+    const struct listener_config config = {.at = at,
+                                           .socket = socket,
+                                           .connections_max = CONNECTIONS,
+                                           .accepted = on_accept,
+                                           .context = server};
+
+    server->port = address_port(at);
+    return err_up(listener_open(&server->loop, &config, &server->listener));
+}
+
 static int listen_at(struct dns_server *server, const struct sockaddr_storage *at)
 {
     struct sockaddr_storage own = *at;
@@ -220,14 +235,36 @@ static int listen_at(struct dns_server *server, const struct sockaddr_storage *a
         r = uv_udp_getsockname(&server->udp, (struct sockaddr *)&own, &len);
     if (r == 0)
         r = uv_udp_recv_start(&server->udp, on_alloc, on_datagram);
+    return r < 0 ? err_new(r) : err_up(listen_for_tcp(server, &own, 0));
+}
+
+static void share_udp_port(const struct dns_server *server, int shares)
+{
+    int fd;
+
+    if (uv_fileno((const uv_handle_t *)&server->udp, &fd) == 0)
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &shares, sizeof shares);
+}
+
+/* A server at all addresses already gets the queries, but would answer those over UDP from the
+ * machine's own address. So it shares its port for a moment. */
+static int listen_beside(struct dns_server *server, const struct dns_server *first,
+                         const struct sockaddr_storage *at)
+{
+    int fd, r;
+
+    share_udp_port(first, first->is_at_any);
+    r = floating_listen(at, SOCK_DGRAM, &fd);
+    share_udp_port(first, false);
     if (r < 0)
-        return err_new(r);
-    server->port = address_port(&own);
-    return err_up(listener_open(
-        &server->loop,
-        &(struct listener_config){
-            .at = &own, .connections_max = CONNECTIONS, .accepted = on_accept, .context = server},
-        &server->listener));
+        return err_up(r);
+    must_succeed(uv_udp_open(&server->udp, fd));
+    share_udp_port(server, false);
+    r = uv_udp_recv_start(&server->udp, on_alloc, on_datagram);
+    if (r < 0 || first->is_at_any)
+        return r < 0 ? err_new(r) : 0;
+    r = floating_listen(at, SOCK_STREAM, &fd);
+    return err_up(r < 0 ? r : listen_for_tcp(server, at, fd));
 }
 
 static void server_free(struct dns_server *server)
@@ -237,21 +274,25 @@ static void server_free(struct dns_server *server)
     free(server);
 }
 
-static int try_to_open(const struct dns_server_config *config, struct dns_server **out)
+/* `first` is NULL except for a floating address. */
+static int try_to_open(const struct dns_server_config *config, const struct dns_server *first,
+                       struct dns_server **out)
 {
     struct dns_server *server = mem_new(struct dns_server);
     int r;
 
-    server->responder = dns_responder_new(config->env);
+    server->responder = dns_responder_new(config->env, config->managers);
     list_init(&server->connections);
-    server->pause_gate = config->pause_gate;
+    server->config = *config;
+    server->config.at = NULL;
+    server->is_at_any = address_is_any(config->at);
     must_succeed(uv_loop_init(&server->loop));
     must_succeed(uv_async_init(&server->loop, &server->stop, on_stop));
     must_succeed(uv_udp_init(&server->loop, &server->udp));
     must_succeed(uv_timer_init(&server->loop, &server->sweep));
     server->stop.data = server->udp.data = server->sweep.data = server;
     must_succeed(uv_timer_start(&server->sweep, sweep, SWEEP_MS, SWEEP_MS));
-    r = listen_at(server, config->at);
+    r = first ? listen_beside(server, first, config->at) : listen_at(server, config->at);
     if (r == 0)
         r = uv_thread_create(&server->thread, run, server);
     if (r < 0) {
@@ -267,11 +308,20 @@ static int try_to_open(const struct dns_server_config *config, struct dns_server
 /* A port that the kernel chooses for UDP may be in use for TCP; in that case, try another. */
 int dns_server_open(const struct dns_server_config *config, struct dns_server **out)
 {
-    int r = try_to_open(config, out);
+    int r = try_to_open(config, NULL, out);
 
     for (unsigned i = 1; r == -EADDRINUSE && address_port(config->at) == 0 && i < TRIES; i++)
-        r = try_to_open(config, out);
+        r = try_to_open(config, NULL, out);
     return err_up(r);
+}
+
+int dns_server_open_floating(const struct dns_server *first, const struct sockaddr_storage *at,
+                             struct dns_server **out)
+{
+    struct dns_server_config config = first->config;
+
+    config.at = at;
+    return err_up(try_to_open(&config, first, out));
 }
 
 uint16_t dns_server_port(const struct dns_server *server)

@@ -10,16 +10,23 @@
 #include "storage/env/env.h"
 
 struct dns_server;
+struct live_managers;
 
 struct dns_server_config {
     struct env *env;                   /* Borrowed until dns_server_close(). */
     const struct sockaddr_storage *at; /* Copied. With port 0, the kernel chooses one. */
     struct pause_gate *pause_gate;     /* Can pause answers; may be NULL. Borrowed. */
+    struct live_managers *managers;    /* May be NULL. Borrowed. */
 };
 
 /* The caller closes *out. Fails with -EADDRINUSE, -EACCES or similar, in which case nothing
  * listens. */
 int dns_server_open(const struct dns_server_config *config, struct dns_server **out);
+
+/* Open a server like `first` at a floating address, which the machine need not hold. Call this on
+ * the thread that opened `first`. */
+int dns_server_open_floating(const struct dns_server *first, const struct sockaddr_storage *at,
+                             struct dns_server **out);
 
 uint16_t dns_server_port(const struct dns_server *server);
 

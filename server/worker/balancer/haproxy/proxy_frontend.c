@@ -71,20 +71,34 @@ static const char *alpn_of(const Balancer__Listener *listener)
     return strcmp(policy, "HTTP2Preferred") == 0 ? "h2,http/1.1" : NULL;
 }
 
-/* `second_address` may be empty. HAProxy treats whatever follows the last colon as the port. */
-static void append_bind(struct buffer *out, const Balancer__Listener *listener, const char *address,
-                        const char *second_address)
+/* HAProxy treats whatever follows the last colon as the port. */
+static void append_endpoint(struct buffer *out, const char *before, const char *address,
+                            uint32_t port)
+{
+    buffer_append_text(out, before);
+    word_append(out, address);
+    buffer_append_format(out, ":%u", port);
+}
+
+/* With `transparent`, HAProxy can listen at addresses that another machine holds at the moment. */
+static void append_shared(struct buffer *out, const Balancer__Listener *listener)
+{
+    if (*listener->shared_address)
+        append_endpoint(out, ",", listener->shared_address, listener->port);
+    for (size_t i = 0; i < listener->n_floating_addresses; i++)
+        append_endpoint(out, ",", listener->floating_addresses[i], listener->port);
+    if (*listener->shared_address || listener->n_floating_addresses > 0)
+        buffer_append_text(out, " transparent");
+}
+
+static void append_bind(struct buffer *out, const Balancer__Listener *listener, bool is_ipv6)
 {
     const char *alpn = alpn_of(listener);
 
-    buffer_append_text(out, "    bind ");
-    word_append(out, address);
-    buffer_append_format(out, ":%u", listener->port);
-    if (*second_address) {
-        buffer_append_text(out, ",");
-        word_append(out, second_address);
-        buffer_append_format(out, ":%u", listener->port);
-    }
+    append_endpoint(out, "    bind ", is_ipv6 ? listener->ipv6_address : listener->address,
+                    listener->port);
+    if (!is_ipv6)
+        append_shared(out, listener);
     if (protocol_is_opaque(listener->protocol))
         buffer_append_format(out, " tcp-ut %us", tcp_idle_s(listener));
     /* Otherwise a reload would answer 408 to a client accepted just before it sent its request. */
@@ -307,9 +321,9 @@ void proxy_listener_append(struct buffer *out, const struct proxy_file *file,
     if (use == LISTENER_LEFT_OUT)
         return;
     buffer_append_format(out, "\nfrontend l%" PRIu64 "\n", listener->seq);
-    append_bind(out, listener, listener->address, listener->shared_address);
+    append_bind(out, listener, false);
     if (use == LISTENER_WHOLE && *listener->ipv6_address)
-        append_bind(out, listener, listener->ipv6_address, "");
+        append_bind(out, listener, true);
     if (protocol_is_opaque(listener->protocol))
         append_tcp(out, file, listener);
     else

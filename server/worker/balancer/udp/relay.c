@@ -27,7 +27,8 @@ static int bind_port(const Balancer__UdpPort *plan, int *out)
 
     if (fd < 0 || setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &yes, sizeof yes) < 0 ||
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &receive_bytes, sizeof receive_bytes) < 0 ||
-        (plan->is_shared && setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &yes, sizeof yes) < 0))
+        (plan->is_shared && (setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &yes, sizeof yes) < 0 ||
+                             setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &yes, sizeof yes) < 0)))
         return err_new(-errno);
     if (uv_ip4_addr(plan->address, (int)plan->port, &at) < 0)
         return err_new(-EINVAL);

@@ -1,0 +1,371 @@
+#include "server/worker/balancer/floating/addresses.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "proto/base/list.h"
+#include "proto/base/mem.h"
+#include "proto/base/must.h"
+#include "proto/base/text.h"
+#include "proto/codec/message.h"
+#include "proto/network/cidr.h"
+#include "server/base/clock.h"
+#include "server/base/log.h"
+#include "server/net/floating.h"
+#include "server/worker/balancer/floating/keepalived.h"
+#include "server/worker/balancer/floating/priority.h"
+#include "server/worker/network/nft.h"
+
+enum {
+    POLL_MS = 250,
+    HANDOVER_POLL_MS = 20,
+    RELEASE_MS = 1000, /* Timeout for keepalived to release an address. */
+};
+
+enum handover { HANDOVER_NONE, HANDOVER_GRACE, HANDOVER_RELEASE };
+
+struct address {
+    struct list link;
+    char text[CIDR_TEXT_BYTES];
+    struct keepalived *keepalived;
+    bool is_loaded; /* The node has applied a configuration that has this address. */
+
+    uint32_t rival_priority; /* As the leader last reported it; 0: there is no rival. */
+    /* That report came while this node held the address, and has not caused a handover yet. So the
+     * address does not go round while no manager responds. */
+    bool is_rival_fresh;
+    enum handover handover;
+    uint64_t handover_ms; /* When that step ends. */
+
+    bool is_held; /* This and the fields below are reported. */
+    uint32_t priority;
+    char *problem;
+};
+
+struct addresses {
+    struct addresses_config config;
+    char *dir;
+    uv_timer_t timer;
+    struct list list;
+    bool is_refused, is_closing;
+};
+
+static struct address *find(const struct addresses *addresses, const char *text)
+{
+    list_each (link, &addresses->list)
+        if (strcmp(list_entry(link, struct address, link)->text, text) == 0)
+            return list_entry(link, struct address, link);
+    return NULL;
+}
+
+/* Ignores a text that is not an address, so that none reaches a path or a configuration file. */
+static void add(void *context, const char *text)
+{
+    struct addresses *addresses = context;
+    struct address *address;
+    uint32_t number;
+
+    if (find(addresses, text) || !ipv4_parse(text, &number))
+        return;
+    address = mem_new(struct address);
+    address->keepalived = keepalived_new(addresses->dir, ipv4_print(number, address->text));
+    address->is_loaded = keepalived_is_running(address->keepalived);
+    list_append(&addresses->list, &address->link);
+}
+
+static void address_free(struct address *address)
+{
+    list_remove(&address->link);
+    keepalived_free(address->keepalived);
+    free(address->problem);
+    free(address);
+}
+
+/* ---- handovers */
+
+/* The element expires, in case this process is killed before it has deleted the table. */
+static void drop_new_connections(const struct address *address, bool drops)
+{
+    scope(buffer_fini) struct buffer rules = {0};
+    scope(text_free) char *table = mem_format("table ip cais_handover_%s", address->text);
+    scope(text_free) char *problem = NULL;
+    int r;
+
+    buffer_append_format(&rules, "add %s\ndelete %s\n", table, table);
+    if (drops)
+        buffer_append_format(&rules,
+                             "%s {\n"
+                             "  set leaving { type ipv4_addr; timeout 3s; elements = { %s }; }\n"
+                             "  chain input {\n"
+                             "    type filter hook input priority raw\n"
+                             "    ip daddr @leaving tcp flags & (syn | ack) == syn drop\n"
+                             "  }\n"
+                             "}\n",
+                             table, address->text);
+    r = nft_apply(&rules, 0, &problem);
+    if (r != 0 && drops)
+        log_warning("address.abrupt_handover address=%s error=\"%s\"", address->text,
+                    r < 0 ? strerror(-r) : problem);
+}
+
+static bool should_hand_over(const struct addresses *addresses, const struct address *address)
+{
+    bool is_leaving = addresses->is_closing || addresses->is_refused;
+
+    return address->is_held && address->priority > 0 &&
+           (is_leaving ? address->rival_priority > 0
+                       : address->is_rival_fresh && address->rival_priority > address->priority);
+}
+
+static void end_handover(struct address *address)
+{
+    if (address->handover != HANDOVER_NONE)
+        drop_new_connections(address, false);
+    address->handover = HANDOVER_NONE;
+}
+
+static void advance_handover(const struct addresses *addresses, struct address *address)
+{
+    bool is_due = clock_steady_ms() >= address->handover_ms;
+
+    if (address->handover == HANDOVER_NONE && should_hand_over(addresses, address)) {
+        log_info("address.handing_over address=%s priority=%u rival_priority=%u", address->text,
+                 address->priority, address->rival_priority);
+        drop_new_connections(address, true);
+        address->rival_priority = 0;
+        address->handover = HANDOVER_GRACE;
+        address->handover_ms = clock_steady_ms() + HANDOVER_GRACE_MS;
+    } else if (address->handover == HANDOVER_GRACE && is_due) {
+        address->handover = HANDOVER_RELEASE;
+        address->handover_ms = clock_steady_ms() + RELEASE_MS;
+    } else if (!address->is_held || is_due) {
+        end_handover(address);
+    }
+}
+
+/* ---- what the node can serve */
+
+/* Return why this machine must not run keepalived for the address, or NULL. */
+static const char *site_problem(const struct floating_site *site)
+{
+    if (site->is_reserved)
+        return "it is this machine's own address, or the first or last of its network";
+    if (!*site->interface)
+        return "no connected interface of this machine is in its network";
+    return geteuid() == 0 ? NULL : "the worker does not run as root";
+}
+
+/* Return the priority, or 0. Sets *out_problem, which is borrowed, if something is not served. */
+static uint32_t assess(const struct addresses *addresses, const struct node_fitness *fitness,
+                       const struct address *address, const Balancer__FloatingAddress *wanted,
+                       const char **out_problem)
+{
+    const struct merits merits = {
+        .has_all_listeners = !fitness->missing_listener,
+        .has_api = wanted->has_api && floating_is_offered(address->text),
+        .is_staying = !fitness->configuration->is_leaving,
+        .rank = wanted->rank,
+    };
+
+    if (fitness->is_down || !address->is_loaded) {
+        *out_problem = "HAProxy does not serve at it yet";
+        return 0;
+    }
+    if (fitness->missing_listener)
+        *out_problem = fitness->missing_listener;
+    else if (wanted->has_api && !merits.has_api)
+        *out_problem = "no manager of this machine serves the API at it";
+    return addresses->is_refused ? PRIORITY_LAST_RESORT : priority_of(merits);
+}
+
+/* ---- polling */
+
+static void set_held(const struct addresses *addresses, struct address *address, bool is_held)
+{
+    if (is_held == address->is_held)
+        return;
+    if (is_held)
+        log_info("address.held address=%s", address->text);
+    else
+        log_info("address.released address=%s", address->text);
+    address->is_held = is_held;
+    address->is_rival_fresh = false;
+    addresses->config.changed(addresses->config.context);
+}
+
+static void set_fitness(const struct addresses *addresses, struct address *address,
+                        uint32_t priority, const char *problem)
+{
+    bool is_same_problem = problem ? text_equals(address->problem, problem) : !address->problem;
+
+    if (priority == address->priority && is_same_problem)
+        return;
+    if (problem && !is_same_problem)
+        log_info("address.unfit address=%s reason=\"%s\"", address->text, problem);
+    address->priority = priority;
+    free(address->problem);
+    address->problem = mem_string(problem);
+    addresses->config.changed(addresses->config.context);
+}
+
+static void poll_address(const struct addresses *addresses, const struct node_fitness *fitness,
+                         struct address *address, const Balancer__FloatingAddress *wanted)
+{
+    struct floating_site site;
+    struct keepalived_settings settings = {site.interface, wanted->router_id, 0};
+    scope(text_free) char *failure = NULL;
+    const char *problem;
+    uint32_t priority;
+
+    if (floating_locate(address->text, &site) < 0)
+        return;
+    set_held(addresses, address, site.is_held);
+    problem = site_problem(&site);
+    if (problem) {
+        end_handover(address);
+        keepalived_stop(address->keepalived);
+        set_fitness(addresses, address, 0, problem);
+        return;
+    }
+    address->is_loaded |= fitness->is_applied;
+    priority = assess(addresses, fitness, address, wanted, &problem);
+    advance_handover(addresses, address);
+    settings.priority = address->handover == HANDOVER_RELEASE ? 0 : priority;
+    failure = keepalived_run(address->keepalived, &settings, clock_steady_ms());
+    set_fitness(addresses, address, failure ? 0 : priority, failure ? failure : problem);
+}
+
+static const Balancer__FloatingAddress *find_wanted(const Balancer__Configuration *configuration,
+                                                    const struct address *address)
+{
+    for (size_t i = 0; i < configuration->n_floating_addresses; i++)
+        if (strcmp(configuration->floating_addresses[i]->address, address->text) == 0)
+            return configuration->floating_addresses[i];
+    return NULL;
+}
+
+/* Returns whether a handover is in progress. */
+static bool poll_all(struct addresses *addresses)
+{
+    struct node_fitness fitness;
+    bool is_handing_over = false;
+
+    if (!node_fitness(addresses->config.node, &fitness))
+        return false;
+    for (size_t i = 0; i < fitness.configuration->n_floating_addresses; i++)
+        add(addresses, fitness.configuration->floating_addresses[i]->address);
+    list_each (link, &addresses->list) {
+        struct address *address = list_entry(link, struct address, link);
+        const Balancer__FloatingAddress *wanted = find_wanted(fitness.configuration, address);
+
+        if (wanted) {
+            poll_address(addresses, &fitness, address, wanted);
+            is_handing_over |= address->handover != HANDOVER_NONE;
+            continue;
+        }
+        end_handover(address);
+        address->is_loaded = false;
+        if (keepalived_stop(address->keepalived))
+            address_free(address);
+    }
+    return is_handing_over;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    uint64_t pause_ms = poll_all(timer->data) ? HANDOVER_POLL_MS : POLL_MS;
+
+    uv_timer_start(timer, on_timer, pause_ms, 0);
+}
+
+/* ---- the leader */
+
+void addresses_use(struct addresses *addresses, const Balancer__BalanceResponse *response)
+{
+    list_each (link, &addresses->list) {
+        struct address *address = list_entry(link, struct address, link);
+
+        address->rival_priority = 0;
+        address->is_rival_fresh = address->is_held;
+        for (size_t i = 0; i < response->n_rivals; i++)
+            if (strcmp(response->rivals[i]->address, address->text) == 0)
+                address->rival_priority = response->rivals[i]->priority;
+    }
+}
+
+void addresses_set_refused(struct addresses *addresses, bool is_refused)
+{
+    addresses->is_refused = is_refused;
+}
+
+void addresses_report(const struct addresses *addresses, Balancer__BalanceRequest *request)
+{
+    list_each (link, &addresses->list) {
+        const struct address *address = list_entry(link, struct address, link);
+        Balancer__AddressReport *report;
+
+        if (address->priority == 0 && !address->problem) /* It has not been polled yet. */
+            continue;
+        report = (Balancer__AddressReport *)message_new(&balancer__address_report__descriptor);
+        report->address = mem_string(address->text);
+        report->is_held = address->is_held;
+        report->priority = address->priority;
+        report->problem = mem_string(address->problem ? address->problem : "");
+        request->addresses = message_array_grow(request->addresses, request->n_addresses,
+                                                sizeof(Balancer__AddressReport *));
+        request->addresses[request->n_addresses++] = report;
+    }
+}
+
+/* ---- lifecycle */
+
+struct addresses *addresses_open(uv_loop_t *loop, const struct addresses_config *config)
+{
+    struct addresses *addresses = mem_new(struct addresses);
+
+    addresses->config = *config;
+    addresses->dir = mem_string(config->dir);
+    list_init(&addresses->list);
+    keepalived_each(addresses->dir, add, addresses);
+    must_succeed(uv_timer_init(loop, &addresses->timer));
+    addresses->timer.data = addresses;
+    uv_timer_start(&addresses->timer, on_timer, POLL_MS, 0);
+    return addresses;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    struct addresses *addresses = timer->data;
+
+    free(addresses->dir);
+    free(addresses);
+}
+
+void addresses_close(struct addresses *addresses)
+{
+    addresses->is_closing = true;
+    while (poll_all(addresses))
+        uv_sleep(HANDOVER_POLL_MS);
+    list_each (link, &addresses->list) {
+        struct address *address = list_entry(link, struct address, link);
+        struct floating_site site;
+
+        if (floating_locate(address->text, &site) == 0 && !site.is_held)
+            keepalived_stop(address->keepalived);
+        address_free(address);
+    }
+    uv_close((uv_handle_t *)&addresses->timer, on_closed);
+}
+
+static void stop_one(void *dir, const char *address)
+{
+    struct keepalived *keepalived = keepalived_new(dir, address);
+
+    keepalived_stop(keepalived);
+    keepalived_free(keepalived);
+}
+
+void addresses_leave(const char *dir)
+{
+    keepalived_each(dir, stop_one, (void *)dir);
+}

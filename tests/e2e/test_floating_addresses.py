@@ -1,0 +1,280 @@
+"""Floating addresses on three machines, with a client behind the router. The tests share a cluster, and print their timings."""
+import asyncio
+import contextlib
+import json
+import shutil
+import signal
+import ssl
+import threading
+import time
+import urllib.request
+
+import pytest
+
+import harness
+import machines
+from harness import wait_until
+
+MISSING = machines.missing() or next((f"{name} is not installed" for name in ("keepalived", "haproxy", "dig") if not shutil.which(name)), None)
+pytestmark = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
+
+ADDRESS, SECOND, SHARED, TARGET = "192.168.1.100", "192.168.1.101", "192.168.1.99", ("192.168.1.1", 8000)
+RATE, BATCH = 200, 4
+GRACE_S = 0.5  # HANDOVER_GRACE_MS.
+
+
+@contextlib.contextmanager
+def in_background(main):
+    """Run main(stopped) in a thread, which stays in the network in which it is started."""
+    stopped = threading.Event()
+    thread = threading.Thread(target=lambda: asyncio.run(main(stopped)))
+    thread.start()
+    try:
+        yield
+    finally:
+        stopped.set()
+        thread.join()
+
+
+async def serve_target(stopped):
+    """Each request takes a while, so that some are in progress whenever an address moves."""
+    async def respond(reader, writer):
+        with contextlib.suppress(OSError, asyncio.IncompleteReadError), contextlib.closing(writer):
+            await reader.readuntil(b"\r\n\r\n")
+            await asyncio.sleep(0.03)
+            writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok")
+
+    async with await asyncio.start_server(respond, *TARGET, backlog=1000):
+        while not stopped.is_set():
+            await asyncio.sleep(0.1)
+
+
+class Load:
+    """RATE requests a second to the load balancer, and a quarter as many to the API, each on a new connection."""
+
+    def __init__(self, api):
+        self.api, self.results, self.stall_s = api, [], 0
+
+    async def request(self, port, path):
+        async def exchange():
+            reader, writer = await asyncio.open_connection(ADDRESS, port)
+            with contextlib.closing(writer):
+                writer.write(f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n".encode())
+                return await reader.read()
+        began = time.monotonic()
+        try:
+            response = await asyncio.wait_for(exchange(), 5)
+            problem = None if response.startswith(b"HTTP/1.1 200") or port != 80 and response else response
+        except (OSError, asyncio.TimeoutError) as error:
+            problem = error
+        self.results.append((began, time.monotonic(), port, problem))
+
+    async def run(self, stopped):
+        due, requests = time.monotonic(), []
+        while not stopped.is_set():
+            self.stall_s = max(self.stall_s, time.monotonic() - due)
+            requests += [asyncio.create_task(self.request(80, "/")) for _ in range(BATCH)]
+            if self.api:
+                requests.append(asyncio.create_task(self.request(machines.API_PORT, "/cais/status")))
+            due = max(due + BATCH / RATE, time.monotonic())
+            await asyncio.sleep(max(0, due - time.monotonic()))
+        await asyncio.gather(*requests)
+
+    def answered_after(self, since, port=80):
+        """Wait for the response to a request that began after this time. Returns the seconds until it came."""
+        return wait_until("a response", lambda: min(
+            (ended - since for began, ended, to, problem in list(self.results) if began > since and to == port and problem is None), default=None))
+
+
+class Cluster:
+    def __init__(self, site):
+        self.site = site
+        self.nodes = [site.machine(name) for name in "abc"]
+        self.office = site.machine("office", segment=2)
+
+    @contextlib.contextmanager
+    def load(self, api=True):
+        load = Load(api)
+        with contextlib.ExitStack() as running:
+            with machines.inside(self.office.network()):
+                running.enter_context(in_background(load.run))
+            load.answered_after(0)
+            yield load
+
+    def holders(self, address=ADDRESS):
+        """The machines whose kernel has the address."""
+        return [node for node in self.nodes if node.holder and f"-- {address}\n" in node.file("/proc/1/net/fib_trie").read_text()]
+
+    def states(self, address=ADDRESS):
+        request = urllib.request.Request(f"http://{self.nodes[1].address}:{machines.API_PORT}", b"{}", {
+            "Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": "Cais.ListAddresses", **harness.SIGNED})
+        with urllib.request.urlopen(request, timeout=harness.HANG_S) as response:
+            listed = json.load(response)["addresses"]
+        return {node["worker"]: node.get("problem", node["state"]) for each in listed if each["address"] == address for node in each["nodes"]}
+
+    def settled(self, holder, address=ADDRESS):
+        """Wait until this machine holds the address, and the others could."""
+        wanted = {node.name: "holding" if node is holder else "standby" for node in self.nodes}
+        wait_until(f"{address}: {wanted}", lambda: self.states(address) == wanted and self.holders(address) == [holder], every=0.3)
+
+    def moved_from(self, node):
+        return wait_until(f"the address has left {node.name}", lambda: node not in (now := self.holders()) and len(now) == 1 and now[0])
+
+    def manager(self, node):
+        return self.site.manager_daemons[self.nodes.index(node)]
+
+    def dig(self, *words):
+        return sorted(self.office.run("dig", f"@{ADDRESS}", "+short", *words, check=False).stdout.split())
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with machines.Machines(tmp_path_factory.mktemp("site")) as site:
+        made = Cluster(site)
+        site.managers(*made.nodes, more=("--dns-port", "53"))
+        for node in made.nodes:  # One after the other, because their order decides which is preferred.
+            node.worker("--balancer", f"{node.address}+{SHARED}")
+            site.instance(node.name)
+        with in_background(serve_target):
+            elb = site.client("elbv2")
+            group = elb.create_target_group(Name="web", Protocol="HTTP", Port=TARGET[1], TargetType="ip", VpcId="vpc-0123456789abcdef0")
+            group = group["TargetGroups"][0]["TargetGroupArn"]
+            elb.register_targets(TargetGroupArn=group, Targets=[{"Id": TARGET[0]}])
+            balancer = elb.create_load_balancer(Name="web")["LoadBalancers"][0]["LoadBalancerArn"]
+            elb.create_listener(LoadBalancerArn=balancer, Protocol="HTTP", Port=80, DefaultActions=[{"Type": "forward", "TargetGroupArn": group}])
+            for node in made.nodes:
+                wait_until(f"{node.name} serves", lambda: site.fetch(made.office, node.address))
+            site.verb("addresses", "add", ADDRESS, "--api")
+            made.settled(made.nodes[0])
+            yield made
+
+
+@pytest.fixture
+def report(capsys):
+    def say(text):
+        with capsys.disabled():
+            print(f"\n{text}")
+    return say
+
+
+def test_a_shared_address_is_served_when_it_comes_to_a_node(cluster):
+    b = cluster.nodes[1]
+    b.run("ip", "address", "add", f"{SHARED}/32", "dev", "eth0")
+    assert cluster.site.fetch(cluster.office, SHARED, timeout=harness.HANG_S) == "ok"
+
+
+def test_the_api_and_dns_are_served_at_it(cluster):
+    trusted = ssl.create_default_context(cafile=cluster.site.path / "m1" / "identity" / "ca.pem")
+    with machines.inside(cluster.office.network()):
+        assert harness.client(f"http://{ADDRESS}:4510").list_clusters()["clusterArns"]
+        with urllib.request.urlopen(f"https://{ADDRESS}:4510/console/", context=trusted, timeout=harness.HANG_S) as page:
+            assert page.status == 200
+    assert cluster.dig("NS", "elb.internal") == ["ns.elb.internal."]
+    for transport in ("+notcp", "+tcp"):
+        assert cluster.dig(transport, "managers.elb.internal") == [node.address for node in cluster.nodes]
+
+
+def test_addresses_spread_and_are_released(cluster):
+    cluster.site.verb("addresses", "add", SECOND)
+    cluster.site.verb("addresses", "add", "192.168.7.7")
+    cluster.settled(cluster.nodes[1], SECOND)
+    assert cluster.site.fetch(cluster.office, SECOND, timeout=harness.HANG_S) == "ok"
+    assert cluster.site.fetch(cluster.office, SECOND, port=machines.API_PORT, timeout=1) is None
+    wait_until("each node says why it cannot hold the other", lambda: set(cluster.states("192.168.7.7").values()) == {
+        "no connected interface of this machine is in its network"})
+    assert cluster.site.verb("addresses", "list").count(" holding ") == 2
+    for address in (SECOND, "192.168.7.7"):
+        cluster.site.verb("addresses", "remove", address)
+    wait_until("nothing is left of it", lambda: not cluster.holders(SECOND) and not any(
+        node.file(f"/run/cais-addresses/{SECOND}").exists() for node in cluster.nodes))
+
+
+def test_planned_moves_fail_no_request(cluster, report):
+    a, b, _ = cluster.nodes
+    began = time.monotonic()
+    with cluster.load() as load:
+        cluster.site.verb("workers", "drain", "a")
+        assert cluster.moved_from(a) is b
+        a.reboot()
+        cluster.site.verb("workers", "activate", "a")
+        cluster.settled(a)
+        for daemon in (a.agent, cluster.manager(a)):  # An upgrade, without a drain.
+            daemon.stop()
+            cluster.moved_from(a)
+            daemon.start()
+            cluster.settled(a)
+    failed = [(port, problem) for _, _, port, problem in load.results if problem is not None]
+    report(f"Six planned moves in {time.monotonic() - began:.0f} s: {len(failed)} of {len(load.results)} requests failed, and the slowest took "
+           f"{max(end - start for start, end, _, _ in load.results):.2f} s. The test stalled for up to {load.stall_s:.2f} s.")
+    assert not failed or load.stall_s > GRACE_S / 2  # A stalled request may outlast the grace period.
+
+
+def test_a_killed_agent_leaves_the_address_and_the_next_adopts_it(cluster):
+    a = cluster.nodes[0]
+    process = a.file(f"/run/cais-addresses/{ADDRESS}/process")
+    before = process.read_text()
+    a.agent.kill()
+    wait_until("its report is too old", lambda: cluster.states()["a"] == "unknown", every=0.3)
+    assert cluster.holders() == [a]
+    a.agent.start()
+    cluster.settled(a)
+    assert process.read_text() == before
+
+
+def test_a_node_whose_haproxy_has_ended_releases_it(cluster):
+    a = cluster.nodes[0]
+    a.run("sh", "-c", "mount --bind /bin/false $(command -v haproxy) && kill $(pgrep -x haproxy)")
+    cluster.moved_from(a)
+    a.run("sh", "-c", "umount $(command -v haproxy)")
+    cluster.settled(a)
+
+
+def test_a_healed_partition_leaves_one_holder(cluster, report):
+    a = cluster.nodes[0]
+    a.plug(False)
+    wait_until("both sides hold it", lambda: len(cluster.holders()) == 2)
+    a.plug(True)
+    healed = time.monotonic()
+    wait_until("one holder", lambda: len(cluster.holders()) == 1, every=0.01)
+    report(f"One holder {time.monotonic() - healed:.2f} s after a partition healed.")
+    wait_until("the router knows which", lambda: cluster.site.fetch(cluster.office, ADDRESS))
+    cluster.settled(a)
+
+
+def test_the_holder_loses_its_power(cluster, report):
+    a = cluster.nodes[0]
+    with cluster.load() as load:
+        cut = time.monotonic()
+        ran = a.power_off()
+        off = time.monotonic()
+        report(f"After a power cut the load balancer responded within {load.answered_after(off) + off - cut:.2f} s, "
+               f"and the API within {load.answered_after(off, machines.API_PORT) + off - cut:.2f} s.")
+    wait_until("the list knows", lambda: cluster.states() == {"a": "unknown", "b": "holding", "c": "standby"}, every=0.3)
+    a.boot()
+    for daemon in ran:
+        daemon.start()
+    cluster.settled(a)
+
+
+def test_a_manager_at_all_addresses_answers_from_the_floating_one(cluster):
+    a, b, c = cluster.nodes
+    cluster.manager(c).stop()
+    wait_until("it has left DNS", lambda: cluster.dig("managers.elb.internal") == [a.address, b.address])
+    cluster.manager(c).words += ["--bind", "0.0.0.0", "--advertise", c.address]
+    cluster.manager(c).start()
+    for node in (a, b):
+        cluster.site.verb("workers", "drain", node.name)
+    cluster.settled(c)
+    for transport in ("+notcp", "+tcp"):
+        assert cluster.dig(transport, "NS", "elb.internal") == ["ns.elb.internal."]
+
+
+def test_it_moves_without_any_manager(cluster, report):
+    for manager in cluster.site.manager_daemons:
+        manager.kill(signal.SIGKILL)
+    with cluster.load(api=False) as load:
+        holder = wait_until("one holder", cluster.holders)[0]
+        cut = time.monotonic()
+        holder.power_off()
+        off = time.monotonic()
+        report(f"Without managers, the load balancer responded within {load.answered_after(off) + off - cut:.2f} s of a power cut.")

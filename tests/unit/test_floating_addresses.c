@@ -1,0 +1,135 @@
+/* Test the table of floating addresses, the nodes' reports about them, and their priorities. */
+#include "proto/limits/addresses.h"
+#include "server/manager/services/balancing/address_reports.h"
+#include "server/worker/balancer/floating/priority.h"
+#include "tests/unit/volume_job_world.h"
+
+#define ADDRESS "192.168.1.100"
+
+static const char *listed(void)
+{
+    return read_json("ListAddresses", "{}");
+}
+
+TEST(an_address_is_added_changed_and_removed)
+{
+    call("AddAddress", "{'address':'" ADDRESS "','api':true}");
+    ck_assert_contains(listed(), "'address':'" ADDRESS "','api':true,'routerId':100,'place':0");
+    call("AddAddress", "{'address':'" ADDRESS "'}");
+    ck_assert_contains(listed(), "'api':false,'routerId':100,'place':0");
+    call("AddAddress", "{'address':'" ADDRESS "','routerId':7}");
+    ck_assert_refused_with("remove the address first");
+    call("RemoveAddress", "{'address':'" ADDRESS "'}");
+    ck_assert_str_eq(listed(), "{'addresses':[]}");
+    call("RemoveAddress", "{'address':'" ADDRESS "'}");
+    ck_assert_refused_with("there is no floating address");
+}
+
+TEST(router_ids_and_places_are_unique)
+{
+    call("AddAddress", "{'address':'192.168.0.255'}");
+    call("AddAddress", "{'address':'192.168.2.255'}");
+    ck_assert_contains(listed(), "'192.168.2.255','api':false,'routerId':1,'place':1");
+    call("AddAddress", "{'address':'" ADDRESS "','routerId':255}");
+    ck_assert_refused_with("router id 255 is not free");
+    call("RemoveAddress", "{'address':'192.168.0.255'}");
+    call("AddAddress", "{'address':'" ADDRESS "','routerId':255}");
+    ck_assert_contains(listed(), "'" ADDRESS "','api':false,'routerId':255,'place':0");
+}
+
+TEST(their_number_is_limited)
+{
+    for (unsigned i = 0; i <= LIMIT_FLOATING_ADDRESSES; i++)
+        call("AddAddress", "{'address':'192.168.1.%u'}", 100 + i);
+    ck_assert_refused_with("at most 8 floating addresses");
+}
+
+TEST(unusable_addresses_are_refused)
+{
+    static const char *const addresses[] = {
+        "",           "example.com", "192.168.1.100/24", "192.168.1.100 }", "192.168.001.100",
+        "0.0.0.0",    "127.0.0.2",   "10.64.0.9",        "169.254.0.1",     "224.0.0.18",
+        "2001:db8::1"};
+
+    for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++) {
+        call("AddAddress", "{'address':'%s'}", addresses[i]);
+        ck_assert_refused_with("must be a unicast IPv4 address");
+    }
+    call("AddAddress", "{'address':'" ADDRESS "','routerId':256}");
+    ck_assert_refused_with("routerId");
+}
+
+TEST(the_address_of_a_worker_is_refused)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+
+    ck_assert_int_eq(table_worker(w.txn, W1, &worker), 0);
+    call("AddAddress", "{'address':'%s'}", worker->address);
+    ck_assert_refused_with("--balancer of worker w");
+}
+
+/* ---- reports */
+
+static void put_report(struct address_reports *reports, uint64_t node, uint32_t priority,
+                       bool is_held, uint64_t now_ms)
+{
+    Balancer__BalanceRequest request = BALANCER__BALANCE_REQUEST__INIT;
+    Balancer__AddressReport one = BALANCER__ADDRESS_REPORT__INIT, *all[] = {&one};
+
+    one.address = (char *)ADDRESS;
+    one.priority = priority;
+    one.is_held = is_held;
+    request.addresses = all;
+    request.n_addresses = 1;
+    address_reports_put(reports, node, &request, now_ms);
+}
+
+static uint32_t rival_of(struct address_reports *reports, uint64_t node, uint64_t now_ms)
+{
+    scope(message_free) ProtobufCMessage *message =
+        message_new(&balancer__balance_response__descriptor);
+    Balancer__BalanceResponse *response = (Balancer__BalanceResponse *)message;
+
+    address_reports_add_rivals(reports, node, now_ms, response);
+    return response->n_rivals ? response->rivals[0]->priority : 0;
+}
+
+TEST(a_rival_is_the_best_settled_standby_that_still_reports)
+{
+    struct address_reports *reports = address_reports_new();
+
+    for (uint64_t now_ms = 0; now_ms <= RIVAL_SETTLE_MS; now_ms += RIVAL_SETTLE_MS) {
+        ck_assert_uint_eq(rival_of(reports, 1, now_ms), 0);
+        put_report(reports, 1, 200, true, now_ms);
+        put_report(reports, 2, 100, false, now_ms);
+        put_report(reports, 3, 50, false, now_ms);
+    }
+    ck_assert_uint_eq(rival_of(reports, 1, RIVAL_SETTLE_MS), 100);
+    ck_assert_uint_eq(rival_of(reports, 2, RIVAL_SETTLE_MS), 50);
+    put_report(reports, 2, 220, false, RIVAL_SETTLE_MS);
+    ck_assert_uint_eq(rival_of(reports, 1, RIVAL_SETTLE_MS), 50);
+    ck_assert_uint_eq(rival_of(reports, 1, RIVAL_SETTLE_MS + REPORT_FRESH_MS), 0);
+    address_reports_free(reports);
+}
+
+TEST(each_merit_outweighs_all_lesser_ones)
+{
+    static const struct merits ascending[] = {{.rank = UINT32_MAX},
+                                              {.rank = 1},
+                                              {.rank = 0},
+                                              {false, false, true, 9},
+                                              {false, false, true, 0},
+                                              {false, true, false, 9},
+                                              {false, true, true, 0},
+                                              {true, false, false, 9},
+                                              {true, true, true, 0}};
+    uint32_t before = PRIORITY_LAST_RESORT;
+
+    for (size_t i = 0; i < sizeof ascending / sizeof *ascending; i++) {
+        ck_assert_uint_gt(priority_of(ascending[i]), before);
+        before = priority_of(ascending[i]);
+    }
+    ck_assert_uint_le(before, 254);
+}
+
+SUITE(.set_up = job_world_open, .tear_down = world_close);
