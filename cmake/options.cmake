@@ -32,6 +32,8 @@ set(CAIS_SANITIZE "" CACHE STRING "address (with undefined), thread, or empty")
 if(CAIS_SANITIZE STREQUAL "address")
     add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=undefined)
     add_link_options(-fsanitize=address,undefined)
+    # The sanitizers' tables have almost a million pointers, which would be relocated at each start.
+    string(APPEND CMAKE_EXE_LINKER_FLAGS " -no-pie")
 elseif(CAIS_SANITIZE STREQUAL "thread")
     add_compile_options(-fsanitize=thread)
     add_link_options(-fsanitize=thread)
