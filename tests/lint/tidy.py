@@ -5,6 +5,8 @@ Usage: tidy.py [ROOT]. Run by ctest. Exits 1 and names every line that breaks a 
 tests/lint/test_lint.py shows each rule firing.
 """
 import ast
+import functools
+import os
 import pathlib
 import re
 import sys
@@ -61,7 +63,7 @@ BANNED = {
 # A C file outside these is built by no target.
 BUILT = re.compile(
     r"(proto|scheduler|storage|server/(base|disk|net|policy|api|manager|worker|lab|setup|cli))/(\w+/)*\w+\.c|server/main\.c"
-    r"|tests/unit/(test_\w+|main|idle_clock)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|bench|bench/queue|filter|interop|crash|history|next)/\w+\.c"
+    r"|tests/unit/(test_\w+|main|idle_clock|leak_check|fast_memmove)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|bench|bench/queue|filter|interop|crash|history|next)/\w+\.c"
 )
 # Retired word, as a regular expression -> what to write (docs/dev/style.md).
 RETIRED = {
@@ -75,16 +77,21 @@ RETIRED_WORD = re.compile(r"(?<![A-Za-z])(?:%s)(?![A-Za-z])" % "|".join(f"({word
 # These are ordinary words in a sentence, but say nothing in the name of a function.
 VAGUE_FUNCTION = re.compile(r"^\w[\w *]*?\b((?:\w+_)?(?:look(?!_up)|looked|tell|told|say|said|hear|heard)(?:_\w+)?)\(", re.M)
 # Names that were released, and so stay: fields of the schema and the names of two RPCs; and OpenSSL's key usages.
-RELEASED_NAME = re.compile(r"\w*__\w*|\b(?:enciphered|(?:n_)?ledger|patience_ms)\b|\bKU_\w+|\w*_(?:hear|say)(?:_call|_done)?\b")
+RELEASED_NAME = re.compile(r"\b(?:\w*__\w*|enciphered|(?:n_)?ledger|patience_ms|KU_\w+|\w*_(?:hear|say)(?:_call|_done)?)\b")
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 C_ASSERTION = re.compile(r"\b(ck_assert\w*|ck_abort\w*|must)\b")
 TEXT = {".c", ".h", ".py", ".md", ".proto", ".txt", ".cmake", ".json", ".yml", ".lab", ".sim", ".js", ".mjs", ".ts", ".css", ".html", ""}
 
 
+def blank(pattern, text):
+    """The text with every match replaced by spaces, so that line numbers stay."""
+    return re.sub(pattern, lambda found: "\n".join(" " * len(line) for line in found.group().split("\n")), text)
+
+
+@functools.cache
 def without_comments(text):
     """The code with comments and literals blanked, so that line numbers stay."""
-    pattern = r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\''
-    return re.sub(pattern, lambda m: re.sub(r"[^\n]", " ", m.group()), text, flags=re.S)
+    return blank(r'(?s)/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', text)
 
 
 def line_of(text, offset):
@@ -245,10 +252,10 @@ def decisions_listed(texts):
             yield path, 1, "is not in the README.md beside it"
 
 
+@functools.cache
 def calls(function):
-    for node in ast.walk(function):
-        if isinstance(node, ast.Call):
-            yield node.func.attr if isinstance(node.func, ast.Attribute) else getattr(node.func, "id", "")
+    called = [node.func for node in ast.walk(function) if isinstance(node, ast.Call)]
+    return {each.attr if isinstance(each, ast.Attribute) else getattr(each, "id", "") for each in called}
 
 
 def asserts(function):
@@ -302,9 +309,9 @@ def shell_truncates(path, text):
             yield number, "this empties the file that the output goes to: take >&2"
 
 
-def blank(pattern, text):
-    """The text with every match replaced by spaces, so that line numbers stay."""
-    return re.sub(pattern, lambda found: re.sub(r"[^\n]", " ", found.group()), text)
+@functools.cache
+def is_retired(word):
+    return RETIRED_WORD.fullmatch(word) is not None
 
 
 def retired_words(path, text):
@@ -320,15 +327,16 @@ def retired_words(path, text):
         words = "\n".join(map(" ".join, zip(code.split("\n"), comments.split("\n"))))
     else:
         return
+    if not any(map(is_retired, set(re.findall("[A-Za-z]+", words)))):  # Much faster than the search below.
+        return
     for found in RETIRED_WORD.finditer(words):
         instead = list(RETIRED.values())[(found.lastindex or 1) - 1]
         yield line_of(words, found.start()), f'"{found.group()}" is retired: write {instead}'
 
 
 def unfinished(path, text):
-    for number, line in enumerate(text.splitlines(), 1):
-        if UNFINISHED.search(line):
-            yield number, "unfinished work is an issue or a decision record, not a note in the tree"
+    for found in UNFINISHED.finditer(text):
+        yield line_of(text, found.start()), "unfinished work is an issue or a decision record, not a note in the tree"
 
 
 def too_long(path, text):
@@ -342,11 +350,14 @@ RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, retired_
 
 
 def texts_under(root):
-    for source in sorted(root.rglob("*")):
-        path = source.relative_to(root)
-        if SKIPPED.isdisjoint(path.parts) and source.is_file() and source.suffix in TEXT:
+    sources = []
+    for folder, folders, files in os.walk(root):
+        folders[:] = set(folders) - SKIPPED
+        sources += [pathlib.Path(folder, name) for name in set(files) - SKIPPED]
+    for source in sorted(sources):
+        if source.is_file() and source.suffix in TEXT:
             try:
-                yield path.as_posix(), source.read_text()
+                yield source.relative_to(root).as_posix(), source.read_text()
             except UnicodeDecodeError:
                 continue  # A corpus or a picture.
 

@@ -1,7 +1,6 @@
 /*
  * The main() of each unit test program. It runs one of the registered suites (cases.h).
  */
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -43,29 +42,6 @@ const char *unit_needs_root(void)
 {
     return unit_is_root() ? NULL : "these tests need root";
 }
-
-#ifdef __SANITIZE_ADDRESS__
-/* LeakSanitizer's scan at a test's exit takes longer than most tests. A test that ends with exactly
- * as much memory allocated as it began with has leaked nothing, and is not scanned. */
-/* NOLINTBEGIN(bugprone-reserved-identifier): the sanitizer's names. */
-size_t __sanitizer_get_current_allocated_bytes(void);
-int __lsan_is_turned_off(void);
-
-static size_t allocated_before = SIZE_MAX;
-
-static void note_allocated(void)
-{
-    allocated_before = __sanitizer_get_current_allocated_bytes();
-}
-
-int __lsan_is_turned_off(void)
-{
-    return __sanitizer_get_current_allocated_bytes() == allocated_before;
-}
-/* NOLINTEND(bugprone-reserved-identifier) */
-#else
-#define note_allocated NULL
-#endif
 
 /* Is `file` the source of this suite? */
 static bool is_suite_file(const char *file, const char *suite)
@@ -118,7 +94,6 @@ static void add_case(Suite *into, const char *suite, const struct unit_case *fro
 {
     TCase *tc = tcase_create(from->name ? from->name : suite);
 
-    tcase_add_checked_fixture(tc, note_allocated, NULL);
     tcase_add_checked_fixture(tc, from->set_up, from->tear_down);
     if (from->timeout_s != 0)
         tcase_set_timeout(tc, from->timeout_s == NO_TIMEOUT ? 0 : from->timeout_s);
