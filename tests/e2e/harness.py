@@ -16,6 +16,8 @@ import boto3
 import botocore.config
 import botocore.exceptions
 
+import aws_cli
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CAIS = pathlib.Path(os.environ.get("CAIS", ROOT / "build" / "release" / "cais"))
 AWS = "/usr/bin/aws"
@@ -352,14 +354,13 @@ class Lab:
 
     def aws(self, *words, timeout=120, service="ecs"):
         """The real aws CLI: `aws ecs …`, its JSON answer if it prints one."""
-        done = subprocess.run(
-            [AWS, "--endpoint-url", self.endpoint, "--output", "json", service, *map(str, words)],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=timeout,
+        status, output, errors = aws_cli.run(
+            ["--endpoint-url", self.endpoint, "--output", "json", service, *map(str, words)], timeout=timeout,
             env={"PATH": os.environ["PATH"], "AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab",
                  "AWS_DEFAULT_REGION": REGION, "AWS_PAGER": "", "AWS_CONFIG_FILE": "/dev/null",
                  "AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "AWS_EC2_METADATA_DISABLED": "true"})
-        assert done.returncode == 0, f"aws {service} {' '.join(map(str, words))}: {done.stderr}"
-        return json.loads(done.stdout) if done.stdout.strip() else None
+        assert status == 0, f"aws {service} {' '.join(map(str, words))}: exit status {status}: {errors}"
+        return json.loads(output) if output.strip() else None
 
     def aws_wait(self, waiter, **named):
         """`aws ecs wait WAITER`. The CLI pauses 6 or 15 s between polls, so boto3's waiter of that name polls first, and often."""
