@@ -14,6 +14,7 @@ SKIPPED = 77  # The exit status of a check that cannot run here and says why.
 VERDICTS = {0: "ok", SKIPPED: "skipped"}
 CHECKS = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)$", re.M)
 HANG_SECONDS = 2400  # Of any one command. It only ends one that hangs.
+IDLE = 19  # The niceness of a command that gets only the processor time that others leave.
 LOG_LINES_SHOWN = 80
 SLOWEST_SHOWN = 10
 
@@ -73,10 +74,16 @@ class Run:
               f"{processor_seconds() - used:.0f} processor seconds", flush=True)
         return status
 
-    def command(self, name, words, **how):
-        """Run a command from the root, and return its exit status. Its log is printed if it fails."""
-        print(f"== {name}", flush=True)
-        return self.finish(name, self.start(name, words, **how))
+    def command(self, name, words, meanwhile=None, **how):
+        """Run a command from the root, and return its exit status. Its log is printed if it fails. With `meanwhile`, it runs
+        in the background of that function."""
+        if meanwhile:
+            with self.running(name, words, **how) as child:
+                meanwhile()
+        else:
+            print(f"== {name}", flush=True)
+            child = self.start(name, words, **how)
+        return self.finish(name, child)
 
     def step(self, name, words, **how):
         """A command that later ones need, such as a build. It counts only if it fails."""
@@ -92,19 +99,25 @@ class Run:
         self.durations.append((time.monotonic() - began, name))
 
     @contextlib.contextmanager
-    def in_background(self, name, words):
-        """A check that gets the processor time that the body leaves, and is waited for after it."""
+    def running(self, name, words, niceness=IDLE, **how):
+        """A command that runs during the body, and is yet to be finished after it."""
         print(f"== {name}, in the background", flush=True)
-        child = self.start(name, ["nice", "-n", 19, *words])
+        child = self.start(name, ["nice", "-n", niceness, *words], **how)
         with contextlib.suppress(OSError):  # Linux weighs sessions against each other by this, and niceness only within one.
-            pathlib.Path(f"/proc/{child.pid}/autogroup").write_text("19")
+            pathlib.Path(f"/proc/{child.pid}/autogroup").write_text(str(niceness))
         try:
-            yield
+            yield child
         except BaseException:
-            os.killpg(child.pid, signal.SIGKILL)
-            child.wait()
+            os.killpg(child.pid, signal.SIGINT)  # So that tests take their labs down.
+            wait(child)
             raise
         print(f"== {name}, the rest of it", flush=True)
+
+    @contextlib.contextmanager
+    def in_background(self, name, words, **how):
+        """A check that gets the processor time that the body leaves, and is waited for after it."""
+        with self.running(name, words, **how) as child:
+            yield
         self.count_status(name, self.finish(name, child))
 
     # ---- results
@@ -147,8 +160,8 @@ class Run:
         """Run ctest or pytest, and count the cases of its JUnit report. An exit status that none of them explains fails too."""
         report = self.log_of(name).with_suffix(".xml")
         report.unlink(missing_ok=True)
-        failed_before = len(self.failures)
         status = self.command(name, [*words, report_flag, report], **how)
+        failed_before = len(self.failures)
         for case in xml.parse(report).getroot().iter("testcase") if report.exists() else ():
             count_case(case)
         if status != 0 and len(self.failures) == failed_before:

@@ -15,6 +15,7 @@ JOBS = os.cpu_count()
 E2E = ROOT / "tests/e2e"
 BENCH = ROOT / "tests/bench/run"
 LANES = 4  # End-to-end files that run at the same time.
+TERRAFORM_LANES = 3  # They mostly wait for the provider, which sleeps for minutes.
 GATE_SEEDS = 8
 GATE_POWER_CUTS = 1000
 GATE_HISTORIES = 500  # Of services. The second tier runs all ten thousand, without sanitizers.
@@ -52,12 +53,12 @@ def build(run, preset, targets):
 # ---- ctest and pytest
 
 
-def ctest(run, name, preset, selection):
+def ctest(run, name, preset, selection, **how):
     jobs = 2 * JOBS  # Unit tests wait for about half of their time.
     words = ["ctest", "--test-dir", run.build / preset, "-j", jobs, "--output-on-failure", "--no-tests=error",
              "--test-output-size-passed", 1 << 20, *selection]  # A suite prints its counts last.
     run.suite(name, words, "--output-junit", run.count_ctest,
-              env={"TSAN_OPTIONS": f"suppressions={ROOT / 'tests/tsan.supp'}", "CAIS_HISTORIES": str(GATE_HISTORIES)})
+              env={"TSAN_OPTIONS": f"suppressions={ROOT / 'tests/tsan.supp'}", "CAIS_HISTORIES": str(GATE_HISTORIES)}, **how)
 
 
 def ctest_targets(run, preset):
@@ -73,13 +74,13 @@ def can_make_networks():
     return subprocess.run(["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode == 0
 
 
-def pytest(run, name, preset, tests, env):
+def pytest(run, name, preset, tests, env, most_lanes=LANES, shown=True, **how):
     """Files run side by side where each lane can have a network of its own."""
     files = {str(test).partition("::")[0] for test in tests}
-    lanes = ["--dist=loadfile", f"--tx={min(LANES, len(files))}*popen//python={E2E / 'lane'}"] if can_make_networks() else []
+    lanes = ["--dist=loadfile", f"--tx={min(most_lanes, len(files))}*popen//python={E2E / 'lane'}"] if can_make_networks() else []
     words = ["/usr/bin/python3", "-B", "-m", "pytest", "-p", "no:cacheprovider", "-v", "--tb=short", "--color=no", *lanes, *tests]
-    run.suite(name, words, "--junitxml", run.count_pytest, shown=True,
-              env={"CAIS": str(run.build / preset / "cais"), "CAIS_LOGS": str(run.logs), **env})
+    run.suite(name, words, "--junitxml", run.count_pytest, shown=shown,
+              env={"CAIS": str(run.build / preset / "cais"), "CAIS_LOGS": str(run.logs), **env}, **how)
 
 
 def e2e_files():
@@ -90,6 +91,10 @@ def is_in_gate(file):
     return re.search(r"^pytestmark = .*pytest\.mark\.gate", file.read_text(), re.M) is not None
 
 
+def uses_terraform(file):
+    return re.search(r"^(import|from) terraform\b", file.read_text(), re.M) is not None
+
+
 def second_tier_files():
     return [file for file in e2e_files() if not is_in_gate(file)]
 
@@ -97,22 +102,20 @@ def second_tier_files():
 # ---- the gate: one sanitized build, and Debian's packages only
 
 
-def units(run):
-    ctest(run, "lint and unit tests", "asan", [])
-
-
 def gate_e2e(run, tests):
     pytest(run, "end to end, sanitized", "asan", tests, {})
 
 
 def gate(run):
+    """End-to-end tests leave half of the processor time, so lint and the simulator run in their background."""
     asan = run.build / "asan"
     if not build(run, "asan", ["gate", *CRASH_TARGETS, *GATE_E2E_TARGETS]):
         return
-    units(run)
-    run.check("simulator, sanitized", [ROOT / "tests/sim/run", "--seeds", GATE_SEEDS, "--jobs", JOBS], env={"CAIS_SIM_BUILD": str(asan)})
+    ctest(run, "unit tests", "asan", ["-LE", "^lint$"])
     run.check("power cuts, sanitized", [ROOT / "tests/crash/run", "--build", asan, "--images", GATE_POWER_CUTS], env=SANITIZED)
-    gate_e2e(run, list(filter(is_in_gate, e2e_files())))
+    with run.in_background("simulator, sanitized", [ROOT / "tests/sim/run", "--seeds", GATE_SEEDS, "--jobs", JOBS],
+                           env={"CAIS_SIM_BUILD": str(asan)}):
+        ctest(run, "lint", "asan", ["-L", "^lint$"], meanwhile=lambda: gate_e2e(run, list(filter(is_in_gate, e2e_files()))))
 
 
 # ---- the second tier
@@ -189,9 +192,26 @@ def package(run):
         print(f"   {figure}", flush=True)
 
 
+def serial_checks(run):
+    crashes(run)
+    simulator(run)
+    run.check("types of the console's tests", [ROOT / "tests/console/check", run.build / "browser"])
+    benchmarks(run)
+
+
+def beside_terraform(run, files, meanwhile):
+    """Run these files at normal priority, since their labs must not starve, while the function runs."""
+    if files:
+        pytest(run, "end to end, with Terraform", "release", files, download_tools(run, files), TERRAFORM_LANES, shown=False,
+               meanwhile=meanwhile, niceness=0)
+    else:
+        meanwhile()
+
+
 def second_tier(run):
     """The gate's build is what clang-tidy reads. Crash tests use one processor, and benchmarks and end-to-end tests mostly
-    wait, so other builds and clang-tidy run in the background."""
+    wait, so other builds, clang-tidy and the tests with Terraform run in the background."""
+    early = [file for file in second_tier_files() if uses_terraform(file) and can_make_networks()]
     targets = [*E2E_TARGETS, *CRASH_TARGETS, "history_check", "sim_run", *benchmark_says("--targets")]
     if not (run.step("packages", [ROOT / "deploy/install-deps", "--bench"]) and build(run, "asan", ["gate"])
             and build(run, "release", targets) and configure(run, "tsan")):
@@ -202,11 +222,8 @@ def second_tier(run):
         stack.enter_context(run.in_background("build tsan", compile_command(run, "tsan", ["threads"])))
         stack.enter_context(run.in_background("a root for the package", [ROOT / "tests/fresh/package", "--prepare"]))
         with run.in_background("build the released versions", [ROOT / "tests/released/build", run.build / "released"]):
-            crashes(run)
-            simulator(run)
-            run.check("types of the console's tests", [ROOT / "tests/console/check", run.build / "browser"])
-            benchmarks(run)
-        release_e2e(run, second_tier_files())
+            beside_terraform(run, early, lambda: serial_checks(run))
+        release_e2e(run, [file for file in second_tier_files() if file not in early])
     ctest(run, "threads", "tsan", ["-L", "^threads$"])
     package(run)
 
@@ -315,7 +332,7 @@ def main():
         run_matching(run, chosen)
     elif chosen.unit:
         if build(run, "asan", ["gate"]):
-            units(run)
+            ctest(run, "lint and unit tests", "asan", [])
     elif chosen.e2e:
         release_e2e(run, e2e_files())
     elif chosen.fuzz:
