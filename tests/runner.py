@@ -41,6 +41,14 @@ def wait(child):
     return -signal.SIGKILL
 
 
+def set_niceness(child, niceness):
+    """Of a child and its descendants, as far as this user may."""
+    with contextlib.suppress(OSError):
+        os.setpriority(os.PRIO_PGRP, child.pid, niceness)
+    with contextlib.suppress(OSError):  # Linux weighs sessions against each other by this, and niceness only within one.
+        pathlib.Path(f"/proc/{child.pid}/autogroup").write_text(str(niceness))
+
+
 class Run:
     """Where things are built, and the results so far."""
 
@@ -102,15 +110,15 @@ class Run:
     def running(self, name, words, niceness=IDLE, **how):
         """A command that runs during the body, and is yet to be finished after it."""
         print(f"== {name}, in the background", flush=True)
-        child = self.start(name, ["nice", "-n", niceness, *words], **how)
-        with contextlib.suppress(OSError):  # Linux weighs sessions against each other by this, and niceness only within one.
-            pathlib.Path(f"/proc/{child.pid}/autogroup").write_text(str(niceness))
+        child = self.start(name, words, **how)
+        set_niceness(child, niceness)
         try:
             yield child
         except BaseException:
             os.killpg(child.pid, signal.SIGINT)  # So that tests take their labs down.
             wait(child)
             raise
+        set_niceness(child, 0)  # On a busy machine it would never end.
         print(f"== {name}, the rest of it", flush=True)
 
     @contextlib.contextmanager
