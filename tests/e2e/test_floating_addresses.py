@@ -4,6 +4,7 @@ import contextlib
 import json
 import shutil
 import signal
+import socket
 import ssl
 import threading
 import time
@@ -171,7 +172,24 @@ def test_the_api_and_dns_are_served_at_it(cluster):
             assert page.status == 200
     assert cluster.dig("NS", "elb.internal") == ["ns.elb.internal."]
     for transport in ("+notcp", "+tcp"):
-        assert cluster.dig(transport, "managers.elb.internal") == [node.address for node in cluster.nodes]
+        wait_until("all managers are listed", lambda: cluster.dig(transport, "managers.elb.internal") == [node.address for node in cluster.nodes])
+
+
+def test_udp_listeners_are_served_at_it(cluster):
+    elb = cluster.site.client("elbv2")
+    group = elb.create_target_group(Name="echo", Protocol="UDP", Port=TARGET[1], TargetType="ip", VpcId="vpc-0123456789abcdef0")
+    group = group["TargetGroups"][0]["TargetGroupArn"]
+    elb.register_targets(TargetGroupArn=group, Targets=[{"Id": TARGET[0]}])
+    balancer = elb.create_load_balancer(Name="echo", Type="network")["LoadBalancers"][0]["LoadBalancerArn"]
+    elb.create_listener(LoadBalancerArn=balancer, Protocol="UDP", Port=5300, DefaultActions=[{"Type": "forward", "TargetGroupArn": group}])
+    with machines.inside(cluster.office.network()):
+        client = socket.socket(type=socket.SOCK_DGRAM)
+    with client, socket.socket(type=socket.SOCK_DGRAM) as target:
+        target.bind(TARGET)
+        client.connect((ADDRESS, 5300))
+        for each in (client, target):
+            each.settimeout(0.5)
+        wait_until("a datagram returns", lambda: client.send(b"ping") and target.sendto(*target.recvfrom(16)) and client.recv(16))
 
 
 def test_addresses_spread_and_are_released(cluster):
@@ -223,7 +241,7 @@ def test_a_killed_agent_leaves_the_address_and_the_next_adopts_it(cluster):
 
 def test_a_node_whose_haproxy_has_ended_releases_it(cluster):
     a = cluster.nodes[0]
-    a.run("sh", "-c", "mount --bind /bin/false $(command -v haproxy) && kill $(pgrep -x haproxy)")
+    a.run("sh", "-c", "mount --bind /bin/false $(command -v haproxy) && kill $(pgrep --oldest -x haproxy)")
     cluster.moved_from(a)
     a.run("sh", "-c", "umount $(command -v haproxy)")
     cluster.settled(a)

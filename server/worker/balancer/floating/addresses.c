@@ -217,8 +217,10 @@ static void poll_address(const struct addresses *addresses, const struct node_fi
     const char *problem;
     uint32_t priority;
 
-    if (floating_locate(address->text, &site) < 0)
+    if (floating_locate(address->text, &site) < 0) {
+        end_handover(address); /* Otherwise closing would wait for it forever. */
         return;
+    }
     set_held(addresses, address, site.is_held);
     problem = site_problem(&site);
     if (problem) {
