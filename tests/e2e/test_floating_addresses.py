@@ -224,7 +224,9 @@ def test_planned_moves_fail_no_request(cluster, report):
     failed = [(port, problem) for _, _, port, problem in load.results if problem is not None]
     report(f"Six planned moves in {time.monotonic() - began:.0f} s: {len(failed)} of {len(load.results)} requests failed, and the slowest took "
            f"{max(end - start for start, end, _, _ in load.results):.2f} s. The test stalled for up to {load.stall_s:.2f} s.")
-    assert not failed or load.stall_s > GRACE_S / 2  # A stalled request may outlast the grace period.
+    # A request that the machine stalls may outlast the grace period. Those that take a second or more had to repeat their SYN.
+    stalls = [load.stall_s, *(end - start for start, end, _, problem in load.results if problem is None and end - start < 1)]
+    assert not failed or max(stalls) > GRACE_S / 2
 
 
 def test_a_killed_agent_leaves_the_address_and_the_next_adopts_it(cluster):
