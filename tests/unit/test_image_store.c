@@ -35,6 +35,51 @@ TEST(an_image_says_how_to_run_it)
     ck_assert_str_eq(image->exposed_ports[0], "80/tcp");
 }
 
+/* Return NULL if the image is refused. */
+static Oci__Image *pull_ahead(const char *reference, struct image_room *room)
+{
+    const struct image_request request = {.reference = reference, .room = room};
+    scope(text_free) char *problem = NULL;
+    Oci__Image *image = NULL;
+
+    if (image_acquire(world, &request, &image, &problem) != 0)
+        ck_assert_ptr_nonnull(strstr(problem, "--prefetch-mb"));
+    return image;
+}
+
+TEST(an_image_is_pulled_ahead_only_into_enough_room)
+{
+    scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
+    struct image_room room = {.budget_bytes = 1};
+    scope(image_free) Oci__Image *image = NULL;
+
+    ck_assert_ptr_null(pull_ahead(reference, &room));
+    ck_assert_uint_eq(room.refused_bytes, 1);
+    ck_assert_uint_eq(world_count("images/by-digest") + world_count("images/blobs/sha256"), 0);
+    room = (struct image_room){1 << 20, 1 << 20}; /* It would fit, but is not tried again. */
+    ck_assert_ptr_null(pull_ahead(reference, &room));
+    room.budget_bytes *= 2;
+    image = pull_ahead(reference, &room);
+    ck_assert(image && image_is_stored(image));
+}
+
+TEST(only_unwanted_images_that_no_task_used_are_trimmed)
+{
+    scope(text_free) char *first = world_layout("l", NO_CONFIG, plain, 1);
+    scope(text_free) char *second = world_layout("m", NO_CONFIG, other, 1);
+    struct image_room room = {.budget_bytes = 1 << 20};
+    scope(image_free) Oci__Image *used = pull_ahead(first, &room);
+    scope(image_free) Oci__Image *unused = pull_ahead(second, &room);
+
+    image_free(world_image(first, TASK));
+    ck_assert_int_eq(image_release(world, TASK), 0);
+    ck_assert_int_eq(image_trim_ahead(world, NULL, 0, unused->size), 0);
+    ck_assert_int_eq(image_trim_ahead(world, &unused->digest, 1, 0), 0);
+    ck_assert(image_is_stored(unused));
+    ck_assert_int_eq(image_trim_ahead(world, NULL, 0, unused->size - 1), 0);
+    ck_assert(image_is_stored(used) && !image_is_stored(unused));
+}
+
 static const struct {
     Oci__PullBehavior behavior;
     const char *motd; /* Expected after the tag has moved to another image. */

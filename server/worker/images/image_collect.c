@@ -227,6 +227,66 @@ static int collect_images(const struct image_store *store, bool all, size_t *out
     return r < 0 ? err_up(r) : 0;
 }
 
+/* ---- images that were pulled ahead */
+
+void image_mark_ahead(const struct image_store *store, const char *hex, bool is_ahead)
+{
+    scope(text_free) char *mark = mem_format("%s/by-digest/%s/ahead", store->path, hex);
+
+    if (is_ahead)
+        (void)file_write(mark, O_CREAT, 0600, (struct bytes){0});
+    else
+        unlink(mark);
+}
+
+/* Return NULL unless the image is marked. The caller frees the result. */
+static Oci__Image *read_if_ahead(const struct image_store *store, const char *hex)
+{
+    scope(text_free) char *directory = mem_format("%s/by-digest/%s", store->path, hex);
+    scope(text_free) char *mark = mem_format("%s/ahead", directory);
+    ProtobufCMessage *image = NULL;
+
+    if (access(mark, F_OK) == 0)
+        (void)message_file_read(directory, "image", &oci__image__descriptor, &image);
+    return (Oci__Image *)image;
+}
+
+static bool is_among(const char *digest, char *const *digests, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(digests[i], digest) == 0)
+            return true;
+    return false;
+}
+
+int image_trim_ahead(const char *dir, char *const *kept, size_t kept_count, uint64_t room_bytes)
+{
+    scope(image_store_fini) struct image_store store = {0};
+    scope(text_free) char *path = mem_format("%s/images/by-digest", dir);
+    scope(names_free) struct names names = {0};
+    struct candidate *candidates;
+    bool has_removed = false;
+    int r = image_store_open(dir, &store);
+
+    if (r == 0)
+        r = names_read(path, &names);
+    if (r != 0)
+        return err_up(r);
+    for (size_t i = sort_images(&store, &names, &candidates); i-- > 0 && r >= 0;) {
+        scope(image_free) Oci__Image *image = read_if_ahead(&store, candidates[i].hex);
+
+        if (!image || is_among(image->digest, kept, kept_count))
+            continue;
+        has_removed |= image->size > room_bytes;
+        if (has_removed)
+            r = image_remove(&store, candidates[i].hex);
+        else
+            room_bytes -= image->size;
+    }
+    free(candidates);
+    return err_up(r < 0 ? r : has_removed ? image_collect_orphans(&store) : 0);
+}
+
 /* ---- blobs and names without an image */
 
 static void add_names(struct names *to, char **list, size_t count)

@@ -49,6 +49,9 @@ void image_store_fini(struct image_store *store);
 int image_use(const struct image_store *store, const char *hex, const char *task_id,
               Oci__Image **out);
 
+/* Set whether the image counts as pulled ahead. If that fails, it is collected like any other. */
+void image_mark_ahead(const struct image_store *store, const char *hex, bool is_ahead);
+
 /* Remove all of the task's image uses. */
 int image_release_uses(const struct image_store *store, const char *task_id);
 

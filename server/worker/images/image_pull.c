@@ -163,6 +163,8 @@ static int fetch_if_room(const struct pull *pull, const char *hex, int lock, cha
         scope(text_free) char *too_large = image_layer_too_large(*limit);
         int r = fetch_in_slot(pull, hex, lock, out_problem);
 
+        if (r == 0)
+            image_mark_ahead(&pull->store, hex, true);
         if (r != IMAGE_REFUSED || !strstr(*out_problem, too_large))
             return r < 0 ? err_up(r) : r;
         text_free(steal(*out_problem));
@@ -306,6 +308,8 @@ int image_acquire(const char *dir, const struct image_request *request, Oci__Ima
             image_reference_redirect(&pull.reference, request->through);
         r = find(&pull, out, &problem);
     }
+    if (r == 0 && !request->room)
+        image_mark_ahead(&pull.store, (*out)->digest + strlen("sha256:"), false);
     if (r < 0)
         problem = mem_format("cannot use this worker's image store in %s: %s", dir, strerror(-r));
     if (r == 0)

@@ -11,6 +11,7 @@
  *       image                  oci.Image
  *       root/                  its files, if it cannot share its layers
  *       uses/TASK              empty: the task uses the image, so it will not be removed
+ *       ahead                  empty: it was pulled ahead, and no task has used it
  *     by-name/HASH           oci.Name: the image that a reference last resolved to
  *     layers/HEX/            a layer's files, for all images that have it
  *     blobs/                 fetched blobs; a layer that several images have is fetched once
@@ -89,6 +90,10 @@ int image_acquire(const char *dir, const struct image_request *request, Oci__Ima
  * there is no such pull yet. `reference` and `digest` are as in image_request. The caller frees the
  * result. */
 char *image_pull_status(const char *dir, const char *reference, const char *digest);
+
+/* Remove images that were pulled with a `room` and never used, the oldest first, until the rest
+ * fits into `room_bytes`. Those with a digest in `kept` are neither counted nor removed. */
+int image_trim_ahead(const char *dir, char *const *kept, size_t kept_count, uint64_t room_bytes);
 
 /* Release all images that the task uses, if any. */
 int image_release(const char *dir, const char *task_id);

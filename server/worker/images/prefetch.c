@@ -87,11 +87,11 @@ static int compare_digests(const void *left, const void *right)
     return strcmp((*a)->digest, (*b)->digest);
 }
 
-/* Return what the other deployments leave. An image that several of them use counts once. */
-static uint64_t room_for(const struct prefetch *prefetch, const struct entry *own)
+/* Fill in the other deployments' images, and the room that they leave. The caller frees the array
+ * job->kept, which borrows the digests. */
+static void set_room(const struct prefetch *prefetch, const struct entry *own, Prefetch__Job *job)
 {
     const Prefetch__Stored **images = NULL;
-    uint64_t used = 0;
     size_t count = 0;
 
     for (size_t i = 0; i < prefetch->entry_count; i++) {
@@ -104,11 +104,15 @@ static uint64_t room_for(const struct prefetch *prefetch, const struct entry *ow
     }
     if (count > 1)
         qsort(images, count, sizeof(Prefetch__Stored *), compare_digests);
-    for (size_t i = 0; i < count; i++)
-        if (i == 0 || compare_digests(&images[i - 1], &images[i]) != 0)
-            used += images[i]->size_bytes;
+    job->room_bytes = prefetch->config.budget_bytes;
+    job->kept = mem_new_array(char *, count);
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0 && compare_digests(&images[i - 1], &images[i]) == 0)
+            continue;
+        job->kept[job->n_kept++] = images[i]->digest;
+        job->room_bytes -= MIN(images[i]->size_bytes, job->room_bytes);
+    }
     free(images);
-    return prefetch->config.budget_bytes - MIN(used, prefetch->config.budget_bytes);
 }
 
 /* ---- jobs */
@@ -123,11 +127,12 @@ static void start_job(struct prefetch *prefetch, Prefetch__Order *order)
     job.dir = (char *)config->dir;
     job.secrets_dir = (char *)(config->secrets_dir ? config->secrets_dir : "");
     job.api = (char *)(config->api ? config->api : "");
-    job.room_bytes = room_for(prefetch, entry);
+    set_room(prefetch, entry, &job);
     job.refused_bytes = entry->result ? entry->result->refused_bytes : 0;
     prefetch->job_deployment = order->deployment;
     prefetch->job_service = mem_string(order->service);
     prefetch_job_start(&prefetch->job, &job);
+    free(job.kept);
     watch_client_wake(prefetch->watch, JOB_POLL_MS);
 }
 

@@ -13,6 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/log.h"
 #include "server/base/spawn.h"
 #include "server/worker/images/image_internal.h"
 #include "server/worker/runtime/plain_task.h"
@@ -134,6 +135,24 @@ static char *pull(const Prefetch__Job *job, const Prefetch__Image *wanted, struc
     return problem;
 }
 
+/* Images that are no longer wanted stay for a rollback, in the room that the others leave. They all
+ * go if an image has just proved too large, because the disk may be what limits it. */
+static void trim(const Prefetch__Job *job, const Prefetch__Result *result,
+                 const struct image_room *room)
+{
+    size_t count = job->n_kept + result->n_images;
+    char **kept = mem_new_array(char *, count);
+    int r;
+
+    for (size_t i = 0; i < count; i++)
+        kept[i] = i < job->n_kept ? job->kept[i] : result->images[i - job->n_kept]->digest;
+    r = image_trim_ahead(job->dir, kept, count,
+                         room->refused_bytes == job->refused_bytes ? room->budget_bytes : 0);
+    if (r < 0)
+        log_error("images.tidy_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
+    free(kept);
+}
+
 static void pull_all(const Prefetch__Job *job, Prefetch__Result *result)
 {
     struct image_room room = {job->room_bytes, job->refused_bytes};
@@ -147,6 +166,7 @@ static void pull_all(const Prefetch__Job *job, Prefetch__Result *result)
             result->problem = mem_format("%s: %s", image->reference, problem);
     }
     result->refused_bytes = problem ? room.refused_bytes : 0;
+    trim(job, result, &room);
 }
 
 int prefetch_job_main(int argc, char **argv)
@@ -162,6 +182,7 @@ int prefetch_job_main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     prctl(PR_SET_PDEATHSIG, SIGKILL);
+    log_setup(PREFETCH_COMMAND, LOG_INFO);
     pull_all(job, (Prefetch__Result *)result);
     return write_message(STDIN_FILENO, result) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
