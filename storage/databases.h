@@ -119,9 +119,11 @@ struct txn;
     X(VOLUME, volume)             /* volume seq -> volume.Volume */                                \
     X(VOLUME_NAME, volume_name)   /* cluster seq, name -> volume seq */                            \
     X(VOLUME_COPY, volume_copy)   /* volume seq, worker seq -> volume.Copy */                      \
-    X(VOLUME_OF_WORKER, volume_of_worker) /* worker seq, volume seq -> nothing */                  \
-    X(MEMBER_SLOT, member_slot)           /* service seq, number -> member.Slot */                 \
-    X(FLOATING_ADDRESS, floating_address) /* address -> operator.FloatingAddress */
+    X(VOLUME_OF_WORKER, volume_of_worker)   /* worker seq, volume seq -> nothing */                \
+    X(MEMBER_SLOT, member_slot)             /* service seq, number -> member.Slot */               \
+    X(FLOATING_ADDRESS, floating_address)   /* address -> operator.FloatingAddress */              \
+    X(CERTIFICATE_ORDER, certificate_order) /* id -> state.CertificateOrder */                     \
+    X(ISSUER_KEYS, issuer_keys)             /* "*" -> state.IssuerKeys */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

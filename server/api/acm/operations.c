@@ -47,7 +47,7 @@ const struct api_definition certificates_api = {
     API_ROWS(operations, operation_count),
     API_ROWS(errors, error_count),
     API_ROWS(commands, command_count),
-    API_TABLES(&certificate_table),
+    API_TABLES(&certificate_table, &certificate_order_table, &issuer_keys_table),
     .rules = certificate_rules,
     .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
     .bad_token = "Invalid token.",

@@ -5,6 +5,18 @@
 const struct record_table certificate_table = {TABLE_CERTIFICATE, &state__certificate__descriptor,
                                                .key = {"id"}};
 
+const struct record_table certificate_order_table = {
+    TABLE_CERTIFICATE_ORDER, &state__certificate_order__descriptor, .key = {"id"}};
+
+static struct key only_key(const void *record)
+{
+    (void)record;
+    return key_text("*");
+}
+
+const struct record_table issuer_keys_table = {TABLE_ISSUER_KEYS, &state__issuer_keys__descriptor,
+                                               .key_of = only_key};
+
 const struct api_resource certificate_kind = {
     .table = &certificate_table,
     .find = certificate_find,

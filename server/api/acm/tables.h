@@ -1,13 +1,15 @@
 /*
- * The table of certificates, keyed by id.
+ * The tables of certificates and of their orders, keyed by id, and the keys that issue them.
  */
 #pragma once
 
 #include "server/api/kit/resource.h"
 
 RECORD(Certificate, certificate);
+RECORD(CertificateOrder, certificate_order);
+RECORD(IssuerKeys, issuer_keys);
 
-extern const struct record_table certificate_table;
+extern const struct record_table certificate_table, certificate_order_table, issuer_keys_table;
 extern const struct api_resource certificate_kind;
 
 /* Look up a certificate by ARN, like table_get(). `arn` may be NULL. */
