@@ -123,7 +123,8 @@ struct txn;
     X(MEMBER_SLOT, member_slot)             /* service seq, number -> member.Slot */               \
     X(FLOATING_ADDRESS, floating_address)   /* address -> operator.FloatingAddress */              \
     X(CERTIFICATE_ORDER, certificate_order) /* id -> state.CertificateOrder */                     \
-    X(ISSUER_KEYS, issuer_keys)             /* "*" -> state.IssuerKeys */
+    X(ISSUER_KEYS, issuer_keys)             /* "*" -> state.IssuerKeys */                          \
+    X(CLUSTER_SETTINGS, cluster_settings)   /* "*" -> operator.StoredSettings */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

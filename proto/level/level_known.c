@@ -24,6 +24,7 @@
 #include "proto/network.pb-c.h"
 #include "proto/operator.pb-c.h"
 #include "proto/operator_addresses.pb-c.h"
+#include "proto/operator_settings.pb-c.h"
 #include "proto/scaling.pb-c.h"
 #include "proto/sns.pb-c.h"
 #include "proto/sqs.pb-c.h"
@@ -383,11 +384,18 @@ static const struct level_row rows[] = {
     {&operator__address_node__descriptor, NULL, 3},
     {&operator__add_address_request__descriptor, NULL, 3},
     {&operator__remove_address_request__descriptor, NULL, 3},
+    {&command__change_settings__descriptor, NULL, 3},
+    {&operator__setting__descriptor, NULL, 3},
+    {&operator__update_settings_request__descriptor, NULL, 3},
+    {&operator__manager_settings__descriptor, NULL, 3},
+    {&operator__stored_settings__descriptor, NULL, 3},
+    {&operator__stored_setting__descriptor, NULL, 3},
     {&acm__request_certificate_request__descriptor, NULL, 3},
     {&acm__certificate_options__descriptor, NULL, 3},
     {&acm__renew_certificate_request__descriptor, NULL, 3},
     {&command__certificate_attempt__descriptor, NULL, 3},
     {&state__certificate_issuer__descriptor, NULL, 3},
+    {&state__certificate_order__descriptor, NULL, 3},
     {&state__issuer_keys__descriptor, NULL, 3},
     {&state__member__descriptor, NULL, 3},
     {&state__wait__descriptor, NULL, 3},
