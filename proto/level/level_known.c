@@ -34,6 +34,9 @@
 static const struct level_row rows[] = {
     {&state__topic_message__descriptor, "resume_ms", 3},
     {&state__topic_message__descriptor, "resume_after", 3},
+    {&state__topic_message__descriptor, "alarm", 3},
+    {&command__end_deliveries__descriptor, "undelivered", 3},
+    {&command__undelivered__descriptor, NULL, 3},
     {&command__pass_over__descriptor, NULL, 2},
     {&state__passed_entry__descriptor, NULL, 2},
     {&command__delete_task_definitions__descriptor, NULL, 2},
