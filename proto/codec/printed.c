@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/acm.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/cloudwatch.pb-c.h"
 #include "proto/codec/type_cache.h"
@@ -44,6 +45,8 @@ static const struct terse_type terse[] = {
     {&ecs__container_override__descriptor, {NULL}},
     {&ecs__container__descriptor, {"network_bindings", "network_interfaces"}},
     {&ecs__deployment__descriptor, {NULL}},
+    {&acm__certificate_detail__descriptor,
+     {"subject_alternative_names", "in_use_by", "key_usages", "extended_key_usages"}},
     {&events__ecs_parameters__descriptor, {NULL}},
     {&events__aws_vpc_configuration__descriptor, {NULL}},
     {&events__connection_http_parameters__descriptor, {NULL}},
