@@ -2,6 +2,7 @@
  * what the next leader knows. */
 #include "proto/codec/message.h"
 #include "proto/limits/sns.h"
+#include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/sns/tables.h"
 #include "server/manager/services/notifications/outbox.h"
 #include "tests/unit/apply_world.h"
@@ -321,6 +322,59 @@ TEST(what_is_too_old_is_given_up)
     ck_assert_str_eq(next(&none), "");
     report_deliveries();
     ck_assert_uint_eq(messages_left(), 0);
+}
+
+static void raise_alarm(uint32_t level)
+{
+    Cloudwatch__PutCompositeAlarmRequest request = CLOUDWATCH__PUT_COMPOSITE_ALARM_REQUEST__INIT;
+    Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    char *topic = (char *)TOPIC;
+
+    for (raise.level = 1; raise.level <= level; raise.level++)
+        APPLY(RAISE_LEVEL, raise_level, &raise);
+    request.alarm_name = (char *)"down";
+    request.alarm_rule = (char *)"TRUE";
+    request.alarm_actions = &topic;
+    request.n_alarm_actions = 1;
+    body.request_case = COMMAND__CHANGE_ALARM__REQUEST_PUT_COMPOSITE_ALARM;
+    body.put_composite_alarm = &request;
+    APPLY(CHANGE_ALARM, change_alarm, &body);
+    ck_assert_done();
+}
+
+static unsigned history_count(const char *text)
+{
+    scope(scan_fini) struct scan scan = scan_all(w.txn, &alarm_event_table);
+    const State__AlarmEvent *event;
+    unsigned count = 0;
+
+    while (scan_next(&scan, &event))
+        count += strstr(event->summary, text) != NULL;
+    return count;
+}
+
+/* One subscription got the message, one has failed, and one was never tried. The row is the level.
+ */
+TEST(an_alarms_history_has_each_expired_delivery_once, .first_row = 2, .rows = 4)
+{
+    struct delivery delivery;
+
+    subscribe("a", NULL);
+    subscribe("b", NULL);
+    subscribe("c", NULL);
+    raise_alarm((uint32_t)_i);
+    scan_outbox();
+    ck_assert_str_ne(next(&delivery), "");
+    outbox_ended(outbox, &delivery, DELIVERY_DONE, now_ms);
+    ck_assert_str_ne(next(&delivery), "");
+    outbox_ended(outbox, &delivery, DELIVERY_FAILED, now_ms);
+    w.now_ms += LIMIT_TOPIC_MESSAGE_KEPT_MS;
+    scan_outbox();
+    scan_outbox();
+    report_deliveries();
+    ck_assert_uint_eq(messages_left(), 0);
+    ck_assert_uint_eq(history_count("the message has expired"), _i == 3 ? 2 : 0);
 }
 
 TEST(a_topic_may_have_its_share_of_waiting_messages)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/limits/sns.h"
+#include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/sns/api.h"
 #include "server/api/sns/apply.h"
 #include "server/api/sns/attributes.h"
@@ -161,7 +162,8 @@ static int publish(struct apply *a, const Command__ChangeTopic *body)
     return err_up(publish_one(
         a, &(struct publication){arn, body->ids[0], request->subject, request->message,
                                  request->message_structure && *request->message_structure,
-                                 request->message_attributes, request->n_message_attributes, 1}));
+                                 request->message_attributes, request->n_message_attributes,
+                                 .reserved = 1}));
 }
 
 static int publish_batch(struct apply *a, const Command__ChangeTopic *body)
@@ -189,11 +191,12 @@ static int publish_batch(struct apply *a, const Command__ChangeTopic *body)
         results[i].id = entry->id;
         results[i].message_id = body->ids[i];
         list[i] = &results[i];
-        r = publish_one(a, &(struct publication){
-                               request->topic_arn, body->ids[i], entry->subject,
-                               entry->message ? entry->message : "",
-                               entry->message_structure && *entry->message_structure,
-                               entry->message_attributes, entry->n_message_attributes, count});
+        r = publish_one(a,
+                        &(struct publication){request->topic_arn, body->ids[i], entry->subject,
+                                              entry->message ? entry->message : "",
+                                              entry->message_structure && *entry->message_structure,
+                                              entry->message_attributes,
+                                              entry->n_message_attributes, .reserved = count});
     }
     if (r != 0)
         return out_up(r);
@@ -215,10 +218,22 @@ static int put_cursor(struct apply *a, const State__Cursor *cursor)
     return r < 0 ? err_up(r) : 0;
 }
 
+static int note_undelivered(struct apply *a, const Command__Undelivered *report)
+{
+    scope(topic_message_record_free) State__TopicMessage *message = NULL;
+    int r = table_get(a->txn, &topic_message_table, key_number(report->message_seq), &message);
+
+    if (r == 0)
+        r = alarm_note_undelivered(a, message, report->subscription, report->error);
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int end_deliveries(struct apply *a, const Command__EndDeliveries *body)
 {
     int r = 0;
 
+    for (size_t i = 0; i < body->n_undelivered && r == 0; i++)
+        r = note_undelivered(a, body->undelivered[i]);
     for (size_t i = 0; i < body->n_messages && r == 0; i++)
         r = messages_end(a, body->messages[i]);
     for (size_t i = 0; i < body->n_cursors && r == 0; i++)

@@ -137,6 +137,8 @@ static int distribute(struct apply *a, State__TopicMessage *record, size_t reser
     uint32_t level;
     int r = apply_level(a, &level);
 
+    if (r == 0 && level < 3)
+        record->alarm = (char *)(uintptr_t) "";
     if (r == 0 && reserved == 0)
         r = messages_check_space(a, record->topic, 1,
                                  state__topic_message__get_packed_size(record));
@@ -164,6 +166,7 @@ int sns_publish(struct apply *a, const struct publication *publication)
     record.created_ms = a->now_ms;
     record.subject = (char *)(uintptr_t)(publication->subject ? publication->subject : "");
     record.message = (char *)(uintptr_t)publication->message;
+    record.alarm = (char *)(uintptr_t)(publication->alarm ? publication->alarm : "");
     record.structured = publication->structured;
     record.attributes = publication->attributes;
     record.n_attributes = publication->attribute_count;

@@ -24,6 +24,7 @@ struct publication {
     Sns__MessageAttribute **attributes;
     size_t attribute_count;
     size_t reserved; /* The message count that the caller passed to messages_check_space(), or 0. */
+    const char *alarm; /* The alarm whose history records failed deliveries, or NULL. */
 };
 
 /* Publish a copy of the message at the command's time. This writes immediately, so call it only

@@ -1,5 +1,6 @@
 #include "server/api/sns/to_queue.h"
 
+#include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/sns/attributes.h"
 #include "server/api/sns/envelope.h"
 #include "server/api/sns/names.h"
@@ -32,27 +33,30 @@ static void convert(const State__TopicMessage *message, struct raw_attributes *o
     }
 }
 
-static int send_to(struct apply *a, const char *queue_arn, const char *topic,
-                   const struct queue_sending *sending)
+static int send_to(struct apply *a, const State__Subscription *to, const char *topic,
+                   const State__TopicMessage *message, const struct queue_sending *sending)
 {
     const struct queue_sender sender = {.service = "sns.amazonaws.com", .source_arn = topic};
     const char *error;
-    int r = sqs_send(a, queue_arn, &sender, sending, &error);
+    int r = sqs_send(a, to->endpoint, &sender, sending, &error);
 
-    return err_up(r > 0 ? sqs_note_undelivered(a, queue_arn, topic, error) : r);
+    if (r <= 0)
+        return err_up(r);
+    r = sqs_note_undelivered(a, to->endpoint, topic, error);
+    return err_up(r < 0 ? r : alarm_note_undelivered(a, message, to->id, error));
 }
 
-static int send_raw(struct apply *a, const char *queue_arn, const char *topic,
+static int send_raw(struct apply *a, const State__Subscription *to, const char *topic,
                     const State__TopicMessage *message, const char *text)
 {
     struct raw_attributes attributes;
 
     if (message->n_attributes > QUEUE_MESSAGE_ATTRIBUTES)
         return err_up(sqs_note_undelivered(
-            a, queue_arn, topic,
+            a, to->endpoint, topic,
             apply_text(a, "A raw message may have %d attributes.", QUEUE_MESSAGE_ATTRIBUTES)));
     convert(message, &attributes);
-    return err_up(send_to(a, queue_arn, topic,
+    return err_up(send_to(a, to, topic, message,
                           &(struct queue_sending){.body = text,
                                                   .attributes = attributes.list,
                                                   .attribute_count = message->n_attributes}));
@@ -60,7 +64,7 @@ static int send_raw(struct apply *a, const char *queue_arn, const char *topic,
 
 /* The signature and URLs are empty, because each manager would compute different ones. Typed
  * consumers require the members to be present. */
-static int send_wrapped(struct apply *a, const char *queue_arn, const char *topic,
+static int send_wrapped(struct apply *a, const State__Subscription *to, const char *topic,
                         const State__TopicMessage *message, const char *text)
 {
     enum { LEVEL_ALL_MEMBERS = 3 };
@@ -78,7 +82,7 @@ static int send_wrapped(struct apply *a, const char *queue_arn, const char *topi
         envelope.signature = envelope.signer_url = envelope.unsubscribe_url = "";
     envelope_print(&envelope, message, &body);
     return err_up(
-        send_to(a, queue_arn, topic, &(struct queue_sending){.body = buffer_text(&body)}));
+        send_to(a, to, topic, message, &(struct queue_sending){.body = buffer_text(&body)}));
 }
 
 int deliver_to_queue(struct apply *a, const State__Subscription *subscription,
@@ -93,6 +97,6 @@ int deliver_to_queue(struct apply *a, const State__Subscription *subscription,
     topic = topic_arn(settings, subscription->topic);
     text = envelope_text(message, subscription->protocol);
     return err_up(subscription_is_raw(subscription)
-                      ? send_raw(a, subscription->endpoint, topic, message, text)
-                      : send_wrapped(a, subscription->endpoint, topic, message, text));
+                      ? send_raw(a, subscription, topic, message, text)
+                      : send_wrapped(a, subscription, topic, message, text));
 }

@@ -2,11 +2,13 @@
  * messages. */
 #include <string.h>
 
+#include "proto/codec/json.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/fis/run/stop_conditions.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/sns/names.h"
 #include "server/api/sns/publish_write.h"
 
 enum {
@@ -78,6 +80,7 @@ static int publish(struct apply *a, const struct notification *notification, con
     const struct publication publication = {
         .topic_arn = topic_arn,
         .id = id,
+        .alarm = notification->alarm->name,
         .subject = (const char *)notification->subject.base,
         .message = (const char *)notification->message.base,
     };
@@ -94,6 +97,31 @@ static int publish(struct apply *a, const struct notification *notification, con
                                               : "\"Too many messages wait\"");
     return err_up(alarm_add_history(a, notification->alarm,
                                     STATE__ALARM_EVENT_KIND__ALARM_EVENT_ACTION, summary, data));
+}
+
+int alarm_note_undelivered(struct apply *a, const State__TopicMessage *message,
+                           const char *subscription, const char *error)
+{
+    scope(alarm_record_free) State__Alarm *alarm = NULL;
+    scope(buffer_fini) struct buffer data = {0};
+    scope(text_free) char *topic = NULL;
+    const State__Settings *settings;
+    int r = *message->alarm ? table_alarm(a->txn, message->alarm, &alarm) : TABLE_ABSENT;
+
+    if (r == 0)
+        r = apply_settings(a, &settings);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    topic = topic_arn(settings, message->topic);
+    buffer_append_text(&data, "{\"version\":\"1.0\",\"actionState\":\"Failed\",\"error\":");
+    json_print_text(error, &data);
+    buffer_append_text(&data, ",\"subscriptionArn\":");
+    json_print_text(apply_text(a, "%s:%s", topic, subscription), &data);
+    buffer_append_text(&data, "}");
+    return err_up(alarm_add_history(
+        a, alarm, STATE__ALARM_EVENT_KIND__ALARM_EVENT_ACTION,
+        apply_text(a, "Failed to deliver the notification of action %s: %s", topic, error),
+        buffer_text(&data)));
 }
 
 /* Publish to the alarm's topics. Scaling policies poll the alarm's state themselves

@@ -33,7 +33,7 @@ struct notifications {
     struct notifications_config config;
     struct allowed *allowed;
     char *login; /* For the mail relay. */
-    char *from;
+    char *from, *url;
 
     /* Only set while this manager leads. */
     bool is_reporting; /* A report is pending in the core. */
@@ -102,6 +102,9 @@ static void handle_result(struct notifications *notifications, const struct sent
     if (!outbox_ended(notifications->outbox, &sent->delivery, sent->end, now_ms)) {
         counts->given_up++;
         log_given_up(notifications, sent, now_ms);
+        if (sent->delivery.is_of_alarm)
+            outbox_note_undelivered(notifications->outbox, sent->delivery.message_seq,
+                                    sent->delivery.subscription, sent->error);
     } else if (sent->end == DELIVERY_DONE) {
         counts->delivered++;
     } else {
@@ -128,7 +131,7 @@ static void send_item(struct notifications *notifications, struct outbox_item *i
                       uint64_t now_ms)
 {
     const struct notification_origin origin = {notifications->settings, notifications->authority,
-                                               notifications->config.url, notifications->signer,
+                                               notifications->url, notifications->signer,
                                                notifications->from};
     struct notification notification;
 
@@ -362,6 +365,7 @@ static void notifications_free(struct controller *controller)
         explicit_bzero(notifications->login, strlen(notifications->login));
     free(notifications->login);
     free(notifications->from);
+    free(notifications->url);
     free(notifications);
 }
 
@@ -393,6 +397,7 @@ char *notifications_new(const struct notifications_config *config, struct contro
         return error;
     }
     notifications->from = mem_string(config->smtp_from ? config->smtp_from : "cais@localhost");
+    notifications->url = mem_string(config->url);
     *out = &notifications->controller;
     return NULL;
 }

@@ -23,7 +23,7 @@ struct notification_counts {
     _Atomic uint64_t waiting, dropped;
 };
 
-/* All pointers are borrowed until the controller is freed. */
+/* `url` is copied. The other pointers are borrowed until the controller is freed. */
 struct notifications_config {
     struct notification_counts *counts;
     const char *allowed;    /* --notify. If NULL, only the mail relay is contacted. */

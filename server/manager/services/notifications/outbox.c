@@ -5,6 +5,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/utf8.h"
 #include "proto/codec/message.h"
 #include "proto/limits/sns.h"
 #include "server/api/sns/attributes.h"
@@ -46,7 +47,9 @@ struct outbox {
     struct topic_box *boxes;
     size_t count, turn;
     uint64_t last_seq;
-    size_t given_up; /* Deliveries that have expired. */
+    size_t given_up;                    /* Deliveries that have expired. */
+    Command__Undelivered **undelivered; /* Not yet reported. */
+    size_t undelivered_count;
 };
 
 /* ---- lifecycle */
@@ -78,6 +81,9 @@ void outbox_free(struct outbox *outbox)
         return;
     for (size_t i = 0; i < outbox->count; i++)
         box_fini(&outbox->boxes[i]);
+    for (size_t i = 0; i < outbox->undelivered_count; i++)
+        message_free(&outbox->undelivered[i]->base);
+    free(outbox->undelivered);
     free(outbox->boxes);
     free(outbox);
 }
@@ -211,9 +217,43 @@ static int refresh_box(struct txn *txn, struct topic_box *topic_box)
     return err_up(r < 0 ? r : scan.error);
 }
 
+/* A confirmation request is for one subscription only, and only until that is confirmed. */
+static bool is_for(const State__Subscription *to, const State__TopicMessage *message)
+{
+    const char *filter = attributes_get(to->attributes, to->n_attributes, "FilterPolicy");
+
+    if (message->subscription_seq != 0)
+        return message->subscription_seq == to->seq && to->confirmed_ms == 0;
+    if (to->confirmed_ms == 0 || message->seq <= to->confirmed_seq)
+        return false;
+    return !filter || filter_accepts(filter, subscription_filters_body(to), message);
+}
+
+static struct waiting *find_waiting(struct subscriber *subscriber, uint64_t seq)
+{
+    for (size_t i = 0; subscriber && i < subscriber->count; i++)
+        if (subscriber->waiting[i].seq == seq)
+            return &subscriber->waiting[i];
+    return NULL;
+}
+
+static void note_expired(struct outbox *outbox, const struct topic_box *topic_box,
+                         const State__TopicMessage *message)
+{
+    for (size_t i = 0; i < topic_box->subscriber_count; i++) {
+        struct subscriber *subscriber = &topic_box->subscribers[i];
+        const struct waiting *waiting = find_waiting(subscriber, message->seq);
+
+        if (waiting ? !waiting->is_sent
+                    : subscriber->passed < message->seq && is_for(subscriber->record, message))
+            outbox_note_undelivered(outbox, message->seq, subscriber->record->id,
+                                    "the message has expired");
+    }
+}
+
 /* Set *out to the last message that has expired, or 0. */
-static int find_expired(struct txn *txn, const struct topic_box *topic_box, uint64_t wall_ms,
-                        uint64_t *out)
+static int find_expired(struct outbox *outbox, struct txn *txn, const struct topic_box *topic_box,
+                        uint64_t wall_ms, uint64_t *out)
 {
     int r = 0;
 
@@ -224,6 +264,8 @@ static int find_expired(struct txn *txn, const struct topic_box *topic_box, uint
         r = table_get(txn, &topic_message_table, key_number(topic_box->messages[i]), &message);
         if (r == 0 && message->created_ms + LIMIT_TOPIC_MESSAGE_KEPT_MS > wall_ms)
             break;
+        if (r == 0 && *message->alarm)
+            note_expired(outbox, topic_box, message);
         *out = topic_box->messages[i];
     }
     return r < 0 ? err_up(r) : 0;
@@ -248,7 +290,7 @@ static int drop_expired(struct outbox *outbox, struct txn *txn, struct topic_box
                         uint64_t wall_ms)
 {
     uint64_t old;
-    int r = find_expired(txn, topic_box, wall_ms, &old);
+    int r = find_expired(outbox, txn, topic_box, wall_ms, &old);
 
     for (size_t i = 0; i < topic_box->subscriber_count && r == 0 && old != 0; i++)
         outbox->given_up += abandon_up_to(&topic_box->subscribers[i], old);
@@ -281,18 +323,6 @@ int outbox_refresh(struct outbox *outbox, struct txn *txn, uint64_t wall_ms)
 }
 
 /* ---- choosing the next delivery */
-
-/* A confirmation request is for one subscription only, and only until that is confirmed. */
-static bool is_for(const State__Subscription *to, const State__TopicMessage *message)
-{
-    const char *filter = attributes_get(to->attributes, to->n_attributes, "FilterPolicy");
-
-    if (message->subscription_seq != 0)
-        return message->subscription_seq == to->seq && to->confirmed_ms == 0;
-    if (to->confirmed_ms == 0 || message->seq <= to->confirmed_seq)
-        return false;
-    return !filter || filter_accepts(filter, subscription_filters_body(to), message);
-}
 
 /* Return whether another delivery may start. A longer backlog allows more at once. */
 static bool may_send(const struct topic_box *topic_box, const struct subscriber *subscriber,
@@ -386,6 +416,7 @@ static int next_in_box(struct txn *txn, struct topic_box *topic_box, uint64_t no
         if (subscriber->policy.per_second)
             subscriber->next_ms = now_ms + SECOND_MS / subscriber->policy.per_second;
         out->delivery.message_seq = waiting->seq;
+        out->delivery.is_of_alarm = *out->message->alarm;
         out->delivery.failures = waiting->failures;
         memcpy(out->delivery.topic, topic_box->name, strlen(topic_box->name) + 1);
         memcpy(out->delivery.subscription, subscriber->record->id, SUBSCRIPTION_ID_CHARS + 1);
@@ -425,14 +456,6 @@ void outbox_item_fini(struct outbox_item *item)
 
 /* ---- delivery results */
 
-static struct waiting *find_waiting(struct subscriber *subscriber, uint64_t seq)
-{
-    for (size_t i = 0; subscriber && i < subscriber->count; i++)
-        if (subscriber->waiting[i].seq == seq)
-            return &subscriber->waiting[i];
-    return NULL;
-}
-
 bool outbox_ended(struct outbox *outbox, const struct delivery *delivery, enum delivery_result end,
                   uint64_t now_ms)
 {
@@ -457,6 +480,20 @@ bool outbox_ended(struct outbox *outbox, const struct delivery *delivery, enum d
 }
 
 /* ---- reports */
+
+void outbox_note_undelivered(struct outbox *outbox, uint64_t message_seq, const char *subscription,
+                             const char *error)
+{
+    Command__Undelivered *note =
+        (Command__Undelivered *)message_new(&command__undelivered__descriptor);
+
+    note->message_seq = message_seq;
+    note->subscription = mem_string(subscription);
+    note->error = mem_format("%.*s", (int)utf8_length(error), error);
+    outbox->undelivered = mem_resize(outbox->undelivered, outbox->undelivered_count + 1,
+                                     sizeof(Command__Undelivered *));
+    outbox->undelivered[outbox->undelivered_count++] = note;
+}
 
 static int by_seq(const void *one, const void *other)
 {
@@ -548,6 +585,10 @@ Command__EndDeliveries *outbox_report(struct outbox *outbox)
         (Command__EndDeliveries *)message_new(&command__end_deliveries__descriptor);
     size_t kept = 0;
 
+    while (outbox->undelivered_count > 0 && out->n_undelivered < REPORT_MAX)
+        ADD(out, undelivered, outbox->undelivered[--outbox->undelivered_count]);
+    if (outbox->undelivered_count > 0) /* Apply needs the messages of the others. */
+        return out;
     for (size_t i = 0; i < outbox->count; i++) {
         struct topic_box topic_box = outbox->boxes[i];
 
@@ -559,7 +600,7 @@ Command__EndDeliveries *outbox_report(struct outbox *outbox)
             box_fini(&topic_box);
     }
     outbox->count = kept;
-    if (out->n_messages > 0 || out->n_cursors > 0)
+    if (out->n_messages > 0 || out->n_cursors > 0 || out->n_undelivered > 0)
         return out;
     message_free(&out->base);
     return NULL;

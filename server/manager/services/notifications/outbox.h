@@ -29,6 +29,7 @@ struct delivery {
     char subscription[SUBSCRIPTION_ID_CHARS + 1];
     uint64_t message_seq;
     unsigned failures; /* Failures before this attempt. */
+    bool is_of_alarm;
 };
 
 struct outbox *outbox_new(void);
@@ -63,6 +64,11 @@ enum delivery_result {
 /* Return false if the delivery failed and will not be retried. */
 bool outbox_ended(struct outbox *outbox, const struct delivery *delivery, enum delivery_result end,
                   uint64_t now_ms);
+
+/* Report, for an alarm's history, why a delivery of its message was given up. Copies the strings.
+ */
+void outbox_note_undelivered(struct outbox *outbox, uint64_t message_seq, const char *subscription,
+                             const char *error);
 
 /* Return the body of a command that reports progress, or NULL if there is nothing to report. The
  * caller frees the result. The reported progress counts as stored from now on, so start a new
