@@ -55,6 +55,7 @@ static const struct cli_command commands[] = {
     {"addresses", "COMMAND …", "manage floating addresses: add, list, remove", addresses_main},
     {"managers", "COMMAND …", "manage managers: list, remove, promote, demote, transfer",
      managers_main},
+    {"settings", "COMMAND …", "manage the cluster's settings: list, get, set", settings_main},
     {"token", "COMMAND …", "manage join tokens: create, rotate, revoke, list", token_main},
     {"keys", "COMMAND …", "manage API access keys: create, delete, list", keys_main},
     {"logs", "TASK", "show the output of a task's containers", logs_main},

@@ -56,6 +56,7 @@ struct backup_report {
     struct log_applied applied; /* The last applied log entry in the backup, if it was read. */
     uint64_t bytes;             /* Bytes read. */
     char *problem;              /* Why the backup is not intact, or NULL if it is. */
+    char *notes;                /* Lines for the operator about a restored state, or NULL. */
 };
 
 /* Read `fd` to its end, and return BACKUP_BAD unless it is an intact backup. `secret` decrypts an
@@ -68,8 +69,9 @@ int backup_verify_with_kek(int fd, const struct disk_kek *kek, struct backup_rep
 void backup_report_fini(struct backup_report *report);
 
 /* Prepare this state for a manager, in a write transaction. If none can start from it, set
- * *out_problem to an error message that the caller frees. */
-typedef int backup_prepare(struct txn *txn, char **out_problem);
+ * *out_problem to an error message. The caller frees that and *out_notes (see backup_report). */
+typedef int backup_prepare(const void *context, struct txn *txn, char **out_problem,
+                           char **out_notes);
 
 /* Restore a backup into DIR/state, creating DIR if necessary. The whole file is verified first.
  * Then the tables are built in DIR/incoming, prepared, and moved into place atomically and durably.
@@ -79,6 +81,6 @@ typedef int backup_prepare(struct txn *txn, char **out_problem);
  * BACKUP_TERMS above the backup's, so that nobody obeys orders issued after the backup. `fd` must
  * be a regular file. If the backup is encrypted, so is the directory, with the same secret. */
 int backup_restore(int fd, const char *dir, struct bytes secret, backup_prepare *prepare,
-                   struct backup_report *out);
+                   const void *context, struct backup_report *out);
 
 SCOPED(struct backup *, backup_free);

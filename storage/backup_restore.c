@@ -26,6 +26,7 @@ struct restore {
     struct bytes secret;
     struct disk_key *key; /* Set if the backup is encrypted. */
     backup_prepare *prepare;
+    const void *context;
     int dir_fd;   /* Locked. */
     bool created; /* The directory did not exist before. */
     char *incoming;
@@ -111,7 +112,7 @@ static int mark_restored(struct txn *txn, const struct backup_report *report)
 static int prepare_state(const struct restore *restore, struct txn *txn,
                          struct backup_report *report)
 {
-    int r = restore->prepare(txn, &report->problem);
+    int r = restore->prepare(restore->context, txn, &report->problem, &report->notes);
 
     if (r < 0)
         return err_up(r);
@@ -184,12 +185,13 @@ static int restore_in(struct restore *restore, int fd, struct backup_report *rep
 }
 
 int backup_restore(int fd, const char *dir, struct bytes secret, backup_prepare *prepare,
-                   struct backup_report *out)
+                   const void *context, struct backup_report *out)
 {
     struct restore restore = {
         .dir = dir,
         .secret = secret,
         .prepare = prepare,
+        .context = context,
         .dir_fd = -1,
         .incoming = mem_format("%s/incoming", dir),
         .state = mem_format("%s/state", dir),

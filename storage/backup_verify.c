@@ -254,5 +254,6 @@ int backup_verify(int fd, struct bytes secret, struct backup_report *out)
 void backup_report_fini(struct backup_report *report)
 {
     free(report->problem);
-    report->problem = NULL;
+    free(report->notes);
+    report->problem = report->notes = NULL;
 }

@@ -215,6 +215,15 @@ groups:
             The managers of {{ $labels.job }} run different versions. Finish the upgrade; cais
             managers list shows who is behind.
 
+      - alert: CaisSettingsDiffer
+        expr: cais_settings_differing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The manager at {{ $labels.instance }} does not have the cluster's settings. See cais
+            settings list.
+
       - alert: CaisDiskIsFull
         expr: cais_disk_full == 1
         for: 1m

@@ -9,6 +9,7 @@
 #include "proto/codec/message.h"
 #include "proto/events.pb-c.h"
 #include "proto/operator.pb-c.h"
+#include "proto/operator_settings.pb-c.h"
 #include "proto/parameters.pb-c.h"
 #include "proto/state.pb-c.h"
 
@@ -159,6 +160,8 @@ static bool is_secret(const ProtobufCMessageDescriptor *type, const ProtobufCFie
     return strcmp(field->name, "value") == 0 &&
            (type == &state__parameter__descriptor ||
             type == &state__parameter_version__descriptor ||
+            type == &operator__setting__descriptor ||
+            type == &operator__stored_setting__descriptor ||
             type == &events__connection_parameter__descriptor ||
             type == &parameters__put_parameter_request__descriptor);
 }

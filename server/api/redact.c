@@ -128,6 +128,7 @@ static const struct {
     {"operator.RemoveAddressRequest", "address"},
     {"operator.RestoreVolumeRequest", "snapshot"},
     {"operator.RestoreVolumeRequest", "worker"},
+    {"operator.UpdateSettingsRequest", "unset"},
     {"operator.VolumeJob", "kind"},
     {"operator.VolumeJob", "source"},
     {"operator.VolumeJob", "target"},

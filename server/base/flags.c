@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/must.h"
 #include "proto/base/number.h"
 #include "server/base/settings.h"
 
@@ -111,4 +112,25 @@ char **flags_parse(const struct flag *flags, struct argp argp, int argc, char **
     }
     free(table);
     return arguments;
+}
+
+char *flags_assign(const struct flag *flags, const char *name, const char *value, void *options)
+{
+    const struct flag *flag = flags;
+    void *field;
+
+    while (flag->name && strcmp(flag->name, name) != 0)
+        flag++;
+    field = (char *)options + flag->offset;
+    if (flag->type == FLAG_BOOL)
+        return settings_parse_switch(value, field)
+                   ? NULL
+                   : mem_format("--%s: \"%s\" must be on or off", name, value);
+    if (flag->type == FLAG_NUMBER)
+        return settings_parse_number(name, value, (unsigned)flag->min, (unsigned)flag->max, field);
+    if (flag->type == FLAG_DURATION)
+        return settings_parse_duration(name, value, flag->min, flag->max, field);
+    must(flag->type == FLAG_TEXT);
+    *(const char **)field = value;
+    return NULL;
 }

@@ -76,3 +76,8 @@ error_t flags_set(struct argp_state *state, const struct flag *flags, int key, c
  * with settings_free(). */
 char **flags_parse(const struct flag *flags, struct argp argp, int argc, char **argv,
                    void *options);
+
+/* Set the field of the flag with this name outside of argp. It must be a string, which is borrowed
+ * and may be NULL, a switch, a number with bounds or a duration. Return NULL, or an error message
+ * that the caller frees. */
+char *flags_assign(const struct flag *flags, const char *name, const char *value, void *options);

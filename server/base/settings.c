@@ -54,19 +54,29 @@ static bool is_one_of(const char *text, const char *const *words)
     return false;
 }
 
-/* Add a setting from a line or variable, which `source` names. */
-static int add_setting(struct arguments *arguments, const struct argp_option *option,
-                       const char *value, const char *source)
+bool settings_parse_switch(const char *text, bool *out)
 {
     static const char *const on[] = {"true", "1", "yes", "on", NULL};
     static const char *const off[] = {"false", "0", "no", "off", NULL};
 
-    if (!option->arg && is_one_of(value, off))
-        return 0;
-    if (!option->arg && !is_one_of(value, on)) {
+    if (!is_one_of(text, on) && !is_one_of(text, off))
+        return false;
+    *out = is_one_of(text, on);
+    return true;
+}
+
+/* Add a setting from a line or variable, which `source` names. */
+static int add_setting(struct arguments *arguments, const struct argp_option *option,
+                       const char *value, const char *source)
+{
+    bool is_on = true;
+
+    if (!option->arg && !settings_parse_switch(value, &is_on)) {
         fprintf(stderr, "%s: %s must be true or false, not \"%s\"\n", source, option->name, value);
         return err_new(-EINVAL);
     }
+    if (!is_on)
+        return 0;
     add_to(&arguments->items, &arguments->count,
            option->arg ? mem_format("--%s=%s", option->name, value)
                        : mem_format("--%s", option->name));
@@ -389,25 +399,53 @@ void settings_error(const struct argp_state *state, const char *format, ...)
     argp_error(state, "%s", text);
 }
 
+void settings_refuse(const struct argp_state *state, char *error)
+{
+    char text[1024];
+
+    if (!error)
+        return;
+    snprintf(text, sizeof text, "%s", error);
+    free(error);
+    settings_error(state, "%s", text);
+}
+
+char *settings_parse_number(const char *flag, const char *text, unsigned min, unsigned max,
+                            unsigned *out)
+{
+    if (number_parse_u32(text, min, max, out))
+        return NULL;
+    return mem_format("--%s: \"%s\" is not a number from %u to %u", flag, text, min, max);
+}
+
+char *settings_parse_duration(const char *flag, const char *text, int64_t min_s, int64_t max_s,
+                              int64_t *out)
+{
+    int64_t seconds = duration_seconds(text);
+    char min_text[DURATION_TEXT], max_text[DURATION_TEXT];
+
+    if (seconds < min_s || seconds > max_s)
+        return mem_format("--%s: \"%s\" is not a duration (such as 90m, 24h or 30d) from %s to %s",
+                          flag, text, duration_text(min_s, min_text),
+                          duration_text(max_s, max_text));
+    *out = seconds;
+    return NULL;
+}
+
 unsigned settings_number(const struct argp_state *state, const char *flag, const char *text,
                          unsigned min, unsigned max)
 {
     unsigned value = 0;
 
-    if (!number_parse_u32(text, min, max, &value))
-        settings_error(state, "--%s: \"%s\" is not a number from %u to %u", flag, text, min, max);
+    settings_refuse(state, settings_parse_number(flag, text, min, max, &value));
     return value;
 }
 
 int64_t settings_duration(const struct argp_state *state, const char *flag, const char *text,
                           int64_t min_s, int64_t max_s)
 {
-    int64_t seconds = duration_seconds(text);
-    char min_text[DURATION_TEXT], max_text[DURATION_TEXT];
+    int64_t seconds = 0;
 
-    if (seconds < min_s || seconds > max_s)
-        settings_error(state,
-                       "--%s: \"%s\" is not a duration (such as 90m, 24h or 30d) from %s to %s",
-                       flag, text, duration_text(min_s, min_text), duration_text(max_s, max_text));
+    settings_refuse(state, settings_parse_duration(flag, text, min_s, max_s, &seconds));
     return seconds;
 }

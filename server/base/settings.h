@@ -55,6 +55,18 @@ char *settings_variable(const char *name);
 void settings_error(const struct argp_state *state, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* Call settings_error() with `error`, unless that is NULL. Takes ownership of it. */
+void settings_refuse(const struct argp_state *state, char *error);
+
+/* Parse on, off, true, false, yes, no, 1 or 0, in any case. */
+bool settings_parse_switch(const char *text, bool *out);
+
+/* These two return NULL, or an error message about the flag that the caller frees. */
+char *settings_parse_number(const char *flag, const char *text, unsigned min, unsigned max,
+                            unsigned *out);
+char *settings_parse_duration(const char *flag, const char *text, int64_t min_s, int64_t max_s,
+                              int64_t *out);
+
 /* For argp parsers: parse a flag's argument as a number, or call settings_error() with the flag's
  * name. */
 unsigned settings_number(const struct argp_state *state, const char *flag, const char *text,

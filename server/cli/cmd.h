@@ -46,6 +46,7 @@ int backup_main(int argc, char **argv);
 int backup_list_main(int argc, char **argv);
 
 /* `cais restore FILE DIR`: create a manager's directory from a backup. */
+int settings_main(int argc, char **argv);
 int restore_main(int argc, char **argv);
 
 /* `cais cost`: what services reserve and use; `cais cost prices`: the hourly prices. */

@@ -6,6 +6,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/text.h"
 #include "server/base/disk_secret.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
@@ -80,6 +81,13 @@ static size_t add_flags(unsigned flags, struct operate *operate, struct argument
     return count;
 }
 
+static size_t max_names(const char *args, const struct operate *operate)
+{
+    if (text_ends_with(args, "..."))
+        return sizeof operate->names / sizeof *operate->names;
+    return strchr(args, ' ') ? 2 : 1;
+}
+
 void operate_parse(int argc, char **argv, unsigned flags, const char *args, const char *doc,
                    struct operate *out)
 {
@@ -92,7 +100,7 @@ void operate_parse(int argc, char **argv, unsigned flags, const char *args, cons
         .doc = doc,
         .positional = out->names,
         .min = args && args[0] != '[',
-        .max = args ? 1 + (strchr(args, ' ') != NULL) : 0,
+        .max = args ? max_names(args, out) : 0,
         .missing_errors = missing_errors};
 
     out->name_count = arguments_parse(argc, argv, &arguments);

@@ -24,7 +24,7 @@ struct operate {
     bool no_wait;            /* --no-wait */
     bool read_only;          /* --read-only */
     const char *disk_key;    /* --disk-key */
-    const char *names[2];    /* What the command acts on. */
+    const char *names[16];   /* What the command acts on. */
     size_t name_count;
     /* Flags specific to this command, set before operate_parse(). Borrowed. */
     const struct arguments_flag *own;
@@ -45,7 +45,7 @@ enum operate_flag {
 
 /* Parse a command's arguments, exiting with status 2 on error. `flags` is the set of enum
  * operate_flag that the command accepts in addition to CONTACT_FLAGS. `args` and `doc` are as for
- * argp; `args` is "NAME", "[NAME]" or "NAME [OTHER]". */
+ * argp; `args` is "NAME", "[NAME]", "NAME [OTHER]" or "NAME...". */
 void operate_parse(int argc, char **argv, unsigned flags, const char *args, const char *doc,
                    struct operate *out);
 void operate_fini(struct operate *operate);

@@ -29,19 +29,17 @@
 #include "server/manager/manager_internal.h"
 #include "server/manager/manager_options.h"
 #include "server/manager/manager_store.h"
-#include "server/manager/outbound.h"
 #include "server/manager/retire.h"
 #include "server/manager/services/audit/audit_trail.h"
-#include "server/manager/services/backups/backups.h"
 #include "server/manager/services/balancing/address_reports.h"
 #include "server/manager/services/balancing/group_traffic.h"
 #include "server/manager/services/dns/dns_server.h"
-#include "server/manager/services/gateway/image_registry.h"
-#include "server/manager/services/gateway/s3_store.h"
 #include "server/manager/services/logs/log_service.h"
 #include "server/manager/services/metrics/metrics.h"
 #include "server/manager/services/metrics/missed.h"
 #include "server/manager/services/runner.h"
+#include "server/manager/settings/services.h"
+#include "server/manager/settings/sync.h"
 #include "server/manager/start_problem.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
@@ -168,6 +166,12 @@ static int open_all(struct manager *manager)
     if (r < 0)
         return manager_failed(manager, "load the identity of this manager", manager->options.dir,
                               r);
+    r = settings_sync_open(manager, &manager->settings);
+    if (r < 0)
+        return manager_failed(manager, "load the state", manager->options.dir, r);
+    manager->traffic = group_traffic_new(manager->options.scale_out_after_ms < TRAFFIC_SPAN_MS
+                                             ? manager->options.scale_out_after_ms
+                                             : TRAFFIC_SPAN_MS);
     manager->transport.live = live_managers_new(manager->startup.self.member.id);
     manager_open_metrics(manager);
     manager_open_audit(manager);
@@ -194,14 +198,11 @@ static void close_threads(struct manager *manager)
     if (manager->core)
         core_stop(manager->core);
     runner_stop(manager->runner);
-    outbound_close(&manager->outbound);
     /* Closed before the API, to which it passes tasks' connections. */
     rpc_server_close(manager->rpc);
     manager_close_floating(manager);
     api_close(manager->api);
     api_close(manager->operators);
-    image_registry_free(manager->gateway.images);
-    s3_store_free(manager->gateway.s3);
     dns_server_close(manager->dns);
 }
 
@@ -253,9 +254,6 @@ static void init_loop(struct manager *manager)
     manager->term.data = manager;
     manager->interrupt.data = manager;
     manager->usages = usages_new();
-    manager->traffic = group_traffic_new(manager->options.scale_out_after_ms < TRAFFIC_SPAN_MS
-                                             ? manager->options.scale_out_after_ms
-                                             : TRAFFIC_SPAN_MS);
     manager->address_reports = address_reports_new();
     manager->mailbox = peer_mailbox_open(&manager->loop, manager_send, manager);
     must_succeed(uv_signal_start(&manager->term, on_stop_signal, SIGTERM));
@@ -305,7 +303,7 @@ int manager_main(int argc, char **argv)
     close_threads(manager);
     close_loop(manager);
     runner_free(manager->runner);
-    backups_close(manager->backups);
+    services_free(manager->services);
     pause_gate_fini(&manager->pause_gate);
     audit_trail_close(manager->audit);
     metrics_close(manager->metrics);
@@ -321,6 +319,7 @@ int manager_main(int argc, char **argv)
     encryption_fini(&manager->encryption);
     certificate_close(&manager->certificate);
     startup_fini(&manager->startup);
+    settings_sync_free(manager->settings);
     manager_options_fini(&manager->options);
     free(manager);
     return status;

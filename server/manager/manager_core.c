@@ -20,6 +20,7 @@
 #include "server/manager/services/audit/audit_record.h"
 #include "server/manager/services/audit/audit_trail.h"
 #include "server/manager/services/capacity/capacity_scaler.h"
+#include "server/manager/settings/sync.h"
 #include "server/manager/start_problem.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
@@ -87,6 +88,7 @@ void manager_after_turn(void *context, int r)
     if (r < 0)
         exit_on_core_error(manager, r);
     publish_status(manager);
+    settings_sync_core(manager->settings);
     retire_if_needed(&manager->retirement, manager->core);
 }
 

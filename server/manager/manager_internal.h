@@ -11,15 +11,19 @@
 #include "server/manager/listeners.h"
 #include "server/manager/manager_options.h"
 #include "server/manager/manager_store.h"
-#include "server/manager/outbound.h"
 #include "server/manager/retire.h"
+#include "server/manager/services/events/events.h"
 #include "server/manager/services/experiments/pause_gate.h"
-#include "server/manager/services/gateway/gateway.h"
+#include "server/manager/services/notifications/notifications.h"
+#include "server/manager/services/prometheus/remote_write.h"
+#include "server/manager/services/runner.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
 
 struct manager {
-    struct manager_options options;
+    struct manager_options options; /* With the cluster's settings as they were at startup. */
+    struct settings_sync *settings;
+    struct services *services;
     struct listeners listeners;
     struct startup startup;
     char record[MEMBER_TEXT];
@@ -36,7 +40,6 @@ struct manager {
     struct certificate certificate;
     struct transport transport;
     struct pause_gate pause_gate;
-    struct gateway gateway;
     struct api *api;
     struct api *operators;
     struct rpc_server *rpc;
@@ -48,12 +51,13 @@ struct manager {
     struct inquiries *inquiries;
     struct runner *runner;
     struct controller *capacity; /* Owned by the runner; may be NULL. */
-    struct backups *backups;
     struct usages *usages;
     struct group_traffic *traffic;
     struct address_reports *address_reports;
     struct missed *missed; /* NULL if this manager stores no metrics. */
-    struct outbound outbound;
+    struct notification_counts notification_counts;
+    struct event_counts event_counts;
+    struct remote_write_counts remote_write_counts;
     struct dns_server *dns;        /* NULL if DNS is not served. */
     struct floating_api *floating; /* NULL if the API is only on loopback. */
 

@@ -5,8 +5,10 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/must.h"
 #include "proto/level/level.h"
 #include "proto/limits/consensus.h"
+#include "server/api/operator/settings/catalog.h"
 #include "server/base/settings.h"
 #include "server/manager/consensus/core/core.h"
 #include "server/net/tls/authority.h"
@@ -283,72 +285,85 @@ static void check_start_mode(struct argp_state *state, const struct manager_opti
         check_token(state, out->token);
 }
 
-static void check_https(struct argp_state *state, const struct manager_options *out)
+static char *check_https(const struct manager_options *options)
 {
-    if (out->api_names && !authority_names_are_valid(out->api_names))
-        settings_error(
-            state, "--api-names: \"%s\" is not a comma-separated list of host names and addresses",
-            out->api_names);
-    if (!out->certificate != !out->certificate_key)
-        settings_error(state, "--api-certificate and --api-key must be given together");
-    if (out->certificate && out->api_names)
-        settings_error(
-            state, "--api-names cannot be used with --api-certificate, which has its own names");
+    if (options->api_names && !authority_names_are_valid(options->api_names))
+        return mem_format(
+            "--api-names: \"%s\" is not a comma-separated list of host names and addresses",
+            options->api_names);
+    if (!options->certificate != !options->certificate_key)
+        return mem_string("--api-certificate and --api-key must be given together");
+    if (options->certificate && options->api_names)
+        return mem_string(
+            "--api-names cannot be used with --api-certificate, which has its own names");
+    return NULL;
 }
 
-static void check_registry(struct argp_state *state, const struct manager_options *out)
+static char *check_registry(const struct manager_options *options)
 {
-    const char *name = out->registry_name;
+    const char *name = options->registry_name;
 
-    if ((out->registry_login || out->registry_authority) && !out->registry)
-        settings_error(state, "--registry-login and --registry-authority need a --registry");
+    if ((options->registry_login || options->registry_authority) && !options->registry)
+        return mem_string("--registry-login and --registry-authority need a --registry");
     if (name && (!*name || strpbrk(name, "/@ ?#\"") || !strpbrk(name, ".:")))
-        settings_error(state,
-                       "--registry-name: \"%s\" is not HOST or HOST:PORT; without a port the host "
-                       "must contain a dot, or docker would treat it as a Docker Hub user",
-                       name);
+        return mem_format(
+            "--registry-name: \"%s\" is not HOST or HOST:PORT; without a port the host "
+            "must contain a dot, or docker would treat it as a Docker Hub user",
+            name);
+    return NULL;
 }
 
-static void check_s3(struct argp_state *state, const struct manager_options *out)
+static char *check_s3(const struct manager_options *options)
 {
-    if (!out->s3 != !out->s3_keys)
-        settings_error(state, "--s3 and --s3-keys must be given together");
-    if (out->s3_authority && !out->s3)
-        settings_error(state, "--s3-authority requires --s3");
+    if (!options->s3 != !options->s3_keys)
+        return mem_string("--s3 and --s3-keys must be given together");
+    if (options->s3_authority && !options->s3)
+        return mem_string("--s3-authority requires --s3");
+    return NULL;
 }
 
-static void check_prometheus(struct argp_state *state, const struct manager_options *out)
+static char *check_prometheus(const struct manager_options *options)
 {
-    if ((out->prometheus_token || out->prometheus_login || out->prometheus_authority) &&
-        !out->prometheus)
-        settings_error(state, "--prometheus-token, -login and -authority need a --prometheus");
-    if (out->prometheus_token && out->prometheus_login)
-        settings_error(state, "--prometheus-token and --prometheus-login cannot be used together");
-    if (out->prometheus && out->metrics_mb == 0)
-        settings_error(state, "--prometheus sends the stored metrics, but --metrics-mb is 0");
-    if (!name_is_valid(out->prometheus_job))
-        settings_error(state,
-                       "--prometheus-job: \"%s\" is not a valid name (letters, digits, - and _)",
-                       out->prometheus_job);
+    if ((options->prometheus_token || options->prometheus_login || options->prometheus_authority) &&
+        !options->prometheus)
+        return mem_string("--prometheus-token, -login and -authority need a --prometheus");
+    if (options->prometheus_token && options->prometheus_login)
+        return mem_string("--prometheus-token and --prometheus-login cannot be used together");
+    if (options->prometheus && options->metrics_mb == 0)
+        return mem_string("--prometheus sends the stored metrics, but --metrics-mb is 0");
+    if (!name_is_valid(options->prometheus_job))
+        return mem_format("--prometheus-job: \"%s\" is not a valid name (letters, digits, - and _)",
+                          options->prometheus_job);
+    return NULL;
 }
 
-static void check_backups(struct argp_state *state, const struct manager_options *out)
+char *manager_options_check_settings(const struct manager_options *options)
 {
-    scope(text_free) char *problem = backup_options_plan(&out->backup, NULL);
+    static char *(*const checks[])(const struct manager_options *) = {
+        check_registry, check_s3, check_prometheus, check_https};
+    char *error = backup_options_plan(&options->backup, NULL);
 
-    if (problem)
-        settings_error(state, "%s", problem);
+    for (size_t i = 0; i < sizeof checks / sizeof *checks && !error; i++)
+        error = checks[i](options);
+    return error;
+}
+
+char *manager_options_set(struct manager_options *options, const struct setting *setting,
+                          const char *value)
+{
+    char *error =
+        flags_assign(manager_flags, setting->name, value ? value : setting->default_value, options);
+
+    if (!error)
+        options->values[setting - setting_catalog] = value;
+    return error;
 }
 
 static void check(struct argp_state *state, struct manager_options *out)
 {
-    check_registry(state, out);
+    settings_refuse(state, manager_options_check_settings(out));
     disk_options_check(state, &out->disk);
-    check_s3(state, out);
-    check_prometheus(state, out);
-    check_backups(state, out);
     check_names(state, out);
-    check_https(state, out);
     check_start_mode(state, out);
     if (out->capacity_command && !out->capacity_command[strspn(out->capacity_command, " \t")])
         settings_error(state, "--capacity-command is empty: name a program, or omit the flag");
@@ -358,6 +373,13 @@ static void check(struct argp_state *state, struct manager_options *out)
 
 static int parse(int key, char *arg, struct argp_state *state)
 {
+    const struct flag *flag = flags_find(manager_flags, key);
+    const struct setting *setting = flag ? setting_named(flag->name) : NULL;
+
+    if (setting) {
+        settings_refuse(state, manager_options_set(state->input, setting, arg ? arg : "on"));
+        return 0;
+    }
     if (key == ARGP_KEY_ARG)
         argp_error(
             state,
@@ -379,7 +401,7 @@ void manager_options_parse(int argc, char **argv, struct manager_options *out)
             "cluster's first manager with --bootstrap and the others with --join; to restart one, "
             "--dir is enough.\vEach flag may also be set by a line `flag = value` in " SETTINGS_FILE
             " or in the file given with --config, or by a variable CAIS_FLAG; flags take "
-            "precedence, then variables.",
+            "precedence, then variables. Values from `cais settings set` override them all.",
     };
 
     *out = (struct manager_options){
@@ -388,24 +410,16 @@ void manager_options_parse(int argc, char **argv, struct manager_options *out)
         .commit_delay_ms = CORE_COMMIT_DELAY_MS,
         .election_ms = 300,
         .heartbeat_ms = 50,
-        .worker_lost_ms = 3000,
-        .healthy_after_ms = 40000,
-        .scale_out_after_ms = 30000,
-        .scale_in_after_ms = 300000,
-        .experiment_limit = 50,
-        .capacity_timeout_ms = 120000,
-        .capacity_in_after_ms = 900000,
-        .manager_lost_ms = 10000,
-        .voters = 3,
         .max_level = levels_known.highest,
         .audit_mb = AUDIT_MB,
         .metrics_mb = METRICS_MB,
-        .metrics_every_ms = METRICS_EVERY_MS,
-        .prometheus_job = "cais",
-        .backup = {.schedule = "12h", .keep = 5, .copy_timeout_s = 900},
         .logs_mb = LOGS_MB,
-        .certificate_life_s = AUTHORITY_LIFE_S,
     };
+    for (size_t i = 0; i < setting_count; i++) {
+        const char *error = manager_options_set(out, &setting_catalog[i], NULL);
+
+        must(!error);
+    }
     out->arguments = flags_parse(manager_flags, argp, argc, argv, out);
 }
 

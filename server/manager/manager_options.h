@@ -7,12 +7,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/limits/settings.h"
 #include "server/base/flags.h"
 #include "server/disk/disk_options.h"
 #include "server/manager/services/backups/backup_options.h"
 
+struct setting;
+
 struct manager_options {
     char **arguments; /* Storage that the strings point into. */
+    /* The cluster's settings as text, by their index in the catalog; NULL for the default. */
+    const char *values[LIMIT_SETTINGS];
     const char *dir;
     const char *name;
     const char *zone;
@@ -103,3 +108,11 @@ extern const struct flag manager_flags[];
 /* Parse and validate the options. On error, prints a message and exits with status 2. */
 void manager_options_parse(int argc, char **argv, struct manager_options *out);
 void manager_options_fini(struct manager_options *out);
+
+/* The next two functions return NULL, or an error message that the caller frees. */
+
+/* Set one of the cluster's settings. Borrows `value`; NULL restores the default. */
+char *manager_options_set(struct manager_options *options, const struct setting *setting,
+                          const char *value);
+/* Check the form of the cluster's settings, and that they fit together. */
+char *manager_options_check_settings(const struct manager_options *options);

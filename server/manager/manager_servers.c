@@ -13,19 +13,15 @@
 #include "server/manager/listeners.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/manager_options.h"
-#include "server/manager/outbound.h"
 #include "server/manager/services/alarms/alarms.h"
-#include "server/manager/services/backups/backups.h"
 #include "server/manager/services/capacity/capacity_scaler.h"
 #include "server/manager/services/definitions/unused_definitions.h"
 #include "server/manager/services/dns/dns_server.h"
-#include "server/manager/services/experiments/experiments.h"
-#include "server/manager/services/gateway/image_registry.h"
-#include "server/manager/services/gateway/s3_store.h"
 #include "server/manager/services/metrics/measurer.h"
 #include "server/manager/services/metrics/missed.h"
-#include "server/manager/services/scaling/scaler.h"
 #include "server/manager/services/volumes/volume_jobs.h"
+#include "server/manager/settings/services.h"
+#include "server/manager/settings/sync.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
 #include "server/net/address.h"
@@ -81,14 +77,15 @@ static struct api_config api_config(const struct manager *manager)
         .disk_key = env_keys(manager->store.env) ? manager->encryption.key : NULL,
         .operator_dir = manager->options.dir,
         .capacity = manager->capacity,
-        .backups = manager->backups,
         .state_limit_bytes = (uint64_t)manager->options.map_mb << 20,
         .audit = manager->audit,
         .metrics = manager->metrics,
         .inquiries = manager->inquiries,
         .name = manager->startup.self.member.name,
         .zone = manager->startup.self.member.zone,
-        .registry = manager->options.registry_name,
+        .settings = *services_api_settings(manager->services),
+        .check_settings = settings_sync_check,
+        .check_context = manager->settings,
     };
 }
 
@@ -133,18 +130,14 @@ static int open_api(struct manager *manager)
 
     report_policies(config.env);
     config.https = &https;
-    config.https_only = manager->options.https_only;
     config.listen = (const struct sockaddr *)&manager->listeners.at[LISTENER_API];
     config.socket = listeners_take(&manager->listeners, LISTENER_API);
     config.usages = manager->usages;
     config.traffic = manager->traffic;
-    config.notifications = &manager->outbound.notification_counts;
-    config.events = &manager->outbound.event_counts;
-    config.remote_write =
-        manager->options.prometheus ? &manager->outbound.remote_write_counts : NULL;
+    config.notifications = &manager->notification_counts;
+    config.events = &manager->event_counts;
     config.any_key = manager->options.any_key;
     config.lab_panel = manager->options.lab_panel;
-    config.gateway = manager->gateway;
     config.pause_gate = &manager->pause_gate;
     return err_up(api_open(&config, &manager->api));
 }
@@ -203,13 +196,10 @@ static int open_rpc(struct manager *manager)
     return err_up(r);
 }
 
-/* Add the controllers whose creation cannot fail. */
+/* Add the controllers that no change of a setting replaces. */
 static void add_controllers(struct manager *manager)
 {
     const struct manager_options *options = &manager->options;
-    const struct track_rules rules = {options->scale_out_after_ms, options->scale_in_after_ms,
-                                      options->healthy_after_ms};
-    const struct scale_sources sources = {manager->usages, manager->traffic, manager->metrics};
     const struct measurer_config measurer = {
         .sources = {manager->store.env, manager->usages, manager->traffic},
         .metrics = manager->metrics,
@@ -218,8 +208,7 @@ static void add_controllers(struct manager *manager)
 
     manager->capacity = capacity_scaler_new(options);
     runner_add(manager->runner, manager->capacity);
-    runner_add(manager->runner, scaler_new(&rules, &sources));
-    runner_add(manager->runner, experiments_new(options->experiment_limit));
+    runner_add(manager->runner, settings_sync_controller(manager->settings));
     runner_add(manager->runner, volume_jobs_new());
     runner_add(manager->runner, unused_definitions_new());
     if (manager->metrics)
@@ -251,46 +240,12 @@ static int open_dns(struct manager *manager)
     return 0;
 }
 
-/* Open the upstream servers that requests are forwarded to. */
-static int open_gateway(struct manager *manager)
+static int open_services(struct manager *manager)
 {
-    const struct manager_options *options = &manager->options;
-    const struct image_registry_config images = {options->registry, options->registry_login,
-                                                 options->registry_authority};
-    const struct s3_store_config s3 = {options->s3, options->s3_keys, options->s3_authority};
-    char *message =
-        options->registry ? image_registry_open(&images, &manager->gateway.images) : NULL;
+    char *message;
 
-    if (!message && options->s3)
-        message = s3_store_open(&s3, &manager->gateway.s3);
-
-    return message ? manager_refused(message) : 0;
-}
-
-static int open_backups(struct manager *manager)
-{
-    const struct backups_config config = {
-        .options = &manager->options.backup,
-        .manager_dir = manager->options.dir,
-        .manager = manager->startup.self.member.name,
-        .cluster = manager->startup.self.cluster,
-        .runner = manager->runner,
-        .env = manager->store.env,
-        .disk_key = env_keys(manager->store.env) ? manager->encryption.key : NULL,
-    };
-    char *message = backups_open(&config, &manager->backups);
-
-    return message ? manager_refused(message) : 0;
-}
-
-static int open_outbound(struct manager *manager)
-{
-    const struct outbound_config config = {.options = &manager->options,
-                                           .self = &manager->startup.self.member,
-                                           .runner = manager->runner,
-                                           .metrics = manager->metrics};
-    char *message = outbound_open(&manager->outbound, &config);
-
+    manager->services = services_new(manager);
+    message = services_configure(manager->services, &manager->options);
     return message ? manager_refused(message) : 0;
 }
 
@@ -309,9 +264,7 @@ int manager_open_servers(struct manager *manager)
                               manager->options.certificate, r);
     manager->runner =
         runner_new(CORE_HANDLE(manager->core), manager->store.env, manager->inquiries);
-    r = open_gateway(manager);
-    if (r == 0)
-        r = open_backups(manager);
+    r = open_services(manager);
     if (r != 0)
         return r;
     add_controllers(manager);
@@ -330,9 +283,6 @@ int manager_open_servers(struct manager *manager)
         manager->missed =
             missed_open(&manager->loop, manager->core, manager->metrics, manager->inquiries);
     open_blackout(manager);
-    r = open_outbound(manager);
-    if (r != 0)
-        return r;
     r = runner_start(manager->runner);
     if (r < 0)
         return manager_failed(manager, "start the controllers", manager->options.dir, r);

@@ -40,6 +40,10 @@ volumes list:
 addresses add: 192.0.2.100
 addresses list:
 addresses remove: 192.0.2.100
+settings set: backup-keep=3
+settings get: backup-keep
+settings list:
+settings unset: backup-keep
 zone list:
 zone evacuate: us-east-1c --no-wait
 zone fence: us-east-1c --no-wait

@@ -19,6 +19,7 @@ tests:
       - {series: 'cais_service_tasks_running{job="cais", instance="m1", cluster="c", service="idle"}', values: 0x90}
       - {series: 'cais_workers_lost{job="cais", instance="m1", cluster="c", zone="a"}', values: 0x90}
       - {series: 'cais_workers_disk_short{job="cais", instance="m1"}', values: 0x90}
+      - {series: 'cais_settings_differing{job="cais", instance="m1"}', values: 0x90}
       - {series: 'cais_disk_full{job="cais", instance="m1"}', values: 0x90}
       - {series: 'cais_disk_free_bytes{job="cais", instance="m1"}', values: 11x90}
       - {series: 'cais_disk_size_bytes{job="cais", instance="m1"}', values: 100x90}
@@ -140,6 +141,7 @@ tests:
       - {series: 'cais_workers_disk_short{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_workers_images_missing{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_raft_term{job="cais", instance="m1"}', values: 1+1x70}
+      - {series: 'cais_settings_differing{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_disk_full{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_disk_free_bytes{job="cais", instance="m1"}', values: 9x70}
       - {series: 'cais_disk_size_bytes{job="cais", instance="m1"}', values: 100x70}
@@ -160,6 +162,7 @@ tests:
           - {labels: '{alertname="CaisWorkerDiskIsShort"}', value: 1}
           - {labels: '{alertname="CaisFailoverNeedsRegistry"}', value: 1}
           - {labels: '{alertname="CaisLeaderChangesOften"}', value: 1}
+          - {labels: '{alertname="CaisSettingsDiffer"}', value: 1}
           - {labels: '{alertname="CaisDiskIsFull"}', value: 1}
           - {labels: '{alertname="CaisDiskIsShort"}', value: 1}
           - {labels: '{alertname="CaisStateIsNearItsLimit"}', value: 1}

@@ -223,11 +223,9 @@ static void add_controllers(struct workload *workload, struct sim_manager *manag
                                           .cluster = "sim",
                                           .runner = &runner,
                                           .env = manager->env};
-    char *problem;
 
     backups_close(*backups);
-    problem = backups_open(&config, backups);
-    must(!problem);
+    *backups = backups_open(&config);
 }
 
 static void archive_free(struct workload *workload)

@@ -286,7 +286,7 @@ static inline void world_open_with(void (*submit)(struct core *, struct call *))
                                 .zone = "us-east-1b",
                                 .any_key = !world_checks_signatures,
                                 .https = world_https,
-                                .gateway = world_gateway};
+                                .settings.gateway = world_gateway};
 
     world = (struct world){.outcome = NO_OUTCOME, .time_ms = 1700000000000};
     strcpy(world.dir, "/tmp/api-XXXXXX");

@@ -665,5 +665,6 @@ static const struct {
     {"operator.PutPrices", "{\"currency\":\"EUR\",\"prices\":[{\"vcpuHour\":0.5}]}"},
     {"operator.AddAddress", "{\"address\":\"?192.168.1.100|192.168.1.101\"}"},
     {"operator.RemoveAddress", "{\"address\":\"?192.168.1.100|192.168.1.101\"}"},
+    {"operator.UpdateSettings", "{\"set\":[{\"name\":\"?notify|voters\",\"value\":\"5\"}]}"},
     {"operator.SetZone", "{\"name\":\"us-east-1a\",\"status\":\"?OPEN|EVACUATING|FENCED\"}"},
 };

@@ -149,7 +149,7 @@ static int restore(const void *base, size_t len)
     int r;
 
     backup_report_fini(&report);
-    r = backup_restore(fd, target, (struct bytes){0}, storage_prepare_restored, &report);
+    r = backup_restore(fd, target, (struct bytes){0}, storage_prepare_restored, NULL, &report);
     close(fd);
     return r;
 }
@@ -455,7 +455,7 @@ static int restore_with_secret(struct bytes secret)
     int r;
 
     backup_report_fini(&report);
-    r = backup_restore(fd, target, secret, storage_prepare_restored, &report);
+    r = backup_restore(fd, target, secret, storage_prepare_restored, NULL, &report);
     close(fd);
     return r;
 }

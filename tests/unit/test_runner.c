@@ -210,6 +210,26 @@ TEST(a_submission_comes_back_with_its_outcome, .rows = 2)
     ck_assert_uint_eq(submit_count, 1);
 }
 
+TEST(a_successor_starts_after_the_replaced_controller_has_stopped)
+{
+    struct controller successor = {.type = &type};
+    struct call *call;
+
+    start_runner(submit_command);
+    lead(1);
+    await(&started);
+    call = await_call();
+    runner_replace(runner, &successor);
+    await(&started);
+    ck_assert(has_happened(&stopped));
+    finish(call, CALL_DONE);
+    runner_stop(runner);
+    ck_assert(has_happened(&stopped));
+    ck_assert(!has_happened(&completed));
+    runner_free(runner);
+    ck_assert_uint_eq(free_count, 2);
+}
+
 static uint64_t request_another_run(void)
 {
     return core_loop_now_ms() + 1;

@@ -12,6 +12,7 @@
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/prices.h"
 #include "server/api/operator/sessions.h"
+#include "server/api/operator/settings/api.h"
 #include "server/api/operator/tables.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/read.h"
@@ -76,6 +77,9 @@ static const struct operation operations[] = {
     {CHANGE(RemoveAddress, remove_address), .render = render_managed},
     {OPERATION(ListAddresses, list_addresses), .kind = OPERATION_READS_LOCAL,
      .render = render_list_addresses, .finding = &operator__address_finding__descriptor},
+    {CHANGE(UpdateSettings, update_settings), .validate = validate_update_settings,
+     .render = render_managed, GRANTS_FULL_ACCESS},
+    {READ(ListSettings, list_settings), .render = render_list_settings, GRANTS_FULL_ACCESS},
     {READ(ListEvents, list_events), .render = render_list_events},
     {READ(GetOverview, get_overview), .validate = validate_get_overview,
      .render = render_get_overview},
@@ -116,6 +120,7 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_DELETE_ACCESS_KEY, apply_delete_access_key},
     {COMMAND__COMMAND__BODY_CHANGE_VOLUME, apply_change_volume},
     {COMMAND__COMMAND__BODY_CHANGE_ADDRESS, apply_change_address},
+    {COMMAND__COMMAND__BODY_CHANGE_SETTINGS, apply_change_settings},
 };
 
 const struct api_definition operator_api = {
@@ -127,7 +132,8 @@ const struct api_definition operator_api = {
     .readable = true,
     API_ROWS(commands, command_count),
     API_TABLES(&join_token_table, &zone_table, &prices_table, &backups_table, &access_key_table,
-               &volume_table, &volume_copy_table, &member_slot_table, &floating_address_table),
+               &volume_table, &volume_copy_table, &member_slot_table, &floating_address_table,
+               &stored_settings_table),
     .rules = operator_rules,
     .check = check_volume_tables,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,

@@ -14,6 +14,7 @@
 #include "proto/command.pb-c.h"
 #include "proto/level/level.h"
 #include "server/api/operation.h"
+#include "server/api/operator/settings/restore.h"
 #include "server/api/state/state_changes_internal.h"
 #include "server/api/state/tables_check.h"
 #include "server/api/volumes/apply.h"
@@ -158,8 +159,10 @@ static int unsupported_level(struct txn *txn, uint32_t *out)
     return 0;
 }
 
-int storage_prepare_restored(struct txn *txn, char **out_problem)
+int storage_prepare_restored(const void *context, struct txn *txn, char **out_problem,
+                             char **out_notes)
 {
+    static const struct restore_options defaults;
     struct storage_report found = {0};
     uint32_t level;
     int r = storage_verify(txn, &found);
@@ -174,7 +177,10 @@ int storage_prepare_restored(struct txn *txn, char **out_problem)
         *out_problem = mem_format("it is at level %u, but this version of cais supports levels up "
                                   "to %u: restore it with a newer version",
                                   level, levels_known.highest);
-    return err_up(r < 0 || *out_problem ? r : volumes_drop_orders(txn));
+    if (r < 0 || *out_problem)
+        return err_up(r);
+    r = volumes_drop_orders(txn);
+    return err_up(r < 0 ? r : settings_restore(txn, context ? context : &defaults, out_notes));
 }
 
 /* ---- dump */

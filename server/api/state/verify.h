@@ -28,8 +28,10 @@ void storage_report_fini(struct storage_report *report);
 
 /* Check that this version can run a manager from a restored state (storage/backup.h). If not, set
  * *out_problem to an error message that the caller frees. Otherwise drop the state's orders for
- * volumes. */
-int storage_prepare_restored(struct txn *txn, char **out_problem);
+ * volumes, and describe its settings in *out_notes, which the caller frees. `context` is a
+ * struct restore_options, or NULL for the defaults. */
+int storage_prepare_restored(const void *context, struct txn *txn, char **out_problem,
+                             char **out_notes);
 
 /* Pass every log entry and record as one line of JSON to `line`, which returns 0, or -errno to be
  * passed up. */

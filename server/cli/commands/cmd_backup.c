@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "server/api/operator/settings/restore.h"
 #include "server/api/state/verify.h"
 #include "server/base/disk_secret.h"
 #include "server/cli/arguments.h"
@@ -63,6 +64,8 @@ static void print_json(const struct backup_report *report, const char *file, con
     }
     if (dir)
         json_object_set_new(all, "dir", reply_string(dir));
+    if (report->notes)
+        json_object_set_new(all, "notes", reply_string(report->notes));
     reply_print_and_free(all);
 }
 
@@ -214,7 +217,14 @@ int restore_main(int argc, char **argv)
     const char *names[2]; /* FILE and DIR. */
     scope(unlock_fini) struct unlock unlock = {0};
     bool json = false;
-    struct arguments_flag flags[1 + UNLOCK_FLAGS] = {reply_json_flag(&json)};
+    struct restore_options options = {0};
+    struct arguments_flag flags[3 + UNLOCK_FLAGS] = {
+        reply_json_flag(&json),
+        {"resume-copies", .help = "also restore backup-copy; only if the saved cluster is gone",
+         .set = &options.resumes_copies},
+        {"isolated", .help = "for a test: restore no setting that names another server",
+         .set = &options.is_isolated},
+    };
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
@@ -225,17 +235,19 @@ int restore_main(int argc, char **argv)
         .missing_errors = missing_errors,
         .doc = "Verify a backup and create a manager's directory from it. DIR must not already "
                "contain a manager's state, and contains none after a failure. Then start a manager "
-               "there with --bootstrap."};
+               "there with --bootstrap. The cluster's settings are restored, except backup-copy, "
+               "any-key, capacity-command and flags that only some managers had."};
     scope(disk_secret_fini) struct buffer secret = {0};
     struct backup_report report = {0};
     int fd, r;
 
-    unlock_flags(&unlock, flags + 1);
+    unlock_flags(&unlock, flags + 3);
     unlock_parse(argc, argv, &arguments, &unlock);
     fd = unlock_read(argv[0], &unlock, &secret) ? open_file(argv[0], names[0]) : -1;
     if (fd < 0)
         return EXIT_FAILED;
-    r = backup_restore(fd, names[1], bytes_of(&secret), storage_prepare_restored, &report);
+    r = backup_restore(fd, names[1], bytes_of(&secret), storage_prepare_restored, &options,
+                       &report);
     close(fd);
     if (r == 0 && json) {
         print_json(&report, names[0], names[1]);
@@ -243,8 +255,8 @@ int restore_main(int argc, char **argv)
         print_report(&report);
         printf("Restored in %s. Start the first manager there with `cais setup manager --force`\n"
                "or `cais manager --bootstrap`; the others join it with empty directories.\n"
-               "Do not restart any manager from before the restore.\n",
-               names[1]);
+               "Do not restart any manager from before the restore.\n%s",
+               names[1], report.notes);
     } else if (r == BACKUP_EXISTS || r == BACKUP_BUSY) {
         report_refusal(argv[0], names[1], r);
     } else {

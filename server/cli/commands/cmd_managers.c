@@ -44,6 +44,18 @@ static void add_row(struct table *table, const json_t *one)
     free(last_seen);
 }
 
+static void print_differences(const json_t *manager)
+{
+    const json_t *names = json_object_get(manager, "differingSettings");
+
+    if (json_array_size(names) == 0)
+        return;
+    printf("\n%s differs from the cluster in", reply_text(manager, "name"));
+    for (size_t i = 0; i < json_array_size(names); i++)
+        printf("%s %s", i ? "," : "", json_string_value(json_array_get(names, i)));
+    puts(": see `cais settings list`");
+}
+
 static void print_managers(const json_t *response)
 {
     scope(table_free) struct table *table =
@@ -58,6 +70,7 @@ static void print_managers(const json_t *response)
            (long long)reply_number(response, "level"));
     json_array_foreach(json_object_get(response, "managers"), i, one) add_row(table, one);
     table_print(table, stdout);
+    json_array_foreach(json_object_get(response, "managers"), i, one) print_differences(one);
 }
 
 static int list_main(int argc, char **argv)

@@ -36,6 +36,13 @@ size_t dispatch_awaited(const struct dispatch *dispatch)
     return dispatch->awaited;
 }
 
+void dispatch_register_again(struct dispatch *dispatch)
+{
+    for (size_t seq = 0; seq < dispatch->sessions.count; seq++)
+        if (dispatch->sessions.items[seq])
+            dispatch->sessions.items[seq]->is_outdated = true;
+}
+
 /* ---- calls */
 
 /* Find the caller's session. If there is none, the worker is told to register and *out is NULL. */
@@ -65,7 +72,10 @@ static int handle_pull(struct core *core, struct rpc *rpc)
         return err_up(r);
     if (request->examined)
         health_record(core, session, request->impairment);
-    pulls_accept(core, session, rpc);
+    if (session->is_outdated)
+        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REGISTER);
+    else
+        pulls_accept(core, session, rpc);
     return 0;
 }
 

@@ -42,6 +42,9 @@ void dispatch_init(struct dispatch *dispatch);
 /* Return how many connected workers have not reconnected to this leader yet. */
 size_t dispatch_awaited(const struct dispatch *dispatch);
 
+/* Make each worker register again at its next Pull. */
+void dispatch_register_again(struct dispatch *dispatch);
+
 /* Handle the calls in `arrived`, a list of struct rpc. Takes ownership of them. */
 int dispatch_accept(struct core *core, struct list *arrived);
 /* Notify the worker, if any, that is affected by a change of the command at `index`. */

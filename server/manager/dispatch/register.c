@@ -103,7 +103,7 @@ static void confirm_registration(struct core *core, struct rpc *rpc, uint64_t wo
 
     session->number = request->session;
     session->last_seen_ms = core->now_ms;
-    session->losing = false;
+    session->losing = session->is_outdated = false;
     session->connected = true;
     session->is_back = true;
     session->is_rejoining = true;

@@ -21,6 +21,7 @@ struct session {
     bool is_back;      /* It has called this leader. */
     bool is_inherited; /* It was connected when this leader started, and has not been seen since. */
     bool is_rejoining; /* It has registered but not pulled yet, and will report all its tasks. */
+    bool is_outdated;  /* It must register again. */
     bool losing;       /* A LoseWorkers command that names it has been proposed. */
     uint64_t members;  /* Index of the managers' configuration that it was last sent. */
     uint64_t last_seen_ms;

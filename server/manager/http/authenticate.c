@@ -441,8 +441,7 @@ static Command__Problem *check_connection(const struct http_exchange *exchange)
         return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                            "This manager accepts any key, so a browser must reach it by IP "
                            "address, as localhost, or over HTTPS.");
-    if (!exchange->api->config.https_only || exchange->from_task ||
-        is_private(exchange->connection))
+    if (!exchange->settings->https_only || exchange->from_task || is_private(exchange->connection))
         return NULL;
     return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                        "This manager accepts requests from other machines over HTTPS only: use "

@@ -34,8 +34,16 @@ enum { OPERATIONS_MAX = 640 };
 /* Responses are counted by operation and status, for /metrics. */
 enum counted_status { COUNTED_200, COUNTED_400, COUNTED_500, COUNTED_OTHER, COUNTED_STATUSES };
 
+/* Requests in progress may use older settings, so all are kept. */
+struct api_settings_list {
+    struct api_settings value;
+    struct api_settings_list *older;
+};
+
 struct api {
     struct api_config config;
+    struct api_settings_list *_Atomic settings;
+    struct https *https; /* Owned by `listener`; may be NULL. */
     struct operation_targets targets;
     struct principals *principals;
     struct session_proxies
@@ -79,7 +87,7 @@ struct pending_call {
     char secret[TOKEN_SECRET_TEXT];
     struct caller caller;
     Sts__Session *session; /* The caller's session, or NULL. Owned. */
-    const char *registry;  /* As in api_config. */
+    const char *registry;  /* As in api_settings. */
     const struct backup_plan *backups;
     char *origin; /* As in struct render. Owned. */
     int socket;   /* The exchange's socket; valid only while `exchange` is set. */
@@ -98,6 +106,7 @@ enum exchange_state {
 
 struct http_exchange {
     struct api *api;
+    const struct api_settings *settings; /* As of its arrival. */
     struct MHD_Connection *connection;
     struct MHD_Daemon *daemon; /* The daemon whose thread serves the connection. */
     struct list link;          /* In api.returned, and then in another exchange's `resume_batch`. */

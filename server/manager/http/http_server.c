@@ -64,6 +64,12 @@ static void api_free(struct api *api)
     must(list_is_empty(&api->pending_calls));
     pthread_cond_destroy(&api->resumed);
     pthread_mutex_destroy(&api->lock);
+    while (api->settings) {
+        struct api_settings_list *settings = api->settings;
+
+        api->settings = settings->older;
+        free(settings);
+    }
     free(api->region);
     principals_free(api->principals);
     session_proxies_free(api->session_proxies);
@@ -238,8 +244,8 @@ bool exchange_submit(struct http_exchange *exchange, const struct operation *ope
     pending->operation = operation;
     pending->caller = exchange->caller;
     pending->session = steal(exchange->session);
-    pending->registry = api->config.registry;
-    pending->backups = backups_plan(api->config.backups);
+    pending->registry = exchange->settings->registry;
+    pending->backups = backups_plan(exchange->settings->backups);
     pending->origin = operation->api == &queue_api ? origin_of(exchange) : NULL;
     pending->socket =
         MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
@@ -400,6 +406,7 @@ static void *exchange_new(void *context, const char *uri, struct MHD_Connection 
     struct rng rng;
 
     exchange->api = api;
+    exchange->settings = &api->settings->value;
     exchange->connection = connection;
     exchange->began_ns = uv_hrtime();
     exchange->daemon = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_DAEMON)->daemon;
@@ -685,7 +692,7 @@ static int start(struct api *api)
     if (r < 0)
         return err_up(r);
     if (api->config.https)
-        config.https = https_new(api->config.https);
+        config.https = api->https = https_new(api->config.https);
     api->config.https = NULL; /* The caller owns it. */
     return err_up(api_listener_open(&config, &api->listener));
 }
@@ -707,6 +714,7 @@ int api_open(const struct api_config *config, struct api **out)
 
     must(operation_count() + s3_operation_count <= OPERATIONS_MAX);
     api->config = *config;
+    api_set_settings(api, &config->settings);
     operation_targets_init(&api->targets);
     api->principals = principals_new();
     api->session_proxies = session_proxies_new();
@@ -735,7 +743,8 @@ void api_close(struct api *api)
     api_listener_shutdown(api->listener);
     detach_all(api);
     session_proxies_stop(api->session_proxies);
-    gateway_stop(&api->config.gateway);
+    for (const struct api_settings_list *at = api->settings; at; at = at->older)
+        gateway_stop(&at->value.gateway);
     stop(api);
     api_release(api);
 }
@@ -743,6 +752,16 @@ void api_close(struct api *api)
 bool api_adopt_connection(struct api *api, int fd)
 {
     return api_listener_adopt(api->listener, fd);
+}
+
+void api_set_settings(struct api *api, const struct api_settings *settings)
+{
+    struct api_settings_list *newest = mem_new(struct api_settings_list);
+
+    *newest = (struct api_settings_list){*settings, api->settings};
+    api->settings = newest;
+    if (api->https)
+        https_set_names(api->https, settings->names);
 }
 
 void api_set_extra_socket(struct api *api, size_t index, int fd)

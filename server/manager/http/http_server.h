@@ -39,7 +39,21 @@ struct event_counts;
 struct notification_counts;
 struct remote_write_counts;
 
+/* What may change while the API runs. Everything is borrowed until api_close(), and may be NULL. */
+struct api_settings {
+    bool https_only;        /* Applies to clients on other machines. */
+    const char *names;      /* For api_set_settings(): replaces https_config.names. */
+    const char *registry;   /* The operator's host name for images; NULL for ECR's naming. */
+    struct gateway gateway; /* api_close() stops it. */
+    const struct backups *backups;
+    const struct remote_write_counts *remote_write;
+};
+
 struct api_config {
+    struct api_settings settings; /* Until api_set_settings(). */
+    /* Returns NULL, or the reason to refuse the request, which the caller frees. May be NULL. */
+    char *(*check_settings)(void *context, const Operator__UpdateSettingsRequest *request);
+    void *check_context;
     struct core_handle handle;
     struct env *env;               /* The tables; only read. */
     uint64_t state_limit_bytes;    /* For /metrics; 0 if there is no limit. */
@@ -49,24 +63,19 @@ struct api_config {
     const char *operator_dir;
     const struct disk_key *disk_key; /* Encrypts backups; NULL for no encryption. */
     bool any_key;                    /* Signatures are not checked. */
-    bool https_only;                 /* Applies to clients on other machines. */
     /* NULL disables HTTPS. Copied, like the rest of this struct. */
     const struct https_config *https;
-    /* This and the next six fields are for /metrics, which omits NULL ones. Borrowed until
+    /* This and the next four fields are for /metrics, which omits NULL ones. Borrowed until
      * api_close(). */
     struct usages *usages;
     struct group_traffic *traffic;
     struct controller *capacity;
     const struct notification_counts *notifications;
     const struct event_counts *events;
-    const struct remote_write_counts *remote_write;
-    const struct backups *backups; /* Also used by ListBackups. */
     struct audit_trail *audit;     /* NULL disables auditing. Borrowed, like `metrics`. */
     struct metrics *metrics;       /* NULL if this manager stores no metrics. */
     struct inquiries *inquiries;   /* NULL if other managers cannot be queried. */
     struct pause_gate *pause_gate; /* Blocks requests while closed; may be NULL. */
-    struct gateway gateway;        /* Borrowed until api_close(), which stops it. */
-    const char *registry;          /* The operator's host name for images; NULL for ECR's naming. */
     const char *lab_panel; /* The URL at which the lab accepts the console's commands, or NULL. */
     const char *name;      /* This manager's name. */
     const char *zone;
@@ -85,6 +94,9 @@ void api_close(struct api *api);
  * socket. Such a client only gets API responses to validly signed requests. Return false if the
  * connection limit is reached. Callable from any thread until api_close(). */
 bool api_adopt_connection(struct api *api, int fd);
+
+/* Use a copy of `settings` for the requests that arrive from now on. Call from one thread. */
+void api_set_settings(struct api *api, const struct api_settings *settings);
 
 /* See api_listener_set_extra(). */
 void api_set_extra_socket(struct api *api, size_t index, int fd);

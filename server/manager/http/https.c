@@ -35,22 +35,22 @@ struct source {
 
 struct https {
     struct https_config config;
-    char *names;                 /* Those that do not come from the tables. */
-    struct source active;        /* Valid if has_active. */
-    struct source offered;       /* Last returned by https_refresh(). */
-    struct file_stamp warned[2]; /* The files for which a warning was logged. */
+    char *names;                     /* Those that never change. */
+    const char *_Atomic extra_names; /* Replaces config.names. */
+    struct source active;            /* Valid if has_active. */
+    struct source offered;           /* Last returned by https_refresh(). */
+    struct file_stamp warned[2];     /* The files for which a warning was logged. */
     bool has_active;
 };
 
 /* A host that is neither a name nor an address, such as one with a port, cannot go in a
  * certificate. */
-static char *all_names(const struct https_config *config)
+static char *fixed_names(const struct https_config *config)
 {
     bool has_host = config->host && authority_names_are_valid(config->host);
 
-    return mem_format("localhost,127.0.0.1,::1," MANAGERS_NAME "%s%s%s%s", has_host ? "," : "",
-                      has_host ? config->host : "", config->names ? "," : "",
-                      config->names ? config->names : "");
+    return mem_format("localhost,127.0.0.1,::1," MANAGERS_NAME "%s%s", has_host ? "," : "",
+                      has_host ? config->host : "");
 }
 
 struct https *https_new(const struct https_config *config)
@@ -58,7 +58,8 @@ struct https *https_new(const struct https_config *config)
     struct https *https = mem_new(struct https);
 
     https->config = *config;
-    https->names = all_names(config);
+    https->names = fixed_names(config);
+    https->extra_names = config->names;
     return https;
 }
 
@@ -72,6 +73,11 @@ void https_free(struct https *https)
     free(https->offered.names);
     free(https->names);
     free(https);
+}
+
+void https_set_names(struct https *https, const char *names)
+{
+    https->extra_names = names;
 }
 
 void https_mark_active(struct https *https)
@@ -187,8 +193,11 @@ static int read_names(struct https *https, struct txn *txn)
     scope(scan_fini) struct scan scan = scan_all(txn, &floating_address_table);
     scope(buffer_fini) struct buffer names = {0};
     const Operator__FloatingAddress *record;
+    const char *extra_names = https->extra_names;
 
     buffer_append_text(&names, https->names);
+    if (extra_names)
+        buffer_append_format(&names, ",%s", extra_names);
     while (scan_next(&scan, &record))
         if (record->api && floating_address_is_valid(record->address))
             buffer_append_format(&names, ",%s", record->address);

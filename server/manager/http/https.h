@@ -5,10 +5,9 @@
  * The operator's files are checked for each client, so renewal tools need not notify the manager. A
  * pair that cannot be read or does not match is ignored. A self-issued certificate is created when
  * the first client connects, because a joining manager has no authority until it has the state. It
- * is reissued at half of its lifetime, or when the cluster's authority or the floating addresses
- * of the API change.
+ * is reissued at half of its lifetime, or when the cluster's authority or the names change.
  *
- * Not thread-safe.
+ * Not thread-safe, except for https_set_names().
  */
 #pragma once
 
@@ -39,6 +38,9 @@ int https_check(const struct https_config *config);
 
 struct https *https_new(const struct https_config *config);
 void https_free(struct https *https); /* Accepts NULL. */
+
+/* Replace https_config.names. */
+void https_set_names(struct https *https, const char *names);
 
 /* Append the certificate and key (PEM) to use from now on, or return an outcome. Every call returns
  * them until https_mark_active() reports that they are in use. `now_s` is Unix time. */

@@ -288,6 +288,20 @@ static enum MHD_Result authorize_again(struct http_exchange *exchange)
                    : submit(exchange, steal(exchange->parsed_request), NULL);
 }
 
+/* This reads the files that an UpdateSettings names, so the caller must have been authorized. */
+static Command__Problem *check_settings(const struct api_config *config,
+                                        const ProtobufCMessage *request)
+{
+    scope(text_free) char *error = NULL;
+
+    if (config->check_settings && request &&
+        request->descriptor == &operator__update_settings_request__descriptor)
+        error = config->check_settings(config->check_context, (const void *)request);
+    return error ? problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                               "manager %s cannot use this: %s", config->name, error)
+                 : NULL;
+}
+
 static enum MHD_Result begin(struct http_exchange *exchange)
 {
     struct request_check request_check = {.exchange = exchange};
@@ -321,6 +335,8 @@ static enum MHD_Result begin(struct http_exchange *exchange)
     /* answer_upgrade() authorizes those. */
     else if (!request_check.problem && !exchange->operation->upgrades)
         request_check.problem = authorize(exchange, request_check.session, request_check.request);
+    if (!request_check.problem)
+        request_check.problem = check_settings(&exchange->api->config, request_check.request);
     exchange->session = request_check.session;
     if (request_check.problem) {
         scope(problem_free) Command__Problem *problem = request_check.problem;

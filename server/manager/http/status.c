@@ -222,8 +222,8 @@ enum MHD_Result answer_metrics(struct http_exchange *exchange)
     metrics_print(exchange->api->config.metrics, &body);
     notifications_print(exchange->api->config.notifications, &body);
     events_print(exchange->api->config.events, &body);
-    remote_write_print(exchange->api->config.remote_write, &body);
-    backups_print(exchange->api->config.backups, &body);
+    remote_write_print(exchange->settings->remote_write, &body);
+    backups_print(exchange->settings->backups, &body);
     add_answers(&body, exchange->api);
     add_durations(&body, exchange->api);
     return answer_text(exchange, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", &body);

@@ -372,6 +372,17 @@ int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_m
     return 0;
 }
 
+void core_reconfigure(struct core *core, const struct core_config *config)
+{
+    if (config->has_store != core->config.has_store) /* It decides an attribute of workers. */
+        dispatch_register_again(&core->dispatch);
+    core->config.registry = config->registry;
+    core->config.has_store = config->has_store;
+    core->config.healthy_after_ms = config->healthy_after_ms;
+    core->config.manager_lost_ms = config->manager_lost_ms;
+    core->config.voters = config->voters;
+}
+
 void core_stop(struct core *core)
 {
     struct list calls, rpcs;

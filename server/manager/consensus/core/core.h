@@ -117,6 +117,10 @@ struct core_config {
 int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_ms,
               struct core **out);
 
+/* Change registry, has_store, healthy_after_ms, manager_lost_ms and voters to those of `config`.
+ * Call between turns. */
+void core_reconfigure(struct core *core, const struct core_config *config);
+
 /* Finish every call and refuse new ones. No turn may follow. */
 void core_stop(struct core *core);
 void core_free(struct core *core);

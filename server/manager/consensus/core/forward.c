@@ -9,6 +9,7 @@
 #include "server/api/fis/machines/inject.h"
 #include "server/api/operation.h"
 #include "server/api/operator/backups.h"
+#include "server/api/operator/settings/api.h"
 #include "server/api/volumes/apply.h"
 #include "server/manager/consensus/core/core_internal.h"
 
@@ -165,6 +166,8 @@ static const struct operation *write_named(const char *name)
         return &report_impairment_operation;
     if (strcmp(name, report_volumes_operation.name) == 0)
         return &report_volumes_operation;
+    if (strcmp(name, report_settings_operation.name) == 0)
+        return &report_settings_operation;
     return operation && operation_writes(operation) ? operation : NULL;
 }
 

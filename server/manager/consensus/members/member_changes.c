@@ -8,6 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/codec/problem.h"
+#include "server/api/operator/settings/api.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/core_internal.h"
 
@@ -173,13 +174,26 @@ static Operator__Manager *describe(const struct core *core, const struct member 
     return out;
 }
 
-static void list_managers(struct core *core, struct call *call)
+static void add_differing_settings(const Operator__StoredSettings *stored, Operator__Manager *out)
 {
+    Operator__ManagerDifferences *found = stored_settings_compare(stored, out->id);
+
+    for (size_t i = 0; i < found->n_differences; i++)
+        ADD(out, differing_settings, steal(found->differences[i]->name));
+    message_free(&found->base);
+}
+
+static int list_managers(struct core *core, struct call *call)
+{
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
     Operator__ListManagersResponse response = OPERATOR__LIST_MANAGERS_RESPONSE__INIT;
     Operator__Manager *managers[LIMIT_MANAGERS];
     size_t count;
     const struct member *members = raft_node_members(core->raft, &count, NULL);
+    int r = stored_settings_get(core->txn, &stored);
 
+    if (r < 0)
+        return err_up(r);
     response.has_term = response.has_last_index = response.has_applied_index = true;
     response.term = (int64_t)core->term;
     response.has_level = true;
@@ -188,6 +202,7 @@ static void list_managers(struct core *core, struct call *call)
     response.applied_index = (int64_t)raft_node_applied_index(core->raft);
     for (size_t i = 0; i < count && i < LIMIT_MANAGERS; i++) {
         managers[i] = describe(core, &members[i]);
+        add_differing_settings(stored, managers[i]);
         if (managers[i]->leader)
             response.leader = managers[i]->name;
         response.n_managers++;
@@ -196,6 +211,7 @@ static void list_managers(struct core *core, struct call *call)
     finish(core, call, &response.base);
     for (size_t i = 0; i < response.n_managers; i++)
         operator__manager__free_unpacked(managers[i], NULL);
+    return 0;
 }
 
 /* ---- membership changes */
@@ -404,8 +420,7 @@ int manage_begin(struct core *core, struct call *call)
     if (type == &operator__transfer_leadership_request__descriptor)
         return err_up(
             transfer(core, call, (const Operator__TransferLeadershipRequest *)call->request));
-    list_managers(core, call);
-    return 0;
+    return err_up(list_managers(core, call));
 }
 
 /* A leader that removes itself steps down when the change is committed, possibly a turn before it

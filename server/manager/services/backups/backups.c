@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "server/base/disk_secret.h"
 #include "server/base/log.h"
@@ -293,26 +294,27 @@ static void add_copier(struct backups *backups)
     runner_add(config->runner, &backups->copier.controller);
 }
 
-char *backups_open(const struct backups_config *config, struct backups **out)
+char *backups_check(const struct backups_config *config)
 {
     struct backup_plan plan;
-    struct backups *backups;
     char *problem = backup_options_plan(config->options, &plan);
 
-    if (!problem && plan.text)
-        problem = check_prerequisites(config);
-    if (problem)
-        return problem;
-    backups = mem_new(struct backups);
+    return !problem && plan.text ? check_prerequisites(config) : problem;
+}
+
+struct backups *backups_open(const struct backups_config *config)
+{
+    struct backups *backups = mem_new(struct backups);
+    const char *problem = backup_options_plan(config->options, &backups->plan);
+
+    must(!problem);
     backups->config = *config;
-    backups->plan = plan;
     backups->started_ms = core_loop_wall_ms();
-    if (plan.text)
+    if (backups->plan.text)
         add_maker(backups);
-    if (plan.text && plan.copy)
+    if (backups->plan.text && backups->plan.copy)
         add_copier(backups);
-    *out = backups;
-    return NULL;
+    return backups;
 }
 
 void backups_close(struct backups *backups)

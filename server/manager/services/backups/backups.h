@@ -27,9 +27,11 @@ struct backups_config {
     const struct disk_key *disk_key; /* NULL if the manager's disk is not encrypted. */
 };
 
-/* Return NULL and set *out, even if there is no schedule, or return an error message about the
- * options. The caller frees either. */
-char *backups_open(const struct backups_config *config, struct backups **out);
+/* Return NULL, or an error message about `options` and `manager_dir` that the caller frees. */
+char *backups_check(const struct backups_config *config);
+/* `config` must have passed backups_check(). The caller closes the result, even without a schedule.
+ */
+struct backups *backups_open(const struct backups_config *config);
 /* Call after runner_free(). Accepts NULL. */
 void backups_close(struct backups *backups);
 

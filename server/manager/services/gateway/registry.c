@@ -53,7 +53,7 @@ static const char *header(const struct http_exchange *exchange, const char *name
 
 static struct image_registry *registry_of(const struct http_exchange *exchange)
 {
-    return exchange->api->config.gateway.images;
+    return exchange->settings->gateway.images;
 }
 
 /* ---- audit trail of pushes (http/audit_calls.h) */

@@ -245,7 +245,7 @@ static enum MHD_Result begin(struct http_exchange *exchange)
     enum MHD_Result result = MHD_YES;
 
     exchange->service_state = proxied;
-    if (!exchange->api->config.gateway.s3)
+    if (!exchange->settings->gateway.s3)
         return answer_error(exchange, 400, "NotImplemented",
                             "Cais does not serve s3. It forwards requests to your own store: cais "
                             "manager --s3 URL --s3-keys FILE.");
@@ -288,7 +288,7 @@ static bool forward_to_store(struct http_exchange *exchange, struct proxied *pro
                                              .length = length};
 
     proxied->relay =
-        s3_store_forward(exchange->api->config.gateway.s3, exchange->connection, &request);
+        s3_store_forward(exchange->settings->gateway.s3, exchange->connection, &request);
     if (!proxied->relay)
         *out_result = answer_error(exchange, 503, "SlowDown", "Please reduce your request rate.");
     return proxied->relay != NULL;

@@ -1,8 +1,10 @@
 #include "server/manager/services/prometheus/manager_health.h"
 
+#include <inttypes.h>
 #include <sys/statvfs.h>
 
 #include "proto/level/level.h"
+#include "server/api/operator/settings/api.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/services/prometheus/exposition.h"
 
@@ -60,6 +62,22 @@ static void add_state(struct env *env, uint64_t limit_bytes, struct buffer *out)
     exposition_gauge(out, "cais_state_bytes", "The size of this manager's database.", used);
 }
 
+static void add_settings(const struct core_status *status, struct env *env, struct buffer *out)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    scope(text_free) char *id = mem_format("%016" PRIx64, status->id);
+    Operator__ManagerDifferences *found;
+
+    if (read_stale(env, &txn) < 0 || stored_settings_get(txn, &stored) < 0)
+        return;
+    found = stored_settings_compare(stored, id);
+    exposition_gauge(out, "cais_settings_differing",
+                     "Settings in which this manager differs from the cluster.",
+                     found->n_differences);
+    message_free(&found->base);
+}
+
 static void add_disk(const struct core_status *status, const struct env *env, struct buffer *out)
 {
     struct statvfs disk;
@@ -82,6 +100,7 @@ void manager_health_print(const struct core_status *status, struct env *env, uin
     add_version(status, out);
     add_raft(status, out);
     add_state(env, limit_bytes, out);
+    add_settings(status, env, out);
     add_disk(status, env, out);
     exposition_gauge(out, "cais_certificate_ends_seconds",
                      "When this manager's certificate expires, in seconds since the epoch.",

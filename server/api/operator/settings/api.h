@@ -1,0 +1,17 @@
+/*
+ * UpdateSettings, ListSettings, and the reports of managers (stored.h). Only a manager can check a
+ * value, so the one that receives UpdateSettings does (server/manager/settings/resolve.h).
+ */
+#pragma once
+
+#include "server/api/operation.h"
+#include "server/api/operator/settings/stored.h"
+
+enum { LEVEL_SETTINGS = 3 };
+
+/* Clients cannot call it. */
+extern const struct operation report_settings_operation;
+
+validate_operation validate_update_settings;
+command_applier apply_change_settings;
+int render_list_settings(struct render *render);

@@ -1,0 +1,64 @@
+#include "server/api/operator/settings/catalog.h"
+
+#include "proto/base/text.h"
+#include "proto/limits/settings.h"
+
+#define PART      .is_part = true
+#define PART_FILE .is_part = true, .is_path = true
+
+const struct setting setting_catalog[] = {
+    {"https-only", .default_value = "off"},
+    {"any-key", "off", .kind = SETTING_FLAG_ONLY},
+    {.name = "api-names"},
+    {"certificate-life", "90d", .kind = SETTING_RESTART},
+    {"registry", .is_server = true},
+    {"registry-login", PART_FILE},
+    {"registry-authority", PART_FILE},
+    {.name = "registry-name"},
+    {"s3", .is_server = true},
+    {"s3-keys", PART_FILE},
+    {"s3-authority", PART_FILE},
+    {"notify", .is_server = true},
+    {.name = "notify-url"},
+    {"smtp", .is_server = true},
+    {"smtp-login", PART_FILE},
+    {"smtp-from", "cais@localhost", PART},
+    {"prometheus", .is_server = true},
+    {"prometheus-token", PART_FILE},
+    {"prometheus-login", PART_FILE},
+    {"prometheus-authority", PART_FILE},
+    {"prometheus-job", "cais", PART},
+    {"backup-schedule", .default_value = "12h"},
+    {"backup-keep", .default_value = "5"},
+    {"backup-key", .is_path = true},
+    {"backup-copy", .is_server = true},
+    {"backup-rclone-config", PART_FILE},
+    {"backup-copy-timeout", "15m", PART},
+    {"voters", .default_value = "3"},
+    {"manager-lost-ms", .default_value = "10000"},
+    {"worker-lost-ms", "3000", .kind = SETTING_RESTART},
+    {"healthy-after-ms", .default_value = "40000"},
+    {"metrics-every-ms", "60000", .kind = SETTING_RESTART},
+    {"scale-out-after-ms", "30000", .kind = SETTING_RESTART},
+    {"scale-in-after-ms", .default_value = "300000"},
+    {"experiment-limit", .default_value = "50"},
+    {"capacity-command", .kind = SETTING_FLAG_ONLY, .is_path = true},
+    {"capacity-timeout-ms", "120000", .kind = SETTING_RESTART},
+    {"capacity-in-after-ms", "900000", .kind = SETTING_RESTART},
+};
+
+const size_t setting_count = sizeof setting_catalog / sizeof *setting_catalog;
+_Static_assert(sizeof setting_catalog / sizeof *setting_catalog <= LIMIT_SETTINGS, "too many");
+
+const struct setting *setting_named(const char *name)
+{
+    for (size_t i = 0; i < setting_count; i++)
+        if (text_equals(name, setting_catalog[i].name))
+            return &setting_catalog[i];
+    return NULL;
+}
+
+bool setting_values_equal(const char *a, const char *b)
+{
+    return b ? text_equals(a, b) : !a;
+}

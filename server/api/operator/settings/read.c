@@ -1,0 +1,39 @@
+/* ListSettings. */
+#include "server/api/operator/settings/api.h"
+#include "server/api/operator/settings/catalog.h"
+
+static Operator__SettingDescription *describe(const Operator__StoredSettings *stored,
+                                              const struct setting *row)
+{
+    const Operator__StoredSetting *setting = stored_settings_find(stored, row->name);
+    const char *value = setting ? setting->value : row->default_value;
+    Operator__SettingDescription *out =
+        (Operator__SettingDescription *)message_new(&operator__setting_description__descriptor);
+
+    out->name = mem_string(row->name);
+    out->value = mem_string(value);
+    out->source = mem_string(!setting ? "default" : setting->from_flags ? "flags" : "set");
+    SET(out, needs_restart, row->kind != SETTING_LIVE);
+    return out;
+}
+
+int render_list_settings(struct render *render)
+{
+    Operator__ListSettingsResponse *response = render->response;
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    int r;
+
+    if (render->settings->level < LEVEL_SETTINGS)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_CLIENT,
+                             "Each manager has its own settings until the cluster is at level %d: "
+                             "see `cais version --check`.",
+                             LEVEL_SETTINGS);
+    r = stored_settings_get(render->txn, &stored);
+    if (r < 0)
+        return err_up(r);
+    for (size_t i = 0; i < setting_count; i++)
+        ADD(response, settings, describe(stored, &setting_catalog[i]));
+    for (size_t i = 0; i < stored->n_managers; i++)
+        ADD(response, managers, stored_settings_compare(stored, stored->managers[i]->id));
+    return 0;
+}
