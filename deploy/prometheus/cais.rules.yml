@@ -86,6 +86,43 @@ groups:
             {{ $value }} workers lack an image of a service that may move to them. Their logs say
             why, in images.prefetch_failed.
 
+  - name: cais-certificates
+    rules:
+      - alert: CaisImportedCertificateExpiresSoon
+        expr: |
+          min by (job, arn) (
+            cais_acm_certificate_days_to_expiry{type="IMPORTED"}
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index)) < 21
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.arn }} has {{ $value }} days left. Import its successor with
+            --certificate-arn, or delete it.
+
+      - alert: CaisCertificateIsNotRenewed
+        expr: |
+          max by (job, arn) (
+            cais_acm_certificate_failed_attempts
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index)) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Cais cannot issue or renew {{ $labels.arn }}. The leader's log has the reason, in
+            acm.attempt_failed.
+
+      # Three hours suit ACME servers whose certificates last only a day, too.
+      - alert: CaisListenerCertificateExpires
+        expr: |
+          min by (job, arn) (
+            cais_acm_certificate_expiry_timestamp_seconds{in_use="true"}
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index)) - time() < 3 * 3600
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            A listener uses {{ $labels.arn }}, which has expired or will within three hours. Renew
+            or replace it.
+
   - name: cais-volumes
     rules:
       - alert: CaisTaskWaitsForWorker

@@ -148,9 +148,9 @@ static void dump_list(const ProtobufCMessage *message, const ProtobufCFieldDescr
  * contain a credential. */
 static bool is_secret(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *field)
 {
-    static const char *const names[] = {"api_key_value", "ca_key", "password",
-                                        "private_key",   "secret", "secret_binary",
-                                        "secret_string"};
+    static const char *const names[] = {"account_key", "api_key_value", "authority_key",
+                                        "ca_key",      "password",      "private_key",
+                                        "secret",      "secret_binary", "secret_string"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(field->name, names[i]) == 0)

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/acm.pb-c.h"
 #include "proto/codec/json_name.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/elbv2.pb-c.h"
@@ -152,6 +153,8 @@ Command__ErrorCode unsupported_code(const ProtobufCMessageDescriptor *request)
     for (size_t i = 0; i < sizeof with_own_code / sizeof with_own_code[0]; i++)
         if (with_own_code[i] == request)
             return COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE;
+    if (request == &acm__request_certificate_request__descriptor) /* No ValidationException. */
+        return COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
     for (size_t i = 0; i < sizeof services / sizeof services[0]; i++)
         if (strcmp(request->package_name, services[i].package) == 0)
             return services[i].code;

@@ -1,5 +1,5 @@
 /*
- * Limits on certificates that users import.
+ * Limits on certificates that users import or request.
  */
 #pragma once
 
@@ -7,3 +7,4 @@
 #define LIMIT_CERTIFICATE_KEY_BYTES   5120u
 #define LIMIT_CERTIFICATE_CHAIN_BYTES 65536u
 #define LIMIT_CERTIFICATES_PAGE       1000
+#define LIMIT_CERTIFICATE_NAMES       10 /* Of a requested one; ACM's default quota. */

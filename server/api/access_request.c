@@ -43,6 +43,8 @@ static const struct member_key {
     /* The default if the request has no value; NULL: the key is then missing. */
     const char *default_value;
 } member_keys[] = {
+    {"acm:DomainNames", "RequestCertificate", "domain_name", NULL},
+    {"acm:DomainNames", "RequestCertificate", "subject_alternative_names", NULL},
     {"application-autoscaling:scalable-dimension", SCALING, "scalable_dimension", NULL},
     {"application-autoscaling:service-namespace", SCALING, "service_namespace", NULL},
     {"cloudwatch:AlarmActions", ALARMS, "alarm_actions", NULL},

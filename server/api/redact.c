@@ -103,6 +103,8 @@ static const char *const shown[] = {
 static const struct {
     const char *message, *field;
 } shown_here[] = {
+    {"acm.RequestCertificateRequest", "key_algorithm"},
+    {"acm.RequestCertificateRequest", "validation_method"},
     {"ec2.Tag", "value"},
     {"ecs.Attribute", "value"},
     {"ecs.ClusterSetting", "value"},

@@ -1,6 +1,7 @@
 // Maps URLs to pages. The whole route follows the "#", so a manager serves only one page.
 import { alarmsPage } from './pages/alarms.js';
 import { backupsPage } from './pages/backups.js';
+import { certificatesPage } from './pages/certificates.js';
 import { costPage } from './pages/cost.js';
 import { eventsPage } from './pages/events.js';
 import { labPage } from './pages/lab.js';
@@ -27,6 +28,7 @@ export const SECTIONS = [
     { path: 'tasks', title: 'Tasks', list: tasksPage, item: taskPage, segments: 2 },
     { path: 'machines', title: 'Machines', list: machinesPage, item: workerPage, segments: 1 },
     { path: 'volumes', title: 'Volumes', list: volumesPage },
+    { path: 'certificates', title: 'Certificates', list: certificatesPage },
     { path: 'events', title: 'Events', list: eventsPage },
     { path: 'metrics', title: 'Metrics', list: metricsPage },
     { path: 'alarms', title: 'Alarms', list: alarmsPage },

@@ -142,6 +142,13 @@ const struct flag manager_flags[] = {
      "with --prometheus https://...: PEM certificates to verify it with [this machine's]",
      FIELD(prometheus_authority)},
     {"prometheus-job", "NAME", "the `job` label of all series [cais]", FIELD(prometheus_job)},
+    {"acme-server", "URL",
+     "the directory of an ACME server that issues requested certificates; naming it accepts its "
+     "terms of service [the cluster's private authority issues them]",
+     FIELD(acme.server)},
+    {"acme-authority", "FILE",
+     "with --acme-server: PEM certificates to verify it with [this machine's]",
+     FIELD(acme.authority)},
     {"backup-schedule", "WHEN",
      "when the leader takes a backup, in UTC: an interval such as 6h, rate(1 day), cron(30 2 * * ? "
      "*), or off [12h]",
@@ -337,10 +344,15 @@ static char *check_prometheus(const struct manager_options *options)
     return NULL;
 }
 
+static char *check_acme(const struct manager_options *options)
+{
+    return mem_string(acme_options_check(&options->acme));
+}
+
 char *manager_options_check_settings(const struct manager_options *options)
 {
     static char *(*const checks[])(const struct manager_options *) = {
-        check_registry, check_s3, check_prometheus, check_https};
+        check_registry, check_s3, check_prometheus, check_https, check_acme};
     char *error = backup_options_plan(&options->backup, NULL);
 
     for (size_t i = 0; i < sizeof checks / sizeof *checks && !error; i++)

@@ -11,6 +11,7 @@
 #include "server/base/flags.h"
 #include "server/disk/disk_options.h"
 #include "server/manager/services/backups/backup_options.h"
+#include "server/manager/services/issuer/acme_options.h"
 
 struct setting;
 
@@ -38,6 +39,7 @@ struct manager_options {
 
     struct disk_options disk; /* Encryption at rest. */
     struct backup_options backup;
+    struct acme_options acme;
 
     /* The API. */
     bool fault_injection;  /* Experiments may silence this manager. */

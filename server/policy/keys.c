@@ -104,6 +104,7 @@ static const char *const served[] = {
 
 /* The keys of those services that Cais sets in requests (server/api/access.h). */
 static const char *const supported[] = {
+    "acm:DomainNames",
     "application-autoscaling:scalable-dimension",
     "application-autoscaling:service-namespace",
     "cloudwatch:AlarmActions",

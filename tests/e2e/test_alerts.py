@@ -95,18 +95,25 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
     shows(cluster, leader, {'cais_managers_reachable{role="voter"}': 3})
     # The killed worker counts too for a while, if it has lived to its first report.
     wait_until("a worker is measured", lambda: exposed(cluster.api(leader)).get("cais_workers_measured"))
+    acm = cluster.client(leader, service="acm")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "9", "-subj",
+                    "/CN=example.com", "-keyout", "key.pem", "-out", "cert.pem"], cwd=cluster.path, check=True, stderr=subprocess.DEVNULL)
+    acm.import_certificate(Certificate=(cluster.path / "cert.pem").read_bytes(), PrivateKey=(cluster.path / "key.pem").read_bytes())
+    acm.request_certificate(DomainName="example.com")
+    wait_until("the certificates are counted", lambda: "cais_acm_certificate_failed_attempts" in page(cluster, leader))
     there = set(re.findall(r"(?m)^cais_\w+", page(cluster, leader)))
     # The others exist only while a volume is in trouble (test_volume_*.py).
     assert set(re.findall(r"cais_(?!volume_|service_tasks_waiting)\w+", RULES)) <= there
     for name in cluster.children:
         done = subprocess.run(["promtool", "check", "metrics"], input=page(cluster, name), capture_output=True, text=True, timeout=harness.HANG_S)
-        assert done.returncode == 0, done.stderr
+        # That one mirrors CloudWatch's DaysToExpiry. The same is there in seconds.
+        assert done.returncode == 0 or done.stderr == 'cais_acm_certificate_days_to_expiry use base unit "seconds" instead of "days"\n', done.stderr
     figures = exposed(cluster.api("m1"))
     assert figures['cais_api_request_duration_seconds_bucket{action="CreateService",le="+Inf"}'] == 2
     assert 0 < figures['cais_api_request_duration_seconds_sum{action="CreateService"}'] < time.monotonic() - began
     assert 0 < figures["cais_state_bytes"] < figures["cais_state_limit_bytes"] == 256 << 20
 
-    wanted = {"CaisServiceHasTooFewTasks", "CaisWorkersLost", "CaisDeploymentFailed"}
+    wanted = {"CaisServiceHasTooFewTasks", "CaisWorkersLost", "CaisDeploymentFailed", "CaisImportedCertificateExpiresSoon"}
     wait_until(f"{wanted} fire", lambda: wanted <= firing().keys() and firing()["CaisServiceHasTooFewTasks"].startswith(
         "web has too few tasks: it lacks 1."))
 

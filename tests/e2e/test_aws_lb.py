@@ -46,6 +46,17 @@ resource "aws_acm_certificate" "web" {
   tags             = { user = var.greeting }
 }
 
+resource "aws_acm_certificate" "requested" {
+  domain_name               = "shop.example.com"
+  subject_alternative_names = ["*.shop.example.com"]
+  certificate_authority_arn = "arn:aws:acm-pca:us-east-1:000000000000:certificate-authority/cluster"
+}
+
+resource "aws_lb_listener_certificate" "requested" {
+  listener_arn    = aws_lb_listener.secure.arn
+  certificate_arn = aws_acm_certificate.requested.arn
+}
+
 resource "aws_lb_listener_rule" "shared" {
   listener_arn = aws_lb_listener.web.arn
   condition {

@@ -80,6 +80,7 @@ def cluster(lab):
                                 Threshold=1, ComparisonOperator="GreaterThanThreshold", TreatMissingData="ignore")
     cloudwatch.set_alarm_state(AlarmName=MARKUP, StateValue="ALARM", StateReason=MARKUP)
     assert lab.post(json.dumps({"currency": "EUR", "prices": [{"vcpuHour": 4, "gbHour": 1}]}), "Cais.PutPrices")[0] == 200
+    lab.client(service="acm").request_certificate(DomainName="shop.example.test", KeyAlgorithm="EC_prime256v1")
     wait_deployed(lab, "shop")
     return lab
 
@@ -103,7 +104,7 @@ def test_every_page_is_accessible_and_users_text_stays_text(browse, cluster, dar
         ("services/default/talker/logs", f"said first {MARKUP}"), ("services/default/web/metrics", "CPU, in percent"),
         ("tasks", "talker"), (f"tasks/default/{stopped}", MARKUP), ("machines", "Leader"), (f"machines/{worker}", "Memory reserved"),
         ("events", "has reached a steady state"), ("alarms", MARKUP), ("cost", "All tasks"), ("backups", "No schedule"),
-        ("volumes", "diary"), ("lab", "always answered"), ("nowhere", "no such page")])
+        ("volumes", "diary"), ("certificates", "89 days"), ("lab", "always answered"), ("nowhere", "no such page")])
 
 
 def test_a_paused_deployment_says_so_and_is_continued_and_a_task_is_stopped(browse, cluster):

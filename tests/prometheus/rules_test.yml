@@ -206,6 +206,28 @@ tests:
           - {labels: '{alertname="CaisVersionsDiffer"}', value: 1}
           - {labels: '{alertname="CaisBackupsAreOff", instance="m1"}', value: 1}
 
+  - name: certificates in trouble, but not a short-lived one, a single failure, or what a stale manager reports
+    interval: 1m
+    input_series:
+      - {series: 'cais_raft_applied_index{job="cais", instance="m1"}', values: 9x40}
+      - {series: 'cais_raft_applied_index{job="cais", instance="behind"}', values: 3x40}
+      - {series: 'cais_acm_certificate_days_to_expiry{job="cais", instance="m1", arn="soon", type="IMPORTED", in_use="true"}', values: 20x40}
+      - {series: 'cais_acm_certificate_days_to_expiry{job="cais", instance="m1", arn="good", type="IMPORTED", in_use="true"}', values: 21x40}
+      - {series: 'cais_acm_certificate_days_to_expiry{job="cais", instance="behind", arn="good", type="IMPORTED", in_use="true"}', values: 1x40}
+      - {series: 'cais_acm_certificate_days_to_expiry{job="cais", instance="m1", arn="short", type="AMAZON_ISSUED", in_use="true"}', values: 0x40}
+      - {series: 'cais_acm_certificate_expiry_timestamp_seconds{job="cais", instance="m1", arn="short", type="AMAZON_ISSUED", in_use="true"}', values: 30000x40}
+      - {series: 'cais_acm_certificate_failed_attempts{job="cais", instance="m1", arn="short", type="AMAZON_ISSUED", in_use="true"}', values: 0x38 1 1}
+      - {series: 'cais_acm_certificate_failed_attempts{job="cais", instance="m1", arn="failing", type="AMAZON_ISSUED", in_use="true"}', values: 4x40}
+      - {series: 'cais_acm_certificate_expiry_timestamp_seconds{job="cais", instance="m1", arn="expired", type="IMPORTED", in_use="true"}', values: 60x40}
+      - {series: 'cais_acm_certificate_expiry_timestamp_seconds{job="cais", instance="m1", arn="unused", type="IMPORTED", in_use="false"}', values: 60x40}
+    promql_expr_test:
+      - expr: count by (alertname, arn) (ALERTS{alertstate="firing", job="cais"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="CaisImportedCertificateExpiresSoon", arn="soon"}', value: 1}
+          - {labels: '{alertname="CaisCertificateIsNotRenewed", arn="failing"}', value: 1}
+          - {labels: '{alertname="CaisListenerCertificateExpires", arn="expired"}', value: 1}
+
   - name: volumes in trouble, but not a short wait, a backup on time, or what a stale manager reports
     interval: 1m
     input_series:

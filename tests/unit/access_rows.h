@@ -21,10 +21,12 @@ struct access_row {
 
 static const struct access_row acm_rows[] = {
     {"DeleteCertificate AddTagsToCertificate RemoveTagsFromCertificate DescribeCertificate "
-     "GetCertificate ListTagsForCertificate",
+     "GetCertificate ListTagsForCertificate RenewCertificate",
      "$certificate", .tagged = TAGGED},
     {"ImportCertificate", AWS("acm") "certificate/*", UNTAGGED,
      .members = "{'certificate_arn':null}"},
+    {"RequestCertificate", AWS("acm") "certificate/*", UNTAGGED,
+     .members = "{'domain_name':'example.com'}"},
     {"ListCertificates", "*", .tagged = UNTAGGED},
 };
 

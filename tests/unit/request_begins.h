@@ -287,6 +287,8 @@ static const struct {
     {"acm.ImportCertificate", "{" IMPORTED "}"},
     {"acm.ImportCertificate", "{" IMPORTED ",\"CertificateChain\":\"" CERTIFICATE "\"}"},
     {"acm.ImportCertificate", "{" IMPORTED ",\"CertificateArn\":\"@certificate_arn\"}"},
+    {"acm.RequestCertificate", "{\"DomainName\":\"example.com\"}"},
+    {"acm.RenewCertificate", "{\"CertificateArn\":\"@certificate_arn\"}"},
     {"acm.DeleteCertificate", "{\"CertificateArn\":\"@certificate_arn\"}"},
     {"acm.DescribeCertificate", "{\"CertificateArn\":\"@certificate_arn\"}"},
     {"acm.GetCertificate", "{\"CertificateArn\":\"@certificate_arn\"}"},

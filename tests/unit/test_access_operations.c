@@ -180,6 +180,7 @@ static const struct key_row {
     const char *operations;
     const char *members; /* Members added to those in the operation's row. */
 } key_rows[] = {
+    {"acm:DomainNames", "example.com", "RequestCertificate", NULL},
     {"application-autoscaling:scalable-dimension", "ecs:service:DesiredCount", SCALINGS, NULL},
     {"application-autoscaling:service-namespace", "ecs", SCALINGS, NULL},
     {"aws:PrincipalIsAWSService", "false", "ecs:ListClusters", NULL},
@@ -339,6 +340,18 @@ TEST(each_condition_key_has_its_value)
         for (char *name; (name = next_word(&list)); free(name))
             try_key(&key_rows[i], name);
     }
+    close_with_failures();
+}
+
+TEST(a_policy_on_domain_names_covers_the_alternative_names)
+{
+    const struct operation *operation = operation_called("acm:RequestCertificate");
+    scope(json_decref) json_t *members = NULL;
+
+    open_access();
+    members = members_of(operation, "{'subject_alternative_names':['bank.test']}");
+    eve_may(DENY_IF("{'ForAnyValue:StringLike':{'acm:DomainNames':'%s'}}"), "bank.test");
+    expect(&(struct trial){operation, members}, false, "acm:DomainNames");
     close_with_failures();
 }
 

@@ -1,7 +1,9 @@
 /* Tests Certificate Manager's operations as clients send them. */
 #include "proto/base/base64.h"
-#include "server/api/acm/tables.h"
+#include "proto/base/text.h"
+#include "server/api/acm/order.h"
 #include "server/api/elbv2/tables_write.h"
+#include "server/manager/services/issuer/attempt.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/certificate_make.h"
@@ -345,6 +347,199 @@ TEST(listeners_find_it_by_its_arn_with_its_key)
     ck_assert_int_eq(memcmp(record->private_key.data, made.key_pem, strlen(made.key_pem)), 0);
 }
 
+/* ---- requested certificates */
+
+#define DAY_MS (DAY_S * UINT64_C(1000))
+
+/* Return the ARN, which the caller frees. */
+static char *request(const char *more)
+{
+    scope(text_free) char *body = mem_format("{\"DomainName\":\"example.com\"%s}", more);
+    json_t *answer = acm_ok("RequestCertificate", body);
+    char *arn = mem_string(text_at(answer, "CertificateArn"));
+
+    json_decref(answer);
+    return arn;
+}
+
+static State__CertificateOrder *order_of(const char *arn)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    State__CertificateOrder *order = NULL;
+
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    ck_assert_int_eq(order_find(txn, strrchr(arn, '/') + 1, &order), 0);
+    ck_assert_ptr_nonnull(order);
+    return order;
+}
+
+/* Make an attempt as a leader without an ACME server. Return whether it was recorded. */
+static bool attempt(const State__CertificateOrder *order, const State__IssuerKeys *keys)
+{
+    const struct acme_client acme = {.options = &(struct acme_options){0}};
+    scope(text_free) char *problem = NULL;
+    Command__ChangeCertificate body = COMMAND__CHANGE_CERTIFICATE__INIT;
+    Command__Command command = COMMAND__COMMAND__INIT;
+    Command__CommandResult *result;
+    bool is_recorded;
+
+    body.request_case = COMMAND__CHANGE_CERTIFICATE__REQUEST_RECORD_ATTEMPT;
+    body.record_attempt = attempt_run(order, keys, &acme, world.time_ms, &problem);
+    command.body_case = COMMAND__COMMAND__BODY_CHANGE_CERTIFICATE;
+    command.change_certificate = &body;
+    result = world_apply(&command);
+    is_recorded = !result->problem;
+    message_free(&result->base);
+    message_free(&body.record_attempt->base);
+    return is_recorded;
+}
+
+static void assert_described(const char *arn, const char *path, const char *expected)
+{
+    json_t *answer = acm_ok("DescribeCertificate", arn_request(arn, ""));
+
+    ck_assert_str_eq(text_at(at(answer, "Certificate"), path), expected);
+    json_decref(answer);
+}
+
+#define CLUSTER_ID "0123456789abcdef0123456789abcdef"
+#define FAST_KEY   ",\"KeyAlgorithm\":\"EC_prime256v1\""
+
+TEST(an_attempt_is_recorded_once_and_only_while_its_certificate_exists)
+{
+    scope(issuer_keys_record_free) State__IssuerKeys *keys =
+        issuer_keys_new(CLUSTER_ID, world.time_ms);
+    scope(text_free) char *arn = request(FAST_KEY);
+    scope(certificate_order_record_free) State__CertificateOrder *first = order_of(arn),
+                                                                 *second = NULL;
+
+    acm_refused("GetCertificate", arn_request(arn, ""), "RequestInProgressException",
+                "not been issued");
+    acm_refused("RenewCertificate", arn_request(arn, ""), "RequestInProgressException",
+                "PENDING_VALIDATION");
+    ck_assert(attempt(first, keys));
+    ck_assert(!attempt(first, keys));
+    assert_described(arn, "RenewalEligibility", "ELIGIBLE");
+    json_decref(acm_ok("RenewCertificate", arn_request(arn, "")));
+    assert_described(arn, "RenewalSummary.RenewalStatus", "PENDING_AUTO_RENEWAL");
+    second = order_of(arn);
+    json_decref(acm_ok("DeleteCertificate", arn_request(arn, "")));
+    ck_assert(!attempt(second, keys));
+}
+
+TEST(a_request_for_acme_never_falls_back_and_times_out)
+{
+    scope(issuer_keys_record_free) State__IssuerKeys *keys =
+        issuer_keys_new(CLUSTER_ID, world.time_ms);
+    scope(text_free) char *arn = request(FAST_KEY ",\"ValidationMethod\":\"HTTP\"");
+    unsigned count = 0;
+
+    for (; count < 100; count++) {
+        scope(certificate_order_record_free) State__CertificateOrder *order = order_of(arn);
+        uint64_t due_ms = order_due_ms(order, keys->id, world.time_ms);
+
+        if (due_ms == ORDER_NEVER)
+            break;
+        if (due_ms > world.time_ms)
+            world.time_ms = due_ms;
+        ck_assert(attempt(order, keys));
+    }
+    ck_assert_uint_eq(count, 5 + 72);
+    assert_described(arn, "Status", "VALIDATION_TIMED_OUT");
+}
+
+TEST(an_authority_that_is_not_valid_issues_nothing, .rows = 2)
+{
+    scope(issuer_keys_record_free) State__IssuerKeys *keys =
+        issuer_keys_new(CLUSTER_ID, world.time_ms + DAY_MS);
+    scope(certificate_order_record_free) State__CertificateOrder *order = NULL;
+    scope(text_free) char *arn = request(FAST_KEY);
+
+    world.time_ms += _i == 0 ? 0 : DAY_MS * 365 * 20;
+    order = order_of(arn);
+    ck_assert(attempt(order, keys));
+    assert_described(arn, "FailureReason", "OTHER");
+}
+
+TEST(a_clock_that_was_ahead_does_not_delay_renewal)
+{
+    State__CertificateOrder order = STATE__CERTIFICATE_ORDER__INIT;
+
+    order.issuer = STATE__CERTIFICATE_ISSUER__ISSUER_PRIVATE;
+    order.issued_count = 1;
+    order.not_before_ms = 100 * DAY_MS;
+    order.not_after_ms = 190 * DAY_MS;
+    ck_assert_uint_eq(order_due_ms(&order, 0, 100 * DAY_MS), 160 * DAY_MS);
+    ck_assert_uint_eq(order_due_ms(&order, 0, 99 * DAY_MS), 0);
+    order.failure_count = 1000;
+    order.updated_ms = 200 * DAY_MS;
+    ck_assert_uint_eq(order_due_ms(&order, 0, 200 * DAY_MS), 200 * DAY_MS + 3600000);
+    ck_assert_uint_eq(order_due_ms(&order, 0, 170 * DAY_MS), 0);
+}
+
+TEST(a_token_repeats_the_same_request_for_an_hour)
+{
+#define TOKEN ",\"IdempotencyToken\":\"t\""
+    scope(text_free) char *first = request(TOKEN), *again = request(TOKEN), *later = NULL;
+    scope(text_free) char *other = request(TOKEN ",\"SubjectAlternativeNames\":[\"a.test\"]");
+
+    ck_assert_str_eq(first, again);
+    ck_assert_str_ne(first, other);
+    world.time_ms += 3600000;
+    later = request(TOKEN);
+    ck_assert_str_ne(first, later);
+}
+
+TEST(a_requested_one_is_not_reimported_and_an_imported_one_is_not_renewed)
+{
+    scope(made_certificate_fini) struct made_certificate made =
+        make_certificate((struct certificate_options){0});
+    scope(text_free) char *imported = import(&made, ""), *requested = request("");
+    scope(text_free) char *more = mem_format(",\"CertificateArn\":\"%s\"", requested);
+
+    import_refused(&made, more, "cannot be reimported");
+    acm_refused("RenewCertificate", arn_request(imported, ""), "InvalidArnException",
+                "import its successor");
+}
+
+/* The time is day 100. */
+static const struct {
+    const char *hosts;
+    int64_t from_day, to_day;
+    const char *response; /* Instead of the certificate. */
+    bool has_other_key;
+    const char *problem;
+} responses[] = {
+    {"DNS:example.com", 100, 190, .problem = NULL},
+    {"DNS:other.example.com", 100, 190, .problem = "not valid for example.com"},
+    {"DNS:example.com", 101, 190, .problem = "check the clocks"},
+    {"DNS:example.com", 20, 110, .problem = "check the clocks"},
+    {"DNS:example.com", 100, 190, .has_other_key = true, .problem = "does not belong"},
+    {"DNS:example.com", 100, 190, "", .problem = "not PEM"},
+    {"DNS:example.com", 100, 190, "<html>", .problem = "not PEM"},
+};
+
+TEST(only_a_usable_certificate_is_accepted_from_an_issuer, .rows = ROWS(responses))
+{
+    const struct certificate_options options = {.hosts = responses[_i].hosts,
+                                                .from_s = responses[_i].from_day * DAY_S,
+                                                .to_s = responses[_i].to_day * DAY_S};
+    scope(made_certificate_fini) struct made_certificate made = make_certificate(options),
+                                                         other = make_certificate(options);
+    scope(text_free) char *arn = request("");
+    scope(certificate_order_record_free) State__CertificateOrder *order = order_of(arn);
+    scope(message_free) ProtobufCMessage *out =
+        message_new(&command__certificate_attempt__descriptor);
+    const char *pem = responses[_i].response ? responses[_i].response : made.pem;
+    const char *key = responses[_i].has_other_key ? other.key_pem : made.key_pem;
+    scope(text_free) char *problem =
+        attempt_accept(order, text_bytes(pem), text_bytes(key), 100 * DAY_MS, (void *)out);
+
+    ck_assert(message_has_value(out, "terms") == !responses[_i].problem);
+    if (responses[_i].problem)
+        ck_assert_msg(strstr(problem, responses[_i].problem), "%s", problem);
+}
+
 static const struct {
     const char *operation, *body, *type, *piece;
 } refusals[] = {
@@ -363,11 +558,39 @@ static const struct {
      "keyTypes cannot have the value 'RSA'"},
     {"ListCertificates", "{\"Includes\":{\"keyUsage\":[\"ANY\"]}}", "ValidationException",
      "keyUsage is not supported by Cais"},
-    {"RequestCertificate", "{\"DomainName\":\"example.com\"}", "UnknownOperationException",
-     "Cais does not serve acm:RequestCertificate. Get one from your certificate authority and "
-     "import it: aws acm import-certificate."},
-    {"RenewCertificate", "{}", "UnknownOperationException",
-     "Cais does not serve acm:RenewCertificate."},
+    {"RequestCertificate", "{}", "InvalidParameterException", "DomainName"},
+    {"RequestCertificate", "{\"DomainName\":\"shop\"}", "InvalidParameterException",
+     "not a fully qualified"},
+    {"RequestCertificate", "{\"DomainName\":\"*.test\"}", "InvalidParameterException",
+     "not a fully qualified"},
+    {"RequestCertificate", "{\"DomainName\":\"A.test\"}", "InvalidParameterException",
+     "not a fully qualified"},
+    {"RequestCertificate", "{\"DomainName\":\"a.test.\"}", "InvalidParameterException",
+     "not a fully qualified"},
+    {"RequestCertificate", "{\"DomainName\":\"a-.test\"}", "InvalidParameterException",
+     "not a fully qualified"},
+    {"RequestCertificate", "{\"DomainName\":\"a.*.test\"}", "InvalidParameterException",
+     "not a fully qualified"},
+    {"RequestCertificate", "{\"DomainName\":\"10.0.0.10\"}", "InvalidParameterException",
+     "not a fully qualified"},
+    {"RequestCertificate", "{\"DomainName\":\"a.test,b.test\"}", "InvalidParameterException",
+     "not a fully qualified"},
+    {"RequestCertificate", "{\"DomainName\":\"a.test\",\"SubjectAlternativeNames\":[\"\"]}",
+     "InvalidParameterException", "not a fully qualified"},
+    {"RequestCertificate",
+     "{\"DomainName\":\"a.test\",\"SubjectAlternativeNames\":[\"a.b\",\"b.b\",\"c.b\",\"d.b\",\"e."
+     "b\",\"f.b\",\"g.b\",\"h.b\",\"i.b\",\"j.b\"]}",
+     "LimitExceededException", "at most 10"},
+    {"RequestCertificate", "{\"DomainName\":\"a.test\",\"KeyAlgorithm\":\"RSA_1024\"}",
+     "InvalidParameterException", "KeyAlgorithm"},
+    {"RequestCertificate", "{\"DomainName\":\"a.test\",\"ValidationMethod\":\"EMAIL\"}",
+     "InvalidParameterException", "EMAIL is not supported"},
+    {"RequestCertificate", "{\"DomainName\":\"a.test\",\"Options\":{\"Export\":\"ENABLED\"}}",
+     "InvalidParameterException", "Options"},
+    {"RequestCertificate",
+     "{\"DomainName\":\"a.test\",\"CertificateAuthorityArn\":\"arn:aws:acm-pca:us-east-1:0:"
+     "certificate-authority/x\"}",
+     "InvalidArnException", "certificate-authority/cluster"},
 };
 
 TEST(what_is_refused_is_told_why, .rows = ROWS(refusals))

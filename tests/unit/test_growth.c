@@ -107,6 +107,8 @@ static const struct {
     {TABLE_CERTIFICATE, 10000, "CertificateManager.ImportCertificate",
      "{'Certificate':'" CERTIFICATE "','PrivateKey':'" CERTIFICATE_KEY "'}",
      "LimitExceededException"},
+    {TABLE_CERTIFICATE_ORDER, 1000, "CertificateManager.RequestCertificate",
+     "{'DomainName':'example.com'}", "LimitExceededException"},
     {TABLE_CODE_APPLICATION, 10000, CODE_DEPLOY "CreateApplication",
      "{'applicationName':'a#','computePlatform':'ECS'}", "ApplicationLimitExceededException"},
     {TABLE_DEPLOYMENT_GROUP, 10000, CODE_DEPLOY "CreateDeploymentGroup",

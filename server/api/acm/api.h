@@ -11,8 +11,8 @@ extern const struct api_definition certificates_api;
 /* Validation rules for requests (kit/rules.h). */
 extern const struct field_rule certificate_rules[];
 
-/* Build the command. For an import, add an id and the certificate's terms, and normalize the files
- * with certificate_normalize() (command_build.h). */
+/* Build the command, with an id for a new certificate. For an import, add its terms, and normalize
+ * the files with certificate_normalize() (command_build.h). */
 command_builder build_change_certificate;
 
 /* Renderers: fill the response from the tables (render.h). */

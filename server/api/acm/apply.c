@@ -4,6 +4,7 @@
 #include "proto/base/timestamp.h"
 #include "proto/codec/message.h"
 #include "server/api/acm/api.h"
+#include "server/api/acm/apply_order.h"
 #include "server/api/acm/names.h"
 #include "server/api/acm/tables.h"
 #include "server/api/acm/uses.h"
@@ -102,14 +103,13 @@ static int check_reimport(struct apply *a, const State__CertificateTerms *before
     return r == 0 ? out_up(check_usages(a, &extended)) : out_up(r);
 }
 
-static State__Certificate *new_certificate(const struct apply *a, const char *id)
+static int check_imported(struct apply *a, const char *id)
 {
-    State__Certificate *record = mem_new(State__Certificate);
+    int r = table_has(a->txn, &certificate_order_table, key_text(id));
 
-    state__certificate__init(record);
-    text_set(&record->id, id);
-    record->created_ms = a->now_ms;
-    return record;
+    if (r == 0)
+        return invalid(a, "A requested certificate cannot be reimported: omit CertificateArn.");
+    return r < 0 ? err_up(r) : 0;
 }
 
 static void bytes_set(ProtobufCBinaryData *field, ProtobufCBinaryData from)
@@ -150,10 +150,12 @@ static int import(struct apply *a, const Command__ChangeCertificate *body)
     r = check_time(a, body->terms);
     if (r == 0 && request->certificate_arn && *request->certificate_arn) {
         r = apply_find(a, &certificate_kind, request->certificate_arn, &record);
+        if (r == 0)
+            r = check_imported(a, record->id);
         if (r == 0 && record->terms)
             r = check_reimport(a, record->terms, body->terms);
     } else if (r == 0) {
-        record = new_certificate(a, body->id);
+        record = certificate_record_new(body->id, a->now_ms);
         r = quota_check(a, TABLE_CERTIFICATE);
         if (r == 0)
             r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
@@ -203,7 +205,8 @@ static int delete_certificate(struct apply *a, const Acm__DeleteCertificateReque
         return out_up(r);
     if (certificate_user(&uses, record->id, 0))
         return refuse_in_use(a, request->certificate_arn, &uses);
-    return err_up(table_del(a->txn, &certificate_table, record));
+    r = table_del_prefix(a->txn, &certificate_order_table, key_text(record->id));
+    return err_up(r < 0 ? r : table_del(a->txn, &certificate_table, record));
 }
 
 /* ---- tags */
@@ -245,6 +248,14 @@ int apply_change_certificate(struct apply *a, const void *message)
         return out_up(apply_tags(a, &certificate_kind, &body->add_tags_to_certificate->base));
     case COMMAND__CHANGE_CERTIFICATE__REQUEST_REMOVE_TAGS_FROM_CERTIFICATE:
         return out_up(untag(a, body->remove_tags_from_certificate));
+    case COMMAND__CHANGE_CERTIFICATE__REQUEST_REQUEST_CERTIFICATE:
+        return out_up(order_request(a, body->id, body->request_certificate));
+    case COMMAND__CHANGE_CERTIFICATE__REQUEST_RENEW_CERTIFICATE:
+        return out_up(order_renew(a, body->renew_certificate));
+    case COMMAND__CHANGE_CERTIFICATE__REQUEST_CREATE_ISSUER_KEYS:
+        return out_up(issuer_keys_create(a, body->create_issuer_keys));
+    case COMMAND__CHANGE_CERTIFICATE__REQUEST_RECORD_ATTEMPT:
+        return out_up(order_record_attempt(a, body->record_attempt));
     default:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
                             "The command has an unknown request type.");

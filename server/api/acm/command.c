@@ -17,19 +17,27 @@ static void normalize_file(ProtobufCBinaryData *file)
     *file = (ProtobufCBinaryData){.data = text.base, .len = text.len};
 }
 
+static char *new_id(struct rng *rng)
+{
+    char id[37];
+
+    rng_uuid(rng, id);
+    return mem_string(id);
+}
+
 void build_change_certificate(Command__Command *out, const ProtobufCMessage *request,
                               struct rng *rng)
 {
     Command__ChangeCertificate *body;
     Acm__ImportCertificateRequest *import;
-    char id[37];
 
     command_wrap_request(out, request, rng);
     body = out->change_certificate;
+    if (body->request_case == COMMAND__CHANGE_CERTIFICATE__REQUEST_REQUEST_CERTIFICATE)
+        body->id = new_id(rng);
     if (body->request_case != COMMAND__CHANGE_CERTIFICATE__REQUEST_IMPORT_CERTIFICATE)
         return;
-    rng_uuid(rng, id);
-    body->id = mem_string(id);
+    body->id = new_id(rng);
     import = body->import_certificate;
     normalize_file(&import->certificate);
     normalize_file(&import->private_key);

@@ -10,6 +10,12 @@ char *certificate_arn(const State__Settings *settings, const char *id)
     return mem_format("arn:aws:acm:%s:%s:certificate/%s", settings->region, settings->account, id);
 }
 
+char *certificate_authority_arn(const State__Settings *settings)
+{
+    return mem_format("arn:aws:acm-pca:%s:%s:certificate-authority/cluster", settings->region,
+                      settings->account);
+}
+
 bool certificate_id_is_valid(const char *id)
 {
     return strlen(id) == CERTIFICATE_ID_CHARS &&

@@ -12,6 +12,9 @@ enum { CERTIFICATE_ID_CHARS = 36 };
 /* The caller frees the result. */
 char *certificate_arn(const State__Settings *settings, const char *id);
 
+/* Return the ARN of the cluster's private authority. The caller frees the result. */
+char *certificate_authority_arn(const State__Settings *settings);
+
 /* Return whether `id` is a lower-case UUID. */
 bool certificate_id_is_valid(const char *id);
 

@@ -12,6 +12,8 @@
 
 static const struct operation operations[] = {
     {CHANGE(ImportCertificate, import_certificate), .grows = true},
+    {CHANGE(RequestCertificate, request_certificate), .grows = true},
+    {CHANGE(RenewCertificate, renew_certificate)},
     {CHANGE(DeleteCertificate, delete_certificate)},
     {CHANGE(AddTagsToCertificate, add_tags_to_certificate)},
     {CHANGE(RemoveTagsFromCertificate, remove_tags_from_certificate)},
@@ -30,6 +32,10 @@ static const struct error_row errors[] = {
      "InvalidParameterException"},
     {"RemoveTagsFromCertificate", COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
      "InvalidParameterException"},
+    {"RequestCertificate", COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+     "InvalidParameterException"},
+    {"RequestCertificate", COMMAND__ERROR_CODE__ERROR_VALIDATION, "InvalidParameterException"},
+    {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST, "RequestInProgressException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "ValidationException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "InvalidArnException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "InternalFailure"},
@@ -51,4 +57,5 @@ const struct api_definition certificates_api = {
     .rules = certificate_rules,
     .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
     .bad_token = "Invalid token.",
+    .readable = true,
 };

@@ -9,35 +9,104 @@
 #include "server/api/acm/api.h"
 #include "server/api/acm/certificate.h"
 #include "server/api/acm/names.h"
-#include "server/api/acm/tables.h"
+#include "server/api/acm/order.h"
 #include "server/api/acm/uses.h"
 #include "server/api/kit/paging.h"
 #include "server/api/page.h"
 
 enum { NAMES_LISTED = 100 }; /* Maximum number of names in a certificate summary, as in ACM. */
 
-static const char *status_of(const struct render *render, const State__Certificate *record)
+/* Here and below, `order` is NULL for an imported certificate. */
+static const char *status_of(const struct render *render, const State__Certificate *record,
+                             const State__CertificateOrder *order)
 {
+    if (order && order->issued_count == 0)
+        return order_unissued_status(order);
     return record->terms && (int64_t)render->now_ms > record->terms->not_after_ms ? "EXPIRED"
                                                                                   : "ISSUED";
 }
 
 /* ---- DescribeCertificate, GetCertificate */
 
+static Acm__DomainValidation *validation_new(const State__CertificateOrder *order, size_t index,
+                                             const char *status)
+{
+    Acm__DomainValidation *validation = mem_new(Acm__DomainValidation);
+
+    acm__domain_validation__init(validation);
+    validation->domain_name = mem_string(order->names[index]);
+    validation->validation_domain = mem_string(order->names[index]);
+    validation->validation_status = mem_string(status);
+    if (order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_ACME)
+        validation->validation_method = mem_string("HTTP");
+    return validation;
+}
+
+/* Return NULL before the first renewal is due. */
+static Acm__RenewalSummary *renewal_new(const State__CertificateOrder *order, uint64_t now_ms)
+{
+    bool has_failed = order->failure_count > 0;
+    bool is_pending = has_failed || order_due_ms(order, order->keys_id, now_ms) <= now_ms;
+    const char *status = is_pending ? "PENDING_VALIDATION" : "SUCCESS";
+    Acm__RenewalSummary *renewal;
+
+    if (!is_pending && order->issued_count == 1)
+        return NULL;
+    renewal = mem_new(Acm__RenewalSummary);
+    acm__renewal_summary__init(renewal);
+    renewal->renewal_status =
+        mem_string(is_pending && !has_failed ? "PENDING_AUTO_RENEWAL" : status);
+    if (has_failed)
+        renewal->renewal_status_reason = mem_string(order->failure_reason);
+    for (size_t i = 0; i < order->n_names; i++)
+        ADD(renewal, domain_validation_options, validation_new(order, i, status));
+    SET_TIME(renewal, updated_at, order->updated_ms);
+    return renewal;
+}
+
+static void describe_order(const struct render *render, const State__CertificateOrder *order,
+                           Acm__CertificateDetail *detail)
+{
+    const char *validation = "SUCCESS";
+
+    /* An ACME server may omit the common name, and reorder the other names. */
+    message_set_text(&detail->domain_name, mem_string(order->names[0]));
+    if (order->issued_count > 0) {
+        SET_TIME(detail, issued_at, order->issued_ms);
+        detail->renewal_summary = renewal_new(order, render->now_ms);
+    } else {
+        validation = order_is_abandoned(order) ? "FAILED" : "PENDING_VALIDATION";
+        detail->key_algorithm = mem_string(order->key_algorithm);
+        if (order->failure_count > 0)
+            detail->failure_reason = mem_string(order->failure_reason);
+        for (size_t i = 0; i < order->n_names; i++)
+            ADD(detail, subject_alternative_names, mem_string(order->names[i]));
+    }
+    for (size_t i = 0; i < order->n_names; i++)
+        ADD(detail, domain_validation_options, validation_new(order, i, validation));
+    if (order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_PRIVATE)
+        detail->certificate_authority_arn = certificate_authority_arn(render->settings);
+}
+
 /* Build the detail from the PEM and the record. The caller frees the result. */
 static Acm__CertificateDetail *detail_new(const struct render *render,
-                                          const State__Certificate *record)
+                                          const State__Certificate *record,
+                                          const State__CertificateOrder *order)
 {
     Acm__CertificateDetail *detail = mem_new(Acm__CertificateDetail);
 
     acm__certificate_detail__init(detail);
-    certificate_describe((struct bytes){record->certificate.data, record->certificate.len}, detail);
+    if (record->certificate.len > 0)
+        certificate_describe((struct bytes){record->certificate.data, record->certificate.len},
+                             detail);
     detail->certificate_arn = certificate_arn(render->settings, record->id);
-    detail->status = mem_string(status_of(render, record));
-    detail->type = mem_string("IMPORTED");
-    detail->renewal_eligibility = mem_string("INELIGIBLE");
+    detail->status = mem_string(status_of(render, record, order));
+    detail->type = mem_string(order_type(order));
+    detail->renewal_eligibility = mem_string(order && record->terms ? "ELIGIBLE" : "INELIGIBLE");
     SET_TIME(detail, created_at, record->created_ms);
     SET_TIME(detail, imported_at, record->imported_ms);
+    if (order)
+        describe_order(render, order, detail);
     return detail;
 }
 
@@ -46,15 +115,18 @@ int render_describe_certificate(struct render *render)
     const Acm__DescribeCertificateRequest *request = render->request;
     Acm__DescribeCertificateResponse *response = render->response;
     scope(certificate_record_free) State__Certificate *record = NULL;
+    scope(certificate_order_record_free) State__CertificateOrder *order = NULL;
     scope(certificate_uses_fini) struct certificate_uses uses = {0};
     const char *user;
     int r = render_find(render, &certificate_kind, request->certificate_arn, &record);
 
     if (r == 0)
+        r = order_find(render->txn, record->id, &order);
+    if (r == 0)
         r = certificate_uses_read(render->txn, render->settings, &uses);
     if (r != 0)
         return render_up(r);
-    response->certificate = detail_new(render, record);
+    response->certificate = detail_new(render, record, order);
     for (size_t i = 0; (user = certificate_user(&uses, record->id, i)); i++)
         ADD(response->certificate, in_use_by, mem_string(user));
     return 0;
@@ -74,6 +146,10 @@ int render_get_certificate(struct render *render)
 
     if (r != 0)
         return render_up(r);
+    if (record->certificate.len == 0)
+        return render_refuse(
+            render, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
+            "The certificate has not been issued: DescribeCertificate has its status.");
     response->certificate = text_of(&record->certificate);
     response->certificate_chain = text_of(&record->chain);
     return 0;
@@ -105,14 +181,17 @@ static bool is_one_of(const char *text, size_t count, char *const *list)
 }
 
 /* As in ACM, a request without a key type filter lists only RSA_2048 certificates. */
-static bool matches_filters(const struct render *render, const State__Certificate *record)
+static bool matches_filters(const struct render *render, const State__Certificate *record,
+                            const State__CertificateOrder *order)
 {
     const Acm__ListCertificatesRequest *request = render->request;
     const Acm__Filters *filters = request->includes;
-    const char *key = record->terms ? record->terms->key_algorithm : "";
+    const char *key = record->terms ? record->terms->key_algorithm
+                      : order       ? order->key_algorithm
+                                    : "";
 
     if (request->n_certificate_statuses > 0 &&
-        !is_one_of(status_of(render, record), request->n_certificate_statuses,
+        !is_one_of(status_of(render, record, order), request->n_certificate_statuses,
                    request->certificate_statuses))
         return false;
     return filters && filters->n_key_types > 0
@@ -126,7 +205,10 @@ static int collect_sort_keys(const struct render *render, struct sort_keys *out)
     const State__Certificate *record;
 
     while (scan_next(&scan, &record)) {
-        if (!matches_filters(render, record))
+        scope(certificate_order_record_free) State__CertificateOrder *order = NULL;
+
+        scan.error = order_find(render->txn, record->id, &order);
+        if (!matches_filters(render, record, order))
             continue;
         out->all = mem_resize(out->all, out->count + 1, sizeof *out->all);
         be64_put(out->all[out->count].at, record->created_ms);
@@ -157,10 +239,13 @@ static Acm__CertificateSummary *summary_new(Acm__CertificateDetail *detail, bool
         ADD(summary, extended_key_usages, steal(detail->extended_key_usages[i]->name));
     SET(summary, in_use, in_use);
     summary->renewal_eligibility = steal(detail->renewal_eligibility);
-    SET(summary, not_before, detail->not_before);
-    SET(summary, not_after, detail->not_after);
+    if (detail->has_not_after) {
+        SET(summary, not_before, detail->not_before);
+        SET(summary, not_after, detail->not_after);
+    }
     SET(summary, created_at, detail->created_at);
-    SET(summary, imported_at, detail->imported_at);
+    SET_TIME(summary, imported_at, detail->imported_at);
+    SET_TIME(summary, issued_at, detail->issued_at);
     return summary;
 }
 
@@ -171,12 +256,15 @@ static int add_summary(struct render *render, const struct certificate_uses *use
     scope(text_free) char *id =
         mem_format("%.*s", CERTIFICATE_ID_CHARS, (const char *)sort_key->at + 8);
     scope(certificate_record_free) State__Certificate *record = NULL;
+    scope(certificate_order_record_free) State__CertificateOrder *order = NULL;
     Acm__CertificateDetail *detail;
     int r = table_get(render->txn, &certificate_table, key_text(id), &record);
 
+    if (r == 0)
+        r = order_find(render->txn, id, &order);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    detail = detail_new(render, record);
+    detail = detail_new(render, record, order);
     ADD(response, certificate_summary_list, summary_new(detail, certificate_user(uses, id, 0)));
     message_free(&detail->base);
     return 0;

@@ -11,7 +11,7 @@ const struct record_table certificate_order_table = {
 static struct key only_key(const void *record)
 {
     (void)record;
-    return key_text("*");
+    return ISSUER_KEYS_KEY;
 }
 
 const struct record_table issuer_keys_table = {TABLE_ISSUER_KEYS, &state__issuer_keys__descriptor,
@@ -29,4 +29,14 @@ const struct api_resource certificate_kind = {
 int certificate_find(struct txn *txn, const char *arn, void *out)
 {
     return table_get(txn, &certificate_table, key_text(certificate_id(arn)), out);
+}
+
+State__Certificate *certificate_record_new(const char *id, uint64_t now_ms)
+{
+    State__Certificate *record = mem_new(State__Certificate);
+
+    state__certificate__init(record);
+    record->id = mem_string(id);
+    record->created_ms = now_ms;
+    return record;
 }

@@ -2,11 +2,14 @@
 #include <string.h>
 
 #include "proto/acm.pb-c.h"
+#include "proto/base/text.h"
 #include "proto/limits/certificates.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/certificate.h"
 #include "server/api/acm/names.h"
 #include "server/api/validate_check.h"
+
+enum { LABEL_CHARS = 63, DOMAIN_CHARS = 253, COMMON_NAME_CHARS = 64 };
 
 #define check_valid(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
@@ -59,6 +62,47 @@ static void check_import(struct check *check, const void *message)
         check_valid(check, "%s", problem);
 }
 
+/* Upper case is refused, so that a policy on acm:DomainNames sees each name in one spelling. */
+static bool is_domain(const char *name)
+{
+    const char *label = name + (text_starts_with(name, "*.") ? 2 : 0);
+
+    for (size_t count = 1;; count++) {
+        size_t len = strspn(label, "abcdefghijklmnopqrstuvwxyz0123456789-");
+
+        if (len == 0 || len > LABEL_CHARS || label[0] == '-' || label[len - 1] == '-')
+            return false;
+        if (label[len] != '.')
+            return !label[len] && count > 1 && strspn(label, "0123456789") < len;
+        label += len + 1;
+    }
+}
+
+static void check_domain(struct check *check, const char *name)
+{
+    if (name && (strlen(name) > DOMAIN_CHARS || !is_domain(name)))
+        check_valid(check,
+                    "'" QUOTED "' is not a fully qualified domain name in lower case, such as "
+                    "www.example.com or *.example.com.",
+                    name);
+}
+
+static void check_request(struct check *check, const void *message)
+{
+    const Acm__RequestCertificateRequest *request = message;
+    size_t count = 1;
+
+    for (size_t i = 0; i < request->n_subject_alternative_names; i++)
+        count += !text_equals(request->domain_name, request->subject_alternative_names[i]);
+    if (count > LIMIT_CERTIFICATE_NAMES)
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
+                     "A certificate must have at most %d domain names.", LIMIT_CERTIFICATE_NAMES);
+    if (request->validation_method && request->certificate_authority_arn)
+        check_valid(check, "The private authority validates nothing: omit ValidationMethod or "
+                           "CertificateAuthorityArn.");
+    check_plain_tags(check, request->n_tags, request->tags);
+}
+
 static void check_order(struct check *check, const void *message)
 {
     const Acm__ListCertificatesRequest *request = message;
@@ -76,7 +120,16 @@ static const struct field_rule filter_rules[] = {
 const struct field_rule certificate_rules[] = {
     {.only = "ImportCertificate", .check = check_import},
     {"certificate_arn", .except = "ImportCertificate", .text = check_arn},
-    {"tags", .except = "ImportCertificate", .required = true, .tags = true},
+    {"options", .unsupported = true},
+    {"domain_name", .required = true, .min = 1, .max = COMMON_NAME_CHARS, .text = check_domain},
+    {"subject_alternative_names", .max = 100, .text = check_domain},
+    {"validation_method", .choices = CHOICES("HTTP"),
+     .error = "ValidationMethod {value} is not supported by Cais: use HTTP, or omit it."},
+    {"key_algorithm", .choices = CHOICES("RSA_2048", "EC_prime256v1", "EC_secp384r1")},
+    {"idempotency_token", .min = 1, .max = 32},
+    {"certificate_authority_arn", .min = 20, .max = 2048},
+    {.only = "RequestCertificate", .check = check_request},
+    {"tags", .except = "ImportCertificate RequestCertificate", .required = true, .tags = true},
     {"certificate_statuses",
      .choices = CHOICES("PENDING_VALIDATION", "ISSUED", "INACTIVE", "EXPIRED",
                         "VALIDATION_TIMED_OUT", "REVOKED", "FAILED")},

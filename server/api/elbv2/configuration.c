@@ -262,6 +262,8 @@ static int read_all(struct reading *reading)
     if (r == 0)
         r = configuration_add_certificates(reading->txn, &reading->certificates, reading->out);
     if (r == 0)
+        r = configuration_add_challenges(reading->txn, reading->out);
+    if (r == 0)
         r = configuration_add_floating(reading->txn, reading->node, reading->out);
     return err_up(r);
 }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "server/api/acm/tables.h"
+#include "server/api/acm/order.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/targets.h"
 
@@ -146,4 +146,24 @@ int configuration_add_certificates(struct txn *txn, const struct arns *arns,
     for (size_t i = 0; i < arns->count && r == 0; i++)
         r = add_certificate(txn, arns->items[i], out);
     return err_up(r);
+}
+
+int configuration_add_challenges(struct txn *txn, Balancer__Configuration *out)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &certificate_order_table);
+    scope(issuer_keys_record_free) State__IssuerKeys *keys = NULL;
+    const State__CertificateOrder *order;
+    int r = table_get(txn, &issuer_keys_table, ISSUER_KEYS_KEY, &keys);
+
+    while (r == 0 && scan_next(&scan, &order)) {
+        if (order->issuer != STATE__CERTIFICATE_ISSUER__ISSUER_ACME || order_is_abandoned(order))
+            continue;
+        if (!out->acme_challenges) {
+            out->acme_challenges = (void *)message_new(&balancer__acme_challenges__descriptor);
+            out->acme_challenges->account_thumbprint = mem_string(keys->account_thumbprint);
+        }
+        for (size_t i = 0; i < order->n_names; i++)
+            ADD(out->acme_challenges, hosts, mem_string(order->names[i]));
+    }
+    return err_up(r < 0 ? r : scan.error);
 }

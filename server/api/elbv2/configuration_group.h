@@ -18,3 +18,7 @@ int configuration_add_groups(struct txn *txn, const State__Worker *node, const s
                              Balancer__Configuration *out);
 int configuration_add_certificates(struct txn *txn, const struct arns *arns,
                                    Balancer__Configuration *out);
+
+/* Add the names of all certificates from ACME servers. They stay between attempts, so a renewal
+ * neither reloads HAProxy nor waits for the nodes. */
+int configuration_add_challenges(struct txn *txn, Balancer__Configuration *out);

@@ -10,6 +10,7 @@ static const struct quota {
     const char *plural, *error;
 } quotas[TABLE_COUNT] = {
     [TABLE_CERTIFICATE] = {10000, "certificates", LIMIT_EXCEEDED},
+    [TABLE_CERTIFICATE_ORDER] = {1000, "requested certificates", LIMIT_EXCEEDED},
     [TABLE_CODE_APPLICATION] = {10000, "applications", "ApplicationLimitExceededException"},
     [TABLE_DEPLOYMENT_GROUP] = {10000, "deployment groups",
                                 "DeploymentGroupLimitExceededException"},

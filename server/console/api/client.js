@@ -3,6 +3,7 @@ import { now, timeout } from './manager.js';
 
 const TIMEOUT_MS = 30e3;
 const TARGETS = {
+    acm: 'CertificateManager.',
     cais: 'Cais.',
     ecs: 'AmazonEC2ContainerServiceV20141113.',
     logs: 'Logs_20140328.',
@@ -39,6 +40,7 @@ export const targetOf = ({ service, operation }) => TARGETS[service] + operation
 /** @type {(service: Call['service']) => (operation: string, request?: object) => Call} */
 const callsOf = service => (operation, request = {}) => ({ service, operation, request });
 
+export const acm = callsOf('acm');
 export const cais = callsOf('cais');
 export const ecs = callsOf('ecs');
 export const logs = callsOf('logs');

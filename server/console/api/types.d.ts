@@ -1,7 +1,7 @@
 // The response members that the console reads. proto/ defines and documents all of them.
 // Times are seconds since the epoch, unless their names end with Ms.
 
-interface Call { service: 'cais' | 'ecs' | 'logs' | 'monitoring'; operation: string; request: object }
+interface Call { service: 'acm' | 'cais' | 'ecs' | 'logs' | 'monitoring'; operation: string; request: object }
 interface Key { id: string; name: string; token: string; days: Record<string, CryptoKey>; endsAt: number }
 /** Returns a request's headers, or null if the session has ended. */
 type Signer = (request: { service: string; target: string; body: string; now: number }) =>
@@ -119,6 +119,13 @@ interface Task {
     pullStartedAt?: number; pullStoppedAt?: number; stoppedReason?: string; containers: Container[];
 }
 interface ContainerDefinition { name: string; dependsOn?: { containerName: string; condition: string }[] }
+
+// ---- acm.proto
+
+interface Certificate {
+    CertificateArn: string; DomainName: string; Status: string; Type: string; InUse: boolean; NotBefore?: number; NotAfter?: number;
+}
+interface Certificates { CertificateSummaryList?: Certificate[]; NextToken?: string }
 
 // ---- cloudwatch.proto
 

@@ -9,6 +9,7 @@ import { serviceTable } from '../views/service_table.js';
 import { zoneBoard } from '../views/zones.js';
 import { watchAlarms } from './alarms.js';
 import { backupTile, backupTrouble, watchBackups } from './backups.js';
+import { certificateTroubles, watchCertificates } from './certificates.js';
 
 const SHOWN = 8; // Limit for services, for workers per zone, and for events.
 const TROUBLES_SHOWN = 5;
@@ -76,6 +77,7 @@ export function overviewPage(page) {
     const events = watchEvents(page, SHOWN);
     const alarms = watchAlarms(page, { StateValue: 'ALARM' });
     const backups = watchBackups(page);
+    const certificates = watchCertificates(page);
 
     return () => {
         const known = !managers.error && managers.value?.managers || [];
@@ -83,7 +85,7 @@ export function overviewPage(page) {
         return [heading('Overview'), loaded(overview, value => [
             h('div.tiles', clusterTiles(value), managerTile(managers), backupTile(backups)),
             troubleList([...zoneTroubles(value), ...managerTroubles(known), ...serviceTroubles(value),
-                         ...alarmTroubles(alarms.value?.alarms ?? []), ...backupTrouble(backups)]),
+                         ...alarmTroubles(alarms.value?.alarms ?? []), ...certificateTroubles(certificates), ...backupTrouble(backups)]),
             zoneBoard(value.zones, known),
             h('div.columns',
                 card('Services', serviceTable(value.services.map(service => ({ ...service, reason: undefined }))), h('a', { href: '#/services' }, 'All services')),

@@ -8,6 +8,7 @@ const PATHS = {
     tasks: 'M10 2.5l6.5 3.5v8l-6.5 3.5L3.5 14V6zM3.5 6l6.5 3.5L16.5 6M10 9.5v8',
     machines: 'M3 3.5h14v5H3zM3 11.5h14v5H3zM6 6h.1M6 14h.1',
     volumes: 'M4 5c0-1.1 2.7-2 6-2s6 .9 6 2-2.7 2-6 2-6-.9-6-2v10c0 1.1 2.7 2 6 2s6-.9 6-2V5M4 10c0 1.1 2.7 2 6 2s6-.9 6-2',
+    certificates: 'M4 9h12v8H4zM7 9V6a3 3 0 016 0v3',
     events: 'M7 5h10M7 10h10M7 15h10M3.5 5h.1M3.5 10h.1M3.5 15h.1',
     metrics: 'M3 3v14h14M6 13l3.5-4.5 3 2.5L17 5',
     alarms: 'M4 14h12l-1.5-2.5V8a4.5 4.5 0 00-9 0v3.5zM8.5 17h3',

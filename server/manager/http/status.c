@@ -4,6 +4,7 @@
 #include "proto/codec/json.h"
 #include "proto/level/level.h"
 #include "server/api/s3/api.h"
+#include "server/base/clock.h"
 #include "server/base/log.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/http_internal.h"
@@ -174,7 +175,8 @@ static void add_target_groups(struct buffer *out, const struct api *api,
 static void add_workload_counts(struct buffer *out, const struct api *api,
                                 const struct core_status *status)
 {
-    int r = workload_counts_print(api->workload_counts, status->applied_index, out);
+    int r =
+        workload_counts_print(api->workload_counts, status->applied_index, clock_wall_ms(), out);
 
     if (r < 0)
         log_error("metrics.failed error=\"%s\"", strerror(-r));

@@ -79,8 +79,6 @@ static const char *alternative_for(const struct unserved *unserved)
     static const struct {
         const char *service, *operation, *advice;
     } rows[] = {
-        {"acm", "RequestCertificate",
-         " Get one from your certificate authority and import it: aws acm import-certificate."},
         {"iam", "CreateLoginProfile",
          " Users have access keys, and no passwords: aws iam create-access-key."},
         {"iam", "CreateInstanceProfile", " Workers need no role: omit it."},

@@ -8,6 +8,7 @@
 #include "server/manager/services/experiments/experiments.h"
 #include "server/manager/services/gateway/image_registry.h"
 #include "server/manager/services/gateway/s3_store.h"
+#include "server/manager/services/issuer/issuer.h"
 #include "server/manager/services/scaling/scaler.h"
 
 enum { PARTS_MAX = 16 };
@@ -246,6 +247,13 @@ static char *start_experiments(struct services *services, const struct manager_o
     return NULL;
 }
 
+/* It has no probe: without its ACME server, a manager would issue private certificates instead. */
+static char *start_issuer(struct services *services, const struct manager_options *options)
+{
+    runner_replace(services->manager->runner, issuer_new(&options->acme, options->dir));
+    return NULL;
+}
+
 /* ---- all parts */
 
 static const struct part {
@@ -260,6 +268,7 @@ static const struct part {
     {{"prometheus"}, start_remote_write, probe_remote_write},
     {{"scale-", "healthy-after-ms"}, start_scaler, NULL},
     {{"experiment-limit"}, start_experiments, NULL},
+    {{"acme-"}, start_issuer, NULL},
 };
 
 enum { PART_COUNT = sizeof parts / sizeof *parts };

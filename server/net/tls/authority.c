@@ -94,8 +94,8 @@ static X509 *new_certificate(EVP_PKEY *key)
     return certificate;
 }
 
-void authority_create(const char *cluster, int64_t now_s, struct buffer *out_certificate,
-                      struct buffer *out_key)
+static void create_root(const char *cluster, const char *title, int64_t now_s,
+                        struct buffer *out_certificate, struct buffer *out_key)
 {
     scope(pkey_free) EVP_PKEY *key = new_key();
     scope(x509_free) X509 *certificate = new_certificate(key);
@@ -103,7 +103,7 @@ void authority_create(const char *cluster, int64_t now_s, struct buffer *out_cer
 
     must(identity_cluster_is_valid(cluster));
     add_to_name(name, NID_organizationName, cluster);
-    add_to_name(name, NID_commonName, "Cais authority");
+    add_to_name(name, NID_commonName, title);
     must_do(X509_set_issuer_name(certificate, name) == 1);
     set_times(certificate, now_s - AUTHORITY_BACKDATE_S,
               now_s + INT64_C(31557600) * AUTHORITY_YEARS);
@@ -113,6 +113,12 @@ void authority_create(const char *cluster, int64_t now_s, struct buffer *out_cer
     must_do(X509_sign(certificate, key, EVP_sha256()) > 0);
     pem_put_certificate(out_certificate, certificate);
     pem_put_private_key(out_key, key);
+}
+
+void authority_create(const char *cluster, int64_t now_s, struct buffer *out_certificate,
+                      struct buffer *out_key)
+{
+    create_root(cluster, "Cais authority", now_s, out_certificate, out_key);
 }
 
 int authority_open(struct bytes certificate, struct bytes key, struct authority **out)
@@ -235,7 +241,10 @@ static void set_role(X509 *certificate, X509 *issuer, enum identity_role role)
 static void set_extensions(X509 *certificate, X509 *issuer)
 {
     add_extension(certificate, issuer, NID_basic_constraints, "critical,CA:FALSE");
-    add_extension(certificate, issuer, NID_key_usage, "critical,digitalSignature");
+    add_extension(certificate, issuer, NID_key_usage,
+                  EVP_PKEY_is_a(X509_get0_pubkey(certificate), "RSA")
+                      ? "critical,digitalSignature,keyEncipherment"
+                      : "critical,digitalSignature");
     add_extension(certificate, issuer, NID_subject_key_identifier, "hash");
     add_extension(certificate, issuer, NID_authority_key_identifier, "keyid:always");
 }
@@ -350,4 +359,51 @@ void authority_sign(const struct authority *authority, struct bytes text, struct
     must_do(EVP_DigestSign(context, signature, &len, text.base, text.len) == 1);
     EVP_MD_CTX_free(context);
     buffer_append(out, signature, len);
+}
+
+/* ---- certificates for users' sites */
+
+void authority_create_for_sites(const char *cluster, int64_t now_s, struct buffer *out_certificate,
+                                struct buffer *out_key)
+{
+    create_root(cluster, "Cais private authority", now_s, out_certificate, out_key);
+}
+
+/* Create an unsigned certificate with the site's key and names. */
+static X509 *new_site_certificate(const struct authority_site *site, EVP_PKEY *key)
+{
+    X509 *certificate = new_certificate(key);
+    scope(buffer_fini) struct buffer names = {0};
+
+    for (size_t i = 0; i < site->name_count; i++)
+        add_name(&names, site->names[i]);
+    add_to_name(X509_get_subject_name(certificate), NID_commonName, site->names[0]);
+    add_extension(certificate, NULL, NID_subject_alt_name, buffer_text(&names));
+    return certificate;
+}
+
+void authority_issue_site(const struct authority *authority, const struct authority_site *site,
+                          int64_t now_s, int64_t life_s, struct buffer *out)
+{
+    scope(pkey_free) EVP_PKEY *key = pem_private_key(site->key);
+    scope(x509_free) X509 *certificate = new_site_certificate(site, key);
+
+    must_do(X509_set_issuer_name(certificate, X509_get_subject_name(authority->certificate)) == 1);
+    set_validity(certificate, &(struct authority_grant){.now_s = now_s, .life_s = life_s});
+    set_extensions(certificate, authority->certificate);
+    add_extension(certificate, authority->certificate, NID_ext_key_usage, "serverAuth");
+    must_do(X509_sign(certificate, authority->key, EVP_sha256()) > 0);
+    pem_put_certificate(out, certificate);
+}
+
+void authority_request_site(const struct authority_site *site, struct buffer *out)
+{
+    scope(pkey_free) EVP_PKEY *key = pem_private_key(site->key);
+    scope(x509_free) X509 *wanted = new_site_certificate(site, key);
+    scope(x509_req_free) X509_REQ *request = X509_to_X509_REQ(wanted, NULL, NULL);
+
+    must(request);
+    must_do(X509_REQ_add_extensions(request, X509_get0_extensions(wanted)) == 1);
+    must_do(X509_REQ_sign(request, key, EVP_sha256()) > 0);
+    pem_put_request(out, request);
 }

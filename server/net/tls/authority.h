@@ -88,4 +88,24 @@ bool authority_names_are_valid(const char *names);
 void authority_issue_https(const struct authority *authority, const char *names, int64_t now_s,
                            int64_t life_s, struct buffer *out_certificate, struct buffer *out_key);
 
+/* ---- certificates for users' sites. Users choose their names, so they come from a separate
+ * authority that no node trusts. */
+
+struct authority_site {
+    struct bytes key;   /* The caller has validated all fields. */
+    char *const *names; /* Host names. The first is the common name, of at most 64 characters. */
+    size_t name_count;
+};
+
+/* Like authority_create(), for that separate authority. */
+void authority_create_for_sites(const char *cluster, int64_t now_s, struct buffer *out_certificate,
+                                struct buffer *out_key);
+
+/* Append the site's certificate as PEM. */
+void authority_issue_site(const struct authority *authority, const struct authority_site *site,
+                          int64_t now_s, int64_t life_s, struct buffer *out);
+
+/* Append a request for it to another authority, as PEM. */
+void authority_request_site(const struct authority_site *site, struct buffer *out);
+
 SCOPED(struct authority *, authority_free);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "proto/arn/arn.h"
+#include "server/api/acm/apply_order.h"
 #include "server/api/cloudwatch/alarms/parents.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/api.h"
@@ -76,6 +77,8 @@ int apply_replace_authority(struct apply *a, const void *message)
     r = table_put_settings(a->txn, &settings);
     if (r == 0)
         r = join_tokens_revoke(a);
+    if (r == 0)
+        r = issuer_keys_delete(a);
     return r < 0 ? err_up(r) : err_up(access_keys_delete_all(a));
 }
 

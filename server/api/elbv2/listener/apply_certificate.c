@@ -2,8 +2,20 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "server/api/acm/tables.h"
+#include "server/api/acm/order.h"
 #include "server/api/elbv2/apply.h"
+
+static int check_issued(struct apply *a, const char *arn, const char *id)
+{
+    scope(certificate_order_record_free) State__CertificateOrder *order = NULL;
+    int r = order_find(a->txn, id, &order);
+
+    if (!order || order->issued_count > 0)
+        return err_up(r);
+    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CERTIFICATE_NOT_FOUND,
+                        "Certificate '%.300s' has not been issued: its status is %s", arn,
+                        order_unissued_status(order));
+}
 
 int certificates_check(struct apply *a, Elbv2__Certificate *const *certificates, size_t count)
 {
@@ -16,6 +28,9 @@ int certificates_check(struct apply *a, Elbv2__Certificate *const *certificates,
             return r < 0 ? err_up(r)
                          : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CERTIFICATE_NOT_FOUND,
                                         "Certificate '%.300s' not found", arn ? arn : "");
+        r = check_issued(a, arn, record->id);
+        if (r != 0)
+            return out_up(r);
     }
     return 0;
 }

@@ -28,6 +28,8 @@ const struct setting setting_catalog[] = {
     {"prometheus-login", PART_FILE},
     {"prometheus-authority", PART_FILE},
     {"prometheus-job", "cais", PART},
+    {"acme-server", .is_server = true},
+    {"acme-authority", PART_FILE},
     {"backup-schedule", .default_value = "12h"},
     {"backup-keep", .default_value = "5"},
     {"backup-key", .is_path = true},

@@ -31,6 +31,9 @@ int measure_tasks(const struct measure_sources *sources, uint64_t now_ms,
 struct core;
 void measure_capacity(struct core *core, struct measured *measured);
 
+/* Measure DaysToExpiry of each certificate, for AWS/CertificateManager. */
+int measure_certificates(struct env *env, uint64_t wall_ms, struct measured *measured);
+
 /* The Service Connect proxies' counters at the last reading. */
 struct measured_proxies;
 struct measured_proxies *measured_proxies_new(uint64_t now_ms);

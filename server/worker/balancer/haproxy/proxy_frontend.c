@@ -283,6 +283,24 @@ static void append_max_age(struct buffer *out, const Balancer__Listener *listene
                          age_s);
 }
 
+/* Respond to ACME's HTTP-01 challenge with the token from the path and the account's thumbprint,
+ * which is of no use to another account. */
+static void append_challenges(struct buffer *out, const Balancer__AcmeChallenges *challenges)
+{
+    if (!challenges || challenges->n_hosts == 0)
+        return;
+    for (size_t i = 0; i < challenges->n_hosts; i++) {
+        buffer_append_text(out, "    acl acme_host req.fhdr(host),field(1,:) -i -m str -- ");
+        word_append(out, challenges->hosts[i]);
+        buffer_append_text(out, "\n");
+    }
+    buffer_append_text(out, "    http-request return status 200 content-type text/plain "
+                            "lf-string %[path,field(-1,/)].");
+    word_append_format(out, challenges->account_thumbprint);
+    buffer_append_text(
+        out, " if { path_reg '^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$' } acme_host\n");
+}
+
 static void append_http(struct buffer *out, const struct proxy_file *file,
                         const Balancer__Listener *listener)
 {
@@ -301,6 +319,8 @@ static void append_http(struct buffer *out, const struct proxy_file *file,
     if (listener_has_access_log(listener))
         append_actions(out, file, listener, actions_append_log_vars);
     append_pick(out, file, listener, "http-request");
+    if (strcmp(listener->protocol, "HTTP") == 0)
+        append_challenges(out, file->configuration->acme_challenges);
     append_actions(out, file, listener, actions_append_response);
     append_host(out, listener);
     append_response_headers(out, listener);
