@@ -164,16 +164,15 @@ static int find_controller(const char *controller, char **out_point, char **out_
 }
 
 /* Create and remove a group, because no flag shows whether that is allowed. Other threads may do
- * the same; an existing group was left by a killed process. */
+ * the same; an existing group was left by a killed process, or belongs to a thread with the same id
+ * in another pid namespace. */
 static int try_base(const char *dir)
 {
     scope(text_free) char *path = mem_format("%s/cais-try-%d", dir, (int)gettid());
 
     if (mkdir(path, 0755) < 0 && errno != EEXIST)
         return err_new(-errno);
-    if (rmdir(path) < 0)
-        return err_new(-errno);
-    return 0;
+    return err_up(cgroup_remove(path));
 }
 
 /* Create the group `cais` with CPU shares for all of the host's cores; within it, tasks share in
