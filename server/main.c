@@ -49,6 +49,7 @@ static const struct cli_command commands[] = {
     {"lab", "COMMAND …", "run a test cluster on this machine and inject faults", lab_main},
     {"run", "IMAGE", "run an image as a web service, at one address", run_image_main},
     {"status", "[--endpoint URL]", "show the leader and each manager's progress", status_main},
+    {"doctor", NULL, "check the whole cluster, and show what to do", doctor_main},
     {"workers", "COMMAND …", "manage workers: list, drain, activate", workers_main},
     {"zone", "COMMAND …", "manage zones: list, evacuate, fence, return", zone_main},
     {"volumes", "COMMAND …", "manage volumes: list, move, backup, restore", volumes_main},

@@ -52,7 +52,7 @@ lint(console tests/lint/console)
 lint(format tests/lint/format)
 lint(prometheus tests/lint/prometheus)
 lint(mutants tests/sim/mutants/run --check)
-set(layers proto scheduler files env storage policy api base disk net manager worker cli lab setup)
+set(layers proto scheduler files env storage policy api base disk net inspect manager worker cli lab setup)
 list(TRANSFORM layers REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE archives)
 lint(symbols python3 -B tests/lint/symbols.py ${archives} TARGETS ${layers})
 

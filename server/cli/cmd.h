@@ -4,6 +4,7 @@
 #pragma once
 
 /* `cais status`: the leader, the term, and the managers' progress. */
+int doctor_main(int argc, char **argv);
 int status_main(int argc, char **argv);
 
 /* `cais logs TASK`: the output of a task's containers. */

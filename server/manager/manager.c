@@ -173,6 +173,7 @@ static int open_all(struct manager *manager)
                                              ? manager->options.scale_out_after_ms
                                              : TRAFFIC_SPAN_MS);
     manager->transport.live = live_managers_new(manager->startup.self.member.id);
+    manager->unreachable = unreachable_new();
     manager_open_metrics(manager);
     manager_open_audit(manager);
     r = manager_open_core(manager);
@@ -312,6 +313,7 @@ int manager_main(int argc, char **argv)
     usages_free(manager->usages);
     group_traffic_free(manager->traffic);
     address_reports_free(manager->address_reports);
+    unreachable_free(manager->unreachable);
     live_managers_free(manager->transport.live);
     core_free(manager->core);
     fatal_note_close(manager->fatal_note);

@@ -12,6 +12,7 @@
 #include "server/manager/manager_options.h"
 #include "server/manager/manager_store.h"
 #include "server/manager/retire.h"
+#include "server/manager/services/dns/unreachable.h"
 #include "server/manager/services/events/events.h"
 #include "server/manager/services/experiments/pause_gate.h"
 #include "server/manager/services/notifications/notifications.h"
@@ -54,6 +55,7 @@ struct manager {
     struct usages *usages;
     struct group_traffic *traffic;
     struct address_reports *address_reports;
+    struct unreachable *unreachable;
     struct missed *missed; /* NULL if this manager stores no metrics. */
     struct notification_counts notification_counts;
     struct event_counts event_counts;
@@ -82,6 +84,9 @@ void manager_send(void *context, uint64_t to, struct bytes frame);
 void manager_open_metrics(struct manager *manager);
 void manager_open_audit(struct manager *manager);
 void manager_open_logs(struct manager *manager);
+
+/* manager_doctor.c: respond to the inquiries of `cais doctor`. The context is the manager. */
+peer_query_handler manager_inspect;
 
 /* manager_servers.c: start serving, and start the controllers. A nonzero result has already been
  * logged. */

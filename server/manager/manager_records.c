@@ -32,6 +32,8 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
         {log_service_answer, manager->logs},
         {tallies_answer, manager->counters},
         {address_reports_answer, manager->address_reports},
+        {unreachable_receive, manager->unreachable},
+        {manager_inspect, context},
     };
     int r = -ENOSYS;
 

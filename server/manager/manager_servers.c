@@ -17,6 +17,7 @@
 #include "server/manager/services/capacity/capacity_scaler.h"
 #include "server/manager/services/definitions/unused_definitions.h"
 #include "server/manager/services/dns/dns_server.h"
+#include "server/manager/services/dns/listener_probes.h"
 #include "server/manager/services/metrics/measurer.h"
 #include "server/manager/services/metrics/missed.h"
 #include "server/manager/services/volumes/volume_jobs.h"
@@ -171,6 +172,7 @@ static int open_rpc(struct manager *manager)
         .mailbox = manager->mailbox,
         .dir = manager->options.dir,
         .usages = manager->usages,
+        .managers = manager->transport.live,
     };
     const struct rpc_server_config config = {
         .core = manager->core,
@@ -183,6 +185,7 @@ static int open_rpc(struct manager *manager)
         .traffic = manager->traffic,
         .addresses = manager->address_reports,
         .managers = manager->transport.live,
+        .unreachable = manager->unreachable,
         .logs = manager->logs,
         .zone = manager->startup.self.member.zone,
         .remote_broker = &remote_broker,
@@ -209,6 +212,7 @@ static void add_controllers(struct manager *manager)
     manager->capacity = capacity_scaler_new(options);
     runner_add(manager->runner, manager->capacity);
     runner_add(manager->runner, settings_sync_controller(manager->settings));
+    runner_add(manager->runner, listener_probes_new(manager->unreachable));
     runner_add(manager->runner, volume_jobs_new());
     runner_add(manager->runner, unused_definitions_new());
     if (manager->metrics)
@@ -230,7 +234,7 @@ static int open_dns(struct manager *manager)
     address_set_port(&at,
                      port ? (uint16_t)port : (uint16_t)(address_port(&at) + MANAGER_DNS_OFFSET));
     r = dns_server_open(&(struct dns_server_config){manager->store.env, &at, &manager->pause_gate,
-                                                    manager->transport.live},
+                                                    manager->transport.live, manager->unreachable},
                         &manager->dns);
     if (r < 0 && port != 0)
         return manager_failed(manager, "listen for DNS", address_format(&at, text), r);

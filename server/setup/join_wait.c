@@ -182,6 +182,15 @@ bool join_wait_manager_serves(const char *dir)
     return serves;
 }
 
+/* A manager joins over its own connection, but gets the log over one that the leader opens. */
+static void explain_silence(struct join_wait *join_wait, uint64_t start_ms)
+{
+    if (join_wait->started && clock_steady_ms() - start_ms >= UNANSWERED_MS)
+        forward_line(join_wait,
+                     "No leader has contacted this manager. The others must reach its Raft port "
+                     "(4512/tcp by default): `cais doctor` on one of them tests that.");
+}
+
 /* Return NULL to keep waiting, or the reason to give up, which the caller frees. */
 static char *give_up_reason(const struct join_wait *join_wait, const struct setup_request *request,
                             uint64_t start_ms)
@@ -221,6 +230,7 @@ char *join_wait_run(const struct node_service *service, const char *dir, bool is
         if (problem ||
             (join_wait.started && (request->role == TOKEN_WORKER || join_wait_manager_serves(dir))))
             break;
+        explain_silence(&join_wait, start_ms);
         problem = give_up_reason(&join_wait, request, start_ms);
         if (!problem && pause_is_interrupted(clock_steady_ms() - poll_start_ms))
             problem = mem_string("interrupted");

@@ -17,6 +17,7 @@
 #include "server/setup/invitation.h"
 #include "server/setup/join_wait.h"
 #include "server/setup/plan.h"
+#include "server/setup/preflight.h"
 #include "server/setup/service.h"
 #include "server/worker/runtime/tree.h"
 #include "storage/env/disk_key.h"
@@ -375,6 +376,8 @@ static int set_up(enum token_role role, int argc, char **argv)
         problem = node_service_init(&setup.service, &setup.request);
     if (!problem)
         problem = setup_plan_init(&setup.plan, &setup.request);
+    if (!problem)
+        problem = preflight_run(&setup.request, &setup.plan);
     code = problem ? report(&setup.request, problem) : execute_plan(&setup);
     setup_plan_fini(&setup.plan);
     node_service_fini(&setup.service);

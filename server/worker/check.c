@@ -17,6 +17,8 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/inspect/inspect.h"
 #include "server/worker/balancer/balancer.h"
 #include "server/worker/images/image_store.h"
 #include "server/worker/network/filter/filter.h"
@@ -42,7 +44,20 @@ struct report {
     bool containers; /* Containers are wanted, so a missing container requirement is an error. */
     bool serves_balancers; /* Load balancers are wanted, so a missing balancer requirement is an
                               error. */
+    Operator__Inspection *inspection;
 };
+
+static void add_finding(const struct report *report, enum verdict verdict, const char *subject,
+                        const char *text)
+{
+    static const char *const for_containers[] = {"filter", "routes", NULL};
+    const struct finding_kind kind = {verdict == BAD ? SEVERITY_PROBLEM : SEVERITY_RISK, "machine",
+                                      "Fix that, and verify it with `cais workers check`."};
+
+    if (verdict == BAD ||
+        (verdict == DEGRADED && report->containers && text_in_list(subject, for_containers)))
+        inspection_add(report->inspection, &kind, NULL, "%s: %s", subject, text);
+}
 
 static void add_line(struct report *report, enum verdict verdict, const char *subject,
                      const char *format, ...) __attribute__((format(printf, 4, 5)));
@@ -59,6 +74,8 @@ static void add_line(struct report *report, enum verdict verdict, const char *su
     va_end(args);
     buffer_append_format(report->out, "%-4s  %-10s  %s\n", labels[verdict], subject, text);
     report->works &= verdict != BAD;
+    if (report->inspection)
+        add_finding(report, verdict, subject, text);
 }
 
 /* Return the verdict for a missing requirement that only containers need. */
@@ -304,7 +321,8 @@ static void check_clock(struct report *report)
 
 bool check_machine(const struct check_config *config, struct buffer *out)
 {
-    struct report report = {out, true, config->containers, config->serves_balancers};
+    struct report report = {out, true, config->containers, config->serves_balancers,
+                            config->inspection};
     const char *dir = config->dir;
 
     check_size(&report);
@@ -321,6 +339,17 @@ bool check_machine(const struct check_config *config, struct buffer *out)
     check_disk(&report, dir);
     check_clock(&report);
     return report.works;
+}
+
+void check_firewall(Operator__Inspection *inspection, struct buffer *out)
+{
+    struct report report = {.out = out};
+    size_t first = inspection->n_findings;
+
+    inspect_firewall(inspection);
+    for (size_t i = first; i < inspection->n_findings; i++)
+        add_line(&report, DEGRADED, "firewall", "%s. %s", inspection->findings[i]->text,
+                 inspection->findings[i]->fix);
 }
 
 /* ---- the command */

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
+#include "proto/doctor/findings.h"
 
 /* Recommended free disk space; with less, images and logs may not fit. */
 enum { CHECK_DISK_MIB = 2048 };
@@ -17,11 +18,16 @@ struct check_config {
     const char *oci;       /* The only OCI runtime that may start containers; NULL for any. */
     bool containers;       /* The worker will run containers. */
     bool serves_balancers; /* The worker will serve load balancers. */
+    /* Also receives, as findings, whatever the worker needs and lacks. May be NULL. */
+    Operator__Inspection *inspection;
 };
 
 /* Append one line per requirement. Return false if something prevents the worker from starting.
  * Starts a test container, which takes a moment and leaves nothing behind. Thread-safe. */
 bool check_machine(const struct check_config *config, struct buffer *out);
+
+/* Append a line for each of the inbound ports that the firewall blocks. */
+void check_firewall(Operator__Inspection *inspection, struct buffer *out);
 
 /* Get the free space of the file system that holds `dir`, or will hold it. Return false and set
  * errno on failure. */

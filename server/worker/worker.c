@@ -518,7 +518,8 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
         remote_listener_new(loop, &(struct remote_listener_config){.link = worker->link,
                                                                    .dir = worker->dir,
                                                                    .identity = identity,
-                                                                   .choice = worker->choice});
+                                                                   .choice = worker->choice,
+                                                                   .balancer = &worker->balancer});
     open_prefetch(worker, loop, config);
     worker->meter = meter_new(loop, &(struct meter_config){.link = worker->link,
                                                            .dir = worker->dir,

@@ -201,6 +201,8 @@ def test_flags_are_inherited_compared_and_overridden(cluster):
 
     assert hosts() == ["one", "one", "three"]
     assert "m3 differs from the cluster in registry-name" in cluster.verb("m2", "managers", "list")
+    findings = json.loads(cluster.verb("m2", "doctor", "--json", check=False))["findings"]
+    assert [each["subject"] for each in findings if each["check"] == "settings"] == ["manager m3"]
     assert [harness.exposed(cluster.api(name))["cais_settings_differing"] for name in ALL] == [0, 0, 1]
     assert "this flag is ignored" in cluster.verb("m1", "settings", "set", "registry-name=one.example", "voters=3")
     assert hosts() == ["one"] * 3

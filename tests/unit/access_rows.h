@@ -47,6 +47,8 @@ static const struct access_row cais_rows[] = {
      "ListEvents GetOverview ListTaskSummaries GetCost GetPrices PutPrices FindTaskLogs "
      "ListBackups",
      "*", .tagged = UNTAGGED},
+    {"InspectManagers", "*", .tagged = UNTAGGED},
+    {"InspectState", "*", .tagged = UNTAGGED},
     {"ListAddresses", "*", .tagged = UNTAGGED},
     {"AddAddress RemoveAddress", "*", UNTAGGED, .members = "{'address':'192.168.1.100'}"},
     {"ListVolumes ListWaits", "*", .tagged = UNTAGGED},

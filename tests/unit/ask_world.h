@@ -96,7 +96,7 @@ static void ask_set_up(void)
     ck_assert_int_eq(address_parse("127.0.0.1:0", &any, NULL), 0);
     ck_assert_int_eq(grpc_server_open(&loop, &grpc, &server), 0);
     usages = usages_new();
-    sessions = remote_sessions_new(&(struct remote_sessions_config){&loop, w.env, usages});
+    sessions = remote_sessions_new(&(struct remote_sessions_config){&loop, w.env, usages, NULL});
     open_link();
     worker__register_request__init(&identity);
     identity.worker_id = mem_string(id_of(1));

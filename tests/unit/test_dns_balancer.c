@@ -131,6 +131,34 @@ TEST(only_nodes_in_its_zones_have_it)
     expect("internal-my-web-" ID ".eu-1.elb.internal", "10.0.1.2 ");
 }
 
+TEST(unreachable_nodes_leave_unless_they_are_the_last)
+{
+    static const char name[] = "my-web-" ID ".eu-1.elb.internal";
+    static const struct {
+        const char *address;
+        uint32_t port;
+        const char *left;
+    } steps[] = {
+        {"10.0.1.2", 443, "10.0.2.2 "},
+        {"10.0.2.2", 443, "10.0.1.2 10.0.2.2 "},
+        {"10.0.2.2", 80, "10.0.1.2 "},
+    };
+    Operator__UnreachableListener entries[ROWS(steps)], *pointers[ROWS(steps)];
+    Operator__UnreachableListeners list = OPERATOR__UNREACHABLE_LISTENERS__INIT;
+
+    put_balancer("application", "internet-facing", "subnet-0a1b2c3d4e5f60718");
+    list.listeners = pointers;
+    for (int i = 0; i < ROWS(steps); i++) {
+        operator__unreachable_listener__init(&entries[i]);
+        entries[i].address = T(steps[i].address);
+        entries[i].port = steps[i].port;
+        entries[i].balancer_seq = 1;
+        pointers[list.n_listeners++] = &entries[i];
+        dns_nodes_set_unreachable(nodes, (void *)message_copy(&list.base));
+        expect(name, steps[i].left);
+    }
+}
+
 TEST(nodes_that_serve_no_udp_leave_the_name_to_those_that_do)
 {
     Elbv2__CreateListenerRequest spec = ELBV2__CREATE_LISTENER_REQUEST__INIT;

@@ -11,6 +11,7 @@
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/prices.h"
+#include "server/api/operator/doctor/api.h"
 #include "server/api/operator/sessions.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/tables.h"
@@ -104,6 +105,10 @@ static const struct operation operations[] = {
      .record = RECORD_ALWAYS},
     {SESSION(ListTaskUsage, list_task_usage)},
     {SESSION(CheckWorker, check_worker)},
+    {OPERATION(InspectManagers, inspect_managers), .kind = OPERATION_READS_LOCAL,
+     .render = render_inspect_managers, .finding = &operator__inspection__descriptor},
+    {OPERATION(InspectState, inspect_state), .kind = OPERATION_READS_LOCAL,
+     .render = render_inspect_state, .finding = &operator__inspection__descriptor},
     {READ(ListBackups, list_backups), .render = render_list_backups},
     {READ(Backup, backup), .record = RECORD_ALWAYS, GRANTS_FULL_ACCESS},
 };

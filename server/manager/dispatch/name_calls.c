@@ -46,12 +46,13 @@ bool name_calls_handle(struct name_calls *calls, struct grpc_call *call, const c
     return true;
 }
 
-struct name_calls *name_calls_new(uv_loop_t *loop, struct env *env, struct live_managers *managers)
+struct name_calls *name_calls_new(uv_loop_t *loop, struct env *env, struct live_managers *managers,
+                                  struct unreachable *unreachable)
 {
     struct name_calls *calls = mem_new(struct name_calls);
 
     calls->loop = loop;
-    calls->responder = dns_responder_new(env, managers);
+    calls->responder = dns_responder_new(env, managers, unreachable);
     return calls;
 }
 

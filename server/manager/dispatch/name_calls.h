@@ -8,10 +8,12 @@
 #include "storage/env/env.h"
 
 struct live_managers;
+struct unreachable;
 struct name_calls;
 
 /* Borrows all arguments. `managers` may be NULL. */
-struct name_calls *name_calls_new(uv_loop_t *loop, struct env *env, struct live_managers *managers);
+struct name_calls *name_calls_new(uv_loop_t *loop, struct env *env, struct live_managers *managers,
+                                  struct unreachable *unreachable);
 void name_calls_free(struct name_calls *calls);
 
 /* Takes ownership of `call`, unless the path is for another handler, in which case it returns

@@ -458,7 +458,8 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
     if (config->env && config->core)
         server->volume_calls = volume_calls_open(&server->loop, config->core, config->env);
     if (config->env)
-        server->name_calls = name_calls_new(&server->loop, config->env, config->managers);
+        server->name_calls =
+            name_calls_new(&server->loop, config->env, config->managers, config->unreachable);
     if (config->api)
         server->tasks = task_api_new(&server->loop, config->api);
     r = config->remote_broker

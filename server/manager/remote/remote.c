@@ -200,7 +200,8 @@ int remote_broker_open(uv_loop_t *loop, const struct remote_broker_config *confi
                                          .send = send_relay,
                                          .on_session = on_relayed_session,
                                          .context = broker};
-    const struct remote_sessions_config sessions = {loop, config->env, config->usages};
+    const struct remote_sessions_config sessions = {loop, config->env, config->usages,
+                                                    config->managers};
     int r = local_listen(config->dir, ASK_SOCKET, BACKLOG, &broker->socket);
 
     if (r < 0) {

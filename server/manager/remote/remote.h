@@ -27,11 +27,12 @@ struct remote_broker;
 
 struct remote_broker_config {
     uint64_t self;     /* This manager's id. */
-    struct core *core; /* This and the next four are borrowed until remote_broker_close(). */
+    struct core *core; /* This and the next five are borrowed until remote_broker_close(). */
     struct env *env;   /* The tables, read only. */
-    struct peer_mailbox *mailbox; /* For frames to other managers. */
-    struct usages *usages;        /* Receives workers' measurements of their tasks. */
-    const char *dir;              /* The directory for the socket. */
+    struct peer_mailbox *mailbox;   /* For frames to other managers. */
+    struct usages *usages;          /* Receives workers' measurements of their tasks. */
+    const char *dir;                /* The directory for the socket. */
+    struct live_managers *managers; /* For the ports that workers check. May be NULL. */
 };
 
 /* Start listening. The caller closes *out. */

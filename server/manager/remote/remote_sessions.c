@@ -4,12 +4,14 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
 #include "server/base/log.h"
 #include "server/manager/remote/find_task.h"
 #include "server/manager/remote/top.h"
+#include "server/manager/services/doctor/port_plan.h"
 
 enum { LOG_TEXT_BYTES = 300, ASK_QUESTION_BYTES = 256 << 10 };
 
@@ -102,19 +104,36 @@ static void log_request(const struct remote_session *remote)
              buffer_text(&command));
 }
 
+/* Replace whatever plan the operator has sent. */
+static int set_plan(const struct remote_sessions_config *config, const char *worker_id,
+                    Ask__Check *check)
+{
+    scope(inspection_free) Operator__Inspection *plan = NULL;
+    int r = port_plan_for_worker(config->env, config->managers, worker_id, &plan);
+
+    if (r < 0)
+        return err_up(r);
+    check->plan.len = operator__inspection__get_packed_size(plan);
+    check->plan.data = mem_resize(check->plan.data, check->plan.len, 1);
+    operator__inspection__pack(plan, check->plan.data);
+    return 0;
+}
+
 static void route_to_worker(struct remote_session *remote, uint64_t now_ms)
 {
-    char *worker = NULL, *problem = NULL;
+    scope(text_free) char *worker = NULL;
+    char *problem = NULL;
     int r = ask_find(remote->sessions->config.env, remote->question, &worker, &remote->worker,
                      &problem);
 
+    if (r == 0 && remote->question->what_case == ASK__QUESTION__WHAT_CHECK)
+        r = set_plan(&remote->sessions->config, worker, remote->question->check);
     if (r != 0) {
         remote_session_give_up(
             remote, r > 0 ? problem : mem_format("the tables cannot be read: %s", strerror(-r)));
         return;
     }
     remote->listener = worker_listener_of(remote->sessions, worker);
-    free(worker);
     remote->listener->count++;
     list_append(&remote->listener->sessions, &remote->listener_link);
     if (remote->listener->count > REMOTE_SESSIONS_PER_WORKER) {

@@ -36,9 +36,10 @@ enum remote_sessions_limit {
 };
 
 struct remote_sessions_config {
-    uv_loop_t *loop;       /* This and the next two are borrowed until remote_sessions_free(). */
-    struct env *env;       /* The tables. */
-    struct usages *usages; /* Receives workers' measurements. */
+    uv_loop_t *loop;                /* All are borrowed until remote_sessions_free(). */
+    struct env *env;                /* The tables. */
+    struct usages *usages;          /* Receives workers' measurements. */
+    struct live_managers *managers; /* For the ports that workers check. May be NULL. */
 };
 
 struct remote_sessions *remote_sessions_new(const struct remote_sessions_config *config);

@@ -149,13 +149,14 @@ void controller_broadcast(struct controller *controller, ProtobufCMessage *reque
                           submission_done *done, void *context)
 {
     struct inquiries *inquiries = controller->host.inquiries;
+    const struct operation *operation = operation_of_request(request->descriptor);
     struct submission *submission = submission_new(controller, request, done, context);
 
     if (!submission)
         return;
     peer_query_pack(request, &submission->packed);
     submission->inquiry.query =
-        (struct peer_query){operation_of_request(request->descriptor)->name,
+        (struct peer_query){operation ? operation->name : request->descriptor->short_name,
                             {submission->packed.base, submission->packed.len},
                             at_ms};
     submission->inquiry.is_broadcast = true;

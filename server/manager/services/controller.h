@@ -115,7 +115,7 @@ void controller_submit(struct controller *controller, const struct operation *op
                        ProtobufCMessage *request, submission_done *done, void *context);
 
 /* Like controller_submit(), for a request that all managers should store, as of `at_ms`
- * (inquiries.h). */
+ * (inquiries.h). A message that is no operation's request is sent under its type's name. */
 void controller_broadcast(struct controller *controller, ProtobufCMessage *request, uint64_t at_ms,
                           submission_done *done, void *context);
 

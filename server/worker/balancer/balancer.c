@@ -215,3 +215,16 @@ char *balancer_impaired(void)
 
     return program ? NULL : mem_string("haproxy is not installed: apt-get install haproxy");
 }
+
+void balancer_inspect(struct balancer *balancer, Operator__Inspection *inspection)
+{
+    static const struct finding_kind kind = {SEVERITY_PROBLEM, "listener",
+                                             "Remove that cause. The node keeps trying."};
+    Balancer__BalanceRequest *report = mem_new(Balancer__BalanceRequest);
+
+    balancer__balance_request__init(report);
+    node_report(balancer->node, report);
+    for (size_t i = 0; i < report->n_problems; i++)
+        inspection_add(inspection, &kind, NULL, "%s", report->problems[i]->text);
+    balancer__balance_request__free_unpacked(report, NULL);
+}

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
+#include "proto/doctor/findings.h"
 #include "proto/worker.pb-c.h"
 #include "server/worker/session/manager_link.h"
 
@@ -39,3 +40,6 @@ void balancer_leave(uv_loop_t *loop, const char *dir);
 /* Return NULL if this machine can be a balancer node, or else the reason and a remedy, which the
  * caller frees. */
 char *balancer_impaired(void);
+
+/* Add a finding for each listener that the node cannot serve. */
+void balancer_inspect(struct balancer *balancer, Operator__Inspection *inspection);

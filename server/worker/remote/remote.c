@@ -4,7 +4,6 @@
 
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
-#include "server/worker/oci/oci_choice.h"
 #include "server/worker/session/watch_client.h"
 
 enum {
@@ -73,8 +72,7 @@ static void answer(struct remote_listener *listener, const Worker__ListenRespons
         remote_handle_exec(listener->loop, listener->config.dir, response->question, remote);
         return;
     case ASK__QUESTION__WHAT_CHECK:
-        remote_handle_check(listener->loop, listener->config.dir,
-                            oci_choice_fixed(listener->config.choice), remote);
+        remote_handle_check(listener->loop, &listener->config, response->question->check, remote);
         return;
     default:
         remote_session_start(

@@ -20,7 +20,8 @@ struct remote_listener_config {
     struct manager_link *link; /* All fields are borrowed until remote_listener_close(). */
     const char *dir;           /* Absolute path of the worker's directory. */
     const Worker__RegisterRequest *identity;
-    const struct oci_choice *choice; /* NULL: tasks are plain processes. */
+    const struct oci_choice *choice;  /* NULL: tasks are plain processes. */
+    struct balancer *const *balancer; /* Where the worker keeps its node, if any. May be NULL. */
 };
 
 /* The caller closes the result. */
@@ -44,6 +45,6 @@ void remote_handle_logs(uv_loop_t *loop, const char *dir, const Ask__Question *r
 void remote_handle_exec(uv_loop_t *loop, const char *dir, const Ask__Question *request,
                         struct remote_session *remote);
 
-/* Send the result of check_machine(), which receives `oci` (remote_check.c). */
-void remote_handle_check(uv_loop_t *loop, const char *dir, const char *oci,
-                         struct remote_session *remote);
+/* Send the result of check_machine(), or the findings for `cais doctor` (remote_check.c). */
+void remote_handle_check(uv_loop_t *loop, const struct remote_listener_config *config,
+                         const Ask__Check *request, struct remote_session *remote);

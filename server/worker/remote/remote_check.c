@@ -3,13 +3,19 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "server/base/clock.h"
+#include "server/inspect/inspect.h"
+#include "server/worker/balancer/balancer.h"
 #include "server/worker/check.h"
+#include "server/worker/oci/oci_choice.h"
 #include "server/worker/remote/remote.h"
 
 struct check_job {
     uv_work_t work;
     struct remote_session *remote; /* NULL: the operator has disconnected. */
     char *dir, *oci;
+    Operator__Inspection *inspection; /* NULL if the leader is of 0.2.0. */
+    bool is_for_doctor, containers, serves_balancers;
     struct buffer lines;
     bool works;
     bool is_done; /* The test has finished. */
@@ -21,17 +27,46 @@ static void free_if_idle(struct check_job *check_job)
     if (check_job->remote || !check_job->is_done)
         return;
     buffer_fini(&check_job->lines);
+    inspection_free(check_job->inspection);
     free(check_job->dir);
     free(check_job->oci);
     free(check_job);
+}
+
+static void inspect(struct check_job *check_job)
+{
+    const struct check_config config = {check_job->dir, check_job->oci, check_job->containers,
+                                        check_job->serves_balancers, check_job->inspection};
+
+    inspect_machine(check_job->inspection, check_job->dir);
+    check_job->works = check_machine(&config, &check_job->lines);
+    check_job->inspection->ended_ms = (int64_t)clock_wall_ms();
 }
 
 static void run_check(uv_work_t *work)
 {
     struct check_job *check_job = work->data;
 
+    if (check_job->is_for_doctor) {
+        inspect(check_job);
+        return;
+    }
     check_job->works = check_machine(
         &(struct check_config){.dir = check_job->dir, .oci = check_job->oci}, &check_job->lines);
+    if (check_job->inspection)
+        check_firewall(check_job->inspection, &check_job->lines);
+}
+
+static void send_inspection(const struct check_job *check_job)
+{
+    scope(buffer_fini) struct buffer packed = {0};
+    size_t len = operator__inspection__get_packed_size(check_job->inspection);
+    Ask__Frame frame = ASK__FRAME__INIT;
+
+    operator__inspection__pack(check_job->inspection, buffer_extend(&packed, len));
+    frame.body_case = ASK__FRAME__BODY_INSPECTION;
+    frame.inspection = (ProtobufCBinaryData){packed.len, packed.base};
+    remote_session_send(check_job->remote, &frame);
 }
 
 static void send_result(void *context)
@@ -47,6 +82,8 @@ static void send_result(void *context)
     frame.body_case = ASK__FRAME__BODY_OUTPUT;
     frame.output = &output;
     remote_session_send(check_job->remote, &frame);
+    if (check_job->is_for_doctor)
+        send_inspection(check_job);
     remote_session_end(check_job->remote, "", check_job->works ? 0 : 1);
 }
 
@@ -69,8 +106,8 @@ static void on_closed(void *context)
     free_if_idle(check_job);
 }
 
-void remote_handle_check(uv_loop_t *loop, const char *dir, const char *oci,
-                         struct remote_session *remote)
+void remote_handle_check(uv_loop_t *loop, const struct remote_listener_config *config,
+                         const Ask__Check *request, struct remote_session *remote)
 {
     struct check_job *check_job = mem_new(struct check_job);
     const struct remote_session_callbacks callbacks = {
@@ -78,8 +115,14 @@ void remote_handle_check(uv_loop_t *loop, const char *dir, const char *oci,
 
     check_job->work.data = check_job;
     check_job->remote = remote;
-    check_job->dir = mem_string(dir);
-    check_job->oci = oci ? mem_string(oci) : NULL;
+    check_job->dir = mem_string(config->dir);
+    check_job->oci = mem_string(oci_choice_fixed(config->choice));
+    check_job->inspection = inspection_unpack_plan(request->plan);
+    check_job->is_for_doctor = request->inspect && check_job->inspection;
+    check_job->containers = config->choice != NULL;
+    check_job->serves_balancers = config->balancer && *config->balancer;
+    if (check_job->is_for_doctor && check_job->serves_balancers)
+        balancer_inspect(*config->balancer, check_job->inspection);
     must_succeed(uv_queue_work(loop, &check_job->work, run_check, on_check_done));
     remote_session_start(remote, &callbacks);
 }

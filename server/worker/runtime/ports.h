@@ -10,13 +10,7 @@
 
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
-
-enum {
-    /* The dynamic range is above the kernel's default ephemeral range (32768 to 60999), so that
-     * outgoing connections cannot take a port first. */
-    PORT_DYNAMIC_FIRST = 61000,
-    PORT_DYNAMIC_LAST = 65535,
-};
+#include "proto/limits/ports.h"
 
 enum port_outcome {
     PORT_NONE_FREE = 1,

@@ -72,6 +72,11 @@ void dns_answerer_set_managers(struct dns_answerer *answerer, struct live_manage
     answerer->manager_count = live_managers_read(managers, answerer->managers);
 }
 
+void dns_answerer_set_unreachable(struct dns_answerer *answerer, struct unreachable *unreachable)
+{
+    dns_nodes_set_unreachable(answerer->nodes, unreachable_get(unreachable));
+}
+
 /* The state of one query while it is being answered. */
 struct resolution {
     struct dns_answerer *answerer;

@@ -15,6 +15,7 @@
 
 #include "proto/base/bytes.h"
 #include "server/manager/services/dns/live_managers.h"
+#include "server/manager/services/dns/unreachable.h"
 #include "storage/env/env.h"
 
 enum {
@@ -32,6 +33,8 @@ void dns_answerer_free(struct dns_answerer *answerer);
 
 /* Copy the managers that are alive now, for the next answers. Takes a lock. */
 void dns_answerer_set_managers(struct dns_answerer *answerer, struct live_managers *managers);
+/* The same for the listeners that cannot be reached. */
+void dns_answerer_set_unreachable(struct dns_answerer *answerer, struct unreachable *unreachable);
 
 /* Answer a query, which may be arbitrary bytes. Appends the answer to `out`, or nothing if there is
  * none. `max_bytes` limits the answer unless the query specifies a size; what does not fit is

@@ -33,6 +33,7 @@ struct dns_nodes {
     size_t count;
     struct chosen *chosen; /* For the load balancers that were queried since `read_ms`. */
     size_t chosen_count;
+    Operator__UnreachableListeners *unreachable;
 };
 
 static void clear_cache(struct dns_nodes *nodes)
@@ -46,7 +47,7 @@ static void clear_cache(struct dns_nodes *nodes)
         free(nodes->chosen[i].is_included);
     free(nodes->chosen);
     free(nodes->items);
-    *nodes = (struct dns_nodes){0};
+    *nodes = (struct dns_nodes){.unreachable = nodes->unreachable};
 }
 
 struct dns_nodes *dns_nodes_new(void)
@@ -59,7 +60,14 @@ void dns_nodes_free(struct dns_nodes *nodes)
     if (!nodes)
         return;
     clear_cache(nodes);
+    dns_nodes_set_unreachable(nodes, NULL);
     free(nodes);
+}
+
+void dns_nodes_set_unreachable(struct dns_nodes *nodes, Operator__UnreachableListeners *list)
+{
+    message_free((ProtobufCMessage *)nodes->unreachable);
+    nodes->unreachable = list;
 }
 
 /* ---- nodes */
@@ -170,6 +178,33 @@ static int drop_older_nodes(struct node_filter *node_filter, const State__LoadBa
     return err_up(r);
 }
 
+/* A port that no node serves is ignored, so that the others still count. */
+static void drop_nodes_without(struct node_filter *node_filter, const State__LoadBalancer *balancer,
+                               uint32_t port)
+{
+    const struct dns_nodes *nodes = node_filter->nodes;
+    bool *stays = mem_new_array(bool, nodes->count + 1);
+    char address[NODE_ADDRESS_CHARS + 1];
+
+    for (size_t i = 0; i < nodes->count; i++)
+        stays[i] = node_filter->is_included[i] &&
+                   node_address_at(nodes->items[i].addresses, balancer->place, address) &&
+                   !unreachable_list_has(nodes->unreachable, address, port);
+    if (memchr(stays, true, nodes->count))
+        memcpy(node_filter->is_included, stays, nodes->count);
+    free(stays);
+}
+
+static void drop_unreachable_nodes(struct node_filter *node_filter,
+                                   const State__LoadBalancer *balancer)
+{
+    const Operator__UnreachableListeners *list = node_filter->nodes->unreachable;
+
+    for (size_t i = 0; list && i < list->n_listeners; i++)
+        if (list->listeners[i]->balancer_seq == balancer->seq)
+            drop_nodes_without(node_filter, balancer, list->listeners[i]->port);
+}
+
 /* Compute, for each node, whether it appears in the load balancer's answers. *out borrows from
  * `nodes`. */
 static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
@@ -190,6 +225,7 @@ static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
     node_filter.has_target = mem_new_array(bool, nodes->count + 1);
     for (size_t i = 0; i < nodes->count; i++)
         node_filter.is_included[i] = balancer_has_zone(balancer, nodes->items[i].zone);
+    drop_unreachable_nodes(&node_filter, balancer);
     r = drop_older_nodes(&node_filter, balancer);
     while (r == 0 && scan_next(&scan, &group))
         r = filter_by_group(&node_filter, group);

@@ -8,11 +8,16 @@
 #pragma once
 
 #include "server/api/state/tables.h"
+#include "server/manager/services/dns/unreachable.h"
 
 struct dns_nodes;
 
 struct dns_nodes *dns_nodes_new(void);
 void dns_nodes_free(struct dns_nodes *nodes);
+
+/* Omit the nodes of these listeners, as long as others remain. Takes ownership of `list`, which may
+ * be NULL. */
+void dns_nodes_set_unreachable(struct dns_nodes *nodes, Operator__UnreachableListeners *list);
 
 /* Return whether the name is in the load balancers' domain, whether or not it exists. */
 bool dns_balancer_owns(const char *name);

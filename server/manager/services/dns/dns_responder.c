@@ -11,6 +11,7 @@
 struct dns_responder {
     struct env *env;
     struct live_managers *managers;
+    struct unreachable *unreachable;
     struct dns_answerer *answerer;
     bool has_failed; /* The failure has been logged. */
 };
@@ -42,6 +43,7 @@ void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes 
     struct guarded_query guarded_query = {responder, now_ms, query, max_bytes, {0}};
 
     dns_answerer_set_managers(responder->answerer, responder->managers);
+    dns_answerer_set_unreachable(responder->answerer, responder->unreachable);
     if (!guard_run(GUARD_THREAD, "DNS", answer_query, &guarded_query)) {
         responder->answerer = dns_answerer_new(responder->env);
         dns_answer_header(query, LDNS_RCODE_SERVFAIL, out);
@@ -51,12 +53,14 @@ void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes 
     buffer_fini(&guarded_query.out);
 }
 
-struct dns_responder *dns_responder_new(struct env *env, struct live_managers *managers)
+struct dns_responder *dns_responder_new(struct env *env, struct live_managers *managers,
+                                        struct unreachable *unreachable)
 {
     struct dns_responder *responder = mem_new(struct dns_responder);
 
     responder->env = env;
     responder->managers = managers;
+    responder->unreachable = unreachable;
     responder->answerer = dns_answerer_new(env);
     return responder;
 }

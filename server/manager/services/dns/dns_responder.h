@@ -8,8 +8,9 @@
 
 struct dns_responder;
 
-/* Borrows both arguments. `managers` may be NULL. */
-struct dns_responder *dns_responder_new(struct env *env, struct live_managers *managers);
+/* Borrows its arguments. The last two may be NULL. */
+struct dns_responder *dns_responder_new(struct env *env, struct live_managers *managers,
+                                        struct unreachable *unreachable);
 void dns_responder_free(struct dns_responder *responder);
 
 void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes query,

@@ -281,7 +281,7 @@ static int try_to_open(const struct dns_server_config *config, const struct dns_
     struct dns_server *server = mem_new(struct dns_server);
     int r;
 
-    server->responder = dns_responder_new(config->env, config->managers);
+    server->responder = dns_responder_new(config->env, config->managers, config->unreachable);
     list_init(&server->connections);
     server->config = *config;
     server->config.at = NULL;

@@ -11,12 +11,14 @@
 
 struct dns_server;
 struct live_managers;
+struct unreachable;
 
 struct dns_server_config {
     struct env *env;                   /* Borrowed until dns_server_close(). */
     const struct sockaddr_storage *at; /* Copied. With port 0, the kernel chooses one. */
     struct pause_gate *pause_gate;     /* Can pause answers; may be NULL. Borrowed. */
     struct live_managers *managers;    /* May be NULL. Borrowed. */
+    struct unreachable *unreachable;   /* The same. */
 };
 
 /* The caller closes *out. Fails with -EADDRINUSE, -EACCES or similar, in which case nothing

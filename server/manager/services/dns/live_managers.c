@@ -62,6 +62,19 @@ void live_managers_set_connected(struct live_managers *live, uint64_t id, bool i
     pthread_mutex_unlock(&live->lock);
 }
 
+size_t live_managers_members(struct live_managers *live, struct member out[LIMIT_MANAGERS])
+{
+    size_t count;
+
+    if (!live)
+        return 0;
+    pthread_mutex_lock(&live->lock);
+    count = live->member_count;
+    memcpy(out, live->members, count * sizeof *out);
+    pthread_mutex_unlock(&live->lock);
+    return count;
+}
+
 size_t live_managers_read(struct live_managers *live, struct cidr out[LIMIT_MANAGERS])
 {
     size_t count = 0;

@@ -20,5 +20,8 @@ void live_managers_set_members(struct live_managers *live, const struct member *
                                size_t count);
 void live_managers_set_connected(struct live_managers *live, uint64_t id, bool is_connected);
 
+/* Copy all members, alive or not, and return their number. Accepts NULL. */
+size_t live_managers_members(struct live_managers *live, struct member out[LIMIT_MANAGERS]);
+
 /* Return the number of addresses. A manager that advertises a host name has none. Accepts NULL. */
 size_t live_managers_read(struct live_managers *live, struct cidr out[LIMIT_MANAGERS]);

@@ -14,45 +14,6 @@ enum {
     VPC_PREFIX_BITS = 10,
 };
 
-/* ---- choosing the kind of route */
-
-static bool is_on_segment(const Network__Host *host, uint32_t own, uint32_t other)
-{
-    uint32_t prefix = host->segment_prefix;
-
-    return prefix > 0 && prefix < 32 && (own ^ other) >> (32 - prefix) == 0;
-}
-
-static bool share_segment(const Network__Peer *a, const Network__Peer *b)
-{
-    uint32_t one, other;
-
-    return ipv4_parse(a->address, &one) && ipv4_parse(b->address, &other) &&
-           is_on_segment(a->host, one, other) && is_on_segment(b->host, other, one);
-}
-
-static bool has_overlay(const Network__Host *host)
-{
-    return host->overlay_key.len == OVERLAY_KEY_BYTES && host->overlay_port > 0 &&
-           host->overlay_port <= UINT16_MAX;
-}
-
-static bool requires_overlay(const Network__Peer *peer)
-{
-    return peer->host->overlay == NETWORK__OVERLAY__OVERLAY_ALWAYS;
-}
-
-enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__Peer *b)
-{
-    bool both_have_overlay = has_overlay(a->host) && has_overlay(b->host);
-
-    if (requires_overlay(a) || requires_overlay(b))
-        return both_have_overlay ? PEER_ROUTE_OVERLAY : PEER_ROUTE_BLOCKED;
-    if (share_segment(a, b))
-        return PEER_ROUTE_DIRECT;
-    return both_have_overlay ? PEER_ROUTE_OVERLAY : PEER_ROUTE_EXTERNAL;
-}
-
 bool peer_route_keeps_sources(const struct peer_route *peer_route)
 {
     return peer_route->kind == PEER_ROUTE_DIRECT || peer_route->kind == PEER_ROUTE_OVERLAY ||
@@ -156,7 +117,7 @@ static void add_nodes(const Network__Layout *layout, const Network__Peer *own,
 static void omit_machine_addresses(const Network__Peer *own, struct route_plan *route_plan)
 {
     for (size_t i = 0; i < route_plan->count; i++)
-        if (!requires_overlay(own) && !requires_overlay(route_plan->list[i].peer))
+        if (!peer_requires_overlay(own) && !peer_requires_overlay(route_plan->list[i].peer))
             route_plan->list[i].machine.count = 0;
 }
 

@@ -9,20 +9,9 @@
 
 #include "proto/base/scope.h"
 #include "proto/network.pb-c.h"
+#include "proto/network/peer_route.h"
 #include "proto/network/subnet_set.h"
 #include "server/worker/network/routes/interfaces.h"
-
-enum {
-    OVERLAY_KEY_BYTES = 32,
-};
-
-enum peer_route_kind {
-    PEER_ROUTE_DIRECT,  /* The two workers share a network segment. */
-    PEER_ROUTE_OVERLAY, /* WireGuard. */
-    /* No shared segment, and one has no overlay. The operator's routes may connect them. */
-    PEER_ROUTE_EXTERNAL,
-    PEER_ROUTE_BLOCKED, /* One requires the overlay, and the other has none. */
-};
 
 /* The IPv4 addresses at which a host is reached: its worker's address, and those of listeners that
  * security groups protect. */
@@ -46,9 +35,6 @@ struct route_plan {
     struct peer_route *list; /* In the order of the peers. */
     size_t count;
 };
-
-/* Return the kind of route between two workers. Symmetric in `a` and `b`. */
-enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__Peer *b);
 
 /* Find the subnets that tasks must not use because they overlap the workers' own networks. */
 void subnets_of_machines(const Network__Map *map, struct subnet_set *out);

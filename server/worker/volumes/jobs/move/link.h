@@ -9,10 +9,8 @@
 #include <stdint.h>
 
 #include "proto/base/scope.h"
+#include "proto/limits/ports.h"
 #include "proto/volume_step.pb-c.h"
-
-/* The ports from which a target takes the first free one. */
-enum { LINK_FIRST_PORT = 4530, LINK_LAST_PORT = 4561 };
 
 struct link;
 

@@ -1,0 +1,56 @@
+#include "proto/doctor/findings.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/codec/message.h"
+
+enum { TEXT_BYTES = 1024 };
+
+Operator__Inspection *inspection_new(const char *subject)
+{
+    Operator__Inspection *inspection = mem_new(Operator__Inspection);
+
+    operator__inspection__init(inspection);
+    inspection->subject = mem_string(subject);
+    return inspection;
+}
+
+void inspection_free(Operator__Inspection *inspection)
+{
+    message_free((ProtobufCMessage *)inspection);
+}
+
+static void append(Operator__Inspection *inspection, const struct finding_kind *kind,
+                   const char *subject, const char *text)
+{
+    Operator__Finding *finding = mem_new(Operator__Finding);
+
+    operator__finding__init(finding);
+    finding->severity = mem_string(kind->severity);
+    finding->check = mem_string(kind->check);
+    finding->subject = mem_string(subject ? subject : inspection->subject);
+    finding->text = mem_string(text);
+    finding->fix = mem_string(kind->fix);
+    inspection->findings =
+        mem_resize(inspection->findings, inspection->n_findings + 1, sizeof *inspection->findings);
+    inspection->findings[inspection->n_findings++] = finding;
+}
+
+void inspection_add(Operator__Inspection *inspection, const struct finding_kind *kind,
+                    const char *subject, const char *format, ...)
+{
+    static const struct finding_kind too_many = {SEVERITY_UNCHECKED, "doctor",
+                                                 "Fix those that are shown, and check again."};
+    char text[TEXT_BYTES];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (inspection->n_findings < INSPECTION_FINDINGS_MAX)
+        append(inspection, kind, subject, text);
+    else if (inspection->n_findings == INSPECTION_FINDINGS_MAX)
+        append(inspection, &too_many, NULL, "it has more findings than can be shown");
+}

@@ -1,0 +1,33 @@
+/*
+ * Builds the findings of `cais doctor` (proto/operator_doctor.proto).
+ */
+#pragma once
+
+#include "proto/base/scope.h"
+#include "proto/operator_doctor.pb-c.h"
+
+#define SEVERITY_PROBLEM   "problem"   /* Something does not work now. */
+#define SEVERITY_RISK      "risk"      /* A failure, or time, will break something. */
+#define SEVERITY_UNCHECKED "unchecked" /* The check could not be made. */
+
+enum {
+    INSPECTION_FINDINGS_MAX = 500, /* One more finding then says that the rest are omitted. */
+    INSPECTED_WORKERS_MAX = 200,   /* The oldest connected ones. Each probes all the others. */
+};
+
+struct finding_kind {
+    const char *severity;
+    const char *check;
+    const char *fix;
+};
+
+/* Copies `subject`. The caller frees the result. */
+Operator__Inspection *inspection_new(const char *subject);
+void inspection_free(Operator__Inspection *inspection);
+
+/* Add a finding. A NULL `subject` stands for the inspection's own. Copies all strings. */
+void inspection_add(Operator__Inspection *inspection, const struct finding_kind *kind,
+                    const char *subject, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+
+SCOPED(Operator__Inspection *, inspection_free);

@@ -1,0 +1,13 @@
+/*
+ * The operations behind `cais doctor` (proto/operator_doctor.proto).
+ */
+#pragma once
+
+#include "proto/doctor/findings.h"
+#include "server/api/render.h"
+
+int render_inspect_managers(struct render *render);
+int render_inspect_state(struct render *render);
+
+/* Get the name of a service as the subject of a finding. The caller frees *out. */
+int service_subject(struct txn *txn, uint64_t seq, char **out);

@@ -1,0 +1,300 @@
+/* Merges the managers' inspections, and adds the checks that need only the tables. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "proto/base/text.h"
+#include "server/api/acm/names.h"
+#include "server/api/acm/tables.h"
+#include "server/api/acm/uses.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/elbv2/nodes.h"
+#include "server/api/elbv2/targets.h"
+#include "server/api/operator/backups.h"
+#include "server/api/operator/doctor/api.h"
+
+enum { HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, EXPIRY_WARNING_DAYS = 21 };
+
+int render_inspect_managers(struct render *render)
+{
+    Operator__InspectManagersResponse *response = render->response;
+
+    for (size_t i = 0; i < render->part_count; i++) {
+        const struct manager_part *part = &render->parts[i];
+        scope(text_free) char *subject = mem_format("manager %s", part->manager);
+
+        ADD(response, inspections,
+            part->response ? (void *)message_copy(part->response) : inspection_new(subject));
+    }
+    return 0;
+}
+
+/* ---- certificates */
+
+/* A short-lived certificate is reported only in the last quarter of its life, after its renewal
+ * was due. */
+static void inspect_certificate(const struct render *render, const State__Certificate *record,
+                                const char *user, Operator__Inspection *inspection)
+{
+    static const char renew[] = "Import a new one under the same ARN. If it was requested, "
+                                "`aws acm describe-certificate` shows why it is not issued.";
+    static const struct finding_kind invalid = {SEVERITY_PROBLEM, "certificate", renew};
+    static const struct finding_kind expiring = {SEVERITY_RISK, "certificate", renew};
+    scope(text_free) char *arn = certificate_arn(render->settings, record->id);
+    const State__CertificateTerms *terms = record->terms;
+    int64_t left_ms = terms ? terms->not_after_ms - (int64_t)render->now_ms : 0;
+
+    if (!terms)
+        inspection_add(inspection, user ? &invalid : &expiring, arn, "it has not been issued");
+    else if (user && left_ms < 0)
+        inspection_add(inspection, &invalid, arn, "it has expired, and %s serves it", user);
+    else if (user && left_ms / DAY_MS < EXPIRY_WARNING_DAYS &&
+             left_ms < (terms->not_after_ms - terms->not_before_ms) / 4)
+        inspection_add(inspection, &expiring, arn, "it expires in %.1f days, and %s serves it",
+                       (double)left_ms / DAY_MS, user);
+}
+
+static int inspect_certificates(const struct render *render, Operator__Inspection *inspection)
+{
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &certificate_table);
+    scope(certificate_uses_fini) struct certificate_uses uses = {0};
+    const State__Certificate *record;
+    int r = certificate_uses_read(render->txn, render->settings, &uses);
+
+    while (r == 0 && scan_next(&scan, &record))
+        inspect_certificate(render, record, certificate_user(&uses, record->id, 0), inspection);
+    return err_up(r < 0 ? r : scan.error);
+}
+
+/* ---- backups */
+
+static void inspect_age(const struct render *render, const char *what, uint64_t newest_ms,
+                        const State__BackupFailure *failure, Operator__Inspection *inspection)
+{
+    static const char details[] = "See `cais backups` and the leader's log. `cais backup FILE` "
+                                  "saves the state now.";
+    static const struct finding_kind failing = {SEVERITY_PROBLEM, "backup", details};
+    static const struct finding_kind old = {SEVERITY_RISK, "backup", details};
+
+    if (failure)
+        inspection_add(inspection, &failing, NULL, "the last %s failed: %s", what, failure->reason);
+    else if (newest_ms == 0)
+        inspection_add(inspection, &old, NULL, "there is no %s yet", what);
+    if (newest_ms != 0 && backup_plan_next(render->backups, newest_ms) < render->now_ms - HOUR_MS)
+        inspection_add(inspection, &old, NULL,
+                       "the newest %s is %" PRIu64 " hours old, and the next is overdue", what,
+                       (render->now_ms - newest_ms) / HOUR_MS);
+}
+
+static int inspect_backups(const struct render *render, Operator__Inspection *inspection)
+{
+    static const struct finding_kind unscheduled = {
+        SEVERITY_RISK, "backup", "Set backup-schedule (docs/guides/recovery.md)."};
+    static const struct finding_kind uncopied = {SEVERITY_RISK, "backup",
+                                                 "Set backup-copy (docs/guides/recovery.md)."};
+    scope(backups_record_free) State__Backups *backups = NULL;
+    int r = table_backups(render->txn, &backups);
+
+    if (r < 0)
+        return err_up(r);
+    if (!render->backups || !render->backups->text) {
+        inspection_add(inspection, &unscheduled, NULL, "no backups are scheduled");
+        return 0;
+    }
+    inspect_age(render, "scheduled backup", backups->last_made_ms, backups->failure, inspection);
+    if (!render->backups->copy)
+        inspection_add(inspection, &uncopied, NULL, "backups stay on the managers' machines");
+    else if (backups->last_made_ms != 0)
+        inspect_age(render, "copy of a backup", backups->last_copied_ms, backups->copy_failure,
+                    inspection);
+    return 0;
+}
+
+/* ---- load balancers */
+
+struct node_zones {
+    char **zones; /* Those with a connected node, without duplicates. */
+    size_t n_zones;
+};
+
+static int each_worker(void *context, struct txn *txn, uint64_t seq)
+{
+    struct node_zones *found = context;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+    int r = table_worker(txn, seq, &worker);
+
+    if (r == 0)
+        r = table_worker_usage(txn, seq, &usage);
+    if (r == 0 && usage->connected && node_addresses_of(worker) &&
+        !text_in_array(worker->zone, found->zones, found->n_zones))
+        ADD(found, zones, mem_string(worker->zone));
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
+}
+
+static void inspect_balancer(const State__LoadBalancer *balancer, const struct node_zones *found,
+                             Operator__Inspection *inspection)
+{
+    static const char add[] = "Run workers with --balancer in at least two zones of its subnets.";
+    static const struct finding_kind unserved = {SEVERITY_PROBLEM, "listener", add};
+    static const struct finding_kind single = {SEVERITY_RISK, "zone-loss", add};
+    scope(text_free) char *name = mem_format("load balancer %s", balancer->spec->name);
+    scope(text_free) char *zone = NULL;
+
+    for (size_t i = 0; i < found->n_zones; i++) {
+        if (!balancer_has_zone(balancer, found->zones[i]))
+            continue;
+        if (zone)
+            return;
+        zone = mem_format("zone %s", found->zones[i]);
+    }
+    if (zone)
+        inspection_add(inspection, &single, zone, "without it, %s would have no node", name);
+    else
+        inspection_add(inspection, &unserved, name, "none of its zones has a connected node");
+}
+
+static int inspect_balancers(struct txn *txn, Operator__Inspection *inspection)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &load_balancer_table);
+    const State__LoadBalancer *balancer;
+    struct node_zones found = {0};
+    int r = table_all_workers(txn, 0, each_worker, &found);
+
+    while (r == 0 && scan_next(&scan, &balancer))
+        inspect_balancer(balancer, &found, inspection);
+    for (size_t i = 0; i < found.n_zones; i++)
+        free(found.zones[i]);
+    free(found.zones);
+    return err_up(r < 0 ? r : scan.error);
+}
+
+struct target_counts {
+    size_t all, healthy;
+};
+
+static int count_target(void *context, const struct target *target)
+{
+    struct target_counts *counts = context;
+
+    if (target->drain_until_ms == 0) {
+        counts->all++;
+        counts->healthy +=
+            target->health && target->health->state == STATE__HEALTH_STATE__HEALTH_HEALTHY;
+    }
+    return WALK_CONTINUE;
+}
+
+/* Some unhealthy targets may be intended, as for a database's standbys. So may an empty group, as
+ * in a blue/green deployment. */
+static int inspect_targets(struct txn *txn, Operator__Inspection *inspection)
+{
+    static const struct finding_kind kind = {SEVERITY_PROBLEM, "listener",
+                                             "See `aws elbv2 describe-target-health`."};
+    scope(scan_fini) struct scan scan = scan_all(txn, &target_group_table);
+    const State__TargetGroup *group;
+
+    while (scan_next(&scan, &group)) {
+        scope(text_free) char *subject = mem_format("target group %s", group->spec->name);
+        struct target_counts counts = {0};
+
+        if (group->load_balancer_seq != 0)
+            scan.error = targets_read(txn, group, count_target, &counts);
+        if (counts.all > 0 && counts.healthy == 0)
+            inspection_add(inspection, &kind, subject, "none of its targets is healthy");
+    }
+    return err_up(scan.error);
+}
+
+/* ---- services */
+
+/* The scheduler's simulation counts tasks that are placed, whether or not they work. */
+static int inspect_service(struct txn *txn, const State__Service *service,
+                           Operator__Inspection *inspection)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_PROBLEM, "service",
+        "See its events in `aws ecs describe-services`, and `cais logs`."};
+    scope(scan_fini) struct scan scan =
+        scan_prefix(txn, &ecs_deployment_table, key_number(service->seq));
+    scope(text_free) char *subject = NULL;
+    const State__Deployment *deployment;
+    uint32_t running = 0, failures = 0;
+    int r = service_subject(txn, service->seq, &subject);
+
+    while (r == 0 && scan_next(&scan, &deployment)) {
+        running += deployment->running_count;
+        if (deployment->seq == service->primary_deployment_seq)
+            failures = deployment->consecutive_failures;
+    }
+    if (r < 0 || scan.error < 0)
+        return err_up(r < 0 ? r : scan.error);
+    if (failures > 0 && !service->steady)
+        inspection_add(inspection, &kind, subject, "its tasks fail to start: %u in a row",
+                       failures);
+    else if (running < service->desired_count)
+        inspection_add(inspection, &kind, subject, "%u of its %u tasks run", running,
+                       service->desired_count);
+    return 0;
+}
+
+static int inspect_services(struct txn *txn, Operator__Inspection *inspection)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &ecs_service_table);
+    const State__Service *service;
+
+    while (scan_next(&scan, &service))
+        if (service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE)
+            scan.error = inspect_service(txn, service, inspection);
+    return err_up(scan.error);
+}
+
+int service_subject(struct txn *txn, uint64_t seq, char **out)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    int r = table_service(txn, seq, &service);
+
+    if (r == 0)
+        r = table_cluster(txn, service->cluster_seq, &cluster);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    *out = text_equals(cluster->name, "default")
+               ? mem_format("service %s", service->name)
+               : mem_format("service %s/%s", cluster->name, service->name);
+    return 0;
+}
+
+/* ---- InspectState */
+
+static void add_simulation(const struct render *render, Operator__Inspection *inspection)
+{
+    static const struct finding_kind missing = {
+        SEVERITY_UNCHECKED, "zone-loss",
+        "It needs a leader of this version that responds within 5 seconds: see `cais status`."};
+    const Operator__Inspection *found = NULL;
+
+    for (size_t i = 0; i < render->part_count && !found; i++)
+        found = (const void *)render->parts[i].response;
+    if (!found)
+        inspection_add(inspection, &missing, NULL, "the placement of services was not simulated");
+    for (size_t i = 0; found && i < found->n_findings; i++)
+        ADD(inspection, findings, (void *)message_copy(&found->findings[i]->base));
+}
+
+int render_inspect_state(struct render *render)
+{
+    Operator__InspectStateResponse *response = render->response;
+    Operator__Inspection *inspection = response->inspection = inspection_new("cluster");
+    int r = inspect_backups(render, inspection);
+
+    if (r == 0)
+        r = inspect_certificates(render, inspection);
+    if (r == 0)
+        r = inspect_balancers(render->txn, inspection);
+    if (r == 0)
+        r = inspect_services(render->txn, inspection);
+    if (r == 0)
+        r = inspect_targets(render->txn, inspection);
+    add_simulation(render, inspection);
+    return err_up(r);
+}

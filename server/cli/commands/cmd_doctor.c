@@ -1,0 +1,151 @@
+/* `cais doctor`: checks a whole cluster. It makes every check that it can, even without a leader.
+ */
+#include "proto/base/mem.h"
+#include "server/base/clock.h"
+#include "server/cli/cli_command.h"
+#include "server/cli/cmd.h"
+#include "server/cli/doctor/diagnosis.h"
+#include "server/cli/operate.h"
+#include "server/cli/reply.h"
+
+enum { EXIT_PROBLEMS = 3, EXIT_DOUBTS = 4 };
+
+struct doctor {
+    struct operate operate;
+    struct diagnosis *diagnosis;
+    json_t *inspected; /* The response of InspectManagers, or NULL. */
+    bool has_contact;  /* Some call has succeeded. */
+};
+
+/* Return the response, which the caller frees, or NULL after reporting `what` as unchecked. Takes
+ * ownership of `request`. */
+static json_t *call(struct doctor *doctor, const char *action, json_t *request, const char *what)
+{
+    static const struct finding_kind failed = {SEVERITY_UNCHECKED, "doctor",
+                                               "Remove that cause, and check again."};
+    json_t *response = operate_try(&doctor->operate, action, request);
+
+    doctor->has_contact |= response != NULL;
+    if (!response)
+        diagnosis_add(doctor->diagnosis, &failed, "cluster", NULL, "%s were not checked: %s", what,
+                      contact_problem(doctor->operate.contact));
+    return response;
+}
+
+/* Return whether the managers that responded all lack a leader. */
+static bool check_manager_machines(struct doctor *doctor)
+{
+    static const struct finding_kind silent = {SEVERITY_UNCHECKED, "manager",
+                                               "It is down, cut off, overloaded or of an older "
+                                               "version. Try `cais doctor` on its machine."};
+    uint64_t sent_ms = clock_steady_ms();
+    const json_t *response = doctor->inspected =
+        call(doctor, "InspectManagers", NULL, "the managers' machines");
+    bool has_response = false, has_leader = false;
+    const json_t *one;
+    size_t i;
+
+    json_array_foreach(json_object_get(response, "inspections"), i, one)
+    {
+        const char *subject = reply_text(one, "subject");
+
+        if (!subject || !json_object_get(one, "startedMs")) {
+            diagnosis_add(doctor->diagnosis, &silent, subject, NULL, "its machine was not checked");
+            continue;
+        }
+        diagnosis_merge(doctor->diagnosis, one);
+        diagnosis_add_clock(doctor->diagnosis, subject, sent_ms, reply_number(one, "startedMs"),
+                            reply_number(one, "endedMs"));
+        has_response = true;
+        has_leader |= json_is_true(json_object_get(one, "knowsLeader"));
+    }
+    return has_response && !has_leader;
+}
+
+static void check_state(struct doctor *doctor)
+{
+    json_auto_t *response =
+        call(doctor, "InspectState", NULL, "services, certificates, backups and zones");
+
+    diagnosis_merge(doctor->diagnosis, json_object_get(response, "inspection"));
+}
+
+static void check_volumes(struct doctor *doctor)
+{
+    json_t *request = json_object();
+
+    while (request) {
+        json_auto_t *page = call(doctor, "ListVolumes", request, "volumes");
+        const char *token = reply_text(page, "nextToken");
+
+        diagnose_volumes(doctor->diagnosis, page);
+        request = token ? json_pack("{s:s}", "nextToken", token) : NULL;
+    }
+}
+
+static void check_through_leader(struct doctor *doctor)
+{
+    json_auto_t *managers = call(doctor, "ListManagers", NULL, "the quorum, settings and versions");
+    json_auto_t *workers = call(doctor, "ListWorkers", NULL, "workers and versions");
+    json_auto_t *addresses = call(doctor, "ListAddresses", NULL, "floating addresses");
+    json_auto_t *waits = call(doctor, "ListWaits", NULL, "waiting tasks");
+
+    mark_deaf_managers(managers, doctor->inspected);
+    diagnose_managers(doctor->diagnosis, managers);
+    diagnose_workers(doctor->diagnosis, workers);
+    if (managers && workers)
+        diagnose_versions(doctor->diagnosis, managers, workers);
+    diagnose_addresses(doctor->diagnosis, addresses);
+    diagnose_waits(doctor->diagnosis, waits);
+    check_volumes(doctor);
+    diagnose_worker_machines(doctor->diagnosis, doctor->operate.contact, workers);
+}
+
+static int print_result(const struct doctor *doctor)
+{
+    size_t problems = diagnosis_count(doctor->diagnosis, SEVERITY_PROBLEM);
+    size_t risks = diagnosis_count(doctor->diagnosis, SEVERITY_RISK);
+    size_t unchecked = diagnosis_count(doctor->diagnosis, SEVERITY_UNCHECKED);
+    int code = problems ? EXIT_PROBLEMS : risks || unchecked ? EXIT_DOUBTS : EXIT_DONE;
+
+    if (doctor->operate.json) {
+        reply_print_and_free(json_pack("{s:o}", "findings", diagnosis_findings(doctor->diagnosis)));
+    } else if (code == EXIT_DONE) {
+        puts("Nothing to report.");
+    } else {
+        diagnosis_print(doctor->diagnosis, stdout);
+        printf("\nProblems: %zu. Risks: %zu. Unchecked: %zu.\n", problems, risks, unchecked);
+    }
+    return code;
+}
+
+int doctor_main(int argc, char **argv)
+{
+    static const struct finding_kind leaderless = {
+        SEVERITY_PROBLEM, "manager",
+        "A majority of the voters must run and reach each other (docs/guides/recovery.md)."};
+    struct doctor doctor = {0};
+    int code;
+
+    operate_parse(argc, argv, OPERATE_JSON, NULL,
+                  "Check the whole cluster, and show what to do: ports, firewalls, MTU, clocks, "
+                  "limits, disks, versions, settings, certificates, backups, and what would not "
+                  "survive the loss of each zone. Exits with 3 if there are problems, with 4 if "
+                  "there are only risks or unchecked items, and with 1 if no call succeeds.",
+                  &doctor.operate);
+    doctor.diagnosis = diagnosis_new();
+    if (check_manager_machines(&doctor))
+        diagnosis_add(doctor.diagnosis, &leaderless, "cluster", NULL,
+                      "no leader is in reach, so workers, volumes, addresses, settings and "
+                      "versions were not checked");
+    else
+        check_through_leader(&doctor);
+    check_state(&doctor);
+    diagnosis_compare_clocks(doctor.diagnosis);
+    code = doctor.has_contact ? print_result(&doctor)
+                              : cli_failed(argv[0], "%s", contact_problem(doctor.operate.contact));
+    json_decref(doctor.inspected);
+    diagnosis_free(doctor.diagnosis);
+    operate_fini(&doctor.operate);
+    return code;
+}

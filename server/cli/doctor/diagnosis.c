@@ -1,0 +1,217 @@
+#include "server/cli/doctor/diagnosis.h"
+
+#include <stdarg.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/safe_text.h"
+#include "proto/base/text.h"
+#include "proto/codec/json.h"
+#include "server/base/clock.h"
+#include "server/cli/reply.h"
+
+enum { TEXT_BYTES = 1024, WITNESSES_SHOWN = 6, SKEW_MAX_MS = 1000 };
+
+/* The bounds of a machine's wall clock minus this one's monotonic clock. */
+struct clock_offset {
+    char *subject;
+    int64_t min_ms, max_ms;
+};
+
+struct diagnosis {
+    json_t *findings; /* An object, keyed by their content. */
+    struct clock_offset *clocks;
+    size_t clock_count;
+};
+
+struct diagnosis *diagnosis_new(void)
+{
+    struct diagnosis *diagnosis = mem_new(struct diagnosis);
+
+    diagnosis->findings = json_object();
+    return diagnosis;
+}
+
+void diagnosis_free(struct diagnosis *diagnosis)
+{
+    if (!diagnosis)
+        return;
+    for (size_t i = 0; i < diagnosis->clock_count; i++)
+        free(diagnosis->clocks[i].subject);
+    free(diagnosis->clocks);
+    json_decref(diagnosis->findings);
+    free(diagnosis);
+}
+
+/* ---- adding */
+
+/* Names and messages come from other machines, and end up on a terminal. */
+static json_t *masked(const char *text)
+{
+    scope(text_free) char *safe = safe_text_masked(text ? text : "");
+
+    return json_string(safe);
+}
+
+/* Return the stored finding, which may have existed. An unknown severity counts as a problem. */
+static json_t *store(struct diagnosis *diagnosis, const struct finding_kind *kind,
+                     const char *subject, const char *text)
+{
+    bool is_mild = text_equals(kind->severity, SEVERITY_RISK) ||
+                   text_equals(kind->severity, SEVERITY_UNCHECKED);
+    json_auto_t *finding = json_pack("{s:s, s:o, s:o, s:o, s:o, s:[]}", "severity",
+                                     is_mild ? kind->severity : SEVERITY_PROBLEM, "check",
+                                     masked(kind->check), "subject", masked(subject), "text",
+                                     masked(text), "fix", masked(kind->fix), "seenFrom");
+    scope(text_free) char *key = json_dumps(finding, JSON_COMPACT);
+
+    if (!json_object_get(diagnosis->findings, key))
+        json_object_set(diagnosis->findings, key, finding);
+    return json_object_get(diagnosis->findings, key);
+}
+
+void diagnosis_add(struct diagnosis *diagnosis, const struct finding_kind *kind, const char *noun,
+                   const char *name, const char *format, ...)
+{
+    scope(text_free) char *subject = name ? mem_format("%s %s", noun, name) : mem_string(noun);
+    char text[TEXT_BYTES];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    store(diagnosis, kind, subject, text);
+}
+
+void diagnosis_merge(struct diagnosis *diagnosis, const json_t *inspection)
+{
+    const char *witness = reply_text(inspection, "subject");
+    const json_t *one;
+    size_t i;
+
+    json_array_foreach(json_object_get(inspection, "findings"), i, one)
+    {
+        const struct finding_kind kind = {reply_text(one, "severity"), reply_text(one, "check"),
+                                          reply_text(one, "fix")};
+        const char *subject = reply_text(one, "subject");
+        json_t *finding = store(diagnosis, &kind, subject, reply_text(one, "text"));
+
+        if (witness && !text_equals(subject, witness) && !text_equals(witness, "cluster"))
+            json_array_append_new(json_object_get(finding, "seenFrom"), masked(witness));
+    }
+}
+
+void diagnosis_merge_message(struct diagnosis *diagnosis, const Operator__Inspection *inspection)
+{
+    scope(buffer_fini) struct buffer text = {0};
+    json_auto_t *parsed = NULL;
+
+    json_print(&inspection->base, &text);
+    parsed = json_loads(buffer_text(&text), 0, NULL);
+    diagnosis_merge(diagnosis, parsed);
+}
+
+/* ---- clocks */
+
+static int64_t plausible(int64_t ms)
+{
+    return ms < 0 || ms > INT64_MAX / 4 ? 0 : ms;
+}
+
+void diagnosis_add_clock(struct diagnosis *diagnosis, const char *subject, uint64_t sent_ms,
+                         int64_t started_ms, int64_t ended_ms)
+{
+    diagnosis->clocks =
+        mem_resize(diagnosis->clocks, diagnosis->clock_count + 1, sizeof *diagnosis->clocks);
+    diagnosis->clocks[diagnosis->clock_count++] =
+        (struct clock_offset){mem_string(subject), plausible(ended_ms) - (int64_t)clock_steady_ms(),
+                              plausible(started_ms) - (int64_t)sent_ms};
+}
+
+static int compare_offsets(const void *left, const void *right)
+{
+    const struct clock_offset *a = left, *b = right;
+
+    return (a->max_ms > b->max_ms) - (a->max_ms < b->max_ms);
+}
+
+void diagnosis_compare_clocks(struct diagnosis *diagnosis)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_PROBLEM, "clock", "Synchronize all machines' clocks: apt-get install chrony."};
+    const struct clock_offset *median;
+
+    if (diagnosis->clock_count == 0)
+        return;
+    qsort(diagnosis->clocks, diagnosis->clock_count, sizeof *median, compare_offsets);
+    median = &diagnosis->clocks[diagnosis->clock_count / 2];
+    for (size_t i = 0; i < diagnosis->clock_count; i++) {
+        const struct clock_offset *one = &diagnosis->clocks[i];
+        bool is_ahead = one > median;
+        int64_t skew_ms = is_ahead ? one->min_ms - median->max_ms : median->min_ms - one->max_ms;
+
+        if (skew_ms > SKEW_MAX_MS)
+            diagnosis_add(diagnosis, &kind, one->subject, NULL,
+                          "its clock is at least %.1f s %s that of %s", (double)skew_ms / 1000,
+                          is_ahead ? "ahead of" : "behind", median->subject);
+    }
+}
+
+/* ---- results */
+
+static void append_all(const struct diagnosis *diagnosis, const char *severity, json_t *list)
+{
+    const char *key;
+    json_t *finding;
+
+    json_object_foreach(diagnosis->findings, key, finding)
+    {
+        if (text_equals(reply_text(finding, "severity"), severity))
+            json_array_append(list, finding);
+    }
+}
+
+json_t *diagnosis_findings(const struct diagnosis *diagnosis)
+{
+    json_t *list = json_array();
+
+    append_all(diagnosis, SEVERITY_PROBLEM, list);
+    append_all(diagnosis, SEVERITY_RISK, list);
+    append_all(diagnosis, SEVERITY_UNCHECKED, list);
+    return list;
+}
+
+size_t diagnosis_count(const struct diagnosis *diagnosis, const char *severity)
+{
+    json_auto_t *list = json_array();
+
+    append_all(diagnosis, severity, list);
+    return json_array_size(list);
+}
+
+static void print_witnesses(const json_t *witnesses, FILE *to)
+{
+    size_t count = json_array_size(witnesses);
+
+    for (size_t i = 0; i < count && i < WITNESSES_SHOWN; i++)
+        fprintf(to, "%s%s", i ? ", " : "    Seen from ",
+                json_string_value(json_array_get(witnesses, i)));
+    if (count > WITNESSES_SHOWN)
+        fprintf(to, " and %zu more", count - WITNESSES_SHOWN);
+    if (count > 0)
+        fputs(".\n", to);
+}
+
+void diagnosis_print(const struct diagnosis *diagnosis, FILE *to)
+{
+    json_auto_t *findings = diagnosis_findings(diagnosis);
+    const json_t *one;
+    size_t i;
+
+    json_array_foreach(findings, i, one)
+    {
+        fprintf(to, "%s [%s] %s: %s\n", reply_text(one, "severity"), reply_text(one, "check"),
+                reply_text(one, "subject"), reply_text(one, "text"));
+        print_witnesses(json_object_get(one, "seenFrom"), to);
+        fprintf(to, "    %s\n", reply_text(one, "fix"));
+    }
+}

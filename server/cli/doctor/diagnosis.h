@@ -1,0 +1,58 @@
+/*
+ * Collects the findings of `cais doctor` from all sources, merges those that several machines
+ * report, and prints them.
+ */
+#pragma once
+
+#include <jansson.h>
+#include <stdio.h>
+
+#include "proto/doctor/findings.h"
+#include "server/cli/contact/contact.h"
+
+struct diagnosis;
+
+struct diagnosis *diagnosis_new(void);
+void diagnosis_free(struct diagnosis *diagnosis);
+
+/* Add a finding about the `name` of a `noun`, such as "worker" and "a". `name` may be NULL. */
+void diagnosis_add(struct diagnosis *diagnosis, const struct finding_kind *kind, const char *noun,
+                   const char *name, const char *format, ...) __attribute__((format(printf, 5, 6)));
+
+/* Add the findings of an operator.Inspection, as JSON or as a message. */
+void diagnosis_merge(struct diagnosis *diagnosis, const json_t *inspection);
+void diagnosis_merge_message(struct diagnosis *diagnosis, const Operator__Inspection *inspection);
+
+/* Record a machine's clock. It read `started_ms` and `ended_ms` after this process sent its request
+ * at `sent_ms`, on the monotonic clock, and before now. */
+void diagnosis_add_clock(struct diagnosis *diagnosis, const char *subject, uint64_t sent_ms,
+                         int64_t started_ms, int64_t ended_ms);
+
+/* Report the clocks that differ from most others by more than the delays can explain. */
+void diagnosis_compare_clocks(struct diagnosis *diagnosis);
+
+/* Return the findings as an array, the most severe first. The caller frees the result. */
+json_t *diagnosis_findings(const struct diagnosis *diagnosis);
+size_t diagnosis_count(const struct diagnosis *diagnosis, const char *severity);
+void diagnosis_print(const struct diagnosis *diagnosis, FILE *to);
+
+/* ---- listings.c: judge the responses of the List operations. No I/O. */
+
+/* Mark the managers of this version that are missing from the response of InspectManagers. One that
+ * can send but not receive does not look silent to the leader. */
+void mark_deaf_managers(json_t *response, const json_t *inspected);
+
+void diagnose_managers(struct diagnosis *diagnosis, const json_t *response);
+void diagnose_workers(struct diagnosis *diagnosis, const json_t *response);
+void diagnose_versions(struct diagnosis *diagnosis, const json_t *managers, const json_t *workers);
+void diagnose_addresses(struct diagnosis *diagnosis, const json_t *response);
+void diagnose_volumes(struct diagnosis *diagnosis, const json_t *response);
+void diagnose_waits(struct diagnosis *diagnosis, const json_t *response);
+
+/* ---- worker_machines.c: have the connected workers of a ListWorkers response inspect themselves.
+ */
+
+void diagnose_worker_machines(struct diagnosis *diagnosis, struct contact *contact,
+                              const json_t *response);
+
+SCOPED(struct diagnosis *, diagnosis_free);

@@ -1,0 +1,84 @@
+/* This manager's part of `cais doctor`. It runs on the thread pool. */
+#include <errno.h>
+
+#include "proto/base/text.h"
+#include "server/api/operator/addresses/api.h"
+#include "server/base/clock.h"
+#include "server/inspect/inspect.h"
+#include "server/manager/consensus/core/visibility.h"
+#include "server/manager/consensus/members/inquiries.h"
+#include "server/manager/manager_internal.h"
+#include "server/manager/services/doctor/port_plan.h"
+#include "server/manager/services/doctor/survival.h"
+#include "server/net/address.h"
+
+enum { SIMULATION_MS = INQUIRY_MS / 2, DELEGATED_DNS_PORT = 53 };
+
+/* Managers that serve DNS at its standard port can be reached by a delegated name instead. */
+static int inspect_api_address(const struct manager *manager, struct txn *txn,
+                               Operator__Inspection *inspection)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_RISK, "address",
+        "Run `cais addresses add ADDRESS --api`, or delegate " MANAGERS_NAME
+        " (docs/reference/floating-addresses.md)."};
+    scope(scan_fini) struct scan scan = scan_all(txn, &floating_address_table);
+    const Operator__FloatingAddress *address;
+    struct member members[LIMIT_MANAGERS];
+
+    if (manager->options.dns_port == DELEGATED_DNS_PORT ||
+        live_managers_members(manager->transport.live, members) < 2 ||
+        address_is_loopback((const struct sockaddr *)&manager->listeners.at[LISTENER_API]))
+        return 0;
+    while (scan_next(&scan, &address))
+        if (address->api)
+            return 0;
+    inspection_add(inspection, &kind, NULL,
+                   "the API has no floating address: AWS's clients wait a minute for a manager "
+                   "that is off");
+    return err_up(scan.error);
+}
+
+/* Only the leader responds. */
+static int inspect_state(const struct manager *manager, struct buffer *out)
+{
+    scope(inspection_free) Operator__Inspection *inspection = inspection_new("cluster");
+    scope(txn_abort) struct txn *txn = NULL;
+    struct core_status status;
+    int r;
+
+    core_status(manager->core, &status);
+    if (!status.ready)
+        return -ENOENT;
+    r = read_stale(manager->store.env, &txn);
+    if (r == 0)
+        r = inspect_api_address(manager, txn, inspection);
+    if (r == 0)
+        r = survival_inspect(txn, clock_steady_ms() + SIMULATION_MS, inspection);
+    if (r == 0)
+        peer_query_pack(&inspection->base, out);
+    return err_up(r);
+}
+
+static int inspect_own_machine(const struct manager *manager, struct buffer *out)
+{
+    scope(inspection_free) Operator__Inspection *inspection = NULL;
+    struct core_status status;
+    int r = port_plan_for_manager(manager->store.env, manager->transport.live,
+                                  &manager->startup.self.member, &inspection);
+
+    if (r < 0)
+        return err_up(r);
+    inspect_machine(inspection, manager->options.dir);
+    core_status(manager->core, &status);
+    SET(inspection, knows_leader, status.leader != 0);
+    peer_query_pack(&inspection->base, out);
+    return 0;
+}
+
+int manager_inspect(void *context, const struct peer_query *query, struct buffer *out)
+{
+    if (text_equals(query->action, "InspectManagers"))
+        return inspect_own_machine(context, out);
+    return text_equals(query->action, "InspectState") ? inspect_state(context, out) : -ENOSYS;
+}
