@@ -228,14 +228,18 @@ def test_an_acme_server_issues_and_the_next_leader_renews(site):
     wait_until("the failures are over", lambda: site.metric("failed_attempts", arn) == 0)
 
 
-def test_an_untrusted_acme_server_is_refused(site):
+def test_an_untrusted_acme_server_is_refused_until_a_setting_names_its_authority(site):
     pebble = Pebble(site)
     self_signed(site.path / "other", f"IP:{pebble.host}", 30)
     site.more[-1] = site.path / "other.pem"
     site.bootstrap()
     site.connect()
     with pebble.running(DAY_S):
-        site.wait_for(site.request(), Status="PENDING_VALIDATION", FailureReason="OTHER")
+        arn = site.request()
+        site.wait_for(arn, Status="PENDING_VALIDATION", FailureReason="OTHER")
+        site.verb("m1", "settings", "set", f"acme-authority={pebble.files}.pem")
+        site.advance(15)
+        site.wait_for(arn, FailureReason="DOMAIN_VALIDATION_DENIED")  # It got as far as the challenge.
     assert "CERTIFICATE_VERIFY_FAILED" in site.log("m1") and "Traceback" not in site.log("m1")
 
 
