@@ -3,6 +3,7 @@
 #include <check.h>
 #include <dirent.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,6 +121,24 @@ TEST(one_that_does_not_is_quoted, .rows = ROWS(failures), .only_if = are_contain
 
     ck_assert_msg(problem && strstr(problem, failures[_i].expected), "%s", problem ? problem : "?");
     check_nothing_left("runtime");
+}
+
+static void ignore_signal(int number)
+{
+    (void)number;
+}
+
+/* An agent gets SIGCHLD on any of its threads. */
+TEST(a_signal_does_not_end_the_wait, .only_if = are_containers_possible)
+{
+    scope(text_free) char *script = mem_format("kill -WINCH %d; exit 1", (int)getpid());
+    scope(text_free) char *oci = make_runtime(script);
+    scope(text_free) char *problem = NULL;
+
+    signal(SIGWINCH, ignore_signal);
+    problem = oci_probe_run(test_dir, oci, -1);
+    ck_assert_msg(problem && strstr(problem, "without an error message"), "%s",
+                  problem ? problem : "?");
 }
 
 TEST(what_a_killed_trial_left_goes_with_the_next, .only_if = are_containers_possible)

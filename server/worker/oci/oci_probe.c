@@ -149,7 +149,7 @@ static char *wait_for_result(const struct probe *probe, int supervisor, int stop
 {
     struct pollfd fds[] = {{.fd = supervisor, .events = POLLIN}, {.fd = stop, .events = POLLIN}};
 
-    if (poll(fds, 2, TIMEOUT_MS) > 0 && fds[0].revents)
+    if (TEMP_FAILURE_RETRY(poll(fds, 2, TIMEOUT_MS)) > 0 && fds[0].revents)
         return evaluate_result(probe);
     pidfd_send_signal(supervisor, SIGKILL, NULL, 0);
     poll(fds, 1, TIMEOUT_MS);
