@@ -9,6 +9,7 @@
 #include "proto/efs/efs_volume.h"
 #include "proto/level/agent_version.h"
 #include "proto/task/service_connect.h"
+#include "proto/task/task_network.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/placement/home.h"
@@ -49,11 +50,17 @@ char *place_reason_text(enum place_reason reason, const char *missing)
 }
 
 static const char zones_prefix[] = "attribute:ecs.availability-zone in [";
+static const char subnets_prefix[] = "attribute:" SUBNET_ATTRIBUTE " in [";
 
 static char *attribute_hint(const char *missing)
 {
     const char *zones = strstr(missing, zones_prefix);
 
+    if (!zones && strstr(missing, subnets_prefix))
+        return mem_format(
+            "Its subnets may be in zones that have no worker: a machine that replaces another "
+            "needs that one's --zone. It needs a worker of which this is true: %s.",
+            missing);
     if (!zones)
         return mem_format("It needs a worker of which this is true: %s.", missing);
     zones += strlen(zones_prefix);
@@ -87,7 +94,8 @@ static char *flags_hint(const char *missing)
 
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
         if (strstr(missing, flags[i].attribute) && !strstr(buffer_text(&list), flags[i].flag) &&
-            !(flags[i].flag == runc && strstr(missing, zones_prefix)))
+            !(flags[i].flag == runc &&
+              (strstr(missing, zones_prefix) || strstr(missing, subnets_prefix))))
             buffer_append_format(&list, "%s%s", list.len ? ", " : "", flags[i].flag);
     if (list.len == 0)
         return mem_string("");

@@ -192,6 +192,17 @@ TEST(an_empty_pool_is_said_to_be_one)
     place_result_fini(&result);
 }
 
+TEST(the_hint_for_subnet_ids_is_about_zones)
+{
+    char *text = place_hint_text(
+        PLACE_ATTRIBUTE,
+        "attribute:ecs.capability.task-eni exists and attribute:cais.subnet-id in [subnet-1]");
+
+    ck_assert_ptr_nonnull(strstr(text, "--zone"));
+    ck_assert_ptr_null(strstr(text, "--runtime"));
+    free(text);
+}
+
 static double reservation(const char *pool)
 {
     struct reservation totals;
