@@ -51,6 +51,7 @@ static const struct cli_command commands[] = {
     {"status", "[--endpoint URL]", "show the leader and each manager's progress", status_main},
     {"doctor", NULL, "check the whole cluster, and show what to do", doctor_main},
     {"workers", "COMMAND …", "manage workers: list, drain, activate", workers_main},
+    {"machines", "COMMAND …", "manage machines: reboot, replace", machines_main},
     {"zone", "COMMAND …", "manage zones: list, evacuate, fence, return", zone_main},
     {"volumes", "COMMAND …", "manage volumes: list, move, backup, restore", volumes_main},
     {"addresses", "COMMAND …", "manage floating addresses: add, list, remove", addresses_main},

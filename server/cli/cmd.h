@@ -19,6 +19,9 @@ int storage_main(int argc, char **argv);
 /* `cais managers COMMAND`: list, remove, promote, demote, transfer leadership. */
 int managers_main(int argc, char **argv);
 
+/* `cais machines COMMAND`: reboots and replacements. */
+int machines_main(int argc, char **argv);
+
 /* `cais workers COMMAND`: list, drain, activate, check. */
 int workers_main(int argc, char **argv);
 

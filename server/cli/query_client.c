@@ -53,6 +53,10 @@ static const char *target_of(const Ask__Question *question)
         return "Cais.ReadTaskLogs";
     case ASK__QUESTION__WHAT_EXEC:
         return "Cais.ExecInTask";
+    case ASK__QUESTION__WHAT_DESCRIBE:
+        return "Cais.DescribeMachine";
+    case ASK__QUESTION__WHAT_REBOOT:
+        return "Cais.RebootMachine";
     case ASK__QUESTION__WHAT_CHECK:
         return "Cais.CheckWorker";
     default:

@@ -14,6 +14,7 @@
 #include "server/base/descriptors.h"
 #include "server/base/directory_lock.h"
 #include "server/base/log.h"
+#include "server/base/systemd.h"
 #include "server/disk/encryption.h"
 #include "server/disk/key_change.h"
 #include "server/manager/certificates/certificate.h"
@@ -44,6 +45,8 @@
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
 #include "storage/rewrite.h"
+
+enum { LINGER_MS = 500 }; /* For the calls that have waited for a transfer of leadership. */
 
 /* ---- starting */
 
@@ -211,6 +214,8 @@ static void close_loop(struct manager *manager)
 {
     uv_close((uv_handle_t *)&manager->term, NULL);
     uv_close((uv_handle_t *)&manager->interrupt, NULL);
+    uv_close((uv_handle_t *)&manager->power, NULL);
+    uv_close((uv_handle_t *)&manager->linger, NULL);
     key_change_close(manager->key_change);
     core_loop_close(&manager->core_loop);
     missed_close(manager->missed);
@@ -226,13 +231,28 @@ static void close_loop(struct manager *manager)
     must_succeed(uv_loop_close(&manager->loop));
 }
 
+static void stop(struct manager *manager)
+{
+    if (!manager_hand_over(manager))
+        uv_stop(&manager->loop);
+}
+
+/* Only a machine's own manager transfers leadership: those of a lab all stop together. */
 static void on_stop_signal(uv_signal_t *handle, int number)
 {
     struct manager *manager = handle->data;
 
     log_info("manager.stopping signal=%d", number);
-    if (!manager_hand_over(manager))
-        uv_stop(&manager->loop);
+    if ((number == SIGPWR || systemd_runs_this_process()) && manager->core_loop.core &&
+        !manager->retirement.started)
+        retire(&manager->retirement, manager->core);
+    else
+        stop(manager);
+}
+
+static void on_lingered(uv_timer_t *timer)
+{
+    stop(timer->data);
 }
 
 /* Stop the loop, unless the manager is already stopping. */
@@ -240,8 +260,12 @@ static void on_retired(void *context)
 {
     struct manager *manager = context;
 
-    if (manager->core_loop.core)
+    if (!manager->core_loop.core)
+        return;
+    if (manager->retirement.is_worn)
         uv_stop(&manager->loop);
+    else
+        uv_timer_start(&manager->linger, on_lingered, LINGER_MS, 0);
 }
 
 static void init_loop(struct manager *manager)
@@ -252,6 +276,10 @@ static void init_loop(struct manager *manager)
     transport_init(&manager->transport, &manager->core_loop);
     must_succeed(uv_signal_init(&manager->loop, &manager->term));
     must_succeed(uv_signal_init(&manager->loop, &manager->interrupt));
+    must_succeed(uv_signal_init(&manager->loop, &manager->power));
+    must_succeed(uv_timer_init(&manager->loop, &manager->linger));
+    manager->power.data = manager;
+    manager->linger.data = manager;
     manager->term.data = manager;
     manager->interrupt.data = manager;
     manager->usages = usages_new();
@@ -259,6 +287,7 @@ static void init_loop(struct manager *manager)
     manager->mailbox = peer_mailbox_open(&manager->loop, manager_send, manager);
     must_succeed(uv_signal_start(&manager->term, on_stop_signal, SIGTERM));
     must_succeed(uv_signal_start(&manager->interrupt, on_stop_signal, SIGINT));
+    must_succeed(uv_signal_start(&manager->power, on_stop_signal, SIGPWR));
 }
 
 static void run(struct manager *manager)
@@ -285,7 +314,7 @@ static int start_and_run(struct manager *manager)
     if (open_all(manager) != 0)
         return EXIT_FAILURE;
     run(manager);
-    return manager->transport.removed || manager->retirement.started ? EXIT_FAILURE : EXIT_SUCCESS;
+    return manager->transport.removed || manager->retirement.is_worn ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 int manager_main(int argc, char **argv)

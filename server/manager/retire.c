@@ -15,15 +15,11 @@ static void on_transfer_done(struct call *call)
     retirement->ready(retirement->context);
 }
 
-void retire_if_needed(struct retirement *retirement, struct core *core)
+void retire(struct retirement *retirement, struct core *core)
 {
     struct core_status status;
 
-    if (retirement->started || !guard_needs_restart())
-        return;
     retirement->started = true;
-    log_error("manager.worn help=\"too many requests failed: see answer.failed; this manager exits "
-              "so that it can be restarted\"");
     core_status(core, &status);
     if (status.leader != status.id) {
         retirement->ready(retirement->context);
@@ -36,4 +32,14 @@ void retire_if_needed(struct retirement *retirement, struct core *core)
                                      .done = on_transfer_done};
     list_init(&retirement->call.link);
     core_submit(core, &retirement->call);
+}
+
+void retire_if_needed(struct retirement *retirement, struct core *core)
+{
+    if (retirement->started || !guard_needs_restart())
+        return;
+    retirement->is_worn = true;
+    log_error("manager.worn help=\"too many requests failed: see answer.failed; this manager exits "
+              "so that it can be restarted\"");
+    retire(retirement, core);
 }

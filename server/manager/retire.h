@@ -1,6 +1,5 @@
 /*
- * Cleanly stops a manager that has leaked too much memory in failed requests (guard.h), so that its
- * supervisor restarts it. A leader transfers leadership first.
+ * Prepares a manager to exit: a leader transfers leadership first.
  */
 #pragma once
 
@@ -15,8 +14,13 @@ struct retirement {
     void (*ready)(void *context); /* Called on the core's thread when the manager may exit. */
     void *context;
     bool started;
+    bool is_worn; /* Started by retire_if_needed(). */
 };
 
-/* Call on the core's thread after each turn. Borrows both arguments until `ready` is called or the
- * core stops. */
+/* Call on the core's thread, unless it has started. Borrows both arguments until `ready` is called
+ * or the core stops. */
+void retire(struct retirement *retirement, struct core *core);
+
+/* Call after each turn. Retires a manager that has leaked too much memory in failed requests
+ * (guard.h), so that its supervisor restarts it. */
 void retire_if_needed(struct retirement *retirement, struct core *core);

@@ -14,6 +14,7 @@
 #include "proto/base/number.h"
 #include "proto/task/host_access.h"
 #include "server/base/settings.h"
+#include "server/base/systemd.h"
 #include "server/cli/find_manager.h"
 #include "server/manager/manager_options.h"
 #include "server/net/address.h"
@@ -188,6 +189,8 @@ static char *add_worker_defaults(const struct setup_request *request, struct con
     problem = add_worker_address(file);
     if (problem)
         return problem;
+    if (!request->plain && systemd_has_booted())
+        set_default(file, "reboot-command", "systemctl reboot");
     set_default(file, "runtime", oci_find(programs) > 0 ? "runc" : "process");
     if (!request->no_balancer && !no_balancer && !strchr(config_file_get(file, "address"), ':'))
         set_default(file, "balancer", config_file_get(file, "address"));

@@ -16,11 +16,12 @@
 #include "proto/base/number.h"
 #include "server/base/program.h"
 #include "server/base/spawn.h"
+#include "server/base/systemd.h"
 #include "server/setup/files.h"
 #include "storage/files/file.h"
 
 enum {
-    SYSTEMD_MS = 120000, /* Longer than systemd waits for a unit to stop. */
+    SYSTEMD_MS = 120000, /* Longer than systemd's default timeouts. */
     STOP_MS = 30000,
     POLL_INTERVAL_MS = 20,
     RECENT_BYTES = 256 << 10,
@@ -217,13 +218,11 @@ static char *stop_process(const struct node_service *service)
 
 char *node_service_init(struct node_service *service, const struct setup_request *request)
 {
-    /* The same test as sd_booted(3). */
-    bool has_systemd = access("/run/systemd/system", F_OK) == 0;
-
     *service = (struct node_service){.request = request,
                                      .pid_file = mem_format("/run/cais-%s.pid", request->id)};
     find_process(service);
-    return has_systemd && !service->is_active && !request->plain ? init_unit(service) : NULL;
+    return systemd_has_booted() && !service->is_active && !request->plain ? init_unit(service)
+                                                                          : NULL;
 }
 
 void node_service_fini(struct node_service *service)

@@ -19,6 +19,7 @@
 #include "server/setup/plan.h"
 #include "server/setup/preflight.h"
 #include "server/setup/service.h"
+#include "server/setup/zone_warning.h"
 #include "server/worker/runtime/tree.h"
 #include "storage/env/disk_key.h"
 #include "storage/files/directory.h"
@@ -342,6 +343,8 @@ static int execute_plan(struct setup *setup)
     problem = finalize(setup);
     if (!problem)
         print_summary(setup, "is a member");
+    if (!problem && plan->is_new && setup->request.role == TOKEN_WORKER)
+        zone_warning_print(setting(setup, "zone", ""));
     return report(&setup->request, problem);
 }
 

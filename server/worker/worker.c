@@ -35,6 +35,7 @@
 #include "server/worker/session/manager_apis.h"
 #include "server/worker/session/session.h"
 #include "server/worker/session/worker_core.h"
+#include "server/worker/shutdown.h"
 #include "server/worker/volumes/sync/volume_sync.h"
 
 struct worker {
@@ -46,6 +47,8 @@ struct worker {
     struct worker_core *core;
     struct remote_listener *remote_listener;
     struct meter *meter;
+    struct shutdown *shutdown;
+    char *reboot_command; /* May be NULL. */
     /* NULL if nothing here writes logs, or during a simulated power cut. */
     struct log_shipper *shipper;
     struct oci_choice *choice; /* NULL if tasks are plain processes. */
@@ -85,6 +88,13 @@ static void set_deadline(struct worker *worker, uint64_t now_ms)
         uv_timer_start(&worker->deadline, on_deadline, at_ms > now_ms ? at_ms - now_ms : 0, 0);
 }
 
+static const char *serving_problem(const struct worker *worker)
+{
+    if (worker->balancer)
+        return balancer_problem(worker->balancer);
+    return worker->serves_balancers ? "its load balancer node has not started" : NULL;
+}
+
 static void run_turn(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
@@ -96,6 +106,7 @@ static void run_turn(uv_prepare_t *prepare)
     is_registered = !worker->is_powered_off && worker_core_is_registered(worker->core);
     remote_listener_turn(worker->remote_listener, is_registered);
     meter_turn(worker->meter, is_registered);
+    shutdown_turn(worker->shutdown, is_registered, !serving_problem(worker));
     map_watch_turn(worker->map, is_registered);
     if (worker->names)
         name_agent_turn(worker->names, is_registered);
@@ -330,6 +341,7 @@ static void close_parts(struct worker *worker)
     impairer_close(worker->impairer);
     remote_listener_close(worker->remote_listener);
     meter_close(worker->meter);
+    shutdown_close(worker->shutdown);
     prefetch_close(worker->prefetch);
     log_shipper_close(worker->shipper);
     balancer_close(worker->balancer);
@@ -354,6 +366,7 @@ static void on_handle_closed(uv_handle_t *handle)
 
     if (--worker->open_handles > 0)
         return;
+    free(worker->reboot_command);
     free(worker->dir);
     free(worker);
 }
@@ -506,6 +519,17 @@ static void open_prefetch(struct worker *worker, uv_loop_t *loop,
         worker->prefetch = prefetch_open(loop, &prefetch);
 }
 
+static struct machine_state machine_state(void *context)
+{
+    const struct worker *worker = context;
+
+    return (struct machine_state){
+        .reboot_command = worker->reboot_command,
+        .problem = serving_problem(worker),
+        .is_shutting_down = shutdown_has_started(worker->shutdown),
+    };
+}
+
 /* Open the components that call the leader outside the session: usage reports, metadata, remote
  * commands, images, load balancers, the network map, volumes and fault injection. */
 static void open_side_channels(struct worker *worker, uv_loop_t *loop,
@@ -519,7 +543,10 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
                                                                    .dir = worker->dir,
                                                                    .identity = identity,
                                                                    .choice = worker->choice,
-                                                                   .balancer = &worker->balancer});
+                                                                   .balancer = &worker->balancer,
+                                                                   .machine_state = machine_state,
+                                                                   .context = worker});
+    worker->shutdown = shutdown_open(loop, worker->link, worker->core);
     open_prefetch(worker, loop, config);
     worker->meter = meter_new(loop, &(struct meter_config){.link = worker->link,
                                                            .dir = worker->dir,
@@ -552,6 +579,7 @@ int worker_open(uv_loop_t *loop, const struct worker_config *config, struct work
         return r < 0 ? err_up(r) : r;
     }
     worker->dir = mem_string(config->dir);
+    worker->reboot_command = mem_string(config->reboot_command);
     worker->serves_balancers = config->serves_balancers;
     worker->encrypts = encrypts(config);
     worker->has_containers = config->oci != NULL;
@@ -564,6 +592,13 @@ int worker_open(uv_loop_t *loop, const struct worker_config *config, struct work
     uv_prepare_start(&worker->turn, run_turn);
     *out = worker;
     return 0;
+}
+
+void worker_shut_down(struct worker *worker, uint64_t timeout_ms, void (*done)(void *context),
+                      void *context)
+{
+    if (!shutdown_has_started(worker->shutdown))
+        shutdown_start(worker->shutdown, timeout_ms, done, context);
 }
 
 void worker_close(struct worker *worker)

@@ -62,6 +62,7 @@ struct worker_config {
     const char *filter_impairment; /* Why packet filtering is needed but unavailable, or NULL. */
     Network__Overlay overlay;      /* This and `overlay_port` are as in routes_config. */
     uint16_t overlay_port;
+    const char *reboot_command; /* For the shell; NULL if operators may not reboot the machine. */
     uint64_t seed;
     /* Already unlocked; borrowed until the loop has ended. May be NULL. */
     struct encryption *encryption;
@@ -72,6 +73,10 @@ struct worker_config {
  * -ENOKEY if it is encrypted and the key is missing, or WORKER_REFUSED if the worker cannot run as
  * configured and has logged why. */
 int worker_open(uv_loop_t *loop, const struct worker_config *config, struct worker **out);
+
+/* Move or stop all tasks, as in shutdown.h, unless that has begun. done() must close the worker. */
+void worker_shut_down(struct worker *worker, uint64_t timeout_ms, void (*done)(void *context),
+                      void *context);
 
 /* Close `worker`. It is freed in a later iteration of the loop. */
 void worker_close(struct worker *worker);

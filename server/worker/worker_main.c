@@ -16,6 +16,7 @@
 #include "server/base/descriptors.h"
 #include "server/base/directory_lock.h"
 #include "server/base/log.h"
+#include "server/base/systemd.h"
 #include "server/disk/encryption.h"
 #include "server/worker/check.h"
 #include "server/worker/network/network.h"
@@ -29,18 +30,34 @@ enum { LOCK_TRIES = 40, LOCK_RETRY_MS = 25, NEIGHBOURS = 16384 };
 
 struct run {
     uv_loop_t loop;
-    uv_signal_t terminate, interrupt;
+    uv_signal_t terminate, interrupt, power;
+    uint64_t shutdown_timeout_ms;
+    int signal; /* The last one received. */
     struct worker *worker;
 };
 
+static void stop(void *context)
+{
+    struct run *run = context;
+
+    log_info("worker.stopping signal=%d", run->signal);
+    worker_close(run->worker);
+    uv_close((uv_handle_t *)&run->terminate, NULL);
+    uv_close((uv_handle_t *)&run->interrupt, NULL);
+    uv_close((uv_handle_t *)&run->power, NULL);
+}
+
+/* systemd sends SIGTERM both for a restart, which tasks outlive, and for a shutdown. */
 static void on_signal(uv_signal_t *signal, int number)
 {
     struct run *run = signal->data;
 
-    log_info("worker.stopping signal=%d", number);
-    worker_close(run->worker);
-    uv_close((uv_handle_t *)&run->terminate, NULL);
-    uv_close((uv_handle_t *)&run->interrupt, NULL);
+    run->signal = number;
+    if (number == SIGPWR ||
+        (number == SIGTERM && systemd_runs_this_process() && systemd_is_stopping()))
+        worker_shut_down(run->worker, run->shutdown_timeout_ms, stop, run);
+    else
+        stop(run);
 }
 
 static void watch_signal(struct run *run, uv_signal_t *handle, int number)
@@ -139,7 +156,7 @@ static void enlarge_neighbour_tables(void)
 
 static int run_worker(const struct worker_options *options, const struct worker_config *config)
 {
-    struct run run;
+    struct run run = {.shutdown_timeout_ms = (uint64_t)options->shutdown_timeout_s * 1000};
     int r = options->oci ? image_options_save(&options->images, config->dir) : 0;
 
     if (r == 0 && options->oci)
@@ -154,6 +171,7 @@ static int run_worker(const struct worker_options *options, const struct worker_
     if (r == 0) {
         watch_signal(&run, &run.terminate, SIGTERM);
         watch_signal(&run, &run.interrupt, SIGINT);
+        watch_signal(&run, &run.power, SIGPWR);
     }
     uv_run(&run.loop, UV_RUN_DEFAULT);
     must_do(uv_loop_close(&run.loop) == 0);
@@ -264,6 +282,7 @@ int worker_main(int argc, char **argv)
             .accepts_faults = options.fault_injection,
             .overlay = options.overlay,
             .overlay_port = options.overlay_port,
+            .reboot_command = *options.reboot_command ? options.reboot_command : NULL,
             .seed = make_seed(),
         };
 

@@ -38,6 +38,8 @@ enum {
     MAX_MEMORY = 1 << 30,
     ENDED_LOGS_MIB = 1024,
     MAX_ENDED_LOGS_MIB = 1 << 30,
+    SHUTDOWN_TIMEOUT_S = 120,
+    MAX_SHUTDOWN_TIMEOUT_S = 600, /* The whole shutdown must fit in the units' TimeoutStopSec. */
     MAX_IMAGE_PULLS = 100,
     MAX_IMAGE_GB = 1 << 20,
     PREFETCH_MB = 10240,
@@ -550,6 +552,14 @@ const struct flag worker_flags[] = {
      "let this watchdog, such as /dev/watchdog, reset the machine if an exclusive task would "
      "outlive its lease [none]",
      FIELD(watchdog)},
+    {"shutdown-timeout", "TIME",
+     "when the machine shuts down: how long tasks may take to move or finish before they are "
+     "stopped; at most 10m [2m]",
+     FIELD(shutdown_timeout_s), 1, MAX_SHUTDOWN_TIMEOUT_S},
+    {"reboot-command", "COMMAND",
+     "the shell command with which `cais machines reboot` starts an orderly reboot, such as "
+     "`systemctl reboot` [none]",
+     FIELD(reboot_command)},
     {"privileged", NULL,
      "with --runtime runc: accept tasks with privileged containers, which can do everything that "
      "root can",
@@ -709,6 +719,8 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
         .cluster = "default",
         .runtime = "process",
         .capacity_provider = "",
+        .reboot_command = "",
+        .shutdown_timeout_s = SHUTDOWN_TIMEOUT_S,
         .cgroups = true,
         .own_users = true,
         .cpu = machine_cpu(),

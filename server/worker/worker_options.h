@@ -32,6 +32,8 @@ struct worker_options {
     bool is_oci_fixed;   /* --oci-runtime was given. */
     const char *secrets; /* This and `environment_files` are directories, or NULL. */
     const char *environment_files;
+    int64_t shutdown_timeout_s;
+    const char *reboot_command;    /* "" for none. */
     const char *watchdog;          /* A device, or NULL. */
     const char *capacity_provider; /* "" for none. */
     /* Addresses for load balancers; NULL if this worker is not a balancer node. */

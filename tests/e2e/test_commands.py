@@ -13,6 +13,7 @@ WITHOUT_RESULT = {"manager", "worker", "exec"}  # They print a log, or what the 
 NOT_RUN = {"setup manager", "setup worker", "setup stop", "images pull", "lab open", "lab capacity"}
 NOT_RUN |= {f"volumes {verb}" for verb in "show move backup restore cancel remove".split()}  # See test_volume_commands.py.
 NOT_RUN |= {"doctor"}  # It finds risks in any lab. See test_doctor.py.
+NOT_RUN |= {"machines reboot", "machines replace"}  # See test_reboots.py.
 LINES = {"logs", "events", "audit"}  # They print an object a line.
 
 # Each verb with its words, in an order in which all succeed. A new verb gets a line.

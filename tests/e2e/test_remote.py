@@ -203,6 +203,13 @@ def test_logs_and_commands_need_the_actions_of_aws(lab, laptop, admin, tasks):
     assert "without enableExecuteCommand" in admin.refusal("exec", "bank", "true")
 
 
+def test_a_reboot_needs_its_own_permission_and_a_command(lab, admin_key):
+    key, reboot = key_of_user(lab, "inspector", allow("cais:DescribeMachine", "*")), field(3, b"w1") + field(13, b"")
+    assert b"cais:RebootMachine" in said_in_session(lab, key, "RebootMachine", reboot)
+    assert b"does not match this operation" in said_in_session(lab, key, "DescribeMachine", reboot)
+    assert b"it has no --reboot-command" in said_in_session(lab, admin_key, "RebootMachine", reboot)
+
+
 def test_a_denial_holds_for_the_beginning_of_an_id(lab, laptop, tasks):
     most = laptop.having(key_of_user(lab, "most", allow("*"), {
         "Effect": "Deny", "Action": "logs:*", "Resource": "arn:aws:logs:*:*:log-group:bank:*"}))

@@ -65,6 +65,8 @@ static const struct access_row cais_rows[] = {
     {"DeleteAccessKey", "*", UNTAGGED, .also = "iam:DeleteAccessKey"},
     {"GetTaskOutput", ARN "task/default/*", TAGGED, .members = "{'tasks':[{'task':'$task_id'}]}",
      .action = "logs:GetLogEvents"},
+    {"DescribeReadiness", "*", .tagged = UNTAGGED},
+    {"DescribeMachine RebootMachine", NULL, .tagged = UNTAGGED},
     {"CheckAccess", NULL, .tagged = UNTAGGED},
     {"ReadTaskLogs ExecInTask ListTaskUsage CheckWorker Backup RecordImage", NULL,
      .tagged = UNTAGGED},

@@ -347,6 +347,15 @@ TEST(a_deregistered_worker_is_on_record_while_it_has_copies)
     ck_assert_uint_eq(count_in(TABLE_WORKER), 1);
 }
 
+TEST(a_removed_worker_is_listed_for_an_hour)
+{
+    call("RemoveWorker", "{'name':'w2'}");
+    ck_assert_ptr_nonnull(strstr(read_json("ListWorkers", "{}"), "'w2'"));
+    w.now_ms += HOUR_MS + 1;
+    ck_assert_ptr_null(strstr(read_json("ListWorkers", "{}"), "'w2'"));
+    ck_assert_ptr_nonnull(strstr(read_json("ListWorkers", "{}"), "'w1'"));
+}
+
 TEST(of_a_removed_worker_only_the_replaced_copies_expire)
 {
     has_directories(W2, "data");

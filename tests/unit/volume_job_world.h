@@ -88,7 +88,8 @@ static inline const char *read_json(const char *name, const char *json)
     const struct operation *operation = operation_named(name);
     scope(message_free) ProtobufCMessage *request = NULL;
     scope(message_free) ProtobufCMessage *response = message_new(operation->response);
-    struct render render = {.txn = w.txn, .caller = &caller, .response = response};
+    struct render render = {
+        .txn = w.txn, .caller = &caller, .now_ms = w.now_ms, .response = response};
 
     request = parse_request(operation, json, &render.problem);
     render.request = request;

@@ -18,6 +18,7 @@ int render_list_tokens(struct render *render);
 int render_create_access_key(struct render *render);
 int render_list_access_keys(struct render *render);
 int render_list_workers(struct render *render);
+int render_describe_readiness(struct render *render);
 int render_drain_worker(struct render *render);
 int render_activate_worker(struct render *render);
 int render_remove_worker(struct render *render);

@@ -1,5 +1,6 @@
 #include "proto/ecr.pb-c.h"
 #include "proto/operator.pb-c.h"
+#include "proto/operator_machines.pb-c.h"
 #include "proto/operator_volumes.pb-c.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecs/task/tied.h"
@@ -103,6 +104,9 @@ static const struct operation operations[] = {
      .access = access_read_task_logs},
     {SESSION(ExecInTask, exec_in_task), .reach = REACH_PRIVATE, .access = access_exec_in_task,
      .record = RECORD_ALWAYS},
+    {SESSION(DescribeMachine, describe_machine)},
+    {SESSION(RebootMachine, reboot_machine), .record = RECORD_ALWAYS},
+    {READ(DescribeReadiness, describe_readiness), .render = render_describe_readiness},
     {SESSION(ListTaskUsage, list_task_usage)},
     {SESSION(CheckWorker, check_worker)},
     {OPERATION(InspectManagers, inspect_managers), .kind = OPERATION_READS_LOCAL,

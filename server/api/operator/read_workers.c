@@ -7,14 +7,20 @@
 #include "proto/network/subnet_set.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/ecs/instance/shutdown.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/peek.h"
 #include "server/api/operator/api.h"
 #include "server/api/render.h"
+
+enum { REMOVED_LISTED_MS = 60 * 60 * 1000 }; /* The record stays, so that its key is refused. */
 
 /* Caches the last cluster read, because most workers belong to the same one. */
 struct workers {
     Operator__ListWorkersResponse *response;
     State__Cluster *cluster;
+    uint64_t now_ms;
 };
 
 static int cluster_of(struct txn *txn, uint64_t cluster_seq, State__Cluster **cluster)
@@ -47,7 +53,8 @@ static Operator__Worker *describe(const State__Worker *worker, const State__Work
     if (*worker->impairment)
         out->impairment = mem_string(worker->impairment);
     SET_TIME(out, draining_since, worker->draining_ms);
-    SET_TIME(out, drain_deadline, worker->drain_deadline_ms);
+    if (!worker_is_shutting_down(worker))
+        SET_TIME(out, drain_deadline, worker->drain_deadline_ms);
     return out;
 }
 
@@ -92,8 +99,13 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
     struct workers *workers = context;
     Operator__Worker *worker;
-    int r = describe_seq(txn, seq, &workers->cluster, &worker);
+    struct outline_member removed_ms;
+    int r = table_peek_field(txn, &worker_table, seq, "removed_ms", &removed_ms);
 
+    if (r == 0 && removed_ms.value != 0 && removed_ms.value + REMOVED_LISTED_MS < workers->now_ms)
+        return WALK_CONTINUE;
+    if (r == 0)
+        r = describe_seq(txn, seq, &workers->cluster, &worker);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     ADD(workers->response, workers, worker);
@@ -102,7 +114,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 
 int render_list_workers(struct render *render)
 {
-    struct workers workers = {.response = render->response};
+    struct workers workers = {.response = render->response, .now_ms = render->now_ms};
     int r = table_all_workers(render->txn, 0, each_worker, &workers);
 
     cluster_record_free(workers.cluster);

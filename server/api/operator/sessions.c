@@ -8,6 +8,7 @@
 #include "proto/codec/unpacking.h"
 #include "proto/level/level.h"
 #include "proto/operator.pb-c.h"
+#include "proto/operator_machines.pb-c.h"
 #include "server/api/ecs/api.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
@@ -25,6 +26,10 @@ static Ask__Question__WhatCase kind_of(const ProtobufCMessageDescriptor *type)
         return ASK__QUESTION__WHAT_LOGS;
     if (type == &operator__exec_in_task_request__descriptor)
         return ASK__QUESTION__WHAT_EXEC;
+    if (type == &operator__describe_machine_request__descriptor)
+        return ASK__QUESTION__WHAT_DESCRIBE;
+    if (type == &operator__reboot_machine_request__descriptor)
+        return ASK__QUESTION__WHAT_REBOOT;
     return type == &operator__check_worker_request__descriptor ? ASK__QUESTION__WHAT_CHECK
                                                                : ASK__QUESTION__WHAT_TOP;
 }

@@ -1,6 +1,7 @@
 /*
  * Operations that open a session with a worker or the leader (proto/ask.proto): ReadTaskLogs,
- * ExecInTask, ListTaskUsage and CheckWorker. Each request carries the session's Question message.
+ * ExecInTask, ListTaskUsage, CheckWorker, DescribeMachine and RebootMachine. Each request carries
+ * the session's Question message.
  *
  * Their access.subject is that message, with the task's full id filled in.
  */

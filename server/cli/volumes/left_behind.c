@@ -87,25 +87,28 @@ bool left_behind_move(const char *program, const struct operate *operate, const 
     return true;
 }
 
-void left_behind_warn_removed(const char *program, const json_t *volumes, const char *worker_id)
+size_t left_behind_warn_removed(const char *program, const json_t *volumes, const char *worker_id)
 {
     const json_t *volume;
-    size_t i;
+    size_t count = 0, i;
 
     json_array_foreach(volumes, i, volume)
     {
         const json_t *copy = copy_in(volume, (struct copy_place){"workerId", worker_id});
         const char *name = reply_text(volume, "name");
 
-        if (copy && reply_number(volume, "usableCount") == 1)
-            cli_failed(program,
-                       "warning: %s has the only copy of the volume %s, %s. Keep its disk, and see "
-                       "`cais volumes show %s`",
-                       copy_worker(copy), name,
-                       reply_text(volume, "backupSnapshot") ? "which has a backup"
-                                                            : "which has no backup",
-                       name);
+        if (!copy || reply_number(volume, "usableCount") != 1)
+            continue;
+        count++;
+        cli_failed(program,
+                   "warning: %s has the only copy of the volume %s, %s. Keep its disk, and see "
+                   "`cais volumes show %s`",
+                   copy_worker(copy), name,
+                   reply_text(volume, "backupSnapshot") ? "which has a backup"
+                                                        : "which has no backup",
+                   name);
     }
+    return count;
 }
 
 void left_behind_print_waits(const struct operate *operate, const char *zone, json_t *printed)

@@ -19,6 +19,7 @@
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/dispatch/map_calls.h"
 #include "server/manager/dispatch/name_calls.h"
+#include "server/manager/dispatch/shutdown_calls.h"
 #include "server/manager/dispatch/volume_calls.h"
 #include "server/manager/services/balancing/node_calls.h"
 #include "server/manager/services/experiments/impair_calls.h"
@@ -305,7 +306,7 @@ static void submit_to_core(struct rpc_server *server, struct grpc_call *call,
 }
 
 /* Handle the calls that are not for the core: task logs, operator sessions, the network map, DNS,
- * faults, volumes and load balancer nodes. */
+ * faults, volumes, shutdowns and load balancer nodes. */
 static void handle_other(struct rpc_server *server, struct grpc_call *call, const char *path,
                          struct bytes message)
 {
@@ -313,6 +314,9 @@ static void handle_other(struct rpc_server *server, struct grpc_call *call, cons
 
     if (server->identity && (!peer || peer->role != IDENTITY_WORKER))
         grpc_fail(call, GRPC_UNAUTHENTICATED, "a worker's certificate is needed");
+    else if (server->config.env && server->config.core &&
+             strcmp(path, "/worker.Dispatcher/Shutdown") == 0)
+        shutdown_calls_handle(&CORE_HANDLE(server->config.core), server->config.env, call, message);
     else if (!(server->lines && worker_lines_handle(server->lines, call, path, message,
                                                     peer ? peer->worker_id : NULL)) &&
              !(server->node_calls && node_calls_handle(server->node_calls, call, path, message)) &&

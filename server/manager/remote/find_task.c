@@ -152,6 +152,13 @@ static int find_named_worker(struct search *search, State__Worker **out)
     return 0;
 }
 
+bool ask_is_about_worker(const Ask__Question *question)
+{
+    return question->what_case == ASK__QUESTION__WHAT_CHECK ||
+           question->what_case == ASK__QUESTION__WHAT_DESCRIBE ||
+           question->what_case == ASK__QUESTION__WHAT_REBOOT;
+}
+
 int ask_find(struct env *env, Ask__Question *question, char **out_worker, char **out_name,
              char **out_problem)
 {
@@ -163,10 +170,11 @@ int ask_find(struct env *env, Ask__Question *question, char **out_worker, char *
     if (r < 0)
         return err_up(r);
     search.txn = txn;
-    r = question->what_case == ASK__QUESTION__WHAT_CHECK ? 0 : read_task(&search);
+    r = ask_is_about_worker(question) ? 0 : read_task(&search);
     if (r == 0)
-        r = *question->worker ? find_named_worker(&search, &worker)
-                              : find_tasks_worker(&search, &worker);
+        r = *question->worker || ask_is_about_worker(question)
+                ? find_named_worker(&search, &worker)
+                : find_tasks_worker(&search, &worker);
     if (r == ASK_FIND_REFUSED)
         *out_problem = search.problem;
     if (r != 0)

@@ -86,10 +86,16 @@ static void log_request(const struct remote_session *remote)
 {
     const Ask__Question *question = remote->question;
     scope(buffer_fini) struct buffer by = {0}, container = {0}, command = {0};
-    /* A check has no task, so that string has not been validated. */
-    const char *task = question->what_case == ASK__QUESTION__WHAT_CHECK ? "" : question->task;
+    /* A request to a worker has no task, so that string has not been validated. */
+    const char *task = ask_is_about_worker(question) ? "" : question->task;
 
     add_quoted(&by, question->by);
+    if (question->what_case == ASK__QUESTION__WHAT_DESCRIBE) /* It is polled. */
+        return;
+    if (question->what_case == ASK__QUESTION__WHAT_REBOOT) {
+        log_info("ask.reboot by=\"%s\" worker=%s", buffer_text(&by), remote->worker);
+        return;
+    }
     if (question->what_case != ASK__QUESTION__WHAT_EXEC || question->exec->resume) {
         log_info("ask.began by=\"%s\" task=%s worker=%s", buffer_text(&by), task, remote->worker);
         return;

@@ -168,6 +168,11 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
     return 0;
 }
 
+const char *balancer_problem(const struct balancer *balancer)
+{
+    return node_problem(balancer->node);
+}
+
 void balancer_close(struct balancer *balancer)
 {
     if (!balancer)

@@ -29,6 +29,9 @@ int balancer_open(uv_loop_t *loop, const struct balancer_config *config, struct 
 /* Call on each turn. `is_refused`: the managers have refused to register the worker. */
 void balancer_turn(struct balancer *balancer, bool is_registered, bool is_refused);
 
+/* See node_problem(). */
+const char *balancer_problem(const struct balancer *balancer);
+
 /* Close `balancer`, which may be NULL; HAProxy keeps running. Floating addresses are handed over
  * first (floating/addresses.h). */
 void balancer_close(struct balancer *balancer);

@@ -280,6 +280,18 @@ static const char *missing_listener(const struct node *node)
     return *all->missing_listener ? all->missing_listener : NULL;
 }
 
+const char *node_problem(const struct node *node)
+{
+    struct node_fitness fitness;
+
+    if (!node_fitness(node, &fitness) || fitness.is_down)
+        return "HAProxy is not serving";
+    for (size_t i = 0; i < fitness.configuration->n_listeners; i++)
+        if (node->problems[i].whole)
+            return node->problems[i].whole;
+    return NULL;
+}
+
 bool node_fitness(const struct node *node, struct node_fitness *out)
 {
     bool is_serving = proxy_is_running(node->proxy) && node->serves;

@@ -57,6 +57,9 @@ struct node_fitness {
 /* Return false while the node has no configuration, or does not know HAProxy's state. */
 bool node_fitness(const struct node *node, struct node_fitness *out);
 
+/* Return why HAProxy does not serve all of its listeners, or NULL. Valid until the next turn. */
+const char *node_problem(const struct node *node);
+
 /* Append a line for each address and port that the node listens on (network_listeners.h), omitting
  * ports held by another program. Return false if the node has no configuration yet. */
 bool node_list_listeners(const struct node *node, struct buffer *out);

@@ -68,6 +68,12 @@ static void answer(struct remote_listener *listener, const Worker__ListenRespons
     case ASK__QUESTION__WHAT_LOGS:
         remote_handle_logs(listener->loop, listener->config.dir, response->question, remote);
         return;
+    case ASK__QUESTION__WHAT_DESCRIBE:
+    case ASK__QUESTION__WHAT_REBOOT:
+        remote_handle_machine(listener->loop,
+                              listener->config.machine_state(listener->config.context),
+                              response->question, remote);
+        return;
     case ASK__QUESTION__WHAT_EXEC:
         remote_handle_exec(listener->loop, listener->config.dir, response->question, remote);
         return;

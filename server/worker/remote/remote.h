@@ -16,12 +16,21 @@
 struct remote_listener;
 struct oci_choice;
 
+/* What `cais machines` needs to know of the worker. The strings are borrowed, and may be NULL. */
+struct machine_state {
+    const char *reboot_command;
+    const char *problem; /* Why it does not serve its load balancers. */
+    bool is_shutting_down;
+};
+
 struct remote_listener_config {
     struct manager_link *link; /* All fields are borrowed until remote_listener_close(). */
     const char *dir;           /* Absolute path of the worker's directory. */
     const Worker__RegisterRequest *identity;
     const struct oci_choice *choice;  /* NULL: tasks are plain processes. */
     struct balancer *const *balancer; /* Where the worker keeps its node, if any. May be NULL. */
+    struct machine_state (*machine_state)(void *context);
+    void *context;
 };
 
 /* The caller closes the result. */
@@ -40,6 +49,10 @@ void remote_listener_close(struct remote_listener *listener);
 /* Send the logs of tasks (remote_logs.c). */
 void remote_handle_logs(uv_loop_t *loop, const char *dir, const Ask__Question *request,
                         struct remote_session *remote);
+
+/* Describe or reboot the machine (remote_machine.c). */
+void remote_handle_machine(uv_loop_t *loop, struct machine_state state,
+                           const Ask__Question *request, struct remote_session *remote);
 
 /* Connect the operator to a command that runs alongside a container (remote_exec.c). */
 void remote_handle_exec(uv_loop_t *loop, const char *dir, const Ask__Question *request,

@@ -30,8 +30,6 @@ enum {
     CLEANUP_RETRY_MAX_MS = 30000,
 };
 
-static const char killed_reason[] = "The task's supervisor was killed";
-
 /* A pidfd that the loop polls. Allocated separately from its task, because libuv releases the
  * handle later. */
 struct watch {
@@ -387,7 +385,7 @@ static void finish_cleanup(struct supervised *task)
         return;
     }
     state = last_state(task);
-    mark_killed(task, state, release_lease(task) ? LEASE_RAN_OUT_REASON : killed_reason);
+    mark_killed(task, state, release_lease(task) ? LEASE_RAN_OUT_REASON : SUPERVISOR_KILLED_REASON);
     if (r == 0)
         r = task_dir_write_state(task->path, state);
     if (r < 0)

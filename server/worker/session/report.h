@@ -7,6 +7,9 @@
 #include "proto/command.pb-c.h"
 #include "proto/worker.pb-c.h"
 
+#define SUPERVISOR_KILLED_REASON "The task's supervisor was killed"
+#define REBOOTED_REASON          "The worker's machine was restarted"
+
 /* Create a report with only this state. The caller frees the result. */
 Command__TaskReport *report_new(const char *task_id, State__TaskState state);
 void report_free(Command__TaskReport *report); /* Accepts NULL. */

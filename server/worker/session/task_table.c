@@ -21,6 +21,7 @@ struct agent_task {
     State__TaskState state;
     struct buffer report; /* Empty: none yet. */
     bool stop_ordered;
+    bool was_rebooted;
     uint64_t acknowledged_at; /* Number of the first Pull after STOPPED was acknowledged. */
     struct list link;         /* In agent.tasks. */
     struct list report_link;  /* In agent.dirty, agent.sent, or neither. */
@@ -164,6 +165,21 @@ void agent_adopt(struct agent *agent, const char *task_id, const Command__TaskRe
         set_report(task, report);
 }
 
+void agent_mark_rebooted(struct agent *agent, const char *task_id)
+{
+    struct agent_task *task = find(agent, task_id);
+
+    if (task)
+        task->was_rebooted = true;
+}
+
+bool agent_was_rebooted(const struct agent *agent, const char *task_id)
+{
+    const struct agent_task *task = find(agent, task_id);
+
+    return task && task->was_rebooted;
+}
+
 void agent_disown(struct agent *agent, const char *task_id)
 {
     must(agent->pulls == 0);
@@ -287,6 +303,20 @@ static void decide_known(const struct agent_task *task, const Worker__Assignment
     } else if (assignment->drains && !task->stop_ordered) {
         plan_add(plan, AGENT_DRAIN, task->id);
     }
+}
+
+size_t agent_decide_stop_all(const struct agent *agent, struct agent_plan *out)
+{
+    size_t count = 0;
+
+    list_each (link, &agent->tasks) {
+        const struct agent_task *task = list_entry(link, struct agent_task, link);
+
+        count += !is_stopped(task);
+        if (!is_stopped(task) && !task->stop_ordered)
+            plan_add(out, AGENT_STOP, task->id);
+    }
+    return count;
 }
 
 /* The task ids in a response, sorted. */

@@ -46,6 +46,10 @@ size_t agent_task_count(const struct agent *agent);
  * arguments. */
 void agent_adopt(struct agent *agent, const char *task_id, const Command__TaskReport *report);
 
+/* Record, and query, that an adopted task was assigned before the machine's last boot. */
+void agent_mark_rebooted(struct agent *agent, const char *task_id);
+bool agent_was_rebooted(const struct agent *agent, const char *task_id);
+
 /* Remove an adopted task that did not start and cannot be started from local state. The next
  * response that assigns it treats it as new. Call only between agent_adopt() and the first Pull. */
 void agent_disown(struct agent *agent, const char *task_id);
@@ -84,6 +88,9 @@ uint64_t agent_pull(struct agent *agent);
  * from the response and the agent. */
 void agent_decide(const struct agent *agent, uint64_t pull, const Worker__PullResponse *response,
                   struct agent_plan *out);
+
+/* Plan to stop all tasks, without orders. Returns the number of tasks that are not STOPPED. */
+size_t agent_decide_stop_all(const struct agent *agent, struct agent_plan *out);
 
 /* Record that the plan is being executed. This frees the tasks of AGENT_FORGET actions, and with
  * them the action's task_id, so execute those actions first. */

@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/base/rng.h"
+#include "proto/base/text.h"
 #include "proto/codec/unpacking.h"
 #include "proto/level/version.h"
 #include "proto/task/quantity.h"
@@ -84,6 +85,9 @@ void worker_core_turn(struct worker_core *core, uint64_t steady_ms, uint64_t wal
     session_due(core->session, steady_ms);
     sequencer_turn(core->succession, steady_ms, wall_ms);
     while ((report = sequencer_next(core->succession))) {
+        if (text_equals(report->reason, SUPERVISOR_KILLED_REASON) &&
+            agent_was_rebooted(core->agent, report->task_id))
+            report_set_reason(report, REBOOTED_REASON);
         record_report(core, report);
         report_free(report);
     }
@@ -217,6 +221,17 @@ static void stop_tasks(struct worker_core *core, const struct agent_plan *plan)
         }
 }
 
+size_t worker_core_stop_tasks(struct worker_core *core)
+{
+    struct agent_plan plan = {0};
+    size_t count = agent_decide_stop_all(core->agent, &plan);
+
+    stop_tasks(core, &plan);
+    agent_apply_plan(core->agent, &plan, core->wall_ms);
+    agent_plan_fini(&plan);
+    return count;
+}
+
 static void on_lease_refused(void *context, const char *task_id)
 {
     struct worker_core *core = context;
@@ -307,9 +322,8 @@ static void adopt_unstarted(struct adoption *adoption, const Supervise__Task *ta
     const char *id = task->assignment->task_id;
 
     if (strcmp(task->boot_id, core->boot_id)) {
-        Command__TaskReport *report =
-            report_stopped(id, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED,
-                           "The worker's machine was restarted", core->wall_ms);
+        Command__TaskReport *report = report_stopped(
+            id, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED, REBOOTED_REASON, core->wall_ms);
 
         record_report(core, report);
         report_free(report);
@@ -326,6 +340,8 @@ static void adopt_task(void *context, const Supervise__Task *task,
     const char *id = task->assignment->task_id;
 
     agent_adopt(adoption->core->agent, id, report);
+    if (strcmp(task->boot_id, adoption->core->boot_id) != 0)
+        agent_mark_rebooted(adoption->core->agent, id);
     renewals_add(adoption->core->renewals, task->assignment);
     if (report && report->state == STATE__TASK_STATE__TASK_STOPPED)
         return;

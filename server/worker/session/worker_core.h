@@ -68,6 +68,10 @@ void worker_core_on_lost(struct worker_core *core, uint64_t steady_ms, const cha
  * Copies `impairment`. */
 void worker_core_set_impairment(struct worker_core *core, const char *impairment);
 
+/* Stop all tasks without the managers' orders. Returns how many have not stopped yet. A turn must
+ * follow. */
+size_t worker_core_stop_tasks(struct worker_core *core);
+
 /* Return the worker's Register request. Borrowed until worker_core_free(). */
 const Worker__RegisterRequest *worker_core_identity(const struct worker_core *core);
 

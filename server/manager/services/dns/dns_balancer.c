@@ -7,6 +7,7 @@
 #include "proto/balancing/node_addresses.h"
 #include "proto/task/attributes.h"
 #include "server/api/cloudmap/names.h"
+#include "server/api/ecs/instance/shutdown.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/targets.h"
 
@@ -17,6 +18,7 @@ enum {
 
 struct found {
     char *addresses, *zone;
+    bool is_shutting_down;
     char *first_ipv6; /* May be NULL. */
     bool serves_udp;
 };
@@ -91,6 +93,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     nodes->items[nodes->count++] = (struct found){
         .addresses = mem_string(addresses),
         .zone = mem_string(worker->zone),
+        .is_shutting_down = worker_is_shutting_down(worker),
         .first_ipv6 = mem_string(node_ipv6_of(worker)),
         .serves_udp = attribute_find(worker, BALANCER_UDP_ATTRIBUTE) != NULL,
     };
@@ -157,6 +160,18 @@ static int filter_by_group(struct node_filter *node_filter, const State__TargetG
     if (r == 0 && memchr(node_filter->has_target, true, count))
         memcpy(node_filter->is_included, node_filter->has_target, count);
     return r < 0 ? err_up(r) : 0;
+}
+
+/* Nodes whose machines are shutting down are kept only if there are no others. */
+static void drop_departing_nodes(struct node_filter *node_filter)
+{
+    const struct dns_nodes *nodes = node_filter->nodes;
+    bool has_other = false;
+
+    for (size_t i = 0; i < nodes->count; i++)
+        has_other |= node_filter->is_included[i] && !nodes->items[i].is_shutting_down;
+    for (size_t i = 0; i < nodes->count && has_other; i++)
+        node_filter->is_included[i] &= !nodes->items[i].is_shutting_down;
 }
 
 /* Nodes of 0.2.0 serve no UDP listeners. They are kept, for the TCP listeners, only if there are no
@@ -227,6 +242,7 @@ static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
         node_filter.is_included[i] = balancer_has_zone(balancer, nodes->items[i].zone);
     drop_unreachable_nodes(&node_filter, balancer);
     r = drop_older_nodes(&node_filter, balancer);
+    drop_departing_nodes(&node_filter);
     while (r == 0 && scan_next(&scan, &group))
         r = filter_by_group(&node_filter, group);
     if (r == 0)

@@ -1,0 +1,59 @@
+/*
+ * What the commands of `cais machines` share. A machine is not stored anywhere: it is the workers
+ * that report one boot id, and the managers at its addresses.
+ */
+#pragma once
+
+#include <jansson.h>
+
+#include "proto/ask.pb-c.h"
+#include "server/cli/operate.h"
+
+int machines_reboot_main(int argc, char **argv);
+int machines_replace_main(int argc, char **argv);
+
+/* ---- machine_calls.c. Workers and managers are items of ListWorkers and ListManagers. */
+
+struct machine_reply {
+    Ask__Machine *machine; /* NULL unless the worker has described it. */
+    /* Why the request failed or, with `machine`, what the worker does not serve. May be NULL. */
+    char *problem;
+    bool is_lost; /* The request was sent, but its outcome is unknown. */
+};
+
+struct machine_reply machine_describe(const struct operate *operate, const json_t *worker);
+struct machine_reply machine_reboot(const struct operate *operate, const json_t *worker,
+                                    const char *boot_id);
+void machine_reply_fini(struct machine_reply *reply);
+
+static inline void machine_reply_fini_scoped(struct machine_reply *reply)
+{
+    machine_reply_fini(reply);
+}
+
+/* Call an action that lists something, and return that member of its response, which the caller
+ * frees. On failure return NULL, after printing an error unless `program` is NULL. */
+json_t *machines_list(const char *program, const struct operate *operate, const char *action,
+                      const char *member);
+
+bool listed_manager_responds(const json_t *manager);
+bool listed_worker_is_member(const json_t *worker);
+bool listed_worker_is_named(const json_t *worker, const char *name_or_id);
+
+/* ---- readiness.c */
+
+enum { READINESS_IGNORED_MAX = 100 };
+
+struct readiness {
+    const struct operate *operate;
+    /* Names of managers, workers, services and floating addresses that are not checked. */
+    const char *ignored[READINESS_IGNORED_MAX + 1];
+    size_t ignored_count;
+    /* The counts when the cluster was last ready. They must not fall. */
+    size_t voter_count, address_node_count;
+};
+
+/* Return NULL if the cluster is ready to lose a machine, or else the first reason why it is not,
+ * which the caller frees. */
+char *readiness_check(struct readiness *readiness);
+bool readiness_ignores(const struct readiness *readiness, const char *name);

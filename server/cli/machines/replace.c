@@ -1,0 +1,236 @@
+/*
+ * `cais machines replace`: removes what is dead of a machine, and prints how to set up the next.
+ *
+ * Functions that return a bool return false after printing an error.
+ */
+#include <ctype.h>
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/cli/cli_command.h"
+#include "server/cli/machines/machines.h"
+#include "server/cli/reply.h"
+#include "server/cli/volumes/left_behind.h"
+#include "server/cli/volumes/volume_calls.h"
+
+#define DEFAULT_PEER_PORT ":4512"
+
+struct replacement {
+    const char *program;
+    struct operate operate;
+    const char *manager_name; /* NULL: the same as the worker's. */
+    bool is_gone, abandons_volumes;
+
+    const char *leader_address;
+    const json_t *manager; /* NULL if there is no dead one. */
+    json_t *workers;       /* The dead ones. */
+    bool has_live_worker;
+    json_t *commands;
+};
+
+/* ---- what is dead */
+
+static bool find_manager_to_remove(struct replacement *replacement, const json_t *managers)
+{
+    const char *named = replacement->manager_name;
+    const char *name = named ? named : replacement->operate.names[0];
+    const json_t *manager;
+    size_t i;
+
+    json_array_foreach(managers, i, manager)
+    {
+        if (json_is_true(json_object_get(manager, "leader")))
+            replacement->leader_address = reply_text(manager, "address");
+        if (!text_equals(reply_text(manager, "name"), name))
+            continue;
+        if (listed_manager_responds(manager))
+            fprintf(stderr, "The manager %s responds, so it stays.\n", name);
+        else
+            replacement->manager = manager;
+    }
+    if (named && !replacement->manager)
+        return !cli_failed(replacement->program, "there is no dead manager %s", name);
+    if (!replacement->leader_address)
+        return !cli_failed(replacement->program, "there is no leader at the moment: try again");
+    return true;
+}
+
+static bool responds(const struct replacement *replacement, const json_t *worker)
+{
+    scope(machine_reply_fini) struct machine_reply reply =
+        machine_describe(&replacement->operate, worker);
+
+    return reply.machine != NULL;
+}
+
+static bool check_volumes(const struct replacement *replacement, const json_t *worker)
+{
+    const char *program = replacement->program, *id = reply_text(worker, "id");
+    json_auto_t *volumes = volumes_fetch(program, &replacement->operate, NULL, id);
+
+    if (left_behind_warn_removed(program, volumes, id) > 0 && !replacement->abandons_volumes)
+        return !cli_failed(program, "nothing was changed: a removed worker can never return with "
+                                    "its volumes. If its disk is lost, use --abandon-volumes");
+    return volumes != NULL;
+}
+
+static bool add_if_dead(struct replacement *replacement, json_t *worker)
+{
+    const bool is_connected = json_is_true(json_object_get(worker, "connected"));
+
+    if (is_connected && responds(replacement, worker)) {
+        fprintf(stderr, "The worker %s (%s) responds, so it stays.\n", reply_text(worker, "name"),
+                reply_text(worker, "id"));
+        replacement->has_live_worker = true;
+        return true;
+    }
+    if (is_connected && !replacement->is_gone)
+        return !cli_failed(replacement->program,
+                           "worker %s still counts as connected: if its machine is gone, as after "
+                           "a restore, use --gone",
+                           reply_text(worker, "name"));
+    json_array_append(replacement->workers, worker);
+    return check_volumes(replacement, worker);
+}
+
+static bool find_workers_to_remove(struct replacement *replacement)
+{
+    json_auto_t *workers =
+        machines_list(replacement->program, &replacement->operate, "ListWorkers", "workers");
+    json_t *worker;
+    size_t i;
+
+    json_array_foreach(workers, i, worker)
+    {
+        if (listed_worker_is_member(worker) &&
+            listed_worker_is_named(worker, replacement->operate.names[0]) &&
+            !add_if_dead(replacement, worker))
+            return false;
+    }
+    return workers != NULL;
+}
+
+/* ---- the new machine's commands */
+
+/* Append a flag, with its value quoted for a shell if necessary. */
+static void append_flag(struct buffer *command, const char *flag, const char *value)
+{
+    buffer_append_format(command, " --%s ", flag);
+    for (; value && *value; value++)
+        buffer_append_format(command, "%s%c",
+                             isalnum((unsigned char)*value) || strchr("-_.:", *value) ? "" : "\\",
+                             *value);
+}
+
+static bool add_command(struct replacement *replacement, const char *role, const json_t *node)
+{
+    json_auto_t *created = operate_request(replacement->program, &replacement->operate,
+                                           "CreateToken", json_pack("{s:s}", "role", role));
+    const char *cluster = reply_text(node, "cluster"), *pool = reply_text(node, "capacityProvider");
+    scope(text_free) char *join = mem_string(replacement->leader_address);
+    scope(buffer_fini) struct buffer command = {0};
+    char *port = strrchr(join, ':');
+
+    if (port && (node != replacement->manager || strcmp(port, DEFAULT_PEER_PORT) == 0))
+        *port = '\0';
+    buffer_append_format(&command, "cais setup %s", role);
+    append_flag(&command, "zone", reply_text(node, "zone"));
+    if (cluster && strcmp(cluster, "default") != 0)
+        append_flag(&command, "cluster", cluster);
+    if (pool && *pool)
+        append_flag(&command, "capacity-provider", pool);
+    append_flag(&command, "join", join);
+    append_flag(&command, "token", reply_text(created, "token"));
+    json_array_append_new(replacement->commands, reply_string(buffer_text(&command)));
+    return created != NULL;
+}
+
+static bool add_commands(struct replacement *replacement)
+{
+    const size_t count = json_array_size(replacement->workers);
+
+    if (replacement->manager && !add_command(replacement, "manager", replacement->manager))
+        return false;
+    return count == 0 || replacement->has_live_worker ||
+           add_command(replacement, "worker", json_array_get(replacement->workers, count - 1));
+}
+
+/* ---- the command */
+
+static bool remove_node(const struct replacement *replacement, const json_t *node)
+{
+    const bool is_manager = node == replacement->manager;
+    json_auto_t *response = operate_request(
+        replacement->program, &replacement->operate, is_manager ? "RemoveManager" : "RemoveWorker",
+        json_pack("{s:s}", "name", reply_text(node, is_manager ? "name" : "id")));
+
+    if (response && !replacement->operate.json)
+        printf("The %s %s is removed.\n", is_manager ? "manager" : "worker",
+               reply_text(node, "name"));
+    return response != NULL;
+}
+
+static void print_result(const struct replacement *replacement)
+{
+    if (replacement->operate.json) {
+        reply_print_and_free(json_pack("{s:O*, s:O, s:O}", "removedManager", replacement->manager,
+                                       "removedWorkers", replacement->workers, "commands",
+                                       replacement->commands));
+        return;
+    }
+    if (json_array_size(replacement->commands) > 0)
+        printf("On the new machine, whatever its name, run this with the old one's other "
+               "settings:\n");
+    for (size_t i = 0; i < json_array_size(replacement->commands); i++)
+        printf("    %s\n", json_string_value(json_array_get(replacement->commands, i)));
+}
+
+/* Tokens are created first, so that a caller who may not create them removes nothing. */
+static bool replace(struct replacement *replacement, const json_t *managers)
+{
+    if (!find_manager_to_remove(replacement, managers) || !find_workers_to_remove(replacement))
+        return false;
+    if (!replacement->manager && json_array_size(replacement->workers) == 0)
+        return !cli_failed(replacement->program,
+                           "there is no dead worker or manager %s: a machine must be switched off "
+                           "before it is replaced",
+                           replacement->operate.names[0]);
+    if (!add_commands(replacement) ||
+        (replacement->manager && !remove_node(replacement, replacement->manager)))
+        return false;
+    for (size_t i = 0; i < json_array_size(replacement->workers); i++)
+        if (!remove_node(replacement, json_array_get(replacement->workers, i)))
+            return false;
+    print_result(replacement);
+    return true;
+}
+
+int machines_replace_main(int argc, char **argv)
+{
+    struct replacement replacement = {.program = argv[0]};
+    const struct arguments_flag flags[] = {
+        {"manager", 'm', "NAME", "The machine's manager, if it is not named like its worker",
+         .text = &replacement.manager_name},
+        {"gone", 0, NULL, "Also remove a worker that counts as connected but does not respond",
+         .set = &replacement.is_gone},
+        {"abandon-volumes", 0, NULL, "Proceed even if it has the only copy of a volume",
+         .set = &replacement.abandons_volumes},
+    };
+    json_auto_t *managers = NULL;
+    bool is_done;
+
+    replacement.operate = (struct operate){.own = flags, .own_count = sizeof flags / sizeof *flags};
+    operate_parse(argc, argv, OPERATE_JSON, "NAME",
+                  "Permanently remove the dead worker and the dead manager of this name, and print "
+                  "the commands that set up a new machine in their zone. Nodes that respond stay.",
+                  &replacement.operate);
+    replacement.workers = json_array();
+    replacement.commands = json_array();
+    managers = machines_list(argv[0], &replacement.operate, "ListManagers", "managers");
+    is_done = managers && replace(&replacement, managers);
+    json_decref(replacement.workers);
+    json_decref(replacement.commands);
+    operate_fini(&replacement.operate);
+    return is_done ? EXIT_DONE : EXIT_FAILED;
+}

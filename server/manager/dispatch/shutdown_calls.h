@@ -1,0 +1,13 @@
+/*
+ * Responds to a worker's Shutdown (proto/shutdown.proto). A worker can drain only itself, and can
+ * end only such a drain. The worker's side is server/worker/shutdown.h.
+ */
+#pragma once
+
+#include "server/manager/consensus/core/call.h"
+#include "server/net/grpc/grpc_server.h"
+#include "storage/env/env.h"
+
+/* Call on the RPC thread. Takes ownership of `call`. */
+void shutdown_calls_handle(const struct core_handle *handle, struct env *env,
+                           struct grpc_call *call, struct bytes message);
