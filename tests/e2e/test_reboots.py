@@ -176,6 +176,17 @@ class TestReboot:
             wait_until("the port is named", lambda: re.search("worker c: .*81", shop.command("reboot", "--dry-run").stderr))
             elb.delete_listener(ListenerArn=listener["ListenerArn"])
 
+    def test_a_manager_that_only_sends_prevents_a_reboot(self, shop):
+        """The leader still hears it, and it lags by only a few entries."""
+        node = next(node for node in reversed(shop.nodes) if shop.manager(node) is not shop.site.leader())
+        node.run("nft", "table inet deaf { chain input { type filter hook input priority 0; tcp dport 4512 drop; }; }")
+        try:
+            shop.site.client().create_cluster(clusterName="unseen")
+            wait_until("the manager is named", lambda: "has not caught up" in shop.refusal("reboot", "--timeout", "1s") or shop.stopping())
+            assert not shop.stopping()
+        finally:
+            node.run("nft", "delete table inet deaf")
+
     def test_a_machine_that_does_not_reboot_stops_the_others(self, shop):
         done = wait_until("the request", lambda: (done := shop.command("reboot", "--timeout", "1s", "--json")) and shop.stopping() and done)
         assert "worker a has not rebooted" in done.stderr and "To continue: cais machines reboot b c --endpoint" in done.stderr

@@ -51,6 +51,7 @@ struct readiness {
     size_t ignored_count;
     /* The counts when the cluster was last ready. They must not fall. */
     size_t voter_count, address_node_count;
+    json_int_t leader_index; /* The end of the log at the previous check. */
 };
 
 /* Return NULL if the cluster is ready to lose a machine, or else the first reason why it is not,

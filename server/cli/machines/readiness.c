@@ -19,9 +19,12 @@ static char *call_problem(const struct readiness *readiness)
     return mem_string(contact_problem(readiness->operate->contact));
 }
 
-static char *check_managers(const struct readiness *readiness, size_t *out_voter_count)
+/* A manager that sends but does not receive seems to respond, and in a quiet cluster hardly lags.
+ * So each must also have all entries that the leader had at the previous check. */
+static char *check_managers(struct readiness *readiness, size_t *out_voter_count)
 {
     json_auto_t *managers = machines_list(NULL, readiness->operate, "ListManagers", "managers");
+    const json_int_t needed_index = readiness->leader_index;
     const json_t *manager;
     size_t i;
 
@@ -31,13 +34,16 @@ static char *check_managers(const struct readiness *readiness, size_t *out_voter
     {
         const char *name = reply_text(manager, "name");
         const bool responds = listed_manager_responds(manager);
+        const json_int_t index = reply_number(manager, "matchIndex"),
+                         lag = reply_number(manager, "lag");
 
+        readiness->leader_index = index + lag;
         *out_voter_count += responds && text_equals(reply_text(manager, "role"), "voter");
         if (readiness_ignores(readiness, name))
             continue;
         if (!responds)
             return mem_format("manager %s does not respond", name);
-        if (reply_number(manager, "lag") > LAG_MAX)
+        if (lag > LAG_MAX || index < needed_index)
             return mem_format("manager %s has not caught up", name);
         if (json_is_true(json_object_get(manager, "diskFull")))
             return mem_format("manager %s has a full disk", name);
