@@ -69,6 +69,8 @@ def secret_file(path, text):
     (["registry=ftp://x"], "http://HOST:PORT"), (["s3=http://127.0.0.1:1"], "together"), (["backup-key=key"], "absolute path"),
     (["backup-key=/nonexistent"], "/nonexistent"), (["backup-schedule=often"], "such as 12h"), (["certificate-life=1"], "not a duration"),
     (["smtp=mail"], "must be a URL"), (["api-names=a b"], "comma-separated"), (["prometheus=x"], "--prometheus"),
+    (["registry=https://127.0.0.1:1", "registry-authority=/nonexistent"], "/nonexistent"),
+    (["acme-server=https://127.0.0.1:1", "acme-authority=/"], "not a regular file"),
 ], ids=lambda value: value[0][:24] if isinstance(value, list) else "")
 def test_a_bad_value_is_refused_and_nothing_is_stored(three, words, error):
     done = run(three, "set", "scale-in-after-ms=5000", *words, at="m2")

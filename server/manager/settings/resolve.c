@@ -1,5 +1,9 @@
 #include "server/manager/settings/resolve.h"
 
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "server/api/operator/settings/catalog.h"
@@ -31,6 +35,17 @@ static const char *cluster_value(const struct manager_options *flags,
     return own->from_flags && (flags->values[index] || has_other_server) ? NULL : own->value;
 }
 
+/* Some files are first read at a request. Reading anything but a regular file may block. */
+static char *check_file(const struct setting *row, const char *path)
+{
+    struct stat status;
+
+    if (stat(path, &status) < 0 || access(path, R_OK) < 0)
+        return mem_format("--%s: %s: %s", row->name, path, strerror(errno));
+    return S_ISREG(status.st_mode) ? NULL
+                                   : mem_format("--%s: %s is not a regular file", row->name, path);
+}
+
 /* Apply the cluster's values of one group to *options, or return why they cannot be used. */
 static char *resolve_group(const struct manager_options *flags,
                            const Operator__StoredSettings *stored, size_t first,
@@ -43,7 +58,9 @@ static char *resolve_group(const struct manager_options *flags,
     for (size_t i = first; i < group_end(first) && !error; i++) {
         const char *value = cluster_value(flags, stored, first, i);
 
-        if (value)
+        if (value && setting_catalog[i].is_path)
+            error = check_file(&setting_catalog[i], value);
+        if (value && !error)
             error = manager_options_set(&trial, &setting_catalog[i], value);
         has_changed |= value != NULL;
     }

@@ -247,7 +247,6 @@ static char *start_experiments(struct services *services, const struct manager_o
     return NULL;
 }
 
-/* It has no probe: without its ACME server, a manager would issue private certificates instead. */
 static char *start_issuer(struct services *services, const struct manager_options *options)
 {
     runner_replace(services->manager->runner, issuer_new(&options->acme, options->dir));

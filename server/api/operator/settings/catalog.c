@@ -29,7 +29,8 @@ const struct setting setting_catalog[] = {
     {"prometheus-authority", PART_FILE},
     {"prometheus-job", "cais", PART},
     {"acme-server", .is_server = true},
-    {"acme-authority", PART_FILE},
+    /* Not a part: a manager without the ACME server would issue private certificates. */
+    {"acme-authority", .is_server = true, .is_path = true},
     {"backup-schedule", .default_value = "12h"},
     {"backup-keep", .default_value = "5"},
     {"backup-key", .is_path = true},
