@@ -19,6 +19,7 @@
 enum {
     POLL_MS = 250,
     HANDOVER_POLL_MS = 20,
+    OFFER_CHECK_MS = 200,
     RELEASE_MS = 1000, /* Timeout for keepalived to release an address. */
 };
 
@@ -29,6 +30,8 @@ struct address {
     char text[CIDR_TEXT_BYTES];
     struct keepalived *keepalived;
     bool is_loaded; /* The node has applied a configuration that has this address. */
+    bool is_offered;
+    uint64_t offer_due_ms; /* When `is_offered` is checked again. */
 
     uint32_t rival_priority; /* As the leader last reported it; 0: there is no rival. */
     /* That report came while this node held the address, and has not caused a handover yet. So the
@@ -155,14 +158,24 @@ static const char *site_problem(const struct floating_site *site)
     return geteuid() == 0 ? NULL : "the worker does not run as root";
 }
 
+/* A check at every poll of a handover would fill the offer's backlog, which makes it lapse. */
+static bool is_offered(struct address *address)
+{
+    if (clock_steady_ms() >= address->offer_due_ms) {
+        address->is_offered = floating_is_offered(address->text);
+        address->offer_due_ms = clock_steady_ms() + OFFER_CHECK_MS;
+    }
+    return address->is_offered;
+}
+
 /* Return the priority, or 0. Sets *out_problem, which is borrowed, if something is not served. */
 static uint32_t assess(const struct addresses *addresses, const struct node_fitness *fitness,
-                       const struct address *address, const Balancer__FloatingAddress *wanted,
+                       struct address *address, const Balancer__FloatingAddress *wanted,
                        const char **out_problem)
 {
     const struct merits merits = {
         .has_all_listeners = !fitness->missing_listener,
-        .has_api = wanted->has_api && floating_is_offered(address->text),
+        .has_api = wanted->has_api && is_offered(address),
         .is_staying = !fitness->configuration->is_leaving,
         .rank = wanted->rank,
     };
