@@ -68,6 +68,7 @@ static struct server *restore_one(void)
         backup_restore(fd, home, (struct bytes){0}, storage_prepare_restored, NULL, &report), 0);
     close(fd);
     backed_up = report.applied;
+    backup_report_fini(&report);
     *server = (struct server){0};
     describe(&server->member, server_count++);
     server->id = server->member.id;
