@@ -77,7 +77,7 @@ static void add_quoted(struct buffer *out, const char *text)
     for (const char *at = text; *at && out->len < LOG_TEXT_BYTES; at++) {
         if (*at == '"' || *at == '\\')
             buffer_append(out, "\\", 1);
-        buffer_append(out, *at >= 0 && *at < ' ' ? "?" : at, 1);
+        buffer_append(out, (unsigned char)*at < ' ' ? "?" : at, 1);
     }
 }
 
