@@ -4,7 +4,7 @@ set(docs ${CMAKE_INSTALL_DOCDIR})
 set(data ${CMAKE_INSTALL_DATADIR}/cais)
 
 install(TARGETS cais RUNTIME)
-install(PROGRAMS deploy/busybox-image deploy/rootless DESTINATION ${data})
+install(PROGRAMS deploy/busybox-image deploy/container-lab deploy/rootless DESTINATION ${data})
 install(DIRECTORY deploy/prometheus DESTINATION ${data} OPTIONAL FILES_MATCHING PATTERN "*.yml" PATTERN "*test*" EXCLUDE)
 install(FILES README.md CHANGELOG.md CONTRIBUTING.md LICENSE deploy/debian/copyright DESTINATION ${docs})
 install(DIRECTORY docs DESTINATION ${docs} PATTERN samples EXCLUDE)
@@ -14,7 +14,7 @@ install(DIRECTORY docs/samples/ DESTINATION ${docs}/examples PATTERN ".terraform
 
 install(CODE "
     set(source \"${PROJECT_SOURCE_DIR}\")
-    set(program \"$<TARGET_FILE:cais>\")
+    set(program ${CMAKE_CROSSCOMPILING_EMULATOR} \"$<TARGET_FILE:cais>\")
     set(bindir \"${CMAKE_INSTALL_BINDIR}\")
     set(datadir \"${CMAKE_INSTALL_DATADIR}\")
     set(docdir \"${docs}\")")

@@ -5,7 +5,7 @@ foreach(folder bindir datadir docdir)
     cmake_path(ABSOLUTE_PATH ${folder} BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}")
 endforeach()
 
-execute_process(COMMAND python3 -B "${source}/deploy/manual" "${program}" "${made}/share" COMMAND_ERROR_IS_FATAL ANY)
+execute_process(COMMAND python3 -B "${source}/deploy/manual" ${program} "${made}/share" COMMAND_ERROR_IS_FATAL ANY)
 file(INSTALL "${made}/share/" DESTINATION "${datadir}" MESSAGE_NEVER)
 
 file(GLOB units RELATIVE "${source}/deploy" "${source}/deploy/*.service")

@@ -1,6 +1,6 @@
 """Generates the man pages and shell completions of a built `cais` from its --help output.
 
-Usage: python3 deploy/manual PROGRAM DIR. DIR gets the files that belong below /usr/share.
+Usage: python3 deploy/manual [EMULATOR] PROGRAM DIR. DIR gets the files that belong below /usr/share.
 """
 import pathlib
 import sys
@@ -10,7 +10,7 @@ import completions
 import man
 
 
-def main(program: str, share: pathlib.Path) -> None:
+def main(program: list[str], share: pathlib.Path) -> None:
     top = commands.read(program)
     version = commands.version(program)
     files = {f"man/man1/{command.page}.1": man.page(command, version) for command in top.walk()}
@@ -23,6 +23,6 @@ def main(program: str, share: pathlib.Path) -> None:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3:
+    if len(sys.argv) < 3:
         sys.exit(__doc__)
-    main(sys.argv[1], pathlib.Path(sys.argv[2]))
+    main(sys.argv[1:-1], pathlib.Path(sys.argv[-1]))

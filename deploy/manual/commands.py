@@ -45,23 +45,23 @@ class Command:
             yield from subcommand.walk()
 
 
-def output(program: str, *arguments: str) -> str:
-    return subprocess.run([program, *arguments], env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+def output(program: list[str], *arguments: str) -> str:
+    return subprocess.run([*program, *arguments], env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           encoding="utf-8", check=True).stdout
 
 
-def version(program: str) -> str:
+def version(program: list[str]) -> str:
     return output(program, "--version").split()[1]
 
 
-def read_subcommand(program: str, above: Command, name: str, form: str, summary: str) -> Command:
+def read_subcommand(program: list[str], above: Command, name: str, form: str, summary: str) -> Command:
     subcommand = read(program, (*above.words, name), summary)
     for within in re.finditer(r"^\[([a-z]+)\] | \| ([a-z]+)$", form):  # "backup [verify] FILE | list" is three commands.
         subcommand.subcommands.append(read(program, (*subcommand.words, within[1] or within[2])))
     return subcommand
 
 
-def read(program: str, words: tuple[str, ...] = ("cais",), summary: str = "") -> Command:
+def read(program: list[str], words: tuple[str, ...] = ("cais",), summary: str = "") -> Command:
     """Read a command and all its subcommands. An indented line of neither form is an error, so that none is lost."""
     command = Command(words, summary)
     prose = ""

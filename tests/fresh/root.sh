@@ -1,5 +1,24 @@
-# A bare Debian root for the tests in this directory. They set `suite` and `root`.
+# Checks and a bare Debian root for the tests in this directory. They set `project`, `suite` and `root`.
 # shellcheck shell=bash disable=SC2154
+
+PATIENCE=$(awk -v times="${CAIS_PATIENCE:-1}" 'BEGIN { printf "%d", 60 * times }')
+
+step() { printf '\n== %s (after %d s)\n' "$*" "$SECONDS"; }
+
+fail() {
+    printf 'failed: %s\n' "$*" >&2
+    exit 1
+}
+
+same() { [[ $2 == "$3" ]] || fail "$1: expected \"$2\", and found \"$3\""; }
+
+wait_until() { # what command...
+    local until=$((SECONDS + PATIENCE))
+    until "${@:2}"; do
+        ((SECONDS < until)) || fail "not within $PATIENCE s: $1"
+        sleep 0.2
+    done
+}
 
 skip() {
     printf 'skipped: %s\n' "$*"
@@ -24,6 +43,12 @@ make_root() {
     mmdebstrap --quiet --mode=root --variant=apt "$suite" "$root" "$(debian_uri)" ||
         skip "Debian's $suite cannot be had from where this machine has its packages"
     cp /etc/resolv.conf "$root/etc/resolv.conf"
+}
+
+copy_source() {
+    mkdir "$root/cais"
+    git -C "$project" ls-files -z --cached --others --exclude-standard |
+        tar -C "$project" --null --files-from=- -c | tar -x -C "$root/cais"
 }
 
 BARE=(/usr/bin/env -i HOME=/root LANG=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin)
