@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 
 static uint32_t find(const struct level_row *rows, size_t count, const void *type, const char *name)
@@ -123,6 +124,13 @@ static uint32_t field_added_in(const struct levels *levels, const ProtobufCMessa
     return level;
 }
 
+/* A pattern that ends with a colon is a prefix. */
+static bool text_matches(const char *pattern, const char *text)
+{
+    return text_ends_with(pattern, ":") ? text_starts_with(text, pattern)
+                                        : text_equals(text, pattern);
+}
+
 static uint32_t text_added_in(const struct levels *levels, const ProtobufCMessage *message,
                               const ProtobufCFieldDescriptor *field)
 {
@@ -130,7 +138,7 @@ static uint32_t text_added_in(const struct levels *levels, const ProtobufCMessag
         const struct level_text *row = &levels->texts[i];
 
         if (row->type == message->descriptor && strcmp(row->member, field->name) == 0 &&
-            strcmp(row->value, message_const_member(message, char *, field->offset)) == 0)
+            text_matches(row->value, message_const_member(message, char *, field->offset)))
             return row->level;
     }
     return 0;

@@ -458,6 +458,7 @@ static const struct level_text texts[] = {
     {&elbv2__create_listener_request__descriptor, "protocol", "TCP_UDP", 3},
     {&elbv2__modify_listener_request__descriptor, "protocol", "UDP", 3},
     {&elbv2__modify_listener_request__descriptor, "protocol", "TCP_UDP", 3},
+    {&ecs__secret__descriptor, "name", "file:", 3}, /* A prefix. */
     {&ecs__tag__descriptor, "key", "cais:volumes", 3},
     {&ecs__tag__descriptor, "key", "cais:members", 3},
     {&ecs__tag__descriptor, "key", "cais:exclusive", 3},

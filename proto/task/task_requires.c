@@ -5,6 +5,7 @@
 
 #include "proto/codec/message.h"
 #include "proto/logs/firelens.h"
+#include "proto/task/secret_file.h"
 #include "proto/task/task_network.h"
 
 struct rule {
@@ -142,6 +143,7 @@ static const struct rule rules[] = {
     {{"ecs.capability.secrets.asm.environment-variables", NULL, NULL, false},
      task_definition_uses_secrets},
     {{"ecs.capability.env-files.s3", NULL, NULL, false}, task_definition_uses_files},
+    {{SECRET_FILES_ATTRIBUTE, NULL, NULL, true}, secret_files_are_used},
 };
 
 size_t task_definition_requires(const Ecs__RegisterTaskDefinitionRequest *spec,

@@ -9,7 +9,7 @@
 
 #include "proto/ecs.pb-c.h"
 
-enum { TASK_REQUIREMENTS_MAX = 9 };
+enum { TASK_REQUIREMENTS_MAX = 10 };
 
 struct task_requirement {
     const char *name;
@@ -20,7 +20,7 @@ struct task_requirement {
     bool containers_only;
 };
 
-/* Whether a container uses a secret, for a variable, its registry or its log router. */
+/* Whether a container uses a secret, for a variable, a file, its registry or its log router. */
 bool task_definition_uses_secrets(const Ecs__RegisterTaskDefinitionRequest *spec);
 
 /* Whether a container has environment files, or a FireLens configuration in S3. */

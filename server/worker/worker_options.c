@@ -17,6 +17,7 @@
 #include "proto/network/worker_groups.h"
 #include "proto/task/fault_injection.h"
 #include "proto/task/quantity.h"
+#include "proto/task/secret_file.h"
 #include "proto/task/service_connect.h"
 #include "proto/task/task_network.h"
 #include "server/base/settings.h"
@@ -102,6 +103,7 @@ static void add_machine(struct worker_options *out)
         add_built_in(out, "ecs.capability.container-port-range", NULL);
         add_built_in(out, FIRELENS_FLUENTBIT_ATTRIBUTE, NULL);
         add_built_in(out, FIRELENS_FLUENTD_ATTRIBUTE, NULL);
+        add_built_in(out, SECRET_FILES_ATTRIBUTE, NULL);
     }
     if (out->oci && connect_is_offered())
         add_built_in(out, CONNECT_ATTRIBUTE, NULL);

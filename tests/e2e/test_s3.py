@@ -112,7 +112,7 @@ def test_environment_files_come_from_the_store(lab, s3):
     task = environment_task(lab, "environment", may, "a b/ü+%41.env")
     assert task["containers"][0].get("exitCode") == 1, task  # It is read anew.
     holders = subprocess.run(["grep", "-rl", "salad", lab.directory], stdout=subprocess.PIPE, text=True).stdout.split()
-    assert {pathlib.Path(path).name for path in holders} <= {"spec"}  # Where the task's secrets are, too.
+    assert {pathlib.Path(path).name for path in holders} <= {"spec"}  # Where the task's other variables are, too.
     for role, key, why in ((may_not, "a b/ü+%41.env", "AccessDenied: "), (may, "none.env", "NoSuchKey: "),
                            (may, "large.env", "it is too large")):
         task = environment_task(lab, "environment", role, key)

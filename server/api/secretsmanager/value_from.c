@@ -24,24 +24,25 @@ static char *describe_version(const struct secret_reference *reference)
 }
 
 /* Extract the secret's string, or the JSON member that the reference names. */
-static void extract_value(const State__SecretValue *value, const struct secret_reference *reference,
-                          char **out_value, char **out_problem)
+static void extract_value(State__SecretValue *value, const struct secret_reference *reference,
+                          struct found_value *out)
 {
-    if (!*value->secret_string) {
-        *out_problem = mem_string(
+    if (!*value->secret_string && !*reference->key) {
+        out->binary = value->secret_binary;
+        value->secret_binary = (ProtobufCBinaryData){0};
+        out->problem = mem_string(
             "its value is binary, but a variable must be text: store it as a SecretString");
         return;
     }
-    *out_value = *reference->key ? secret_member(value->secret_string, reference->key)
-                                 : mem_string(value->secret_string);
-    if (!*out_value)
-        *out_problem =
+    out->text = *reference->key ? secret_member(value->secret_string, reference->key)
+                                : mem_string(value->secret_string);
+    if (!out->text)
+        out->problem =
             mem_format("it is not a JSON object with a member \"%.255s\"", reference->key);
 }
 
 static int read_version(struct txn *txn, const State__Secret *secret,
-                        const struct secret_reference *reference, char **out_value,
-                        char **out_problem)
+                        const struct secret_reference *reference, struct found_value *out)
 {
     const State__SecretVersion *version =
         secret_version(secret, reference->version, reference->stage);
@@ -53,16 +54,16 @@ static int read_version(struct txn *txn, const State__Secret *secret,
     if (r < 0)
         return err_up(r);
     if (r > 0) {
-        *out_problem = describe_version(reference);
+        out->problem = describe_version(reference);
         return 0;
     }
-    extract_value(value, reference, out_value, out_problem);
+    extract_value(value, reference, out);
     state__secret_value__free_unpacked(value, NULL);
     return 0;
 }
 
-static int read_secret(struct txn *txn, const struct secret_reference *reference, char **out_value,
-                       char **out_problem)
+static int read_secret(struct txn *txn, const struct secret_reference *reference,
+                       struct found_value *out)
 {
     State__Secret *secret = NULL;
     int r = reference->is_parameter ? TABLE_ABSENT : secret_find(txn, reference, &secret);
@@ -70,17 +71,17 @@ static int read_secret(struct txn *txn, const struct secret_reference *reference
     if (r < 0)
         return err_up(r);
     if (r > 0)
-        *out_problem = describe_absence(reference);
+        out->problem = describe_absence(reference);
     else if (secret->deleted_ms != 0)
-        *out_problem = mem_string("it was deleted (aws secretsmanager restore-secret)");
+        out->problem = mem_string("it was deleted (aws secretsmanager restore-secret)");
     else
-        r = read_version(txn, secret, reference, out_value, out_problem);
+        r = read_version(txn, secret, reference, out);
     state__secret__free_unpacked(secret, NULL);
     return r < 0 ? err_up(r) : 0;
 }
 
 /* As in ECS, a name that is not an ARN means a parameter, or else a secret. */
-int value_from_read(struct txn *txn, const char *value_from, char **out_value, char **out_problem)
+int value_from_find(struct txn *txn, const char *value_from, struct found_value *out)
 {
     scope(secret_reference_fini) struct secret_reference reference = {0};
     State__Parameter *parameter;
@@ -89,8 +90,19 @@ int value_from_read(struct txn *txn, const char *value_from, char **out_value, c
     secret_reference_read(value_from, &reference);
     r = reference.is_arn ? TABLE_ABSENT : parameter_find(txn, value_from, &parameter);
     if (r != 0)
-        return r < 0 ? err_up(r) : err_up(read_secret(txn, &reference, out_value, out_problem));
-    *out_value = mem_string(parameter->value);
+        return r < 0 ? err_up(r) : err_up(read_secret(txn, &reference, out));
+    out->text = mem_string(parameter->value);
     state__parameter__free_unpacked(parameter, NULL);
     return 0;
+}
+
+int value_from_read(struct txn *txn, const char *value_from, char **out_value, char **out_problem)
+{
+    struct found_value found = {0};
+    int r = value_from_find(txn, value_from, &found);
+
+    free(found.binary.data);
+    *out_value = found.text;
+    *out_problem = found.problem;
+    return err_up(r);
 }

@@ -6,10 +6,12 @@
 #include "proto/arn/arn.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/prefetch.pb-c.h"
 #include "proto/task/listen_variables.h"
 #include "proto/task/member.h"
+#include "proto/task/secret_file.h"
 #include "proto/task/task_override.h"
 #include "proto/task/task_requires.h"
 #include "server/api/ecs/task/task_role.h"
@@ -214,6 +216,7 @@ struct assembly {
     State__Settings *settings;
     Worker__PullResponse *response;
     uint64_t since;
+    const Worker__PullRequest *request;
     bool *starting; /* Per definition: whether the worker will start a task of it. */
     /* The last revision read, cached because many tasks share it. */
     State__ServiceRevision *revision;
@@ -426,10 +429,16 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     return r < 0 || !starts ? err_up(r) : err_up(add_role(all, task, assignment));
 }
 
-static bool is_wanted(const struct assembly *all, const State__TaskStatus *status)
+static bool has_changed(const struct assembly *all, const State__TaskStatus *status)
+{
+    return all->since == 0 || status->changed_index > all->since;
+}
+
+static bool may_be_wanted(const struct assembly *all, const State__TaskStatus *status)
 {
     return status->state != STATE__TASK_STATE__TASK_STOPPED &&
-           (all->since == 0 || status->changed_index > all->since);
+           (has_changed(all, status) ||
+            (all->request->n_deferred && status->state <= STATE__TASK_STATE__TASK_PENDING));
 }
 
 static int each_task(void *context, struct txn *txn, uint64_t seq)
@@ -439,9 +448,10 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     State__TaskStatus *status = NULL;
     int r = table_task_status(txn, seq, &status);
 
-    if (r == 0 && is_wanted(all, status)) {
+    if (r == 0 && may_be_wanted(all, status)) {
         r = table_task(txn, seq, &task);
-        if (r == 0)
+        if (r == 0 && (has_changed(all, status) ||
+                       text_in_array(task->id, all->request->deferred, all->request->n_deferred)))
             r = add_assignment(all, task, status);
     }
     if (task)
@@ -458,7 +468,8 @@ static int add_tasks(struct assembly *all, uint64_t worker_seq,
     size_t count;
     int r = 0;
 
-    if (all->since == 0 || !pending_orders_after(pending, all->since, &seqs, &count))
+    if (all->since == 0 || all->request->n_deferred ||
+        !pending_orders_after(pending, all->since, &seqs, &count))
         return err_up(table_tasks_of_worker(all->core->txn, worker_seq, 0, each_task, all));
     for (size_t i = 0; i < count && r == 0; i++)
         r = each_task(all, all->core->txn, seqs[i]);
@@ -492,7 +503,8 @@ int dispatch_add_external_values(const struct core *core, const State__Settings 
 }
 
 /* Add the secrets for the tasks with this definition, most of which have the same role. */
-static int add_secrets_of(struct assembly *all, const Worker__Definition *definition)
+static int add_secrets_of(struct assembly *all, const Worker__Definition *definition,
+                          bool may_defer)
 {
     const char *last = NULL;
     bool any = false;
@@ -505,6 +517,11 @@ static int add_secrets_of(struct assembly *all, const Worker__Definition *defini
         if (assignment->stop || assignment->revision != definition->revision ||
             strcmp(assignment->family, definition->family) != 0 || (any && is_same(role, last)))
             continue;
+        if (may_defer && !dispatch_secrets_fit(definition->spec, all->response)) {
+            append_pointer((void ***)&all->response->deferred, &all->response->n_deferred,
+                           mem_string(assignment->task_id));
+            continue;
+        }
         any = true;
         last = role;
         r = dispatch_add_external_values(all->core, all->settings,
@@ -515,20 +532,21 @@ static int add_secrets_of(struct assembly *all, const Worker__Definition *defini
 }
 
 /* Only for tasks that will be started; running tasks already have their secrets. */
-static int add_secrets(struct assembly *all)
+static int add_secrets(struct assembly *all, bool with_files)
 {
     int r = 0;
 
     for (size_t i = 0; i < all->response->n_definitions && r == 0; i++)
-        if (all->starting[i] && all->response->definitions[i]->spec)
-            r = add_secrets_of(all, all->response->definitions[i]);
+        if (all->starting[i] && all->response->definitions[i]->spec &&
+            secret_files_are_used(all->response->definitions[i]->spec) == with_files)
+            r = add_secrets_of(all, all->response->definitions[i], with_files);
     return err_up(r);
 }
 
-int dispatch_orders(struct core *core, uint64_t worker_seq, uint64_t since,
+int dispatch_orders(struct core *core, uint64_t worker_seq, const Worker__PullRequest *request,
                     const struct pending_orders *pending, Worker__PullResponse **out)
 {
-    struct assembly all = {.core = core, .since = since};
+    struct assembly all = {.core = core, .since = request->version, .request = request};
     int r = table_settings(core->txn, &all.settings);
 
     *out = NULL;
@@ -538,10 +556,12 @@ int dispatch_orders(struct core *core, uint64_t worker_seq, uint64_t since,
         return 0; /* No settings yet: this leader is about to write them. */
     all.response = dispatch_pull_response(core, WORKER__OUTCOME__OK);
     all.response->version = pending->newest ? pending->newest : 1;
-    all.response->complete = since == 0;
+    all.response->complete = all.since == 0;
     r = add_tasks(&all, worker_seq, pending);
     if (r == 0)
-        r = add_secrets(&all);
+        r = add_secrets(&all, false);
+    if (r == 0) /* Only these can be deferred, because older workers do not get them. */
+        r = add_secrets(&all, true);
     state__settings__free_unpacked(all.settings, NULL);
     free(all.starting);
     state__service_revision__free_unpacked(all.revision, NULL);

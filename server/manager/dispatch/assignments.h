@@ -34,8 +34,8 @@ int dispatch_add_external_values(const struct core *core, const State__Settings 
                                  const struct secrets_wanted *wanted,
                                  Worker__PullResponse *response);
 
-/* Build a worker's orders: everything that changed for it after version `since`, or everything if
- * that is 0. Call within a turn. The caller frees *out, which is NULL if this leader has no
- * settings yet. */
-int dispatch_orders(struct core *core, uint64_t worker_seq, uint64_t since,
+/* Build a worker's orders: everything that changed for it after the request's version, or
+ * everything if that is 0, and its deferred tasks. Call within a turn. The caller frees *out, which
+ * is NULL if this leader has no settings yet. */
+int dispatch_orders(struct core *core, uint64_t worker_seq, const Worker__PullRequest *request,
                     const struct pending_orders *pending, Worker__PullResponse **out);

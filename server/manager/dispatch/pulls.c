@@ -36,16 +36,22 @@ void pulls_end(struct core *core, struct session *session, Worker__Outcome outco
 
 /* ---- new orders */
 
+static const Worker__PullRequest *request_of(const struct session *session)
+{
+    return (const Worker__PullRequest *)session->pull->request;
+}
+
 static bool has_new_orders(const struct session *session)
 {
-    return session->pull && (session->version == 0 || session->pending.newest > session->version);
+    return session->pull && (session->version == 0 || session->pending.newest > session->version ||
+                             request_of(session)->n_deferred);
 }
 
 static int send_orders(struct core *core, struct session *session)
 {
     Worker__PullResponse *response;
-    int r =
-        dispatch_orders(core, session->worker_seq, session->version, &session->pending, &response);
+    int r = dispatch_orders(core, session->worker_seq, request_of(session), &session->pending,
+                            &response);
 
     if (r < 0)
         return err_up(r);

@@ -47,7 +47,7 @@ static size_t size_of(const Worker__PullResponse *response)
     size_t size = 0;
 
     for (size_t i = 0; i < response->n_secrets; i++)
-        size += strlen(response->secrets[i]->value);
+        size += strlen(response->secrets[i]->value) + response->secrets[i]->binary.len;
     return size;
 }
 
@@ -64,25 +64,29 @@ static bool has_secret(const Worker__PullResponse *response, const char *value_f
 static int add_secret(const struct requester *requester, const char *value_from,
                       Worker__PullResponse *response)
 {
-    char *value = NULL, *problem = NULL;
+    struct found_value found = {0};
     Worker__Secret *secret;
     int r = 0;
 
     if (!value_from || has_secret(response, value_from, requester->role_arn))
         return 0;
     if (size_of(response) > LIMIT_SECRETS_SENT_BYTES)
-        problem = mem_string("too many large secrets are needed on this worker at once: try again");
+        found.problem =
+            mem_format("too many large secrets: those of a task, and the variables of all tasks "
+                       "that start on a worker at once, must have at most %u MiB",
+                       LIMIT_SECRETS_SENT_BYTES >> 20);
     else if (requester->role)
-        r = authorize_role(requester, value_from, &problem);
-    if (r >= 0 && !problem)
-        r = value_from_read(requester->txn, value_from, &value, &problem);
+        r = authorize_role(requester, value_from, &found.problem);
+    if (r >= 0 && !found.problem)
+        r = value_from_find(requester->txn, value_from, &found);
     if (r < 0)
         return err_up(r);
     secret = mem_new(Worker__Secret);
     worker__secret__init(secret);
     secret->value_from = mem_string(value_from);
-    secret->value = value ? value : mem_string("");
-    secret->problem = problem ? problem : mem_string("");
+    secret->value = found.text ? found.text : mem_string("");
+    secret->binary = found.binary;
+    secret->problem = found.problem ? found.problem : mem_string("");
     secret->execution_role = mem_string(requester->role_arn);
     response->secrets =
         mem_resize(response->secrets, response->n_secrets + 1, sizeof *response->secrets);
@@ -138,4 +142,19 @@ int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
         requester.role_arn = wanted->execution_role ? wanted->execution_role : "";
     }
     return err_up(add_all(&requester, wanted->definition, response));
+}
+
+bool dispatch_secrets_fit(const Ecs__RegisterTaskDefinitionRequest *definition,
+                          const Worker__PullResponse *response)
+{
+    size_t used = size_of(response), count = 0;
+
+    for (size_t i = 0; i < definition->n_container_definitions; i++) {
+        const Ecs__ContainerDefinition *container = definition->container_definitions[i];
+        const Ecs__LogConfiguration *logging = firelens_logging(container);
+
+        count += container->n_secrets + (container->repository_credentials != NULL) +
+                 (logging ? logging->n_secret_options : 0);
+    }
+    return used == 0 || used + count * LIMIT_SECRET_BYTES <= LIMIT_SECRETS_SENT_BYTES;
 }

@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "proto/worker.pb-c.h"
 #include "storage/env/env.h"
 
@@ -24,3 +26,7 @@ int dispatch_find_role(struct txn *txn, const State__Settings *settings,
  * If the task's execution role exists, it must allow the access. */
 int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
                          const struct secrets_wanted *wanted, Worker__PullResponse *response);
+
+/* Return whether the definition's secrets are sure to fit, or no response has more space. */
+bool dispatch_secrets_fit(const Ecs__RegisterTaskDefinitionRequest *definition,
+                          const Worker__PullResponse *response);

@@ -55,4 +55,8 @@ struct image_layer_report {
 /* Return the error message for an image that exceeds the limit. The caller frees the result. */
 char *image_layer_too_large(uint64_t limit);
 
+/* Make `root` this process's root directory, and drop the privileges to leave it. Returns 0 or
+ * -errno. */
+int image_layer_confine(const char *root);
+
 int image_layer_apply(const struct image_layer *from, struct image_layer_report *report);

@@ -45,9 +45,9 @@ static int keep_capabilities(uint64_t kept)
     return syscall(SYS_capset, &header, data) < 0 ? -errno : 0;
 }
 
-/* Confine this process to the directory. First loads the locale (for UTF-8 names) and OpenSSL's
+/* First loads the locale (for UTF-8 names) and OpenSSL's
  * digest, both of which need the host's files. */
-static int confine(const char *root)
+int image_layer_confine(const char *root)
 {
     static const uint64_t kept = 1ULL << CAP_CHOWN | 1ULL << CAP_DAC_OVERRIDE | 1ULL << CAP_FOWNER |
                                  1ULL << CAP_FSETID | 1ULL << CAP_SETFCAP;
@@ -69,7 +69,7 @@ static _Noreturn void child(const struct unpacking *unpacking, pid_t parent)
 
     setpgid(0, 0);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    r = getppid() == parent ? confine(wanted->root) : -ESRCH;
+    r = getppid() == parent ? image_layer_confine(wanted->root) : -ESRCH;
     if (r < 0) {
         snprintf(report->problem, sizeof report->problem, "unpacking requires root: %s",
                  strerror(-r));

@@ -14,6 +14,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/logs/firelens.h"
+#include "server/worker/files/secret_mounts.h"
 #include "server/worker/firelens/router.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/connect/connect_config.h"
@@ -78,6 +79,7 @@ static char *write_config(const Supervise__Container *container, const struct oc
 struct resolved {
     struct oci_user user;
     struct volumes volumes;
+    struct secret_files files;
     json_t *seccomp;
     json_t *gpus;
 };
@@ -86,6 +88,7 @@ static void resolved_fini(struct resolved *resolved)
 {
     oci_user_fini(&resolved->user);
     volumes_fini(&resolved->volumes);
+    secret_files_fini(&resolved->files);
     json_decref(resolved->seccomp);
     json_decref(resolved->gpus);
 }
@@ -97,6 +100,8 @@ static char *resolve(const Supervise__Spec *spec, const Supervise__Container *co
 
     if (!problem)
         problem = volumes_find(spec, container, &out->volumes);
+    if (!problem)
+        problem = secret_files_parse(container->definition, &out->files);
     if (!problem)
         problem = gpus_find(container, gpus_cdi_dirs, &out->gpus);
     out->seccomp = json_load_file(seccomp_profile, 0, NULL);
@@ -224,6 +229,8 @@ static void set_namespaces(const Supervise__Spec *spec, const Supervise__Contain
     if (definition->has_ipc_mode && definition->ipc_mode != ECS__IPC_MODE__VALUE__none)
         out->ipc_namespace =
             definition->ipc_mode == ECS__IPC_MODE__VALUE__task ? shared_namespaces->ipc : "";
+    if (container->holder && out->ipc_namespace && *out->ipc_namespace)
+        out->shm = bundle_files_shm(container);
     if (own) {
         out->user_namespace = FILES_USERS;
         out->first_id = own->first;
@@ -279,9 +286,13 @@ char *bundle_create(const Supervise__Spec *spec, Supervise__Container *container
         problem = file_systems_assign(spec, &resolved.volumes, resolved.user.uid, resolved.user.gid,
                                       users->first, container);
     if (!problem)
+        problem = secret_mounts_add(container, &resolved.files, users->first, &resolved.volumes);
+    if (!problem)
         problem = mount_name_files(spec, container, network, hostname, &resolved.volumes);
     if (!problem && container->router)
         problem = mount_router(container, &resolved);
+    if (!problem)
+        secret_mounts_nest(spec, container, &resolved.volumes);
     if (!problem && users->namespace_fd)
         container->users = map_users(users, network_namespace, &resolved);
     if (!problem)

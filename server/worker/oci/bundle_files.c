@@ -11,6 +11,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "server/worker/files/secret_mounts.h"
 #include "server/worker/images/overlay.h"
 #include "server/worker/oci/pause_process.h"
 #include "server/worker/users/user_namespace.h"
@@ -77,7 +78,7 @@ static int mount_volume(const Supervise__Container *container, int user_namespac
 
     if (r < 0)
         return r;
-    if (file_systems_are_mapped(container, source))
+    if (file_systems_are_mapped(container, source) || secret_mounts_contain("../..", source))
         return mount(source, target, NULL, MS_BIND | MS_REC, NULL) < 0 ? -errno : 0;
     return user_ns_mount_mapped(user_namespace, source, target);
 }
@@ -161,13 +162,22 @@ static const char *mount_mapped(const Supervise__Container *container)
                  : mount_overlay(container->image, FILES_ROOT);
 }
 
+const char *bundle_files_shm(const Supervise__Container *container)
+{
+    return container->users ? "/run/cais/shm" : "shm";
+}
+
 const char *bundle_files_mount(const Supervise__Container *container)
 {
-    int r = container->holder ? pause_process_mount_shm(container->holder) : 0;
+    const char *failed =
+        container->users ? mount_mapped(container) : mount_overlay(container->image, "rootfs");
+    int r;
 
-    if (r < 0)
-        return errno = -r, "shared memory";
-    return container->users ? mount_mapped(container) : mount_overlay(container->image, "rootfs");
+    if (failed || !container->holder)
+        return failed;
+    mkdir(bundle_files_shm(container), 0755);
+    r = pause_process_mount_shm(container->holder, bundle_files_shm(container));
+    return r < 0 ? (errno = -r, "shared memory") : NULL;
 }
 
 const char *bundle_files_enter(const Supervise__Container *container)

@@ -7,6 +7,7 @@
  *   /run/cais/root      root file system
  *             network   network namespace
  *             users     user namespace
+ *             shm       the task's /dev/shm
  *             0, 1 ...  volumes
  */
 #pragma once
@@ -17,6 +18,10 @@
 #define FILES_NETWORK "/run/cais/network"
 #define FILES_USERS   "/run/cais/users"
 #define FILES_VOLUME  "/run/cais/%zu"
+
+/* Return where the runtime finds the /dev/shm that a task shares. It is not mounted on the
+ * runtime's own, which may hold its configuration (private_files.h). */
+const char *bundle_files_shm(const Supervise__Container *container);
 
 /* Mount the files. Call in the bundle, in a new mount namespace. Returns NULL, or the name of the
  * failed step with errno set. */

@@ -201,19 +201,40 @@ static void mount_shm(json_t *mounts, const struct oci_config *config)
     scope(text_free) char *size = mem_format("size=%dm", size_mib);
 
     if (config->ipc_namespace)
-        mount(mounts, path, "bind", path,
+        mount(mounts, path, "bind", config->shm ? config->shm : path,
               json_pack("[sssss]", "bind", "rprivate", "nosuid", "noexec", "nodev"));
     else
         mount(mounts, path, "tmpfs", "shm",
               json_pack("[sssss]", "nosuid", "noexec", "nodev", "mode=1777", size));
 }
 
-static void mount_tmpfs(json_t *mounts, const Ecs__LinuxParameters *parameters)
+const struct oci_mount *oci_mount_above(const struct oci_mount *mounts, size_t count,
+                                        const char *path)
 {
+    while (count-- > 0) {
+        const char *top = mounts[count].destination;
+        size_t len = strlen(top);
+
+        while (len > 0 && top[len - 1] == '/')
+            len--;
+        if (strncmp(path, top, len) == 0 && path[len] == '/' && path[len + 1])
+            return &mounts[count];
+    }
+    return NULL;
+}
+
+/* Add each tmpfs that lies directly in the mount `parent`, or in none if that is NULL. */
+static void mount_tmpfs(json_t *mounts, const struct oci_config *config,
+                        const struct oci_mount *parent)
+{
+    const Ecs__LinuxParameters *parameters = config->container->definition->linux_parameters;
+
     for (size_t i = 0; parameters && i < parameters->n_tmpfs; i++) {
         const Ecs__Tmpfs *tmpfs = parameters->tmpfs[i];
+        const char *path = or_empty(tmpfs->container_path);
 
-        mount(mounts, or_empty(tmpfs->container_path), "tmpfs", "tmpfs", oci_tmpfs_options(tmpfs));
+        if (oci_mount_above(config->mounts, config->mount_count, path) == parent)
+            mount(mounts, path, "tmpfs", "tmpfs", oci_tmpfs_options(tmpfs));
     }
 }
 
@@ -233,12 +254,14 @@ static json_t *mounts_of(const struct oci_config *config)
 
     mount_kernel(mounts, definition);
     mount_shm(mounts, config);
-    mount_tmpfs(mounts, definition->linux_parameters);
+    mount_tmpfs(mounts, config, NULL);
     if (wants_init(definition))
         mount(mounts, docker_init, "bind", config->init, json_pack("[ss]", "bind", "ro"));
-    for (size_t i = 0; i < config->mount_count; i++)
+    for (size_t i = 0; i < config->mount_count; i++) {
         mount(mounts, config->mounts[i].destination, "bind", config->mounts[i].source,
               volume_options(&config->mounts[i]));
+        mount_tmpfs(mounts, config, &config->mounts[i]);
+    }
     return mounts;
 }
 

@@ -28,6 +28,10 @@ struct oci_mount {
     bool is_shared; /* Other machines write there, so it gets nosuid and nodev. */
 };
 
+/* Return the last of the mounts that `path` lies below, or NULL. */
+const struct oci_mount *oci_mount_above(const struct oci_mount *mounts, size_t count,
+                                        const char *path);
+
 struct oci_device {
     const char *path; /* In the container. */
     char type;        /* 'c' or 'b'. */
@@ -50,6 +54,7 @@ struct oci_config {
      * /dev/shm is shared too. */
     const char *pid_namespace;
     const char *ipc_namespace;
+    const char *shm;            /* Where the runtime finds that /dev/shm; NULL: at the same path. */
     uint64_t task_memory_bytes; /* The task's limits; 0: none. */
     uint32_t task_cpu;
     bool counts_swap;    /* The kernel can limit the swap of a control group. */

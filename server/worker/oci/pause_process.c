@@ -131,8 +131,8 @@ int pause_process_main(int argc, char **argv)
         fprintf(stderr, "%s: %s\n", failed ? failed : "fork", strerror(errno));
         return 1;
     }
-    printf("%d\n", (int)pid);
-    return 0;
+    /* No exit handlers: LeakSanitizer's hangs in the new namespaces. */
+    _exit(dprintf(STDOUT_FILENO, "%d\n", (int)pid) < 0);
 }
 
 /* ---- sharing its namespaces */
@@ -155,7 +155,7 @@ static int copy_root(int own_ns, int pause_ns)
     return setns(own_ns, CLONE_NEWNS) < 0 ? err_new(-errno) : r;
 }
 
-int pause_process_mount_shm(uint32_t pause_pid)
+int pause_process_mount_shm(uint32_t pause_pid, const char *target)
 {
     scope(text_free) char *path = pause_process_path(pause_pid, "mnt");
     scope(file_close) int own_ns = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
@@ -168,7 +168,7 @@ int pause_process_mount_shm(uint32_t pause_pid)
     tree = copy_root(own_ns, pause_ns);
     if (tree < 0)
         return err_up(tree);
-    if (move_mount(tree, "", AT_FDCWD, shm_path, MOVE_MOUNT_F_EMPTY_PATH) < 0 || fchdir(cwd) < 0)
+    if (fchdir(cwd) < 0 || move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) < 0)
         return err_new(-errno);
     return 0;
 }

@@ -26,9 +26,9 @@ char *pause_process_start(const Supervise__Spec *spec, const struct task_users *
 /* Return the path of its namespace `name`, such as "pid" or "ipc". The caller frees the result. */
 char *pause_process_path(uint32_t pause_pid, const char *name);
 
-/* Mount the pause process's root directory on /dev/shm in the caller's mount namespace. The caller
+/* Mount the pause process's root directory on `target` in the caller's mount namespace. The caller
  * must be single-threaded. */
-int pause_process_mount_shm(uint32_t pause_pid);
+int pause_process_mount_shm(uint32_t pause_pid, const char *target);
 
 /* Entry point of `cais hold`. */
 int pause_process_main(int argc, char **argv);

@@ -13,6 +13,7 @@
 #include "proto/limits/ecs.h"
 #include "server/base/clock.h"
 #include "server/base/spawn.h"
+#include "server/worker/files/secret_mounts.h"
 #include "server/worker/images/image_store.h"
 #include "server/worker/network/connect/connect_proxy.h"
 #include "server/worker/network/filter/filter.h"
@@ -212,6 +213,7 @@ int task_end(const Supervise__Spec *spec, const char *dir)
     r = network_down(dir, spec->task_id);
     r = first_error(r, cgroup_tree_remove(spec->cgroup_path));
     r = first_error(r, task_users_release(spec, dir));
+    r = first_error(r, secret_mounts_remove());
     return err_up(first_error(r, volumes_clean_up(spec)));
 }
 

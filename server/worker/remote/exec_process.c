@@ -138,5 +138,6 @@ int exec_process_main(int argc, char **argv)
     must_succeed(uv_loop_init(&exec_process.loop));
     add_connection(&exec_process, first);
     uv_run(&exec_process.loop, UV_RUN_DEFAULT);
+    uv_loop_close(&exec_process.loop);
     return 0;
 }

@@ -40,13 +40,13 @@ static bool is_ours(const char *path)
            (st.st_mode & 077) == 0 && is_in_memory(path);
 }
 
-static bool create_memory_dir(const char *parent, const char *worker_id, char **out)
+static bool create_memory_dir(const char *parent, const char *id, char **out)
 {
     scope(text_free) char *path = NULL;
 
     if (!parent || !is_in_memory(parent))
         return false;
-    path = mem_format("%s/cais-worker-%s", parent, worker_id);
+    path = mem_format("%s/cais-worker-%s", parent, id);
     if ((mkdir(path, 0700) < 0 && errno != EEXIST) || !is_ours(path))
         return false;
     *out = steal(path);
@@ -73,7 +73,7 @@ static char *existing_memory_dir(const char *dir)
     return memory_dir && is_ours(memory_dir) ? steal(memory_dir) : NULL;
 }
 
-static char *ensure_memory_dir(const char *dir, const char *worker_id)
+char *private_files_prepare(const char *dir, const char *id)
 {
     scope(text_free) char *link = mem_format("%s/memory", dir);
     scope(text_free) char *memory_dir = existing_memory_dir(dir);
@@ -81,10 +81,10 @@ static char *ensure_memory_dir(const char *dir, const char *worker_id)
 
     if (memory_dir)
         return NULL;
-    if (!create_memory_dir("/run", worker_id, &memory_dir) &&
-        !create_memory_dir(getenv("XDG_RUNTIME_DIR"), worker_id, &memory_dir) &&
-        !create_memory_dir("/dev/shm", worker_id, &memory_dir))
-        return mem_string("an encrypted worker keeps its tasks' secrets in memory: /run, "
+    if (!create_memory_dir("/run", id, &memory_dir) &&
+        !create_memory_dir(getenv("XDG_RUNTIME_DIR"), id, &memory_dir) &&
+        !create_memory_dir("/dev/shm", id, &memory_dir))
+        return mem_string("a worker keeps its tasks' secrets in memory: /run, "
                           "XDG_RUNTIME_DIR or /dev/shm must be a writable tmpfs");
     r = put_link(memory_dir, link);
     return r < 0 ? mem_format("%s: %s", link, strerror(-r)) : NULL;
@@ -264,7 +264,7 @@ static void move_task(void *context, const char *task_id)
 char *private_files_open(const char *dir, const char *worker_id)
 {
     struct move_state move_state = {.dir = dir};
-    char *problem = ensure_memory_dir(dir, worker_id);
+    char *problem = private_files_prepare(dir, worker_id);
     int r = problem ? 0 : task_dir_each(dir, move_task, &move_state);
 
     r = r < 0 ? r : move_state.r;

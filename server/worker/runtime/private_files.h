@@ -1,13 +1,14 @@
 /*
- * Task files that contain secrets and variable values, on a worker whose directory is encrypted.
- * Programs such as the OCI runtime must read them in plaintext, so they are kept on a tmpfs, which
- * is lost on reboot along with the tasks.
+ * Task files that contain secrets and variable values: of tasks that use secrets, and of all tasks
+ * on a worker whose directory is encrypted. Programs such as the OCI runtime must read them in
+ * plaintext, so they are kept on a tmpfs, which is lost on reboot along with the tasks.
  *
  *   DIR/memory                  points to BASE/cais-worker-ID, where BASE is /run, the user's
  *                               runtime directory or /dev/shm
  *   DIR/tasks/ID/private        points to DIR/memory/ID, which contains
  *     spec, prepared              see task_dir.h; the spec in DIR/tasks/ID then has no values
  *     CONTAINER.json              the target of containers/CONTAINER/config.json
+ *     CONTAINER.N.file            a file for the container, until it is unpacked (secret_mounts.h)
  *     runtime/                    the OCI runtime's state, linked in the same way
  *   DIR/balancer/certificates   points to DIR/memory/certificates
  *
@@ -17,8 +18,11 @@
 
 #include <stdbool.h>
 
-/* Create DIR/memory on a tmpfs and move existing tasks' secret files into it. The tmpfs directory
- * is named after `worker_id`. Return NULL, or an error message that the caller frees. */
+/* Create DIR/memory on a tmpfs, unless it exists. The tmpfs directory is named after `id`, which is
+ * unique on the machine. Return NULL, or an error message that the caller frees. */
+char *private_files_prepare(const char *dir, const char *id);
+
+/* Like private_files_prepare(), and move existing tasks' secret files there. */
 char *private_files_open(const char *dir, const char *worker_id);
 
 /* Remove the tmpfs directory if it is empty. Call when the agent exits or is no longer

@@ -102,7 +102,7 @@ struct runtime_config {
     bool privileged; /* Allow privileged containers. */
     bool own_users;  /* Give containers their own user ids (task_users.h). */
     bool cgroups;    /* Use control groups if possible. */
-    bool uses_private_files;  /* Keep tasks' secret files on a tmpfs (private_files.h). */
+    bool uses_private_files;  /* Tasks without secrets also get private files (private_files.h). */
     uint64_t ended_log_bytes; /* Limit for the retained logs of stopped tasks; 0: no limit. */
     uint64_t seed;            /* For choosing ports. */
 };

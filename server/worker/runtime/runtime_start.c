@@ -10,8 +10,10 @@
 #include "proto/limits/rpc.h"
 #include "proto/task/task_network.h"
 #include "proto/task/task_override.h"
+#include "proto/task/task_requires.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
+#include "server/worker/files/secret_mounts.h"
 #include "server/worker/lease/lease_file.h"
 #include "server/worker/network/loopback.h"
 #include "server/worker/runtime/held_starts.h"
@@ -154,18 +156,30 @@ static int chown_work_dir(const char *path, const Supervise__Spec *spec)
     return 0;
 }
 
+/* Create the task's directory. Sets *out_problem if its secrets cannot be provided. */
+static int create_dir(const struct process_runtime *process, const struct spec_source *spec_source,
+                      const struct supervised *task, char **out_problem)
+{
+    int r = task_dir_create(process->dir, task->id);
+
+    if (r < 0 ||
+        !(process->uses_private_files || task_definition_uses_secrets(spec_source->definition)))
+        return err_up(r);
+    *out_problem = private_files_prepare(process->dir, task->id);
+    if (*out_problem)
+        return 0;
+    r = private_files_create(task->path);
+    if (r == 0)
+        *out_problem = secret_mounts_store(task->path, task->spec, &spec_source->secrets);
+    return err_up(r);
+}
+
 static int start_task(struct process_runtime *process, const struct spec_source *spec_source,
                       struct supervised *task)
 {
     uint32_t lease_ms = spec_source->assignment->lease_ms;
-    int r = task_dir_create(process->dir, task->id);
+    int r = lease_ms ? lease_file_create(task->path, lease_ms, process->watchdog != NULL) : 0;
 
-    if (r < 0)
-        return err_up(r);
-    r = process->uses_private_files ? private_files_create(task->path) : 0;
-    if (r < 0)
-        return err_up(r);
-    r = lease_ms ? lease_file_create(task->path, lease_ms, process->watchdog != NULL) : 0;
     if (r < 0)
         return err_up(r);
     r = chown_work_dir(task->path, task->spec);
@@ -212,8 +226,16 @@ static void start_spec(struct process_runtime *process, const struct spec_source
     const char *id = spec_source->assignment->task_id;
     struct supervised *task =
         supervised_new(&process->owner, id, mem_string(spec_source->task_path), spec);
-    int r = start_task(process, spec_source, task);
+    scope(text_free) char *problem = NULL;
+    int r = create_dir(process, spec_source, task, &problem);
 
+    if (problem) {
+        refuse(process, id, "ResourceInitializationError", problem);
+        supervised_close(task);
+        return;
+    }
+    if (r == 0)
+        r = start_task(process, spec_source, task);
     if (r < 0) {
         log_error("task.start_failed task=%s error=\"%s\" trace=\"%s\"", id, strerror(-r),
                   err_trace());

@@ -10,7 +10,7 @@
  *     lock                  held by its supervisor for as long as it lives
  *     spec, state           proto/supervise.proto
  *     lease                 only for an exclusive task (lease_file.h)
- *     private/              only on an encrypted worker (private_files.h)
+ *     private/              only with secrets, or on an encrypted worker (private_files.h)
  *     prepared, containers/   only with OCI containers (task_setup.h)
  *     work/                 default working directory of its containers
  *     CONTAINER.stdout.log, CONTAINER.stderr.log (log_files.h)

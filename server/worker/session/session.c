@@ -37,6 +37,8 @@ struct session {
     unsigned redirects, overload_retries;
     uint64_t pull;    /* Number of the last Pull. */
     uint64_t version; /* Version of the last response that was applied. */
+    char **deferred;  /* The tasks that it deferred. */
+    size_t deferred_count;
     char *refusal;    /* Last logged reason of a refusal; NULL: none. */
     char *impairment; /* NULL: not known yet. */
     uint32_t heartbeat_ms;
@@ -379,6 +381,16 @@ static void send_register(struct session *session)
 
 /* ---- Pull */
 
+static void set_deferred(struct session *session, char *const *ids, size_t count)
+{
+    while (session->deferred_count)
+        free(session->deferred[--session->deferred_count]);
+    free(session->deferred);
+    session->deferred = count ? mem_new_array(char *, count) : NULL;
+    for (size_t i = 0; i < count; i++)
+        session->deferred[session->deferred_count++] = mem_string(ids[i]);
+}
+
 static void pull_done(struct session *session, const Worker__PullResponse *response)
 {
     if (!is_ok(session, response->outcome, response->leader, response->term))
@@ -390,6 +402,7 @@ static void pull_done(struct session *session, const Worker__PullResponse *respo
         session->deadline_ms = session->now_ms + session->heartbeat_ms / 2;
     } else {
         session->version = response->version;
+        set_deferred(session, response->deferred, response->n_deferred);
         send_pull(session);
     }
 }
@@ -403,6 +416,8 @@ static void send_pull(struct session *session)
     request.worker_id = session->config.identity->worker_id;
     request.session = session->config.identity->session;
     request.version = session->version;
+    request.deferred = session->deferred;
+    request.n_deferred = session->deferred_count;
     request.examined = session->impairment != NULL;
     if (session->impairment)
         request.impairment = session->impairment;
@@ -543,6 +558,7 @@ void session_free(struct session *session)
         return;
     hang_up(session);
     manager_list_fini(&session->managers);
+    set_deferred(session, NULL, 0);
     free(session->refusal);
     free(session->impairment);
     free(session->successor);

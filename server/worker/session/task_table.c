@@ -285,9 +285,11 @@ static void decide_new(const Worker__PullResponse *response, const Worker__Assig
 {
     const Worker__Definition *definition =
         assignment->stop ? NULL : find_definition(response, assignment);
-    struct agent_action *action =
-        plan_add(plan, definition ? AGENT_START : AGENT_REJECT, assignment->task_id);
+    struct agent_action *action;
 
+    if (text_in_array(assignment->task_id, response->deferred, response->n_deferred))
+        return;
+    action = plan_add(plan, definition ? AGENT_START : AGENT_REJECT, assignment->task_id);
     action->assignment = assignment;
     action->definition = definition;
 }

@@ -182,6 +182,33 @@ char *secret_read(const struct secret_sources *sources, const char *value_from, 
                                      reference.name);
 }
 
+char *secret_read_bytes(const struct secret_sources *sources, const char *value_from,
+                        struct buffer *out)
+{
+    scope(secret_reference_fini) struct secret_reference reference = {0};
+    scope(file_close) int fd = -ENOENT;
+    scope(text_free) char *text = NULL;
+    const Worker__Secret *given = find_given(sources, value_from, matches_name);
+    char *problem;
+
+    secret_reference_read(value_from, &reference);
+    if (sources->dir && !*reference.key)
+        fd = open_file(sources->dir, reference.name + (*reference.name == '/'));
+    if (!is_no_file(fd)) {
+        int r = fd < 0 ? fd : file_read_fd(fd, SECRET_MAX_BYTES, out);
+
+        return r < 0 ? describe_error("secret", reference.name, "--secrets", r) : NULL;
+    }
+    if (given && given->binary.len) {
+        buffer_append(out, given->binary.data, given->binary.len);
+        return NULL;
+    }
+    problem = secret_read(sources, value_from, &text);
+    if (text)
+        buffer_append_text(out, text);
+    return problem;
+}
+
 char *secret_read_login(const struct secret_sources *sources, const char *value_from,
                         char **out_username, char **out_password)
 {

@@ -20,6 +20,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "proto/base/bytes.h"
 #include "proto/worker.pb-c.h"
 
 enum {
@@ -44,6 +45,10 @@ struct secret_sources {
  * JSON object. A file must have the full name, including the six-character suffix that Secrets
  * Manager adds in an ARN: "db-tokens" does not match "db". The caller frees *out. */
 char *secret_read(const struct secret_sources *sources, const char *value_from, char **out);
+
+/* Append the exact bytes of a secret, which may be binary. */
+char *secret_read_bytes(const struct secret_sources *sources, const char *value_from,
+                        struct buffer *out);
 
 /* Return the login that the managers sent for this image's registry, or NULL if it is not one of
  * theirs. Borrowed from `sources`. */

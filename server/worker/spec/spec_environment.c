@@ -8,6 +8,7 @@
 #include "proto/base/text.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/listen_variables.h"
+#include "proto/task/secret_file.h"
 #include "proto/task/volume.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/network.h"
@@ -219,7 +220,7 @@ static char *set_secrets(const struct spec_source *spec_source, Supervise__Conta
     for (size_t i = 0; i < definition->n_secrets && !problem; i++) {
         const Ecs__Secret *secret = definition->secrets[i];
 
-        if (may_set(secret->name))
+        if (may_set(secret->name) && !secret_is_file(secret))
             problem = set_secret(spec_source, out, secret->name, secret->value_from);
     }
     return problem;

@@ -9,6 +9,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/task/capability.h"
+#include "proto/task/secret_file.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/volume.h"
 #include "server/worker/runtime/task_dir.h"
@@ -59,10 +60,21 @@ static bool has_high_ids(const Supervise__Container *container)
     return high;
 }
 
+static bool has_high_file_owner(const Supervise__Container *container)
+{
+    scope(secret_files_fini) struct secret_files files = {0};
+
+    free(secret_files_parse(container->definition, &files));
+    for (size_t i = 0; i < files.count; i++)
+        if (files.items[i].uid >= ID_RANGE_SIZE || files.items[i].gid >= ID_RANGE_SIZE)
+            return true;
+    return false;
+}
+
 static bool have_high_ids(const Supervise__Spec *spec)
 {
     for (size_t i = 0; i < spec->n_containers; i++)
-        if (has_high_ids(spec->containers[i]))
+        if (has_high_ids(spec->containers[i]) || has_high_file_owner(spec->containers[i]))
             return true;
     return false;
 }

@@ -425,6 +425,21 @@ void volumes_add(struct volumes *volumes, const char *path, const char *destinat
     sort(volumes);
 }
 
+void volumes_replace(struct volumes *volumes, const char *path, const char *destination,
+                     bool read_only)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < volumes->mount_count; i++)
+        if (is_same_path(volumes->mounts[i].destination, destination))
+            free(volumes->mounts[i].source);
+        else
+            volumes->mounts[kept++] = volumes->mounts[i];
+    volumes->mount_count = kept;
+    append(volumes, realpath(path, NULL), destination, read_only);
+    sort(volumes);
+}
+
 /* ---- devices */
 
 static const char *access_of(const Ecs__Device *device)

@@ -34,6 +34,9 @@ bool volumes_has(const struct volumes *volumes, const char *destination);
 /* Add a mount for a file in the task's directory, unless the destination is taken. Copies
  * `path`. */
 void volumes_add(struct volumes *volumes, const char *path, const char *destination);
+/* Like volumes_add(), but in place of any mount at the destination. */
+void volumes_replace(struct volumes *volumes, const char *path, const char *destination,
+                     bool read_only);
 void volumes_fini(struct volumes *volumes);
 
 /* Return the name of the volume's directory, like volume_stored_name(), which cannot use a spec's

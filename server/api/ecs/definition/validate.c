@@ -2,12 +2,14 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/limits/rpc.h"
 #include "proto/task/fargate.h"
 #include "proto/task/listen_variables.h"
 #include "proto/task/quantity.h"
+#include "proto/task/secret_file.h"
 #include "proto/task/task_definition.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
@@ -57,8 +59,8 @@ static void check_container_size(struct check *check, const Ecs__ContainerDefini
 static void check_secret(struct check *check, const Ecs__ContainerDefinition *container,
                          const Ecs__Secret *secret)
 {
-    if (!secret->name || !*secret->name || strchr(secret->name, '=') || !secret->value_from ||
-        !*secret->value_from) {
+    if (!secret->name || !*secret->name || (strchr(secret->name, '=') && !secret_is_file(secret)) ||
+        !secret->value_from || !*secret->value_from) {
         check_client(check, "Invalid secret for container '%s'. It needs a name and a valueFrom.",
                      container->name ? container->name : "");
         return;
@@ -70,6 +72,15 @@ static void check_secret(struct check *check, const Ecs__ContainerDefinition *co
                          "The secret name must be unique and not shared with any new or existing "
                          "environment variables set on the container, such as '%s'.",
                          secret->name);
+}
+
+static void check_secret_files(struct check *check, const Ecs__ContainerDefinition *container)
+{
+    scope(secret_files_fini) struct secret_files files = {0};
+    scope(text_free) char *problem = check->problem ? NULL : secret_files_parse(container, &files);
+
+    if (problem)
+        check_client(check, "Invalid secret for container '%s'. %s.", container->name, problem);
 }
 
 static void check_environment_file(struct check *check, const Ecs__EnvironmentFile *file)
@@ -121,6 +132,7 @@ static void check_container(struct check *check, const Ecs__RegisterTaskDefiniti
     for (size_t i = 0; i < container->n_port_mappings && !check->problem; i++)
         check_port(check, spec, container->port_mappings[i]);
     check_environment(check, container);
+    check_secret_files(check, container);
     check_range(check, "stopTimeout", container->has_stop_timeout, container->stop_timeout, 0,
                 LIMIT_STOP_TIMEOUT_S);
     check_range(check, "startTimeout", container->has_start_timeout, container->start_timeout, 0,

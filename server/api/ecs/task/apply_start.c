@@ -8,10 +8,13 @@
 #include "proto/limits/ecs.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/attributes.h"
+#include "proto/task/secret_file.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/task/apply.h"
+
+enum { LEVEL_SECRET_FILES = 3 };
 
 static int invalid(struct apply *a, const char *text)
 {
@@ -45,14 +48,25 @@ static bool lacks_file_systems(const State__Worker *worker, const State__TaskDef
     return false;
 }
 
+/* A 0.2.0 worker would set variables instead of mounting files. */
+static bool lacks_secret_files(const State__Worker *worker, const State__TaskDefinition *definition)
+{
+    return definition->spec && secret_files_are_used(definition->spec) &&
+           !attribute_find(worker, SECRET_FILES_ATTRIBUTE);
+}
+
 /* Find the worker for `instance`. Set *out_refusal to ECS's failure reason if the task cannot start
  * there, or to NULL. */
 static int resolve_instance(struct apply *a, const struct placing *placing, const char *instance,
                             uint64_t *out_worker_seq, const char **out_refusal)
 {
     struct loaded *worker;
-    int r = find_instance(a, placing->cluster_seq, instance, &worker);
+    uint32_t level;
+    int r = apply_level(a, &level);
 
+    if (r < 0)
+        return err_up(r);
+    r = find_instance(a, placing->cluster_seq, instance, &worker);
     if (r < 0)
         return err_up(r);
     *out_refusal = NULL;
@@ -63,7 +77,9 @@ static int resolve_instance(struct apply *a, const struct placing *placing, cons
     else if (!attaching_has_zone(placing->attaching, worker->worker->zone))
         *out_refusal = "LOCATION";
     else if (lacks_firelens(worker->worker, placing->definition) ||
-             lacks_file_systems(worker->worker, placing->definition))
+             lacks_file_systems(worker->worker, placing->definition) ||
+             (level >= LEVEL_SECRET_FILES &&
+              lacks_secret_files(worker->worker, placing->definition)))
         *out_refusal = "ATTRIBUTE";
     else
         *out_worker_seq = worker->seq;

@@ -1,0 +1,48 @@
+/*
+ * Entries of a container's `secrets` that are mounted as files (docs/reference/secrets.md). Their
+ * name is file:/PATH[?OPTION,...]. Pure.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/ecs.pb-c.h"
+
+#define SECRET_FILE_PREFIX     "file:"
+#define SECRET_FILES_ATTRIBUTE "cais.files" /* Of workers that can mount them. */
+
+enum {
+    SECRET_FILES_MAX = 256,    /* Such entries in one container. */
+    SECRET_FILES_MAX_MIB = 64, /* All files of a task, unpacked, and what it writes there. */
+    SECRET_FILES_MAX_INODES = 20000,
+};
+
+enum secret_file_format { SECRET_FILE_PLAIN, SECRET_FILE_GZIP, SECRET_FILE_TAR };
+
+struct secret_file {
+    char *path;
+    enum secret_file_format format;
+    uint32_t mode, uid, gid;
+    bool has_mode, writable;
+    const char **parts; /* The valueFrom of each part, in order. Borrowed from the definition. */
+    size_t part_count;
+};
+
+struct secret_files {
+    struct secret_file *items;
+    size_t count;
+};
+
+bool secret_is_file(const Ecs__Secret *secret);
+bool secret_files_are_used(const Ecs__RegisterTaskDefinitionRequest *definition);
+
+/* List a container's files, always in the same order. Return NULL, or an error message that the
+ * caller frees. Call secret_files_fini() on *out, which must be zeroed, in both cases. */
+char *secret_files_parse(const Ecs__ContainerDefinition *container, struct secret_files *out);
+void secret_files_fini(struct secret_files *files);
+
+static inline void secret_files_fini_scoped(struct secret_files *files)
+{
+    secret_files_fini(files);
+}

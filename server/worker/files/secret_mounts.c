@@ -1,0 +1,190 @@
+#include "server/worker/files/secret_mounts.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/worker/files/unpack.h"
+#include "server/worker/volumes/host_volumes.h"
+#include "storage/files/file.h"
+
+#define STORED_PATH  "private/%s.%zu.file"
+#define UNPACKED_DIR "volumes/@files"
+
+/* Takes ownership of `problem`, which may be NULL. */
+static char *name_file(const struct secret_file *file, char *problem)
+{
+    scope(text_free) char *text = problem;
+
+    return text ? mem_format("file %s: %s", file->path, text) : NULL;
+}
+
+/* ---- storing */
+
+static char *store_file(const struct secret_file *file, const struct secret_sources *sources,
+                        const char *path)
+{
+    for (size_t i = 0; i < file->part_count; i++) {
+        scope(buffer_fini) struct buffer part = {0};
+        char *problem = secret_read_bytes(sources, file->parts[i], &part);
+        int r;
+
+        if (problem)
+            return problem;
+        r = file_write(path, O_CREAT | (i ? O_APPEND : O_TRUNC), 0600,
+                       (struct bytes){part.base, part.len});
+        if (r < 0)
+            return mem_format("write %s: %s", path, strerror(-r));
+    }
+    return NULL;
+}
+
+char *secret_mounts_store(const char *task_path, const Supervise__Spec *spec,
+                          const struct secret_sources *sources)
+{
+    char *problem = NULL;
+
+    for (size_t i = 0; i < spec->n_containers && !problem; i++) {
+        const Supervise__Container *container = spec->containers[i];
+        scope(secret_files_fini) struct secret_files files = {0};
+
+        problem = secret_files_parse(container->definition, &files);
+        for (size_t j = 0; j < files.count && !problem; j++) {
+            scope(text_free) char *path =
+                mem_format("%s/" STORED_PATH, task_path, container->name, j);
+
+            problem = name_file(&files.items[j], store_file(&files.items[j], sources, path));
+        }
+    }
+    return problem;
+}
+
+/* ---- unpacking */
+
+/* Mount the task's tmpfs, unless that was done for another container. */
+static char *mount_tmpfs(void)
+{
+    scope(text_free) char *options =
+        mem_format("mode=700,size=%dm,nr_inodes=%d", SECRET_FILES_MAX_MIB, SECRET_FILES_MAX_INODES);
+    struct stat parent, own;
+
+    mkdir("volumes", 0700);
+    mkdir(UNPACKED_DIR, 0700);
+    if (stat("volumes", &parent) < 0 || stat(UNPACKED_DIR, &own) < 0 ||
+        (own.st_dev == parent.st_dev && mount("cais", UNPACKED_DIR, "tmpfs", 0, options) < 0))
+        return mem_format("mount a tmpfs for files: %s", strerror(errno));
+    return NULL;
+}
+
+static char *unpack_stored(const struct secret_file *file, const char *path, uint32_t first_id,
+                           const char *target)
+{
+    scope(buffer_fini) struct buffer stored = {0};
+    int r = file_read(path, SIZE_MAX, &stored);
+
+    if (r < 0)
+        return mem_format("read %s: %s", path, strerror(-r));
+    unlink(path);
+    return unpack_file(file, (struct bytes){stored.base, stored.len}, first_id, target);
+}
+
+char *secret_mounts_add(const Supervise__Container *container, const struct secret_files *files,
+                        uint32_t first_id, struct volumes *volumes)
+{
+    char *problem = files->count ? mount_tmpfs() : NULL;
+
+    for (size_t i = 0; i < files->count && !problem; i++) {
+        const struct secret_file *file = &files->items[i];
+        scope(text_free) char *path = mem_format(STORED_PATH, container->name, i);
+        scope(text_free) char *target = mem_format(UNPACKED_DIR "/%s.%zu", container->name, i);
+
+        problem = name_file(file, unpack_stored(file, path, first_id, target));
+        if (!problem)
+            volumes_replace(volumes, target, file->path, !file->writable);
+    }
+    return problem;
+}
+
+bool secret_mounts_contain(const char *task_path, const char *source)
+{
+    scope(text_free) char *task = realpath(task_path, NULL);
+
+    return task && text_starts_with(source, task) &&
+           text_starts_with(source + strlen(task), "/" UNPACKED_DIR "/");
+}
+
+int secret_mounts_remove(void)
+{
+    if (access(UNPACKED_DIR, F_OK) < 0 || umount2(UNPACKED_DIR, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
+        return 0;
+    return errno == EINVAL ? 0 : err_new(-errno);
+}
+
+/* ---- nested mounts */
+
+/* Create `path` below `top`, with the owner of `top`. Gives up at a link or any other obstacle,
+ * which the OCI runtime then resolves or reports. */
+static void create_below(const char *top, const char *path, bool is_directory)
+{
+    static const int flags = O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+    scope(text_free) char *names = mem_string(path);
+    scope(file_close) int dir = open(top, flags);
+    char *rest = NULL, *name = strtok_r(names, "/", &rest);
+    struct stat st;
+
+    while (name && !text_equals(name, "..") && dir >= 0 && fstat(dir, &st) == 0) {
+        char *next = strtok_r(NULL, "/", &rest);
+        int parent = dir;
+        int r = next || is_directory ? mkdirat(dir, name, 0) : mknodat(dir, name, S_IFREG, 0);
+
+        if (r == 0 && fchownat(dir, name, st.st_uid, st.st_gid, 0) == 0)
+            fchmodat(dir, name, 0755, 0);
+        dir = openat(parent, name, flags);
+        close(parent);
+        name = next;
+    }
+}
+
+/* Sources that do not exist yet are file systems or restricted host volumes (volumes.h). */
+static bool is_directory_source(const Supervise__Spec *spec, const char *source)
+{
+    scope(file_close) int fd = open(source, O_PATH | O_CLOEXEC);
+    struct stat st;
+
+    for (size_t i = 0; i < spec->n_host_volumes && fd < 0; i++)
+        if (text_equals(basename(source), spec->host_volumes[i]->volume))
+            fd = host_volume_open(spec->host_volumes[i]);
+    return fd < 0 || fstat(fd, &st) < 0 || S_ISDIR(st.st_mode);
+}
+
+/* `source` is NULL for a tmpfs. */
+static void create_mount_point(const Supervise__Spec *spec, const struct volumes *volumes,
+                               const char *source, const char *destination)
+{
+    const struct oci_mount *parent =
+        oci_mount_above(volumes->mounts, volumes->mount_count, destination);
+
+    if (parent && secret_mounts_contain(".", parent->source))
+        create_below(parent->source, destination + strlen(parent->destination),
+                     !source || is_directory_source(spec, source));
+}
+
+void secret_mounts_nest(const Supervise__Spec *spec, const Supervise__Container *container,
+                        const struct volumes *volumes)
+{
+    const Ecs__LinuxParameters *parameters = container->definition->linux_parameters;
+
+    for (size_t i = 0; i < volumes->mount_count; i++)
+        create_mount_point(spec, volumes, volumes->mounts[i].source,
+                           volumes->mounts[i].destination);
+    for (size_t i = 0; parameters && i < parameters->n_tmpfs; i++)
+        if (parameters->tmpfs[i]->container_path)
+            create_mount_point(spec, volumes, NULL, parameters->tmpfs[i]->container_path);
+}
