@@ -48,6 +48,7 @@ bool table_is_deferred(enum table table)
     case TABLE_MEMBER_SLOT:
     case TABLE_NETWORK_MEMBER:
     case TABLE_NETWORK_NAME:
+    case TABLE_VIRTUAL_SERVICE:
     case TABLE_NETWORK_CHANGE:
     /* Queue messages. */
     case TABLE_QUEUE_COUNT:

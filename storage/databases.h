@@ -124,7 +124,8 @@ struct txn;
     X(FLOATING_ADDRESS, floating_address)   /* address -> operator.FloatingAddress */              \
     X(CERTIFICATE_ORDER, certificate_order) /* id -> state.CertificateOrder */                     \
     X(ISSUER_KEYS, issuer_keys)             /* "*" -> state.IssuerKeys */                          \
-    X(CLUSTER_SETTINGS, cluster_settings)   /* "*" -> operator.StoredSettings */
+    X(CLUSTER_SETTINGS, cluster_settings)   /* "*" -> operator.StoredSettings */                   \
+    X(VIRTUAL_SERVICE, virtual_service)     /* service seq -> network.VirtualService */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

@@ -424,6 +424,8 @@ static const struct level_row rows[] = {
     {&operator__volume_backup_plan__descriptor, NULL, 3},
     {&member__slot__descriptor, NULL, 3},
     {&network__member_name__descriptor, NULL, 3},
+    {&network__virtual_service__descriptor, NULL, 3},
+    {&state__registry__descriptor, "virtual_address", 3},
     {&state__task__descriptor, "lease_ms", 3},
     {&state__task_status__descriptor, "silent", 3},
 };
@@ -461,6 +463,8 @@ static const struct level_text texts[] = {
     {&ecs__secret__descriptor, "name", "file:", 3}, /* A prefix. */
     {&ecs__tag__descriptor, "key", "cais:volumes", 3},
     {&ecs__tag__descriptor, "key", "cais:members", 3},
+    {&ecs__tag__descriptor, "key", "cais:virtual-address", 3},
+    {&discovery__dns_record__descriptor, "type", "CNAME", 3},
     {&ecs__tag__descriptor, "key", "cais:exclusive", 3},
     {&ecs__tag__descriptor, "key", "cais:lease", 3},
 };

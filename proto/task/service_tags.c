@@ -101,8 +101,12 @@ static const char *read_one(const char *name, const char *value, struct service_
     if (strcmp(name, "exclusive") == 0)
         return read_switch(value, &out->exclusive) ? NULL
                                                    : "The tag cais:exclusive must be on or off.";
+    if (strcmp(name, "virtual-address") == 0)
+        return read_switch(value, &out->virtual_address)
+                   ? NULL
+                   : "The tag cais:virtual-address must be on or off.";
     return "A tag that begins with cais: must be cais:exclusive, cais:lease, cais:lost-after, "
-           "cais:members, cais:rebalance, cais:stop-first or cais:volumes.";
+           "cais:members, cais:rebalance, cais:stop-first, cais:virtual-address or cais:volumes.";
 }
 
 const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct service_tags *out)

@@ -20,6 +20,9 @@
  *
  * cais:exclusive: `on` or `off`, the default. Whether a task is replaced only when it has certainly
  * ended. cais:lease: SECONDS. How long such a task runs without contact to the leader.
+ *
+ * cais:virtual-address: `on` or `off`, the default. Whether the service has an address that
+ * outlasts its tasks (proto/network/virtual_address.h).
  */
 #pragma once
 
@@ -55,6 +58,7 @@ struct service_tags {
     enum service_volumes volumes;
     bool members;
     bool exclusive;
+    bool virtual_address;
     uint32_t lease_ms; /* 0: the default. */
 };
 

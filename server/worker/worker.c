@@ -27,6 +27,7 @@
 #include "server/worker/network/network_reconciler.h"
 #include "server/worker/network/public/public.h"
 #include "server/worker/network/routes/routes.h"
+#include "server/worker/network/virtual/virtual_reconciler.h"
 #include "server/worker/oci/oci_choice.h"
 #include "server/worker/remote/remote.h"
 #include "server/worker/runtime/private_files.h"
@@ -443,6 +444,7 @@ static void open_map(struct worker *worker, uv_loop_t *loop, const struct worker
                 routes_reconciler(steal(worker->routes)),
                 public_reconciler(worker->dir),
                 worker->names ? name_agent_reconciler(worker->dir) : (struct map_reconciler){0},
+                worker->names ? virtual_reconciler(worker->dir) : (struct map_reconciler){0},
             },
     };
 

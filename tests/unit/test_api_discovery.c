@@ -424,9 +424,9 @@ static const struct {
     {"CreateService", "{\"Name\":\"a\"}", "NamespaceId is missing"},
     {"CreateService", "{\"Name\":\"a\",\"NamespaceId\":\"ns-1\"}", "There is no namespace ns-1"},
     {"CreateService",
-     "{\"Name\":\"a\",\"NamespaceId\":\"x\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"CNAME\","
+     "{\"Name\":\"a\",\"NamespaceId\":\"x\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"TXT\","
      "\"TTL\":1}]}}",
-     "'CNAME' is not supported"},
+     "'TXT' is not supported"},
     {"CreateService",
      "{\"Name\":\"a\",\"NamespaceId\":\"x\",\"Type\":\"HTTP\",\"DnsConfig\":{\"DnsRecords\":[{"
      "\"Type\":\"A\",\"TTL\":1}]}}",

@@ -169,6 +169,34 @@ TEST(names_that_are_there_and_others)
     expect(".", LDNS_RR_TYPE_A, LDNS_RCODE_REFUSED, 0);
 }
 
+static void create_alias(const char *name, const char *target)
+{
+    scope(text_free) char *service = mem_format(
+        "\"Name\":\"%s\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"CNAME\",\"TTL\":1}]}", name);
+    scope(text_free) char *attribute = mem_format("\"AWS_INSTANCE_CNAME\":\"%s.internal\"", target);
+
+    create_map_service(service);
+    register_instance("alias", attribute);
+}
+
+TEST(an_alias_has_the_records_of_its_target)
+{
+    add_instance(1);
+    add_instance(2);
+    create_alias("www", "web");
+    create_alias("second", "WWW");
+    create_alias("one", "i1.web");
+    create_alias("dangling", "none");
+    create_alias("loop", "loop");
+    expect("www.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 2);
+    expect("www.internal", LDNS_RR_TYPE_AAAA, LDNS_RCODE_NOERROR, 0);
+    expect("www.internal", LDNS_RR_TYPE_CNAME, LDNS_RCODE_NOERROR, 1);
+    expect("second.internal", LDNS_RR_TYPE_SRV, LDNS_RCODE_NOERROR, 2);
+    expect("one.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 1);
+    expect("dangling.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0);
+    expect("loop.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0);
+}
+
 TEST(a_missing_name_is_cached_for_the_ttl_of_its_namespace)
 {
     ldns_pkt *answer;

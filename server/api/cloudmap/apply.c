@@ -354,6 +354,20 @@ static void change_dns(State__Registry *record, const Discovery__DnsConfig *chan
     record->dns = dns;
 }
 
+static int check_dns_change(struct apply *a, const State__Registry *record,
+                            const Discovery__DnsConfig *change)
+{
+    if (!record->dns)
+        return invalid(a, "DnsConfig: the service was created without DNS.");
+    if (!discovery_record(change, DISCOVERY_CNAME) !=
+        !discovery_record(record->dns, DISCOVERY_CNAME))
+        return invalid(a, "DnsConfig: a CNAME record cannot be added or removed.");
+    if (record->virtual_address && !discovery_record(change, DISCOVERY_A))
+        return invalid(
+            a, "DnsConfig: an ECS service with the tag cais:virtual-address needs the A record.");
+    return 0;
+}
+
 static int update_service(struct apply *a, const Discovery__UpdateServiceRequest *request)
 {
     Discovery__UpdateServiceResponse response = DISCOVERY__UPDATE_SERVICE_RESPONSE__INIT;
@@ -361,10 +375,10 @@ static int update_service(struct apply *a, const Discovery__UpdateServiceRequest
     scope(registry_record_free) State__Registry *record = NULL;
     int r = apply_find(a, &registry_kind, request->id, &record);
 
+    if (r == 0 && change && change->dns_config)
+        r = check_dns_change(a, record, change->dns_config);
     if (r != 0)
         return out_up(r);
-    if (change && change->dns_config && !record->dns)
-        return invalid(a, "DnsConfig: the service was created without DNS.");
     if (change && change->description)
         text_set(&record->description, change->description);
     if (change && change->dns_config)
@@ -432,6 +446,26 @@ static void clear_unhealthy(State__Registry *record, const char *id)
     record->n_unhealthy = kept;
 }
 
+/* Clients' resolvers do not follow a CNAME, and managers can follow only their own names. */
+static int check_alias(struct apply *a, const State__Registry *record,
+                       const Discovery__RegisterInstanceRequest *request)
+{
+    const Discovery__Instance instance = {.attributes = request->attributes,
+                                          .n_attributes = request->n_attributes};
+    const char *target = discovery_attribute(&instance, DISCOVERY_ALIAS);
+    scope(namespace_record_free) State__Namespace *domain = NULL;
+    int r = table_get(a->txn, &namespace_table, key_number(record->namespace_seq), &domain);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : err_new(-EUCLEAN);
+    if (discovery_name_is_valid(target) && discovery_name_is_in(target, domain->name) &&
+        strlen(target) > strlen(domain->name))
+        return 0;
+    return apply_refuse(
+        a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+        DISCOVERY_ALIAS " must be a name in the same namespace, such as web.%.253s.", domain->name);
+}
+
 static int register_instance(struct apply *a, const Discovery__RegisterInstanceRequest *request)
 {
     Discovery__RegisterInstanceResponse response = DISCOVERY__REGISTER_INSTANCE_RESPONSE__INIT;
@@ -444,6 +478,11 @@ static int register_instance(struct apply *a, const Discovery__RegisterInstanceR
     if (r == 0 && record->owner_seq != 0)
         r = invalid(a, "The service is managed by ECS: its instances are the tasks of a Service "
                        "Connect endpoint.");
+    if (r == 0 && record->virtual_address)
+        r = invalid(a, "The service is the name of an ECS service with the tag "
+                       "cais:virtual-address, and can have no other instances.");
+    if (r == 0 && discovery_record(record->dns, DISCOVERY_CNAME))
+        r = check_alias(a, record, request);
     if (r != 0)
         return out_up(r);
     at = find_instance_at(record, request->instance_id);

@@ -2,9 +2,11 @@
  * instances. */
 #include <string.h>
 
+#include "proto/task/service_tags.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/cloudmap/tables_write.h"
+#include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
@@ -20,24 +22,45 @@ static uint64_t requested_registry(const Ecs__CreateServiceRequest *spec)
     return kind == DISCOVERY_SERVICE ? seq : 0;
 }
 
-int registry_check(struct apply *a, size_t count, Ecs__ServiceRegistry *const *registries)
+/* Return why a service cannot register its tasks here, or NULL. */
+static const char *find_conflict(const State__Registry *record, uint64_t service_seq,
+                                 bool is_virtual)
+{
+    if (record->owner_seq != 0)
+        return "is a Service Connect endpoint";
+    if (discovery_record(record->dns, DISCOVERY_CNAME))
+        return "has a CNAME record, which cannot name tasks";
+    if (record->n_service_seqs == 1 && record->service_seqs[0] == service_seq)
+        return NULL;
+    if (record->virtual_address)
+        return "is the name of another service, which has the tag cais:virtual-address";
+    if (is_virtual && record->n_service_seqs + record->n_instances > 0)
+        return "has other instances, but the tag cais:virtual-address needs a name of its own";
+    if (is_virtual && !discovery_record(record->dns, DISCOVERY_A))
+        return "has no A record, which the tag cais:virtual-address needs";
+    return NULL;
+}
+
+int registry_check(struct apply *a, uint64_t service_seq, const Ecs__CreateServiceRequest *spec,
+                   size_t count, Ecs__ServiceRegistry *const *registries)
 {
     scope(registry_record_free) State__Registry *record = NULL;
     enum discovery_kind kind;
+    const char *conflict;
     int r;
 
     if (count == 0 || !registries[0]->registry_arn)
         return 0;
     r = table_get(a->txn, &registry_table,
                   key_number(discovery_parse_arn(registries[0]->registry_arn, &kind)), &record);
-    if (r == 0 && record->owner_seq != 0)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "serviceRegistries: %.300s is a Service Connect endpoint.",
-                            registries[0]->registry_arn);
-    return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                                "serviceRegistries: %.300s does not exist.",
-                                registries[0]->registry_arn)
-                 : err_up(r);
+    if (r < 0)
+        return err_up(r);
+    conflict = r > 0 ? "does not exist"
+                     : find_conflict(record, service_seq, service_tags_of(spec).virtual_address);
+    return conflict ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                   "serviceRegistries: %.300s %s.", registries[0]->registry_arn,
+                                   conflict)
+                    : 0;
 }
 
 static void drop_seq(State__Registry *record, uint64_t service_seq)
@@ -61,19 +84,33 @@ static void add_seq(State__Registry *record, uint64_t service_seq)
     record->service_seqs[at] = service_seq;
 }
 
-/* Update a registry's record with `update`. *out_found reports whether the registry exists. */
-static int update_registry(struct apply *a, uint64_t seq, uint64_t service_seq,
-                           void (*update)(State__Registry *record, uint64_t service_seq),
-                           bool *out_found)
+static int leave(struct apply *a, State__Service *service)
 {
     scope(registry_record_free) State__Registry *record = NULL;
-    int r = seq ? table_get(a->txn, &registry_table, key_number(seq), &record) : TABLE_ABSENT;
+    int r = table_get(a->txn, &registry_table, key_number(service->registry_seq), &record);
 
-    *out_found = r == 0;
+    service->registry_seq = 0;
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    update(record, service_seq);
-    return err_up(table_put_registry(a->txn, record));
+    drop_seq(record, service->seq);
+    record->virtual_address = 0;
+    r = map_name_virtual(a, service->seq, NULL);
+    return err_up(r < 0 ? r : table_put_registry(a->txn, record));
+}
+
+/* A rollback can return to a registry that has since been deleted or put to another use. */
+static int join(struct apply *a, State__Service *service, uint64_t seq)
+{
+    scope(registry_record_free) State__Registry *record = NULL;
+    int r = table_get(a->txn, &registry_table, key_number(seq), &record);
+
+    if (r != 0 ||
+        find_conflict(record, service->seq, service_tags_of(service->spec).virtual_address))
+        return r < 0 ? err_up(r) : 0;
+    service->registry_seq = seq;
+    add_seq(record, service->seq);
+    r = map_name_virtual(a, service->seq, record);
+    return err_up(r < 0 ? r : table_put_registry(a->txn, record));
 }
 
 int service_register(struct apply *a, struct loaded *service)
@@ -82,15 +119,10 @@ int service_register(struct apply *a, struct loaded *service)
     uint64_t wanted = record->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE
                           ? requested_registry(record->spec)
                           : 0;
-    bool found;
     int r;
 
     if (wanted == record->registry_seq)
         return 0;
-    r = update_registry(a, record->registry_seq, record->seq, drop_seq, &found);
-    if (r == 0)
-        r = update_registry(a, wanted, record->seq, add_seq, &found);
-    if (r == 0)
-        record->registry_seq = found ? wanted : 0;
-    return err_up(r);
+    r = leave(a, record);
+    return err_up(r < 0 ? r : join(a, record, wanted));
 }

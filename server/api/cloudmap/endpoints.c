@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/codec/message.h"
+#include "proto/network/cidr.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/render.h"
@@ -188,6 +189,15 @@ static int add_service(struct txn *txn, const State__Settings *settings, uint64_
     return err_up(r);
 }
 
+static void add_virtual_address(struct endpoints *endpoints, uint32_t address)
+{
+    char text[CIDR_TEXT_BYTES];
+
+    ipv4_print(address, text);
+    for (size_t i = 0; i < endpoints->count; i++)
+        set_attribute(endpoints->items[i].instance, "CAIS_VIRTUAL_ADDRESS", mem_string(text));
+}
+
 int endpoints_read(struct txn *txn, const State__Settings *settings,
                    const State__Registry *registry, struct endpoints *out)
 {
@@ -202,6 +212,8 @@ int endpoints_read(struct txn *txn, const State__Settings *settings,
         r = add_service(txn, settings, registry->service_seqs[i], 0, out);
     if (r == 0 && registry->owner_seq != 0)
         r = add_service(txn, settings, registry->owner_seq, registry->seq, out);
+    if (registry->virtual_address)
+        add_virtual_address(out, registry->virtual_address);
     if (r < 0)
         endpoints_fini(out);
     return err_up(r);

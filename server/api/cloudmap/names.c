@@ -171,6 +171,14 @@ bool discovery_name_is_in(const char *name, const char *domain)
            (len == end || name[len - end - 1] == '.');
 }
 
+const Discovery__DnsRecord *discovery_record(const Discovery__DnsConfig *dns, const char *type)
+{
+    for (size_t i = 0; dns && i < dns->n_dns_records; i++)
+        if (dns->dns_records[i]->type && strcmp(dns->dns_records[i]->type, type) == 0)
+            return dns->dns_records[i];
+    return NULL;
+}
+
 const char *discovery_attribute(const Discovery__Instance *instance, const char *name)
 {
     for (size_t i = 0; i < instance->n_attributes; i++)

@@ -8,13 +8,15 @@
 
 #include "proto/state.pb-c.h"
 
-#define DISCOVERY_A    "A"
-#define DISCOVERY_AAAA "AAAA"
-#define DISCOVERY_SRV  "SRV"
+#define DISCOVERY_A     "A"
+#define DISCOVERY_AAAA  "AAAA"
+#define DISCOVERY_SRV   "SRV"
+#define DISCOVERY_CNAME "CNAME"
 
-#define DISCOVERY_IPV4 "AWS_INSTANCE_IPV4"
-#define DISCOVERY_IPV6 "AWS_INSTANCE_IPV6"
-#define DISCOVERY_PORT "AWS_INSTANCE_PORT"
+#define DISCOVERY_IPV4  "AWS_INSTANCE_IPV4"
+#define DISCOVERY_IPV6  "AWS_INSTANCE_IPV6"
+#define DISCOVERY_PORT  "AWS_INSTANCE_PORT"
+#define DISCOVERY_ALIAS "AWS_INSTANCE_CNAME"
 
 enum discovery_kind {
     DISCOVERY_NAMESPACE,
@@ -59,6 +61,9 @@ bool discovery_name_is_valid(const char *name);
 
 /* Return whether `name` is `domain` or a subdomain of it, ignoring case. */
 bool discovery_name_is_in(const char *name, const char *domain);
+
+/* Return the settings for records of this type, or NULL if there are none. `dns` may be NULL. */
+const Discovery__DnsRecord *discovery_record(const Discovery__DnsConfig *dns, const char *type);
 
 /* Return the value of an instance's attribute, or NULL. */
 const char *discovery_attribute(const Discovery__Instance *instance, const char *name);

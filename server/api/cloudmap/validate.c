@@ -89,9 +89,18 @@ static void check_dns_conflicts(struct check *check, const void *message)
         check_input(check, "DnsConfig.NamespaceId differs from NamespaceId: omit it.");
 }
 
+static void check_cname_is_alone(struct check *check, const void *message)
+{
+    const Discovery__DnsConfig *dns = message;
+
+    if (dns->n_dns_records > 1 && discovery_record(dns, DISCOVERY_CNAME))
+        check_input(check, "DnsRecords: a CNAME record must be the only one.");
+}
+
 static const struct field_rule record_rules[] = {
-    {"type", .required = true, .choices = CHOICES(DISCOVERY_A, DISCOVERY_AAAA, DISCOVERY_SRV),
-     .error = "DnsRecords: Type must be A, AAAA or SRV; '{value}' is not supported."},
+    {"type", .required = true,
+     .choices = CHOICES(DISCOVERY_A, DISCOVERY_AAAA, DISCOVERY_SRV, DISCOVERY_CNAME),
+     .error = "DnsRecords: Type must be A, AAAA, SRV or CNAME; '{value}' is not supported."},
     {"ttl", TTL},
     {0},
 };
@@ -101,6 +110,7 @@ static const struct field_rule dns_rules[] = {
      .error = "RoutingPolicy must be MULTIVALUE or WEIGHTED."},
     {"dns_records", .required = true, .max = 3,
      .error = "DnsRecords must have one to three records.", .rules = record_rules},
+    {.check = check_cname_is_alone},
     {0},
 };
 

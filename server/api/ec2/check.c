@@ -53,21 +53,22 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
                  : err_up(r);
 }
 
-/* ---- names */
+/* ---- names and virtual addresses */
 
-static int check_names(struct tables_check *c)
+static int check_services_exist(struct tables_check *c, const struct record_table *table)
 {
-    scope(scan_fini) struct scan scan = scan_all(c->txn, &map_name_table);
-    const Network__MemberName *name;
+    scope(scan_fini) struct scan scan = scan_all(c->txn, table);
+    const ProtobufCMessage *record;
 
-    while (scan_next(&scan, &name)) {
+    while (scan_next(&scan, &record)) {
         scope(service_record_free) State__Service *service = NULL;
         int r = table_service(c->txn, be64_get(scan.key.at), &service);
 
         if (r < 0)
             return err_up(r);
         if (r > 0 || service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
-            check_differs(c, "network_name %s: its service is gone", name->name);
+            check_differs(c, "%s %llu: its service is gone", table_names[table->id],
+                          (unsigned long long)be64_get(scan.key.at));
     }
     return err_up(scan.error);
 }
@@ -149,7 +150,9 @@ static int check_map(struct tables_check *c)
     if (r == 0 && !c->text)
         r = record_walk_seqs(c->txn, TABLE_NETWORK_PEER, &all, 0, each_peer, c);
     if (r == 0 && !c->text)
-        r = check_names(c);
+        r = check_services_exist(c, &map_name_table);
+    if (r == 0 && !c->text)
+        r = check_services_exist(c, &map_virtual_table);
     if (r == 0 && !c->text)
         r = check_journal(c);
     return err_up(r);

@@ -70,7 +70,7 @@ const struct api_definition ec2_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(commands, command_count),
     API_TABLES(&network_resource_table, &map_member_table, &map_peer_table, &map_change_table,
-               &map_name_table),
+               &map_name_table, &map_virtual_table),
     .check = check_resources,
     .readable = true,
 };

@@ -14,6 +14,7 @@
 #include "proto/task/secret_file.h"
 #include "proto/task/task_override.h"
 #include "proto/task/task_requires.h"
+#include "server/api/ec2/map/map.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/state/tables.h"
@@ -28,6 +29,8 @@ enum {
         600, /* The leader's time per worker in a mass reconnect, with some margin. */
     RESOLVE_AGAIN_MS =
         1500, /* By this time clients and proxies have resolved a service's name again. */
+    /* For workers to stop translating to a task, and for its requests to complete. */
+    VIRTUAL_DRAIN_MS = 3000,
     MANAGER_GONE_MS = 10000, /* A manager that was only restarted is back by this time. */
 };
 
@@ -335,12 +338,30 @@ static int add_connect(struct assembly *all, const State__Task *task,
     return err_up(revision ? connect_orders_add(all->core->txn, revision, assignment) : r);
 }
 
-/* Delay stopping a task that is registered in Cloud Map, because clients that just resolved its
- * service may still call it. */
+/* Get the virtual address of the task's service, or 0, and whether tasks are ready there. */
+static int read_virtual(struct assembly *all, const State__Task *task, uint32_t *out_address,
+                        protobuf_c_boolean *out_is_served)
+{
+    Network__VirtualService *service = NULL;
+    int r = table_get(all->core->txn, &map_virtual_table, key_number(task->service_seq), &service);
+
+    if (r < 0)
+        return err_up(r);
+    *out_address = service ? service->address : 0;
+    *out_is_served = service && service->n_ready > 0;
+    message_free((ProtobufCMessage *)service);
+    return 0;
+}
+
+/* Delay stopping a task that is registered in Cloud Map or behind a virtual address, because
+ * clients may still call it. The longer drain would only prolong an outage if no other task serves.
+ */
 static int delay_stop(struct assembly *all, const State__Task *task,
                       const State__TaskStatus *status, Worker__Assignment *assignment)
 {
     State__Service *service = NULL;
+    protobuf_c_boolean is_served = false;
+    uint32_t virtual_address = 0;
     bool runs = status->state == STATE__TASK_STATE__TASK_RUNNING ||
                 status->state == STATE__TASK_STATE__TASK_DEACTIVATING;
     int r = task->service_seq == 0 || !runs
@@ -349,10 +370,12 @@ static int delay_stop(struct assembly *all, const State__Task *task,
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    if (service->n_endpoint_seqs > 0 || (service->spec && service->spec->n_service_registries > 0))
-        assignment->stop_after_ms = RESOLVE_AGAIN_MS;
+    r = read_virtual(all, task, &virtual_address, &is_served);
+    if (virtual_address || service->n_endpoint_seqs > 0 ||
+        (service->spec && service->spec->n_service_registries > 0))
+        assignment->stop_after_ms = is_served ? VIRTUAL_DRAIN_MS : RESOLVE_AGAIN_MS;
     state__service__free_unpacked(service, NULL);
-    return 0;
+    return err_up(r);
 }
 
 /* Set the role of a task that will be started, if that role exists. The task's definition must have
@@ -422,6 +445,9 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     r = starts ? add_images(all, task, assignment) : 0;
     if (r == 0 && starts)
         r = add_connect(all, task, assignment);
+    if (r == 0 && starts && assignment->attachment)
+        r = read_virtual(all, task, &assignment->virtual_address,
+                         &assignment->virtual_address_served);
     if (r == 0)
         r = add_definition(all, task, starts);
     if (r == 0 && starts)

@@ -14,12 +14,14 @@ struct name_calls {
     struct dns_responder *responder;
 };
 
-static void reply(struct name_calls *calls, struct grpc_call *call, struct bytes query)
+static void reply(struct name_calls *calls, struct grpc_call *call, const Network__Dns *request)
 {
+    const struct bytes query = {request->wire.data, request->wire.len};
     scope(buffer_fini) struct buffer answer = {0}, packed = {0};
     Network__Dns response = NETWORK__DNS__INIT;
 
-    dns_respond(calls->responder, uv_now(calls->loop), query, ANSWER_BYTES, &answer);
+    dns_respond(calls->responder, uv_now(calls->loop), query, ANSWER_BYTES, request->translates,
+                &answer);
     if (answer.len == 0) {
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message contains no DNS query");
         return;
@@ -40,7 +42,7 @@ bool name_calls_handle(struct name_calls *calls, struct grpc_call *call, const c
     if (!request || request->wire.len == 0 || request->wire.len > DNS_UDP_MAX)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else
-        reply(calls, call, (struct bytes){request->wire.data, request->wire.len});
+        reply(calls, call, request);
     if (request)
         network__dns__free_unpacked(request, NULL);
     return true;

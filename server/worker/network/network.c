@@ -36,6 +36,7 @@
 #include "server/worker/network/public/public.h"
 #include "server/worker/network/routes/route_apply.h"
 #include "server/worker/network/routes/subnet_agreement.h"
+#include "server/worker/network/virtual/virtual_task.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/runtime/tree.h"
 #include "storage/files/directory.h"
@@ -344,6 +345,7 @@ static Supervise__Network *network_new(const struct network_request *request)
     supervise__network__init(network);
     network->task_id = mem_string(request->task_id);
     network->mode = request->mode;
+    network->virtual_address = request->virtual_address;
     if (request->cluster)
         network->cluster = mem_string(request->cluster);
     if (request->member_name)
@@ -491,6 +493,19 @@ static int create_endpoints(struct work *work, Supervise__Network *network, char
     return r < 0 ? err_up(r) : r;
 }
 
+/* A failure does not stop tasks that may have no use for virtual addresses. The agent retries it
+ * for them, and logs it. */
+static int translate_virtual(const struct work *work, const char *dir,
+                             const Supervise__Network *network, char **out_problem)
+{
+    scope(text_free) char *problem = virtual_task_open(dir, work->net, network);
+
+    if (!problem || !network->virtual_address)
+        return 0;
+    *out_problem = mem_format("cannot translate virtual addresses: %s", problem);
+    return NETWORK_REFUSED;
+}
+
 static int begin_and_create(struct work *work, const struct network_request *request,
                             Supervise__Network *network, char **out_problem)
 {
@@ -499,6 +514,8 @@ static int begin_and_create(struct work *work, const struct network_request *req
     worker_net_unlock(work->net);
     if (r == 0)
         r = create_endpoints(work, network, out_problem);
+    if (r == 0)
+        r = translate_virtual(work, request->dir, network, out_problem);
     return r < 0 ? err_up(r) : r;
 }
 

@@ -37,6 +37,7 @@ struct network_request {
     const char *zone;
     const char *task_id;
     const char *cluster, *member_name; /* As in its assignment. Either may be NULL. */
+    uint32_t virtual_address;          /* Its service's, or 0. */
     Ecs__NetworkMode__Value mode;
     /* For awsvpc. NULL means the default subnet and security group. */
     const Network__Attachment *attachment;

@@ -74,6 +74,7 @@ static char *make_network(const Supervise__Spec *spec, const char *dir,
         .task_id = spec->task_id,
         .cluster = spec->assignment ? spec->assignment->cluster : NULL,
         .member_name = spec->assignment ? spec->assignment->member_name : NULL,
+        .virtual_address = spec->assignment ? spec->assignment->virtual_address : 0,
         .mode = definition->has_network_mode ? definition->network_mode
                                              : ECS__NETWORK_MODE__VALUE__bridge,
         .attachment = spec->assignment ? spec->assignment->attachment : NULL,

@@ -21,6 +21,8 @@ enum {
 extern const struct record_table map_member_table, map_peer_table, map_change_table;
 /* Keyed by the service's sequence number and the member's number (map_names.h). */
 extern const struct record_table map_name_table;
+/* Keyed by the service's sequence number (map_virtual.h). */
+extern const struct record_table map_virtual_table;
 
 /* Get the current version. Its number is 0 if nothing has changed yet. */
 int map_version(struct txn *txn, Network__Version *out);
@@ -53,7 +55,8 @@ uint64_t map_peer_changed_at(const struct map_peer_changes *changes, uint64_t wo
 /* Read a map that contains only the cohorts. The caller frees *out. */
 int map_read_members(struct txn *txn, Network__Map **out);
 
-/* Read the layout without its nodes and members' names. The caller frees *out (layout.c). */
+/* Read the layout without nodes, members' names and virtual services. The caller frees *out
+ * (layout.c). */
 int layout_read(struct txn *txn, Network__Layout **out);
 
 /* Add the nodes of all load balancers to a layout (map_nodes.c). */

@@ -18,6 +18,8 @@ const struct record_table map_change_table = {.id = TABLE_NETWORK_CHANGE,
                                               .type = &network__change__descriptor};
 const struct record_table map_name_table = {.id = TABLE_NETWORK_NAME,
                                             .type = &network__member_name__descriptor};
+const struct record_table map_virtual_table = {.id = TABLE_VIRTUAL_SERVICE,
+                                               .type = &network__virtual_service__descriptor};
 
 #define APPEND(message, member, item)                                                              \
     do {                                                                                           \
@@ -109,12 +111,24 @@ static int add_names(struct txn *txn, Network__Layout *layout)
     return err_up(scan.error);
 }
 
+static int add_virtual_services(struct txn *txn, Network__Layout *layout)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &map_virtual_table);
+    const Network__VirtualService *service;
+
+    while (scan_next(&scan, &service))
+        APPEND(layout, virtual_services, scan_take(&scan));
+    return err_up(scan.error);
+}
+
 static int add_layout(struct txn *txn, Network__Map *map)
 {
     int r = layout_read(txn, &map->layout);
 
     if (r == 0)
         r = add_names(txn, map->layout);
+    if (r == 0)
+        r = add_virtual_services(txn, map->layout);
     return err_up(r < 0 ? r : map_add_nodes(txn, map->layout));
 }
 

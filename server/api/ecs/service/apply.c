@@ -4,6 +4,9 @@
 
 #include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
+#include "proto/network/cidr.h"
+#include "proto/task/service_tags.h"
+#include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/connect/apply.h"
@@ -159,12 +162,28 @@ static int add_service(struct apply *a, uint64_t cluster_seq, const Command__Cre
 }
 
 /* `definition` is NULL for an EXTERNAL service, which starts without a task set. */
+static int add_virtual_address(struct apply *a, struct loaded *service)
+{
+    scope(text_free) char *event = NULL;
+    char text[CIDR_TEXT_BYTES];
+    uint32_t address;
+    int r = map_add_virtual(a, service->seq, &address);
+
+    if (r < 0)
+        return err_up(r);
+    event = mem_format("(service %s) has the virtual address %s.", service->service->name,
+                       ipv4_print(address, text));
+    return err_up(service_add_event(a, service, "", event));
+}
+
 static int create_service(struct apply *a, uint64_t cluster_seq, const Command__CreateService *body,
                           const State__TaskDefinition *definition)
 {
     struct loaded *service;
     int r = add_service(a, cluster_seq, body, &service);
 
+    if (r == 0 && service_tags_of(service->service->spec).virtual_address)
+        r = add_virtual_address(a, service);
     if (r == 0 && definition)
         r = rollout_begin(a, service, body->deployment_id, definition);
     if (r == 0)
@@ -235,7 +254,7 @@ int apply_create_service(struct apply *a, const void *message)
     if (r == 0)
         r = check_free_name(a, cluster->seq, body);
     if (r == 0)
-        r = tag_rules_check(a, body->request);
+        r = tag_rules_check_new(a, body->request);
     if (r == 0 && !service_is_external(body->request))
         r = find_definition(a, body->request->task_definition, &definition);
     if (r == 0)
@@ -243,7 +262,7 @@ int apply_create_service(struct apply *a, const void *message)
     if (r == 0)
         r = tag_rules_check_capacity(a, body->request, definition);
     if (r == 0)
-        r = registry_check(a, body->request->n_service_registries,
+        r = registry_check(a, 0, body->request, body->request->n_service_registries,
                            body->request->service_registries);
     if (r == 0)
         r = connect_choose_namespace(a, cluster, body->request->service_connect_configuration);
@@ -489,8 +508,8 @@ int apply_update_service(struct apply *a, const void *message)
         r = daemon_check(a, body->request->has_desired_count, body->request->n_placement_strategy,
                          body->request->deployment_configuration);
     if (r == 0)
-        r = registry_check(a, body->request->n_service_registries,
-                           body->request->service_registries);
+        r = registry_check(a, service->seq, service->service->spec,
+                           body->request->n_service_registries, body->request->service_registries);
     if (r == 0 && rollout)
         r = check_can_run_after_update(a, service->service->spec, body->request, rollout);
     if (r == 0)

@@ -28,8 +28,10 @@ int service_register(struct apply *a, struct loaded *service);
 /* Update each target group's list of the services whose tasks are its targets
  * (load_balancers.c). Also called by record_cache_write(). */
 int service_join_groups(struct apply *a, struct loaded *service);
-/* Refuse registries that do not exist. */
-int registry_check(struct apply *a, size_t count, Ecs__ServiceRegistry *const *registries);
+/* Refuse registries that do not exist, or that the service cannot use. `service_seq` is 0 for a new
+ * service. Only the tags of `spec` are read. */
+int registry_check(struct apply *a, uint64_t service_seq, const Ecs__CreateServiceRequest *spec,
+                   size_t count, Ecs__ServiceRegistry *const *registries);
 /* Record that the service has left the steady state that an event reported. */
 int service_leave_steady_state(struct apply *a, uint64_t service_seq);
 /* Count the service's tasks that are not STOPPED. */

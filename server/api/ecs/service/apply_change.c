@@ -4,6 +4,7 @@
 
 #include "proto/base/mem.h"
 #include "server/api/ec2/map/map_names.h"
+#include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/task/tied.h"
 #include "server/api/kit/tables_write.h"
@@ -88,6 +89,8 @@ int service_set_status(struct apply *a, struct loaded *service, State__ServiceSt
     }
     if (status == STATE__SERVICE_STATUS__SERVICE_INACTIVE) {
         r = table_del_prefix(a->txn, &member_slot_table, key_number(record->seq));
+        if (r == 0)
+            r = map_remove_virtual(a, record->seq);
         if (r < 0)
             return err_up(r);
     }

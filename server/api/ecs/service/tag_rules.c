@@ -3,8 +3,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/network/virtual_address.h"
 #include "proto/task/provider.h"
 #include "proto/task/service_tags.h"
+#include "proto/task/task_network.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/volumes/policy.h"
@@ -17,6 +19,16 @@ static bool shifts_traffic(const Ecs__DeploymentConfiguration *configuration)
            configuration->strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING;
 }
 
+static const char *find_deployment_conflict(const Ecs__CreateServiceRequest *spec)
+{
+    if (service_is_external(spec) || service_is_code_deploy(spec))
+        return "needs the ECS deployment controller";
+    if (shifts_traffic(spec->deployment_configuration))
+        return "needs the ROLLING deployment strategy, because the others run two revisions at "
+               "once";
+    return NULL;
+}
+
 /* Return what is wrong with a service that has cais:exclusive or cais:members, or NULL. */
 static const char *find_conflict(const Ecs__CreateServiceRequest *spec,
                                  const struct service_tags *tags)
@@ -26,12 +38,7 @@ static const char *find_conflict(const Ecs__CreateServiceRequest *spec,
                "how long a silent worker's task is waited for";
     if (daemon_requested(spec))
         return "needs the REPLICA scheduling strategy";
-    if (service_is_external(spec) || service_is_code_deploy(spec))
-        return "needs the ECS deployment controller";
-    if (shifts_traffic(spec->deployment_configuration))
-        return "needs the ROLLING deployment strategy, because the others run two revisions at "
-               "once";
-    return NULL;
+    return find_deployment_conflict(spec);
 }
 
 int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec)
@@ -51,10 +58,28 @@ int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec)
                daemon_requested(spec)) {
         tag = "volumes";
         conflict = "must be any for a DAEMON service";
+    } else if (tags.virtual_address && !conflict) {
+        tag = "virtual-address";
+        conflict = find_deployment_conflict(spec);
     }
     return conflict ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                                    "The tag cais:%s %s.", tag, conflict)
                     : 0;
+}
+
+int tag_rules_check_new(struct apply *a, const Ecs__CreateServiceRequest *spec)
+{
+    size_t count = 0;
+    int r = service_tags_of(spec).virtual_address ? txn_count(a->txn, TABLE_VIRTUAL_SERVICE, &count)
+                                                  : 0;
+
+    if (r < 0)
+        return err_up(r);
+    if (count >= VIRTUAL_SERVICES_MAX)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                            "The tag cais:virtual-address can be on for at most %d services.",
+                            VIRTUAL_SERVICES_MAX);
+    return out_up(tag_rules_check(a, spec));
 }
 
 /* A Fargate worker has one directory of each name for the tasks of all clusters. To send tasks to
@@ -66,6 +91,11 @@ int tag_rules_check_capacity(struct apply *a, const Ecs__CreateServiceRequest *s
     const char *conflict = NULL;
     struct mounted mounted;
 
+    if (tags.virtual_address && definition && definition->spec &&
+        !task_has_address(definition->spec))
+        return apply_refuse(
+            a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+            "The tag cais:virtual-address needs a task definition with the network mode awsvpc.");
     if (!service_is_fargate(spec))
         return 0;
     mounted_of(definition, &mounted);
@@ -105,6 +135,10 @@ int tag_rules_check_change(struct apply *a, const State__Service *service)
     r = table_service(a->txn, service->seq, &before);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (tags.virtual_address != service_tags_of(before->spec).virtual_address)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                            "The tag cais:virtual-address cannot be changed, because clients keep "
+                            "the address. Delete the service and create it again.");
     changes_members = tags.members != service_tags_of(before->spec).members;
     if (!changes_members && (!tags.exclusive || service_tags_of(before->spec).exclusive))
         return 0;

@@ -1,5 +1,5 @@
 /*
- * Which settings of a service go together with cais:exclusive, cais:members and cais:volumes.
+ * Which settings of a service go together with its cais: tags (proto/task/service_tags.h).
  */
 #pragma once
 
@@ -8,7 +8,10 @@
 /* Refuse a service whose settings and tags contradict each other. */
 int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec);
 
-/* Refuse tags that the service's capacity cannot honour. `definition` may be NULL. */
+/* The same for a new service, which must also fit the quota of virtual addresses. */
+int tag_rules_check_new(struct apply *a, const Ecs__CreateServiceRequest *spec);
+
+/* Refuse tags that the service's capacity or definition cannot honour. `definition` may be NULL. */
 int tag_rules_check_capacity(struct apply *a, const Ecs__CreateServiceRequest *spec,
                              const State__TaskDefinition *definition);
 

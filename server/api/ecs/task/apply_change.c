@@ -16,6 +16,7 @@
 #include "proto/task/quantity.h"
 #include "proto/task/target_health.h"
 #include "server/api/ec2/map/map_names.h"
+#include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/elbv2/task_targets.h"
@@ -297,6 +298,8 @@ int task_change(struct apply *a, const struct task_pair *pair, State__TaskStatus
         r = map_update_task(a, pair->task, pair->status, after);
     if (r == 0)
         r = map_update_name(a, pair->task, pair->status, after);
+    if (r == 0)
+        r = map_update_virtual(a, pair->task, pair->status, after);
     if (r == 0)
         r = table_put_task_status(a->txn, pair->task, pair->status, after);
     if (r < 0)

@@ -22,11 +22,13 @@ enum {
     HEADER_BYTES = 12,
     INSTANCE_TTL_S = 60, /* An instance's address does not change. */
     MANAGER_TTL_S = 2,
+    VIRTUAL_TTL_S = 1,  /* As in the workers' own answers. */
     SRV_NUMBERS = 3,    /* Priority, weight, port. */
     CACHE_SIZE = 32,    /* Number of services whose endpoints are cached. */
     CACHE_MS = 100,     /* Lifetime of a cache entry. */
     ADDRESS_BYTES = 16, /* Minimum size of an address record. */
     SRV_BYTES = 64,     /* Typical size of an SRV record. */
+    ALIAS_HOPS = 8,
 };
 
 static inline void pkt_free(ldns_pkt *pkt)
@@ -47,6 +49,7 @@ struct dns_answerer {
     struct cidr managers[LIMIT_MANAGERS];
     size_t manager_count;
     struct dns_nodes *nodes;
+    bool client_translates;
     struct cache_entry cache[CACHE_SIZE];
 };
 
@@ -77,6 +80,11 @@ void dns_answerer_set_unreachable(struct dns_answerer *answerer, struct unreacha
     dns_nodes_set_unreachable(answerer->nodes, unreachable_get(unreachable));
 }
 
+void dns_answerer_set_translates(struct dns_answerer *answerer, bool translates)
+{
+    answerer->client_translates = translates;
+}
+
 /* The state of one query while it is being answered. */
 struct resolution {
     struct dns_answerer *answerer;
@@ -89,7 +97,9 @@ struct resolution {
 
     State__Namespace *zone_record;
     State__Registry *registry;
+    char *canonical;   /* The name that an alias has led to, or NULL. */
     bool is_managers;  /* The name stands for the managers. */
+    bool is_virtual;   /* The name stands for the registry's virtual address. */
     char *instance_id; /* The requested instance; NULL for all instances of the service. */
     const Discovery__Instance **found;
     size_t count;
@@ -100,6 +110,7 @@ static void resolution_fini(struct resolution *resolution)
 {
     state__namespace__free_unpacked(resolution->zone_record, NULL);
     state__registry__free_unpacked(resolution->registry, NULL);
+    free(resolution->canonical);
     free(resolution->instance_id);
     free(resolution->found);
 }
@@ -218,6 +229,61 @@ static int find_instances(struct resolution *resolution)
     return 0;
 }
 
+static bool is_alias(const struct resolution *resolution)
+{
+    return discovery_record(resolution->registry->dns, DISCOVERY_CNAME) != NULL;
+}
+
+/* Find what `rest` names, and its instances in random order. */
+static int find_service(struct resolution *resolution, const char *rest)
+{
+    bool wants_srv = ldns_rr_get_type(resolution->question_rr) == LDNS_RR_TYPE_SRV;
+    int r = find_registry(resolution, rest);
+
+    if (r != 0)
+        return render_up(r);
+    if (resolution->registry->virtual_address && !resolution->instance_id)
+        resolution->is_virtual = resolution->answerer->client_translates && !wants_srv;
+    else if (resolution->registry->virtual_address && !wants_srv &&
+             strcasecmp(resolution->instance_id, "tasks") == 0)
+        free(steal(resolution->instance_id));
+    r = resolution->is_virtual ? 0 : find_instances(resolution);
+    shuffle(resolution->found, resolution->count);
+    return render_up(r);
+}
+
+/* Continue with the name that the first instance of an alias has, which is in its namespace. */
+static int follow_alias(struct resolution *resolution)
+{
+    const char *target =
+        resolution->count > 0 ? discovery_attribute(resolution->found[0], DISCOVERY_ALIAS) : NULL;
+    size_t domain_len = 1 + strlen(resolution->zone_record->name);
+    scope(text_free) char *rest = NULL;
+
+    if (!target || strlen(target) <= domain_len)
+        return TABLE_ABSENT;
+    rest = mem_format("%.*s", (int)(strlen(target) - domain_len), target);
+    free(resolution->canonical);
+    resolution->canonical = mem_string(target);
+    state__registry__free_unpacked(steal(resolution->registry), NULL);
+    free(steal(resolution->instance_id));
+    free(steal(resolution->found));
+    resolution->count = 0;
+    return render_up(find_service(resolution, rest));
+}
+
+/* An alias gets its target's records under its own name, as with Route 53's alias records. A chain
+ * of records would not survive the rotation of answers by workers of version 0.2.0. */
+static int find_through_aliases(struct resolution *resolution, const char *rest)
+{
+    bool follows = ldns_rr_get_type(resolution->question_rr) != LDNS_RR_TYPE_CNAME;
+    int r = find_service(resolution, rest);
+
+    for (int hops = 0; r == 0 && follows && is_alias(resolution); hops++)
+        r = hops < ALIAS_HOPS ? follow_alias(resolution) : TABLE_ABSENT;
+    return render_up(r);
+}
+
 /* ---- records */
 
 /* Takes ownership of `value`. */
@@ -294,15 +360,11 @@ static ldns_rr *ns_record(const State__Namespace *zone_record)
 
 /* ---- the answer */
 
-/* Return the service's settings (with the TTL) for this record type, or NULL if it has no such
- * records. */
-static const Discovery__DnsRecord *rule_of(const State__Registry *registry, const char *type)
+/* The caller frees the result. */
+static char *target_name(const struct resolution *resolution, const Discovery__Instance *instance)
 {
-    for (size_t i = 0; registry->dns && i < registry->dns->n_dns_records; i++)
-        if (registry->dns->dns_records[i]->type &&
-            strcmp(registry->dns->dns_records[i]->type, type) == 0)
-            return registry->dns->dns_records[i];
-    return NULL;
+    return mem_format("%s.%s", instance->id,
+                      resolution->canonical ? resolution->canonical : resolution->name);
 }
 
 /* A Service Connect proxy gets only one address per target, because HAProxy uses the first one that
@@ -310,7 +372,7 @@ static const Discovery__DnsRecord *rule_of(const State__Registry *registry, cons
 static bool push_srv(const struct resolution *resolution, ldns_pkt *answer,
                      const Discovery__Instance *instance, uint32_t ttl_s)
 {
-    scope(text_free) char *target = mem_format("%s.%s", instance->id, resolution->name);
+    scope(text_free) char *target = target_name(resolution, instance);
     bool has_ipv4;
 
     if (!push(answer, LDNS_SECTION_ANSWER, srv_record(instance, resolution->name, target, ttl_s)))
@@ -342,7 +404,8 @@ static void push_instances(const struct resolution *resolution, ldns_pkt *answer
     ldns_rr_type requested = ldns_rr_get_type(resolution->question_rr);
 
     for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
-        const Discovery__DnsRecord *rule = rule_of(resolution->registry, types[i].name);
+        const Discovery__DnsRecord *rule =
+            discovery_record(resolution->registry->dns, types[i].name);
         bool is_address = types[i].type != LDNS_RR_TYPE_SRV;
         uint32_t ttl_s = rule && rule->ttl >= 0 ? (uint32_t)rule->ttl : INSTANCE_TTL_S;
         bool is_enough = false;
@@ -360,6 +423,28 @@ static void push_instances(const struct resolution *resolution, ldns_pkt *answer
             is_enough &= wants_one_instance(resolution);
         }
     }
+}
+
+static void push_virtual(const struct resolution *resolution, ldns_pkt *answer)
+{
+    if (ldns_rr_get_type(resolution->question_rr) == LDNS_RR_TYPE_A)
+        push(answer, LDNS_SECTION_ANSWER,
+             record_new(
+                 LDNS_RR_TYPE_A, resolution->name, VIRTUAL_TTL_S,
+                 ldns_native2rdf_int32(LDNS_RDF_TYPE_A, resolution->registry->virtual_address)));
+}
+
+static void push_alias(const struct resolution *resolution, ldns_pkt *answer)
+{
+    const Discovery__DnsRecord *rule = discovery_record(resolution->registry->dns, DISCOVERY_CNAME);
+    const char *target = resolution->answer_count > 0
+                             ? discovery_attribute(resolution->found[0], DISCOVERY_ALIAS)
+                             : NULL;
+    ldns_rdf *name = target ? ldns_dname_new_frm_str(target) : NULL;
+
+    if (name)
+        push(answer, LDNS_SECTION_ANSWER,
+             record_new(LDNS_RR_TYPE_CNAME, resolution->name, (uint32_t)rule->ttl, name));
 }
 
 static void push_managers(const struct resolution *resolution, ldns_pkt *answer)
@@ -416,7 +501,11 @@ static ldns_pkt *answer_with(const struct resolution *resolution, size_t all)
 
     ldns_pkt_set_aa(answer, true);
     ldns_pkt_set_tc(answer, resolution->answer_count < all);
-    if (resolution->registry)
+    if (resolution->is_virtual)
+        push_virtual(resolution, answer);
+    else if (resolution->registry && is_alias(resolution))
+        push_alias(resolution, answer);
+    else if (resolution->registry)
         push_instances(resolution, answer);
     else if (resolution->is_managers)
         push_managers(resolution, answer);
@@ -618,12 +707,8 @@ static int look_up(struct resolution *resolution, struct buffer *out)
     r = find_namespace(resolution, &rest);
     if (r != 0)
         return err_up(r < 0 ? r : answer_foreign(resolution, out));
-    if (*rest != '\0') {
-        r = find_registry(resolution, rest);
-        if (r == 0)
-            r = find_instances(resolution);
-        shuffle(resolution->found, resolution->count);
-    }
+    if (*rest != '\0')
+        r = find_through_aliases(resolution, rest);
     if (r > 0 && !resolution->registry && dns_balancer_owns(resolution->name))
         return err_up(answer_in_balancer_zone(resolution, out)); /* It is inside `internal`. */
     resolution->is_managers = r > 0 && strcasecmp(rest, "ns") == 0;

@@ -5,6 +5,7 @@
  *
  *   web.internal            A, AAAA or SRV, per the service's DnsConfig: all healthy instances
  *   ID.web.internal         one instance; this is the target of an SRV record
+ *   tasks.web.internal      A or AAAA: the tasks of a service with a virtual address
  *   internal                SOA and NS
  *   ns.internal             A or AAAA: the managers that are alive, unless a service has this name
  *
@@ -35,6 +36,8 @@ void dns_answerer_free(struct dns_answerer *answerer);
 void dns_answerer_set_managers(struct dns_answerer *answerer, struct live_managers *managers);
 /* The same for the listeners that cannot be reached. */
 void dns_answerer_set_unreachable(struct dns_answerer *answerer, struct unreachable *unreachable);
+/* Set whether the next answers are for clients that can use virtual addresses. */
+void dns_answerer_set_translates(struct dns_answerer *answerer, bool translates);
 
 /* Answer a query, which may be arbitrary bytes. Appends the answer to `out`, or nothing if there is
  * none. `max_bytes` limits the answer unless the query specifies a size; what does not fit is

@@ -38,12 +38,13 @@ static void answer_query(void *context)
 
 /* After a crash the answerer may be inconsistent, so it is replaced. */
 void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes query,
-                 size_t max_bytes, struct buffer *out)
+                 size_t max_bytes, bool translates, struct buffer *out)
 {
     struct guarded_query guarded_query = {responder, now_ms, query, max_bytes, {0}};
 
     dns_answerer_set_managers(responder->answerer, responder->managers);
     dns_answerer_set_unreachable(responder->answerer, responder->unreachable);
+    dns_answerer_set_translates(responder->answerer, translates);
     if (!guard_run(GUARD_THREAD, "DNS", answer_query, &guarded_query)) {
         responder->answerer = dns_answerer_new(responder->env);
         dns_answer_header(query, LDNS_RCODE_SERVFAIL, out);

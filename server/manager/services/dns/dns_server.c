@@ -54,7 +54,7 @@ static void answer(struct dns_server *server, struct bytes query, size_t max_byt
                    struct buffer *out)
 {
     pause_gate_wait(server->config.pause_gate);
-    dns_respond(server->responder, uv_now(&server->loop), query, max_bytes, out);
+    dns_respond(server->responder, uv_now(&server->loop), query, max_bytes, false, out);
 }
 
 /* ---- UDP */

@@ -138,6 +138,11 @@ static bool labels_equal(const uint8_t *labels, const char *domain)
     return *domain == '\0';
 }
 
+bool dns_query_is_for(const struct dns_query *query, const char *name)
+{
+    return labels_equal(query->name, name);
+}
+
 bool dns_query_is_in(const struct dns_query *query, const char *domain)
 {
     for (const uint8_t *labels = query->name; *labels; labels += 1 + *labels)

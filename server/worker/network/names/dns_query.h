@@ -55,6 +55,8 @@ bool dns_query_of_answer(struct bytes answer, struct dns_query *out);
 /* Compare by name, ignoring case, and by type and class. */
 int dns_query_compare(const struct dns_query *a, const struct dns_query *b);
 
+bool dns_query_is_for(const struct dns_query *query, const char *name);
+
 /* Return whether the name is this domain ("example.org") or below it. */
 bool dns_query_is_in(const struct dns_query *query, const char *domain);
 

@@ -120,6 +120,7 @@ static bool send_call(struct call *call)
         return false;
     dns_query_write(&call->query, &query);
     request.wire = (ProtobufCBinaryData){query.len, query.base};
+    request.translates = true;
     network__dns__pack(&request, buffer_extend(&packed, network__dns__get_packed_size(&request)));
     call->generation = queries->generation;
     grpc_client_call(queries->client, "/worker.Dispatcher/Resolve",

@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/base/text.h"
+#include "proto/network/cidr.h"
 #include "server/base/descriptors.h"
 #include "server/net/local.h"
 #include "server/worker/network/names/cluster_names.h"
@@ -64,6 +65,18 @@ static bool query_agent(void *context, struct bytes query)
     return server->agent && name_control_send(server->agent->socket, NAME_CONTROL_DNS, query);
 }
 
+/* Managers know virtual addresses too, and sooner, but may be down. */
+static void resolve_in_cluster(struct name_server *server, struct name_request *request)
+{
+    uint32_t address = name_sources_find_virtual(server->sources, &request->query);
+    char text[CIDR_TEXT_BYTES];
+
+    if (address)
+        member_names_answer(request, ipv4_print(address, text));
+    else
+        cluster_names_resolve(server->cluster, request, uv_now(&server->loop));
+}
+
 static void on_query(void *context, struct name_request *request, struct bytes message)
 {
     struct name_server *server = context;
@@ -73,7 +86,7 @@ static void on_query(void *context, struct name_request *request, struct bytes m
     if (address)
         member_names_answer(request, address);
     else if (name_sources_is_ours(server->sources, &request->query, request->vpc_id))
-        cluster_names_resolve(server->cluster, request, uv_now(&server->loop));
+        resolve_in_cluster(server, request);
     else
         forwarding_begin(&server->loop, name_sources_upstreams(server->sources), request, message);
 }

@@ -1,5 +1,6 @@
 #include "server/worker/network/names/name_sources.h"
 
+#include <arpa/nameser.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -86,6 +87,19 @@ bool name_sources_is_ours(struct name_sources *sources, const struct dns_query *
     return sources->layout && has_domain_of(sources->layout, query, vpc_id);
 }
 
+uint32_t name_sources_find_virtual(const struct name_sources *sources,
+                                   const struct dns_query *query)
+{
+    const Network__Layout *layout = sources->layout;
+
+    if (query->type != ns_t_a && query->type != ns_t_aaaa)
+        return 0;
+    for (size_t i = 0; i < layout->n_virtual_services; i++)
+        if (dns_query_is_for(query, layout->virtual_services[i]->name))
+            return layout->virtual_services[i]->address;
+    return 0;
+}
+
 int name_sources_save(const char *dir, const Network__Layout *layout)
 {
     Network__Layout domains = NETWORK__LAYOUT__INIT, *saved = NULL;
@@ -97,6 +111,8 @@ int name_sources_save(const char *dir, const Network__Layout *layout)
     domains.n_vpc_domains = layout->n_vpc_domains;
     domains.member_names = layout->member_names;
     domains.n_member_names = layout->n_member_names;
+    domains.virtual_services = layout->virtual_services;
+    domains.n_virtual_services = layout->n_virtual_services;
     is_saved =
         read_domains(dir, &saved) == 0 && saved && message_equals(&saved->base, &domains.base);
     message_free((ProtobufCMessage *)saved);

@@ -1,7 +1,7 @@
 /*
- * Decides where a name is resolved: here for the names of members and by the managers for the
- * cluster's domains, both of which are listed in DIR/domains, and by the servers in the host's
- * resolv.conf for all others. Each file is reread as soon as it has changed.
+ * Decides where a name is resolved: here for the names of members and virtual addresses, and by the
+ * managers for the cluster's domains, all of which are listed in DIR/domains, and by the servers in
+ * the host's resolv.conf for all others. Each file is reread as soon as it has changed.
  */
 #pragma once
 
@@ -34,6 +34,11 @@ void name_sources_free(struct name_sources *sources);
 bool name_sources_is_ours(struct name_sources *sources, const struct dns_query *query,
                           const char *vpc_id);
 
+/* Return the virtual address that an A or AAAA query names, or 0. Call it after
+ * name_sources_is_ours() has returned true. */
+uint32_t name_sources_find_virtual(const struct name_sources *sources,
+                                   const struct dns_query *query);
+
 /* Like member_names_find(), for a name that is one label, alone or in one of the host's search
  * domains: containers have these too, and try them first. The next call may free the result. */
 const char *name_sources_find_member(struct name_sources *sources, const struct dns_query *query,
@@ -42,5 +47,5 @@ const char *name_sources_find_member(struct name_sources *sources, const struct 
 /* Return at least one server. The result points into `sources`, and the next call may change it. */
 struct upstreams *name_sources_upstreams(struct name_sources *sources);
 
-/* Write the layout's domains and members' names to DIR/domains, unless they are unchanged. */
+/* Write the layout's domains and names to DIR/domains, unless they are unchanged. */
 int name_sources_save(const char *dir, const Network__Layout *layout);

@@ -85,16 +85,27 @@ int netlink_request(struct netlink *netlink, netlink_each *each, void *context)
     }
 }
 
-const struct nlattr *netlink_find(const struct nlmsghdr *message, size_t header_len, uint16_t type)
+static const struct nlattr *find_between(const void *first, const char *end, uint16_t type)
 {
-    const char *end = mnl_nlmsg_get_payload_tail(message);
-
-    for (const struct nlattr *attribute = mnl_nlmsg_get_payload_offset(message, header_len);
+    for (const struct nlattr *attribute = first;
          mnl_attr_ok(attribute, (int)(end - (const char *)attribute));
          attribute = mnl_attr_next(attribute))
         if (mnl_attr_get_type(attribute) == type)
             return attribute;
     return NULL;
+}
+
+const struct nlattr *netlink_find(const struct nlmsghdr *message, size_t header_len, uint16_t type)
+{
+    return find_between(mnl_nlmsg_get_payload_offset(message, header_len),
+                        mnl_nlmsg_get_payload_tail(message), type);
+}
+
+const struct nlattr *netlink_find_in(const struct nlattr *nest, uint16_t type)
+{
+    if (!nest)
+        return NULL;
+    return find_between(mnl_attr_get_payload(nest), (const char *)nest + nest->nla_len, type);
 }
 
 bool netlink_attribute(const struct nlmsghdr *message, size_t header_len, uint16_t type, void *out,

@@ -30,6 +30,9 @@ int netlink_request(struct netlink *netlink, netlink_each *each, void *context);
  * `message`, or NULL. */
 const struct nlattr *netlink_find(const struct nlmsghdr *message, size_t header_len, uint16_t type);
 
+/* The same inside a nested attribute, which may be NULL. */
+const struct nlattr *netlink_find_in(const struct nlattr *nest, uint16_t type);
+
 /* Copy an attribute to `out`. Returns false if there is none of this type and length. */
 bool netlink_attribute(const struct nlmsghdr *message, size_t header_len, uint16_t type, void *out,
                        size_t len);

@@ -1,0 +1,170 @@
+#include "server/api/ec2/map/map_virtual.h"
+
+#include <errno.h>
+
+#include "proto/base/mem.h"
+#include "proto/codec/message.h"
+#include "proto/network/virtual_address.h"
+#include "server/api/cloudmap/tables.h"
+#include "server/api/ec2/map/map.h"
+#include "server/api/ec2/map/map_write.h"
+#include "server/api/kit/tables_write.h"
+
+static void virtual_free(Network__VirtualService *service)
+{
+    message_free((ProtobufCMessage *)service);
+}
+SCOPED(Network__VirtualService *, virtual_free);
+
+static int store(struct apply *a, uint64_t service_seq, const Network__VirtualService *service)
+{
+    int r = table_put_at(a->txn, &map_virtual_table, key_number(service_seq), service);
+
+    return err_up(r < 0 ? r : map_record_layout_change(a));
+}
+
+/* ---- services */
+
+/* Choose the first free address from the service's number on. A deleted service's address, which
+ * clients may still know, is so not used again for millions of services. */
+static int choose_address(struct txn *txn, uint64_t service_seq, uint32_t *out)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &map_virtual_table);
+    bool is_taken[VIRTUAL_SERVICES_MAX + 1] = {0};
+    const Network__VirtualService *other;
+    uint32_t skipped = 0;
+
+    while (scan_next(&scan, &other)) {
+        uint64_t distance = (other->address - service_seq) % VIRTUAL_ADDRESSES;
+
+        if (distance < VIRTUAL_SERVICES_MAX)
+            is_taken[distance] = true;
+    }
+    while (is_taken[skipped])
+        skipped++;
+    *out = VIRTUAL_FIRST + (uint32_t)((service_seq + skipped) % VIRTUAL_ADDRESSES);
+    return err_up(scan.error);
+}
+
+int map_add_virtual(struct apply *a, uint64_t service_seq, uint32_t *out_address)
+{
+    Network__VirtualService service = NETWORK__VIRTUAL_SERVICE__INIT;
+    int r = choose_address(a->txn, service_seq, &service.address);
+
+    if (r == 0)
+        r = store(a, service_seq, &service);
+    if (r == 0)
+        *out_address = service.address;
+    return err_up(r);
+}
+
+int map_name_virtual(struct apply *a, uint64_t service_seq, State__Registry *registry)
+{
+    scope(virtual_free) Network__VirtualService *service = NULL;
+    scope(namespace_record_free) State__Namespace *domain = NULL;
+    int r = table_get(a->txn, &map_virtual_table, key_number(service_seq), &service);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    if (registry) {
+        r = table_get(a->txn, &namespace_table, key_number(registry->namespace_seq), &domain);
+        if (r != 0)
+            return r < 0 ? err_up(r) : err_new(-EUCLEAN);
+        registry->virtual_address = service->address;
+    }
+    message_set_text(&service->name,
+                     registry ? mem_format("%s.%s", registry->name, domain->name) : mem_string(""));
+    return err_up(store(a, service_seq, service));
+}
+
+int map_remove_virtual(struct apply *a, uint64_t service_seq)
+{
+    int r = table_has(a->txn, &map_virtual_table, key_number(service_seq));
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    r = table_del_at(a->txn, &map_virtual_table, key_number(service_seq));
+    return err_up(r < 0 ? r : map_record_layout_change(a));
+}
+
+/* ---- tasks */
+
+/* A task's address, and the list of its service that has it. */
+struct entry {
+    enum { UNLISTED, READY, STANDBY, EXCLUDED } list;
+    uint32_t address;
+};
+
+static bool passes(State__HealthState health)
+{
+    return health == STATE__HEALTH_STATE__HEALTH_NONE ||
+           health == STATE__HEALTH_STATE__HEALTH_HEALTHY;
+}
+
+static struct entry entry_of(const State__TaskStatus *status)
+{
+    uint32_t address;
+
+    if (status->state < STATE__TASK_STATE__TASK_RUNNING || !map_task_address(status, &address))
+        return (struct entry){UNLISTED, 0};
+    if (status->state != STATE__TASK_STATE__TASK_RUNNING || status->desired_stopped)
+        return (struct entry){EXCLUDED, address};
+    if (passes(status->health))
+        return (struct entry){status->silent ? STANDBY : READY, address};
+    for (size_t i = 0; i < status->n_containers; i++)
+        if (!passes(status->containers[i]->health))
+            return (struct entry){EXCLUDED, address};
+    /* No health check is the cause: the task does not listen yet, or its worker is silent. */
+    return (struct entry){
+        status->health == STATE__HEALTH_STATE__HEALTH_UNKNOWN ? STANDBY : EXCLUDED, address};
+}
+
+/* Only one occurrence is removed: a worker may reuse an address before its report arrives. */
+static void remove_address(uint32_t *addresses, size_t *count, uint32_t address)
+{
+    for (size_t i = 0; i < *count; i++) {
+        if (addresses[i] == address) {
+            addresses[i] = addresses[--*count];
+            return;
+        }
+    }
+}
+
+static void add_address(uint32_t **addresses, size_t *count, uint32_t address)
+{
+    *addresses = mem_resize(*addresses, *count + 1, sizeof address);
+    (*addresses)[(*count)++] = address;
+}
+
+static void move(Network__VirtualService *service, struct entry from, struct entry to)
+{
+    const struct {
+        uint32_t **addresses;
+        size_t *count;
+    } lists[] = {
+        [READY] = {&service->ready, &service->n_ready},
+        [STANDBY] = {&service->standby, &service->n_standby},
+        [EXCLUDED] = {&service->excluded, &service->n_excluded},
+    };
+
+    if (from.list != UNLISTED)
+        remove_address(*lists[from.list].addresses, lists[from.list].count, from.address);
+    if (to.list != UNLISTED)
+        add_address(lists[to.list].addresses, lists[to.list].count, to.address);
+}
+
+int map_update_virtual(struct apply *a, const State__Task *task, const State__TaskStatus *before,
+                       const State__TaskStatus *after)
+{
+    scope(virtual_free) Network__VirtualService *service = NULL;
+    const struct entry from = entry_of(before), to = entry_of(after);
+    int r;
+
+    if (from.list == to.list && from.address == to.address)
+        return 0;
+    r = table_get(a->txn, &map_virtual_table, key_number(task->service_seq), &service);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    move(service, from, to);
+    return err_up(store(a, task->service_seq, service));
+}

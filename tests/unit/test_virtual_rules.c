@@ -1,0 +1,52 @@
+/* Tests where a virtual address leads, and which flows to it are kept. */
+#include "proto/network/virtual_address.h"
+#include "server/worker/network/virtual/virtual_rules.h"
+#include "tests/unit/cases.h"
+
+#define ADDRESS (VIRTUAL_FIRST + 7)
+
+enum { READY = 1, STANDBY, EXCLUDED, STARTING, GONE };
+
+static const struct {
+    const char *why;
+    bool has_ready;
+    uint32_t own; /* The client, if it is a task of the service. */
+    struct virtual_flow flow;
+    bool is_stale;
+} rows[] = {
+    {"a ready task keeps its flows", true, 0, {ADDRESS, READY, false, false}, false},
+    {"a standby serves alone", false, 0, {ADDRESS, STANDBY, false, false}, false},
+    {"a standby yields to a ready task", true, 0, {ADDRESS, STANDBY, false, false}, true},
+    {"but keeps its connections", true, 0, {ADDRESS, STANDBY, true, true}, false},
+    {"if it has answered them", true, 0, {ADDRESS, STANDBY, true, false}, true},
+    {"datagrams leave a stopping task", false, 0, {ADDRESS, EXCLUDED, false, false}, true},
+    {"its connections drain", true, 0, {ADDRESS, EXCLUDED, true, true}, false},
+    {"also in their handshake", true, 0, {ADDRESS, EXCLUDED, true, false}, false},
+    {"until it has stopped", true, 0, {ADDRESS, GONE, true, true}, true},
+    {"a starting task reaches itself", true, STARTING, {ADDRESS, STARTING, false, false}, false},
+    {"and not its predecessor", true, STARTING, {ADDRESS, READY, false, false}, true},
+    {"a flow from before the rules", true, 0, {ADDRESS, ADDRESS, false, false}, true},
+    {"a deleted service", true, 0, {ADDRESS + 1, READY, true, true}, true},
+    {"a direct call", true, 0, {GONE, GONE, false, false}, false},
+};
+
+TEST(flows_stay_only_with_tasks_that_may_have_them)
+{
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        Network__VirtualService service = {.address = ADDRESS,
+                                           .ready = &(uint32_t){READY},
+                                           .n_ready = rows[i].has_ready,
+                                           .standby = &(uint32_t){STANDBY},
+                                           .n_standby = 1,
+                                           .excluded = &(uint32_t){EXCLUDED},
+                                           .n_excluded = 1};
+        Network__VirtualService *services[] = {&service};
+        const Network__Layout layout = {.virtual_services = services, .n_virtual_services = 1};
+        const struct virtual_client client = {&layout, rows[i].own ? ADDRESS : 0, rows[i].own};
+
+        ck_assert_msg(virtual_flow_is_stale(&client, &rows[i].flow) == rows[i].is_stale, "%s",
+                      rows[i].why);
+    }
+}
+
+SUITE();
