@@ -73,6 +73,8 @@ struct render {
     Command__Problem *problem;
     /* Cache of the last definition read, since the tasks on a page mostly share one. */
     State__TaskDefinition *definition;
+    /* For operations that report the condition of services; or NULL (operator_services.proto). */
+    const struct Operator__RequestErrors *request_errors;
 };
 
 /* Set an optional scalar. */

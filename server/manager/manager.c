@@ -34,6 +34,7 @@
 #include "server/manager/services/audit/audit_trail.h"
 #include "server/manager/services/balancing/address_reports.h"
 #include "server/manager/services/balancing/group_traffic.h"
+#include "server/manager/services/balancing/request_errors.h"
 #include "server/manager/services/dns/dns_server.h"
 #include "server/manager/services/logs/log_service.h"
 #include "server/manager/services/metrics/metrics.h"
@@ -284,6 +285,7 @@ static void init_loop(struct manager *manager)
     manager->interrupt.data = manager;
     manager->usages = usages_new();
     manager->address_reports = address_reports_new();
+    manager->request_errors = request_errors_new();
     manager->mailbox = peer_mailbox_open(&manager->loop, manager_send, manager);
     must_succeed(uv_signal_start(&manager->term, on_stop_signal, SIGTERM));
     must_succeed(uv_signal_start(&manager->interrupt, on_stop_signal, SIGINT));
@@ -341,6 +343,7 @@ int manager_main(int argc, char **argv)
     tallies_free(manager->counters);
     usages_free(manager->usages);
     group_traffic_free(manager->traffic);
+    request_errors_free(manager->request_errors);
     address_reports_free(manager->address_reports);
     unreachable_free(manager->unreachable);
     live_managers_free(manager->transport.live);

@@ -56,6 +56,7 @@ struct manager {
     struct usages *usages;
     struct group_traffic *traffic;
     struct address_reports *address_reports;
+    struct request_errors *request_errors;
     struct unreachable *unreachable;
     struct missed *missed; /* NULL if this manager stores no metrics. */
     struct notification_counts notification_counts;

@@ -10,6 +10,7 @@
 #include "server/manager/services/audit/audit_lookup.h"
 #include "server/manager/services/audit/audit_trail.h"
 #include "server/manager/services/balancing/address_reports.h"
+#include "server/manager/services/balancing/request_errors.h"
 #include "server/manager/services/cost/cost_answers.h"
 #include "server/manager/services/logs/log_service.h"
 #include "server/manager/services/metrics/metric_answers.h"
@@ -32,6 +33,7 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
         {log_service_answer, manager->logs},
         {tallies_answer, manager->counters},
         {address_reports_answer, manager->address_reports},
+        {request_errors_receive, manager->request_errors},
         {unreachable_receive, manager->unreachable},
         {manager_inspect, context},
     };

@@ -82,6 +82,7 @@ static struct api_config api_config(const struct manager *manager)
         .audit = manager->audit,
         .metrics = manager->metrics,
         .inquiries = manager->inquiries,
+        .request_errors = manager->request_errors,
         .name = manager->startup.self.member.name,
         .zone = manager->startup.self.member.zone,
         .settings = *services_api_settings(manager->services),

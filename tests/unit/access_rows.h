@@ -49,6 +49,7 @@ static const struct access_row cais_rows[] = {
      "*", .tagged = UNTAGGED},
     {"InspectManagers", "*", .tagged = UNTAGGED},
     {"InspectState", "*", .tagged = UNTAGGED},
+    {"ListServiceConditions", "*", .tagged = UNTAGGED},
     {"ListAddresses", "*", .tagged = UNTAGGED},
     {"AddAddress RemoveAddress", "*", UNTAGGED, .members = "{'address':'192.168.1.100'}"},
     {"ListVolumes ListWaits", "*", .tagged = UNTAGGED},

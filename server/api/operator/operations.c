@@ -13,6 +13,7 @@
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/prices.h"
 #include "server/api/operator/doctor/api.h"
+#include "server/api/operator/services/api.h"
 #include "server/api/operator/sessions.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/tables.h"
@@ -85,6 +86,8 @@ static const struct operation operations[] = {
     {READ(ListEvents, list_events), .render = render_list_events},
     {READ(GetOverview, get_overview), .validate = validate_get_overview,
      .render = render_get_overview},
+    {READ(ListServiceConditions, list_service_conditions),
+     .validate = validate_list_service_conditions, .render = render_list_service_conditions},
     {READ(ListTaskSummaries, list_task_summaries), .validate = validate_list_task_summaries,
      .render = render_list_task_summaries},
     {READ(CheckAccess, check_access), .validate = validate_check_access,

@@ -41,11 +41,28 @@ static int read_owners(struct event_page *page, const struct state_change *chang
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
-static void describe_task(const struct state_change *change, Operator__Event *event)
+static int add_failure(struct txn *txn, const char *task_id, Operator__Event *event)
+{
+    scope(task_status_record_free) State__TaskStatus *status = NULL;
+    uint64_t seq;
+    int r = table_task_seq(txn, task_id, &seq);
+
+    if (r == 0)
+        r = table_task_status(txn, seq, &status);
+    if (r == 0 && (status->stop_code == STATE__STOP_CODE__STOP_TASK_FAILED_TO_START ||
+                   status->stop_code == STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED))
+        event->failure = mem_string(status->stopped_reason);
+    return r < 0 ? err_up(r) : 0;
+}
+
+static int describe_task(struct txn *txn, const struct state_change *change, Operator__Event *event)
 {
     event->last_status = mem_string(task_state_name(change->task.state));
     event->desired_status = mem_string(change->task.desired_stopped ? "STOPPED" : "RUNNING");
     SET(event, version, (int64_t)change->task.version);
+    if (!change->service_seq || change->task.state != STATE__TASK_STATE__TASK_STOPPED)
+        return 0;
+    return err_up(add_failure(txn, change->id, event));
 }
 
 static int describe_instance(struct txn *txn, const struct state_change *change,
@@ -99,7 +116,7 @@ static int each_change(void *context, const struct state_change *change)
     if (*change->id)
         event->id = mem_string(change->id);
     if (change->type == STATE_CHANGE_TASK)
-        describe_task(change, event);
+        r = describe_task(page->txn, change, event);
     else if (change->type == STATE_CHANGE_INSTANCE)
         r = describe_instance(page->txn, change, event);
     else

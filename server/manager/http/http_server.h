@@ -79,6 +79,7 @@ struct api_config {
     const char *lab_panel; /* The URL at which the lab accepts the console's commands, or NULL. */
     const char *name;      /* This manager's name. */
     const char *zone;
+    struct request_errors *request_errors; /* Borrowed; may be NULL. */
 };
 
 /* Listen and serve. Copies `config`; borrows handle.core, env and the strings until api_close().

@@ -28,6 +28,7 @@
 #include "server/manager/http/fanout.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/http/unzip.h"
+#include "server/manager/services/balancing/request_errors.h"
 #include "server/manager/services/console/console.h"
 
 #define JSON_TYPE     "application/x-amz-json-1.1"
@@ -386,6 +387,7 @@ struct render_input {
     struct txn *txn;
     const struct manager_part *parts; /* Set for an operation that fans out to all managers. */
     size_t part_count;
+    const Operator__RequestErrors *request_errors;
 };
 
 static void render_from(struct pending_call *pending, const struct render_input *from)
@@ -394,6 +396,7 @@ static void render_from(struct pending_call *pending, const struct render_input 
                             .result = from->result,
                             .parts = from->parts,
                             .part_count = from->part_count,
+                            .request_errors = from->request_errors,
                             .caller = &pending->caller,
                             .session = pending->session,
                             .registry = pending->registry,
@@ -438,7 +441,8 @@ void pending_call_collect(struct call *call, const Command__CommandResult *resul
 }
 
 /* Render a read. The transaction ends before anything is printed or sent. */
-static void render_from_tables(const struct api *api, struct pending_call *pending)
+static void render_from_tables(const struct api *api, struct pending_call *pending,
+                               const Operator__RequestErrors *request_errors)
 {
     scope(guard_read_end) struct txn *txn = NULL;
     struct manager_part parts[LIMIT_MANAGERS];
@@ -446,8 +450,10 @@ static void render_from_tables(const struct api *api, struct pending_call *pendi
     int r = guard_read(api->config.env, &txn);
 
     if (r == 0)
-        render_from(pending,
-                    &(struct render_input){.txn = txn, .parts = parts, .part_count = count});
+        render_from(pending, &(struct render_input){.txn = txn,
+                                                    .parts = parts,
+                                                    .part_count = count,
+                                                    .request_errors = request_errors});
     else
         pending->rendered = r;
     fanout_responses_free(parts, count);
@@ -455,6 +461,7 @@ static void render_from_tables(const struct api *api, struct pending_call *pendi
 
 struct response_output {
     const struct http_exchange *exchange;
+    Operator__RequestErrors *request_errors; /* A copy, because guarded code takes no lock. */
     struct buffer body;
 };
 
@@ -464,7 +471,8 @@ static void render_and_print(void *context)
     struct pending_call *pending = response_output->exchange->pending;
 
     if (!pending->call.write)
-        render_from_tables(response_output->exchange->api, pending);
+        render_from_tables(response_output->exchange->api, pending,
+                           response_output->request_errors);
     if (pending->rendered == 0 && pending->operation->complete)
         pending->operation->complete(pending->request, pending->response);
     if (pending->rendered == 0)
@@ -472,13 +480,22 @@ static void render_and_print(void *context)
             response_output->exchange, pending->response, &response_output->body);
 }
 
+static bool reports_conditions(const struct operation *operation)
+{
+    return operation->request == &operator__get_overview_request__descriptor ||
+           operation->request == &operator__list_service_conditions_request__descriptor;
+}
+
 static enum MHD_Result answer_rendered(struct http_exchange *exchange)
 {
     struct response_output response_output = {.exchange = exchange};
     struct pending_call *pending = exchange->pending;
 
+    if (reports_conditions(pending->operation))
+        response_output.request_errors = request_errors_copy(exchange->api->config.request_errors);
     if (!guard_run(GUARD_THREAD, exchange->operation->name, render_and_print, &response_output))
         discard_results(pending);
+    message_free((ProtobufCMessage *)response_output.request_errors);
     if (pending->rendered == RENDER_ABORTED)
         return answer_internal_error(exchange);
     if (pending->rendered == RENDER_PROBLEM)

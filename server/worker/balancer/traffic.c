@@ -31,6 +31,7 @@ static void add_increase(struct traffic_row *sum, const struct traffic_row *now,
                          const struct traffic_row *before)
 {
     sum->requests += increase(now->requests, before->requests);
+    sum->failed += increase(now->failed, before->failed);
     sum->connection_errors += increase(now->connection_errors, before->connection_errors);
     sum->connections += increase(now->connections, before->connections);
     sum->bytes += increase(now->bytes, before->bytes);
@@ -90,6 +91,7 @@ void traffic_report(const struct traffic *traffic, uint64_t group,
     balancer__traffic__init(report);
     report->group_seq = group;
     report->requests = traffic->sum.requests;
+    report->failed = traffic->sum.failed;
     report->connection_errors = traffic->sum.connection_errors;
     report->answers = mem_new_array(uint64_t, STATUS_CLASSES);
     for (size_t i = 0; i < STATUS_CLASSES; i++)

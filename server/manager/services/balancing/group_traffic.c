@@ -144,6 +144,7 @@ static struct traffic_sums sums_of(const Balancer__Traffic *report)
 
     for (size_t i = 0; i < report->n_answers && i < TRAFFIC_CLASSES; i++)
         sums.responses[i] = report->answers[i];
+    sums.failed = report->failed ? report->failed : sums.responses[TRAFFIC_CLASSES - 1];
     return sums;
 }
 
@@ -157,6 +158,7 @@ static void add_growth(struct traffic_sums *total, const struct traffic_sums *no
                        const struct traffic_sums *before)
 {
     total->requests += growth(now->requests, before->requests);
+    total->failed += growth(now->failed, before->failed);
     total->connection_errors += growth(now->connection_errors, before->connection_errors);
     for (size_t i = 0; i < TRAFFIC_CLASSES; i++)
         total->responses[i] += growth(now->responses[i], before->responses[i]);

@@ -31,6 +31,7 @@ struct traffic_sums {
     uint64_t requests;
     uint64_t responses[TRAFFIC_CLASSES];
     uint64_t connection_errors;
+    uint64_t failed; /* All 5xx responses, including the load balancer's own. */
 };
 
 /* `span_ms` is the minimum period over which the request rate is measured. */

@@ -48,6 +48,7 @@ struct measured_groups {
     size_t count;
 };
 
+/* Also add the recently failed requests to `out`, if there are or were any (request_errors.h). */
 int measure_balancers(const struct measure_sources *sources, struct measured_groups *groups,
-                      struct measured *measured);
+                      struct measured *measured, struct broadcast *out);
 void measured_groups_fini(struct measured_groups *groups);

@@ -10,6 +10,8 @@
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/services/balancing/group_metrics.h"
+#include "server/manager/services/balancing/request_errors.h"
+#include "server/manager/services/metrics/broadcast.h"
 #include "server/manager/services/metrics/measure.h"
 
 #define APPLICATION "AWS/ApplicationELB"
@@ -18,6 +20,8 @@
 struct measured_group {
     uint64_t seq;
     struct traffic_sums sums;
+    struct error_window window;
+    struct error_reading recent;
 };
 
 struct sampling {
@@ -42,15 +46,21 @@ static bool is_network(const State__LoadBalancer *balancer)
  * between. */
 static struct traffic_sums traffic_delta(struct sampling *sampling, uint64_t seq)
 {
-    struct traffic_sums now = group_traffic_sums(sampling->sources->traffic, seq), before = {0};
+    struct traffic_sums now = group_traffic_sums(sampling->sources->traffic, seq), before;
+    struct measured_group group = {.seq = seq};
 
     for (size_t i = 0; i < sampling->before->count; i++)
         if (sampling->before->items[i].seq == seq &&
             sampling->before->items[i].sums.requests <= now.requests)
-            before = sampling->before->items[i].sums;
+            group = sampling->before->items[i];
+    before = group.sums;
+    group.sums = now;
+    group.recent =
+        error_window_add(&group.window, (struct error_reading){now.requests - before.requests,
+                                                               now.failed - before.failed});
     sampling->now.items =
         mem_resize(sampling->now.items, sampling->now.count + 1, sizeof *sampling->now.items);
-    sampling->now.items[sampling->now.count++] = (struct measured_group){seq, now};
+    sampling->now.items[sampling->now.count++] = group;
     now.requests -= before.requests;
     now.connection_errors -= before.connection_errors;
     for (size_t i = 0; i < TRAFFIC_CLASSES; i++)
@@ -246,10 +256,41 @@ static int add_all(struct sampling *sampling)
     return err_up(balancers.error);
 }
 
+/* ---- failed requests */
+
+static bool has_errors(const struct measured_groups *groups)
+{
+    for (size_t i = 0; i < groups->count; i++)
+        if (groups->items[i].recent.failed > 0)
+            return true;
+    return false;
+}
+
+static void broadcast_errors(const struct measured_groups *groups, struct broadcast *out)
+{
+    Operator__RequestErrors *errors =
+        (Operator__RequestErrors *)message_new(&operator__request_errors__descriptor);
+
+    for (size_t i = 0; i < groups->count; i++) {
+        const struct measured_group *group = &groups->items[i];
+        Operator__GroupErrors *item;
+
+        if (group->recent.failed == 0)
+            continue;
+        item = (Operator__GroupErrors *)message_new(&operator__group_errors__descriptor);
+        SET(item, group_seq, group->seq);
+        SET(item, requests, group->recent.requests);
+        SET(item, failed, group->recent.failed);
+        ADD(errors, groups, item);
+    }
+    broadcast_add(out, REQUEST_ERRORS_ACTION, &errors->base, core_loop_wall_ms());
+    message_free(&errors->base);
+}
+
 /* ---- entry points */
 
 int measure_balancers(const struct measure_sources *sources, struct measured_groups *groups,
-                      struct measured *measured)
+                      struct measured *measured, struct broadcast *out)
 {
     scope(measurements_free) Balancer__Measurements *measurements =
         group_traffic_take(sources->traffic, core_loop_now_ms());
@@ -265,6 +306,8 @@ int measure_balancers(const struct measure_sources *sources, struct measured_gro
     sampling.txn = txn;
     if (r == 0)
         r = add_all(&sampling);
+    if (has_errors(groups) || has_errors(&sampling.now))
+        broadcast_errors(&sampling.now, out);
     measured_groups_fini(groups);
     *groups = sampling.now;
     return err_up(r);

@@ -72,7 +72,7 @@ static void measure_resources(struct measurer *measurer)
     int r = measure_tasks(sources, core_loop_now_ms(), measurer->measured);
 
     if (r == 0)
-        r = measure_balancers(sources, &measurer->groups, measurer->measured);
+        r = measure_balancers(sources, &measurer->groups, measurer->measured, &measurer->points);
     if (r == 0)
         r = measure_connect(sources, measurer->proxies, core_loop_now_ms(), measurer->measured);
     if (r == 0)

@@ -175,6 +175,7 @@ static void add_traffic(const struct line *line, const struct stat_reader *reade
         return;
     }
     sum->requests = number_in(line, REQUESTS);
+    sum->failed = number_in(line, RESPONSES + STATUS_CLASSES - 1);
     sum->connection_errors = number_in(line, CONNECTION_ERRORS);
     sum->connections = number_in(line, CONNECTED);
     reader->traffic(reader->context, sum);

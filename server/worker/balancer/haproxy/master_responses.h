@@ -45,6 +45,7 @@ struct traffic_row {
     uint64_t requests;
     /* Responses from targets, 2xx to 5xx; excludes HAProxy's own. */
     uint64_t responses[STATUS_CLASSES];
+    uint64_t failed; /* All 5xx responses, including HAProxy's own. */
     uint64_t connection_errors;
     uint64_t connections;      /* To the group's targets, or from the listener's clients. */
     uint64_t open_connections; /* The currently open ones among `connections`. */

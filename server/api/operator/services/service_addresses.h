@@ -1,0 +1,20 @@
+/*
+ * Where clients reach a service: the listeners that forward to it, and its names in Cloud Map.
+ */
+#pragma once
+
+#include "proto/operator_services.pb-c.h"
+#include "server/api/render.h"
+
+/* All listeners, read once for any number of services. */
+struct entrances;
+
+/* The caller frees *out. */
+int entrances_read(struct txn *txn, struct entrances **out);
+void entrances_free(struct entrances *entrances);
+
+/* Fill in the report's addresses and target groups. */
+int service_add_addresses(const struct render *render, const struct entrances *entrances,
+                          const State__Service *service, Operator__ServiceCondition *report);
+
+SCOPED(struct entrances *, entrances_free);
