@@ -31,6 +31,9 @@ int zone_main(int argc, char **argv);
 /* `cais volumes COMMAND`: list, show, move, back up, restore, remove. */
 int volumes_main(int argc, char **argv);
 
+/* `cais services [COMMAND]`: the condition of services, and changes to them. */
+int services_main(int argc, char **argv);
+
 /* `cais token COMMAND`: join tokens for nodes. */
 int token_main(int argc, char **argv);
 

@@ -26,6 +26,12 @@ version: --check
 lab serve: talk --count 1 --no-wait -- sh -c 'echo hello; exec sleep 600'
 run: nginx --count 0 --no-wait
 logs: talk
+services list:
+services show: talk
+services scale: nginx 0 --no-wait
+services restart: nginx --no-wait
+services rollback: nginx --to 1 --no-wait
+services remove: nginx
 top:
 events:
 cost show:

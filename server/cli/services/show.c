@@ -1,0 +1,173 @@
+/* `cais services show`: a service's condition, the reasons for it, its tasks and its targets. */
+#include <stdio.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/cli/cli_command.h"
+#include "server/cli/reply.h"
+#include "server/cli/services/listing.h"
+#include "server/cli/services/named.h"
+#include "server/cli/table.h"
+
+enum { SHORT_ID_CHARS = 8 };
+
+/* ---- reading */
+
+static bool add_tasks(const struct named_service *named, json_t *service)
+{
+    json_t *tasks = json_array();
+    json_int_t before = INT64_MAX;
+
+    json_object_set_new(service, "tasks", tasks);
+    while (before > 0) {
+        json_auto_t *page = named_request(named, "Cais.ListTaskSummaries",
+                                          json_pack("{s:s, s:s, s:I}", "cluster", named->cluster,
+                                                    "service", named->name, "before", before));
+
+        if (!page)
+            return false;
+        json_array_extend(tasks, json_object_get(page, "tasks"));
+        before = reply_number(page, "next");
+    }
+    return true;
+}
+
+static bool add_targets(const struct named_service *named, json_t *service)
+{
+    json_t *targets = json_array(), *arn;
+    size_t i;
+
+    json_object_set_new(service, "targets", targets);
+    json_array_foreach(json_object_get(service, "targetGroupArns"), i, arn)
+    {
+        json_auto_t *response =
+            named_request(named, "ElasticLoadBalancing_v10.DescribeTargetHealth",
+                          json_pack("{s:O}", "TargetGroupArn", arn));
+
+        if (!response)
+            return false;
+        json_array_extend(targets, json_object_get(response, "TargetHealthDescriptions"));
+    }
+    return true;
+}
+
+/* ---- printing */
+
+static void print_fact(const char *label, const char *text)
+{
+    if (!text)
+        return;
+    printf("  %-12s", label);
+    reply_print_text(text);
+    putchar('\n');
+}
+
+static void print_facts(const struct named_service *named, const json_t *service)
+{
+    scope(text_free) char *condition = service_condition_text(service);
+    scope(text_free) char *tasks = service_tasks_text(service);
+    scope(text_free) char *last_error = service_last_error_text(service);
+    const char *problem = service_problem(service);
+    const json_t *one;
+    size_t i;
+
+    printf("%s is %s\n", named->name, condition);
+    json_array_foreach(json_object_get(service, "problems"), i, one)
+    {
+        print_fact("problem", reply_text(one, "text"));
+    }
+    if (last_error && !(problem && strstr(problem, reply_text(service, "lastError"))))
+        print_fact("last error", last_error);
+    print_fact("tasks", tasks);
+    json_array_foreach(json_object_get(service, "addresses"), i, one)
+    {
+        print_fact("address", json_string_value(one));
+    }
+    json_array_foreach(json_object_get(service, "alarms"), i, one)
+    {
+        scope(text_free) char *alarm =
+            mem_format("%s: %s", reply_text(one, "name"), reply_text(one, "state"));
+
+        print_fact("alarm", alarm);
+    }
+}
+
+static const char *status_of(const json_t *task)
+{
+    if (json_is_true(json_object_get(task, "silent")))
+        return "WORKER LOST";
+    return json_is_true(json_object_get(task, "unhealthy")) ? "UNHEALTHY"
+                                                            : reply_text(task, "lastStatus");
+}
+
+static void print_tasks(const json_t *tasks)
+{
+    scope(table_free) struct table *table =
+        table_new("TASK", "DEFINITION", "STATUS", "WORKER", "ZONE", "CREATED (UTC)", NULL);
+    const json_t *task;
+    size_t i;
+
+    json_array_foreach(tasks, i, task)
+    {
+        const char *id = reply_text(task, "id");
+
+        table_add(table, id && strlen(id) > SHORT_ID_CHARS ? id + strlen(id) - SHORT_ID_CHARS : id);
+        table_add(table, reply_text(task, "taskDefinition"));
+        table_add(table, status_of(task));
+        table_add(table, reply_text(task, "worker"));
+        table_add(table, reply_text(task, "zone"));
+        table_add_time(table, json_number_value(json_object_get(task, "createdAt")));
+    }
+    putchar('\n');
+    table_print(table, stdout);
+}
+
+static void print_targets(const json_t *targets)
+{
+    scope(table_free) struct table *table = table_new("TARGET", "PORT", "HEALTH", "REASON", NULL);
+    const json_t *one;
+    size_t i;
+
+    json_array_foreach(targets, i, one)
+    {
+        const json_t *target = json_object_get(one, "Target");
+        const json_t *health = json_object_get(one, "TargetHealth");
+
+        table_add(table, reply_text(target, "Id"));
+        table_add_number(table, reply_number(target, "Port"));
+        table_add(table, reply_text(health, "State"));
+        table_add(table, reply_text(health, "Description"));
+    }
+    putchar('\n');
+    table_print(table, stdout);
+}
+
+static void print_service(const struct named_service *named, const json_t *service)
+{
+    const json_t *tasks = json_object_get(service, "tasks");
+    const json_t *targets = json_object_get(service, "targets");
+    scope(text_free) char *arguments = named_arguments(named);
+
+    print_facts(named, service);
+    if (json_array_size(tasks) > 0)
+        print_tasks(tasks);
+    if (json_array_size(targets) > 0)
+        print_targets(targets);
+    if (service_problem(service) && !text_equals(reply_text(service, "condition"), "WAITING"))
+        printf("\n`cais logs %s` shows its output\n", arguments);
+}
+
+int service_show(const struct named_service *named)
+{
+    json_auto_t *service = named_read(named);
+    bool is_complete;
+
+    if (!service)
+        return EXIT_FAILED;
+    is_complete = add_tasks(named, service) && add_targets(named, service);
+    if (named->json)
+        reply_print(service);
+    else
+        print_service(named, service);
+    return is_complete ? EXIT_DONE : EXIT_FAILED;
+}
