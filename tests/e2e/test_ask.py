@@ -64,7 +64,7 @@ def test_logs_of_a_service_are_those_of_all_its_tasks(lab):
         return done.stdout.splitlines(), done.stderr
     roll_out("echo well; echo wrong >&2; exec sleep 1000", ecs.create_service, serviceName="many", desiredCount=5)
     wait_until("they run", lambda: ecs.describe_services(services=["many"])["services"][0]["runningCount"] == 5)
-    tasks = [arn.rsplit("/", 1)[1][:20] for arn in ecs.list_tasks(serviceName="many")["taskArns"]]
+    tasks = [arn.rsplit("/", 1)[1][-8:] for arn in ecs.list_tasks(serviceName="many")["taskArns"]]
     wait_until("all have spoken", lambda: len(said()[0]) == 10)
     assert sorted(said()[0]) == sorted(f"{task} | {word}" for task in tasks for word in ("well", "wrong"))
     assert said("--stderr", "--tail", "1") == ([f"{line.split()[0]} | wrong" for line in said("--stderr")[0]], "")

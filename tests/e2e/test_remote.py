@@ -162,6 +162,7 @@ def test_the_verbs_work_by_an_endpoint(lab, admin, tasks, tmp_path):
 def test_logs_and_commands_are_streams(lab, admin, tasks):
     assert admin.out("logs", tasks["web"][:24]) == b"hello \xff\n"
     lines = [json.loads(line) for line in admin.out("logs", "web", "--json").splitlines()]
+    assert all(line.pop("time") and line.pop("service") == "web" for line in lines)
     assert {"task": tasks["web"], "container": "main", "stream": "stdout", "line": "hello \ufffd"} in lines
     assert "there is no task nothing" in admin.refusal("logs", "nothing")
 
@@ -216,6 +217,9 @@ def test_a_denial_holds_for_the_beginning_of_an_id(lab, laptop, tasks):
     worker = {service: lab.tasks(service=service)[0].worker.rpartition("/")[2] for service in tasks}
     assert b"hello" in most.out("logs", "--worker", worker["web"], tasks["web"][:24])
     assert "log-group:bank:" in most.refusal("logs", "--worker", worker["bank"], tasks["bank"][:24])
+    assert "log-group:bank:" in most.refusal("logs", "--worker", worker["bank"], tasks["bank"][-8:])
+    both = most.run("logs", "web", "bank")
+    assert both.returncode == 1 and "log-group:bank:" in both.stderr and b"bank" not in both.stdout
 
 
 def field(number, value):
@@ -337,6 +341,13 @@ def test_one_rule_finds_the_cluster(lab, laptop, tmp_path):
     assert "is the port missing" in asks("--endpoint", "https://127.0.0.1/")
     assert "Connection refused" in asks("--endpoint", NOBODY)
     assert "only one of them" in asks("--endpoint", nobody.endpoint, "--dir", lab.directory)
+
+
+def test_run_needs_no_right_to_tag(lab, laptop):
+    deny = {"Effect": "Deny", "Action": ["ecs:TagResource", "elasticloadbalancing:AddTags"], "Resource": "*"}
+    untagging = laptop.having(key_of_user(lab, "untagging", allow("*"), deny))
+    assert untagging.json("run", "nginx", "--name", "plain", "--no-wait", "--count", "0", "--port", "8081:80")["service"] == "plain"
+    assert not lab.client().describe_task_definition(taskDefinition="plain", include=["TAGS"]).get("tags")
 
 
 def test_slips_of_the_finger_are_named(laptop):

@@ -4,6 +4,7 @@
 
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
+#include "proto/task/short_id.h"
 #include "server/api/logs/api.h"
 
 void validate_find_task_logs(struct check *check, const void *message)
@@ -41,7 +42,7 @@ static void merge(const Operator__TaskLog *log, Operator__FindTaskLogsResponse *
     ADD(response, logs, (Operator__TaskLog *)message_copy(&log->base));
 }
 
-/* `task` is an id prefix. */
+/* `task` may be abbreviated. */
 static void merge_all(struct render *render, const char *task)
 {
     for (size_t i = 0; i < render->part_count; i++) {
@@ -51,7 +52,7 @@ static void merge_all(struct render *render, const char *task)
             const Operator__TaskLog *log = part->logs[j];
 
             if (log->task && log->container && log->log_group_name && log->log_stream_name &&
-                strncmp(log->task, task, strlen(task)) == 0)
+                short_id_matches(log->task, task))
                 merge(log, render->response);
         }
     }
@@ -71,7 +72,7 @@ int render_find_task_logs(struct render *render)
     scope(task_record_free) State__Task *task = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     uint64_t seq;
-    int r = table_task_seq_by_prefix(render->txn, request->task, &seq);
+    int r = table_task_seq_by_short_id(render->txn, request->task, &seq);
 
     if (r == TABLE_SEVERAL)
         return refuse_ambiguous(render, request->task);

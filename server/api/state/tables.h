@@ -55,6 +55,9 @@ int table_task_status(struct txn *txn, uint64_t task_seq, State__TaskStatus **ou
 int table_task_seq(struct txn *txn, const char *task_id, uint64_t *out);
 /* Find the task whose ID starts with `prefix`. Return TABLE_SEVERAL if there is more than one. */
 int table_task_seq_by_prefix(struct txn *txn, const char *prefix, uint64_t *out);
+/* The same for either end of the ID (short_id.h). A suffix scans all IDs, so this is not for apply.
+ */
+int table_task_seq_by_short_id(struct txn *txn, const char *typed, uint64_t *out);
 
 int table_worker(struct txn *txn, uint64_t worker_seq, State__Worker **out);
 int table_worker_seq(struct txn *txn, const char *worker_id, uint64_t *out);

@@ -1,10 +1,11 @@
 /*
- * `cais logs`: prints the logs of a task, or of all tasks of a service, from whichever workers run
+ * `cais logs`: prints the logs of a task, or of all tasks of services, from whichever workers run
  * them.
  */
 #include <errno.h>
 #include <stdlib.h>
 
+#include "proto/base/mem.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
@@ -12,7 +13,8 @@
 #include "server/cli/query_client.h"
 
 struct options {
-    const char *task;
+    const char **names;
+    size_t name_count;
     struct contact_options contact;
     const char *cluster;
     const char *worker;
@@ -22,6 +24,7 @@ struct options {
     bool errors;
     bool both;
     bool json;
+    bool times;
 };
 
 static bool read_tail(const char *text, int64_t *out)
@@ -40,10 +43,20 @@ static int show_logs(const char *program, const struct options *options)
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Logs logs = ASK__LOGS__INIT;
     scope(contact_free) struct contact *contact = contact_find(program, &options->contact);
-    const struct log_watch_request request = {program, contact, &question, options->json};
+    const struct log_watch_request request = {
+        program,       contact,       &question, options->names, options->name_count,
+        options->json, options->times};
 
     if (!read_tail(options->tail, &logs.tail)) {
         cli_failed(program, "--tail %s: expected a number of lines", options->tail);
+        return EXIT_USAGE;
+    }
+    if (options->errors && options->both) {
+        cli_failed(program, "--stderr and --both: only one of them may be given");
+        return EXIT_USAGE;
+    }
+    if (*options->worker && options->name_count > 1) {
+        cli_failed(program, "--worker is for one task, not for several services");
         return EXIT_USAGE;
     }
     logs.follow = options->follow;
@@ -51,7 +64,6 @@ static int show_logs(const char *program, const struct options *options)
     logs.both = options->both;
     question.what_case = ASK__QUESTION__WHAT_LOGS;
     question.logs = &logs;
-    question.task = (char *)options->task;
     question.cluster = (char *)options->cluster;
     question.worker = (char *)options->worker;
     question.container = (char *)options->container;
@@ -60,7 +72,10 @@ static int show_logs(const char *program, const struct options *options)
 
 int logs_main(int argc, char **argv)
 {
-    struct options options = {.cluster = "", .worker = "", .container = ""};
+    struct options options = {.names = mem_new_array(const char *, (size_t)argc),
+                              .cluster = "",
+                              .worker = "",
+                              .container = ""};
     static const char *const missing_errors[] = {"missing TASK argument"};
     const struct arguments_flag flags[] = {
         CONTACT_FLAGS(&options.contact),
@@ -72,6 +87,10 @@ int logs_main(int argc, char **argv)
          .letter = 'f',
          .help = "Keep printing until the task stops; for a service, include its new tasks",
          .set = &options.follow},
+        {.name = "timestamps",
+         .letter = 't',
+         .help = "Start each line with the time at which it was written",
+         .set = &options.times},
         {.name = "container",
          .letter = 'c',
          .argument = "NAME",
@@ -104,15 +123,19 @@ int logs_main(int argc, char **argv)
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .usage = "TASK",
-        .doc = "Print the output of a task's containers. TASK is a task ID, an ID prefix, an ARN, "
-               "or a service name. For a service, both streams of all its tasks are shown, and "
-               "each line is prefixed with its task.",
-        .positional = &options.task,
+        .usage = "TASK\nSERVICE...",
+        .doc =
+            "Print the output of tasks, in order of time. TASK is a task ID, its start, its last 8 "
+            "characters, or an ARN. For services, both streams of all their tasks are shown, "
+            "and each line is prefixed with its task.",
+        .positional = options.names,
         .min = 1,
-        .max = 1,
+        .max = (size_t)argc,
         .missing_errors = missing_errors};
+    int code;
 
-    arguments_parse(argc, argv, &arguments);
-    return show_logs(argv[0], &options);
+    options.name_count = arguments_parse(argc, argv, &arguments);
+    code = show_logs(argv[0], &options);
+    free(options.names);
+    return code;
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "proto/task/short_id.h"
 #include "server/base/output.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
@@ -26,7 +27,6 @@ enum {
     RETRY_MS = 200,
     RETRY_TIMEOUT_MS = 4000, /* How long to keep retrying. */
     HEAD_LINES = 4,          /* Screen lines above the task list. */
-    ID_SHOWN = 20,           /* The first 12 characters only encode the task's creation time. */
 };
 
 struct options {
@@ -60,9 +60,7 @@ static void add_cpu(struct table *table, uint32_t milli)
 
 static void add_line(struct table *table, const Ask__UsageLine *line, bool containers)
 {
-    char *task = mem_format("%.*s", ID_SHOWN, line->task);
-
-    table_add(table, task);
+    table_add(table, short_id(line->task));
     if (containers)
         table_add(table, line->container);
     table_add(table, line->group);
@@ -73,7 +71,6 @@ static void add_line(struct table *table, const Ask__UsageLine *line, bool conta
     add_bytes(table, line->sent);
     add_bytes(table, line->read);
     add_bytes(table, line->written);
-    free(task);
 }
 
 static struct table *new_table(bool containers)

@@ -8,18 +8,31 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "proto/base/timestamp.h"
+#include "proto/logs/log_runs.h"
+#include "proto/task/short_id.h"
+#include "server/base/clock.h"
 #include "server/base/output.h"
 #include "server/cli/reply.h"
 
-enum {
-    LINE_BYTES = 64 << 10,
-    ID_SHOWN = 20, /* Same as in `cais top`. */
-};
+enum { LINE_BYTES = 64 << 10, WRITE_BYTES = 64 << 10, HELD_BYTES_MAX = 256 << 20 };
 
 /* One stream of a container, with its incomplete last line. */
 struct log_source {
     Ask__Place place;
+    const char *service;
     struct buffer line;
+    uint64_t time_ms; /* Of the last text; 0 if unknown. */
+    uint64_t
+        order_ms; /* The latest time so far: a stream keeps its order if its clock is set back. */
+};
+
+/* Consecutive lines of one source that have the same time. */
+struct held_lines {
+    const struct log_source *source;
+    uint64_t time_ms, order_ms, sequence, arrived_ms;
+    char *text;
+    size_t len;
 };
 
 static struct log_source *source_of(struct log_lines *lines, const char *task,
@@ -42,29 +55,46 @@ static struct log_source *source_of(struct log_lines *lines, const char *task,
     return lines->list[lines->count++] = source;
 }
 
-static void print_object(const struct log_source *source, size_t len)
+/* ---- printing */
+
+/* `time` is NULL if it is unknown. */
+static void print_object(const struct log_source *source, const char *time, const char *line,
+                         size_t len)
 {
-    const struct bytes line = {source->line.base, len - (source->line.base[len - 1] == '\n')};
-    json_t *object =
-        json_pack("{s:o, s:o, s:s, s:o}", "task", reply_string(source->place.task), "container",
-                  reply_string(source->place.container), "stream",
-                  source->place.error ? "stderr" : "stdout", "line", reply_bytes(line));
+    json_t *object = json_pack(
+        "{s:o, s:o, s:s, s:o, s:s*, s:s*}", "task", reply_string(source->place.task), "container",
+        reply_string(source->place.container), "stream", source->place.error ? "stderr" : "stdout",
+        "line", reply_bytes((struct bytes){line, len - (line[len - 1] == '\n')}), "time", time,
+        "service", source->service);
 
     json_dumpf(object, stdout, JSON_COMPACT);
     putchar('\n');
     json_decref(object);
 }
 
-/* A line is passed through exactly as the container wrote it. */
-static void print_text(struct log_lines *lines, const struct log_source *source, size_t len)
+static void format_prefix(const struct log_lines *lines, const struct log_source *source,
+                          const char *time, struct buffer *out)
 {
+    if (lines->times)
+        buffer_append_format(out, "%-24s ", time ? time : "-");
+    if (lines->service_width && source->service)
+        buffer_append_format(out, "%-*s ", lines->service_width, source->service);
     if (lines->tasks)
-        buffer_append_format(&lines->raw, "%.*s", ID_SHOWN, source->place.task);
+        buffer_append_text(out, short_id(source->place.task));
     if (lines->containers)
-        buffer_append_format(&lines->raw, "%s%s", lines->tasks ? "/" : "", source->place.container);
+        buffer_append_format(out, "%s%s", lines->tasks ? "/" : "", source->place.container);
     if (lines->tasks || lines->containers)
-        buffer_append_text(&lines->raw, " | ");
-    buffer_append(&lines->raw, source->line.base, len);
+        buffer_append_text(out, " | ");
+}
+
+/* A line is passed through exactly as the container wrote it, but a prefix starts a new one. */
+static void print_text(struct log_lines *lines, const struct buffer *prefix, const char *line,
+                       size_t len)
+{
+    buffer_append(&lines->raw, prefix->base, prefix->len);
+    buffer_append(&lines->raw, line, len);
+    if (prefix->len > 0 && line[len - 1] != '\n')
+        buffer_append_text(&lines->raw, "\n");
 }
 
 static void flush(struct log_lines *lines)
@@ -79,41 +109,118 @@ bool log_lines_failed(const struct log_lines *lines)
     return lines->write_failed || ferror(stdout);
 }
 
-static void print_line(struct log_lines *lines, struct log_source *source, size_t len)
+static void print_held(struct log_lines *lines, const struct held_lines *held)
 {
-    if (lines->json)
-        print_object(source, len);
-    else
-        print_text(lines, source, len);
+    scope(buffer_fini) struct buffer stamp = {0}, prefix = {0};
+    const char *time;
+
+    timestamp_print((int64_t)held->time_ms, &stamp);
+    time = held->time_ms ? buffer_text(&stamp) : NULL;
+    format_prefix(lines, held->source, time, &prefix);
+    for (size_t at = 0, len; at < held->len; at += len) {
+        const char *line = held->text + at, *end = memchr(line, '\n', held->len - at);
+
+        len = end ? (size_t)(end - line) + 1 : held->len - at;
+        if (lines->json)
+            print_object(held->source, time, line, len);
+        else
+            print_text(lines, &prefix, line, len);
+    }
+    if (lines->raw.len >= WRITE_BYTES)
+        flush(lines);
+}
+
+/* ---- ordering */
+
+/* Move the first `len` bytes of the source's text to the held lines. */
+static void hold(struct log_lines *lines, struct log_source *source, size_t len)
+{
+    uint64_t now = clock_steady_ms();
+
+    if (lines->held_count == lines->held_capacity) {
+        lines->held_capacity = 2 * lines->held_capacity + 1;
+        lines->held = mem_resize(lines->held, lines->held_capacity, sizeof *lines->held);
+    }
+    if (lines->held_count == 0)
+        lines->held_since_ms = now;
+    lines->held[lines->held_count++] = (struct held_lines){.source = source,
+                                                           .time_ms = source->time_ms,
+                                                           .order_ms = source->order_ms,
+                                                           .sequence = lines->sequence++,
+                                                           .arrived_ms = now,
+                                                           .text = mem_copy(source->line.base, len),
+                                                           .len = len};
+    lines->held_bytes += len + sizeof *lines->held;
     buffer_consume(&source->line, len);
 }
 
-static void print_lines(struct log_lines *lines, struct log_source *source)
+static void add_run(struct log_lines *lines, struct log_source *source, const struct log_run *run)
 {
-    for (;;) {
-        const struct buffer *line = &source->line;
-        const uint8_t *end = line->len ? memchr(line->base, '\n', line->len) : NULL;
+    const uint8_t *end;
 
-        if (!end && line->len < LINE_BYTES)
-            return;
-        print_line(lines, source, end ? (size_t)(end - line->base) + 1 : line->len);
+    source->time_ms = run->time_ms;
+    if (run->time_ms > source->order_ms)
+        source->order_ms = run->time_ms;
+    buffer_append(&source->line, run->text.base, run->text.len);
+    end = memrchr(source->line.base, '\n', source->line.len);
+    if (end)
+        hold(lines, source, (size_t)(end - source->line.base) + 1);
+    if (source->line.len >= LINE_BYTES)
+        hold(lines, source, source->line.len);
+}
+
+void log_lines_add(struct log_lines *lines, const char *service, const char *task,
+                   const Ask__Output *output)
+{
+    struct log_source *source = source_of(lines, task, output);
+
+    source->service = service;
+    lines->containers |= output->containers > 1;
+    if (output->place) {
+        source->place.file = output->place->file;
+        source->place.at = output->place->at;
+    }
+    for (struct log_run run = {0}; log_run_next(output, &run);)
+        add_run(lines, source, &run);
+    if (lines->held_bytes > HELD_BYTES_MAX) {
+        fprintf(stderr, "the logs are too long to sort at once, so they are sorted in parts; "
+                        "--tail shortens them\n");
+        log_lines_release(lines, 0);
     }
 }
 
-void log_lines_add(struct log_lines *lines, const char *task, const Ask__Output *output)
+static int by_time(const void *one, const void *other)
 {
-    const Ask__Place *place = output->place;
-    struct log_source *source = source_of(lines, place ? place->task : task, output);
+    const struct held_lines *a = one, *b = other;
 
-    lines->containers |= output->containers > 1;
-    buffer_append(&source->line, output->data.data, output->data.len);
-    if (place) {
-        source->place.file = place->file;
-        source->place.at = place->at;
+    if (a->order_ms != b->order_ms)
+        return a->order_ms < b->order_ms ? -1 : 1;
+    return (a->sequence > b->sequence) - (a->sequence < b->sequence);
+}
+
+void log_lines_release(struct log_lines *lines, unsigned hold_ms)
+{
+    uint64_t now = clock_steady_ms();
+    size_t count = lines->held_count;
+
+    if (count == 0 || now < lines->held_since_ms + hold_ms)
+        return;
+    qsort(lines->held, count, sizeof *lines->held, by_time);
+    lines->held_since_ms = now;
+    for (; count > 0 && now < lines->held[count - 1].arrived_ms + hold_ms; count--)
+        if (lines->held[count - 1].arrived_ms < lines->held_since_ms)
+            lines->held_since_ms = lines->held[count - 1].arrived_ms;
+    for (size_t i = 0; i < count; i++) {
+        print_held(lines, &lines->held[i]);
+        lines->held_bytes -= lines->held[i].len + sizeof *lines->held;
+        free(lines->held[i].text);
     }
-    print_lines(lines, source);
+    lines->held_count -= count;
+    memmove(lines->held, lines->held + count, lines->held_count * sizeof *lines->held);
     flush(lines);
 }
+
+/* ---- positions */
 
 bool log_lines_has_output(const struct log_lines *lines, const char *task)
 {
@@ -135,27 +242,21 @@ void log_lines_positions(const struct log_lines *lines, const char *task, Ask__L
     }
 }
 
-static void print_rest(struct log_lines *lines, struct log_source *source)
-{
-    if (source->line.len == 0)
-        return;
-    print_line(lines, source, source->line.len);
-    if (!lines->json && (lines->tasks || lines->containers))
-        buffer_append_text(&lines->raw, "\n");
-}
-
 void log_lines_fini(struct log_lines *lines)
 {
+    for (size_t i = 0; i < lines->count; i++)
+        if (lines->list[i]->line.len > 0)
+            hold(lines, lines->list[i], lines->list[i]->line.len);
+    log_lines_release(lines, 0);
     for (size_t i = 0; i < lines->count; i++) {
         struct log_source *source = lines->list[i];
 
-        print_rest(lines, source);
         buffer_fini(&source->line);
         free(source->place.task);
         free(source->place.container);
         free(source);
     }
     free(lines->list);
-    flush(lines);
+    free(lines->held);
     buffer_fini(&lines->raw);
 }

@@ -1,7 +1,7 @@
 /*
- * Prints the logs of several tasks and containers as whole lines, so that they do not interleave,
- * with a prefix if there are several sources. It remembers the position in each log, so that
- * reading can resume there.
+ * Prints the logs of several tasks and containers as whole lines in order of time, with a prefix if
+ * there are several sources. Lines are held until the caller knows that no older ones will come. It
+ * remembers the position in each log, so that reading can resume there.
  */
 #pragma once
 
@@ -11,13 +11,21 @@
 #include "proto/base/bytes.h"
 
 struct log_source;
+struct held_lines;
 
 struct log_lines {
-    bool json;       /* Print one JSON object per line instead of prefixes. */
-    bool tasks;      /* The prefix names the task. */
-    bool containers; /* The prefix names the container. */
+    bool json;         /* Print one JSON object per line instead of prefixes. */
+    bool times;        /* Each line starts with its time. */
+    int service_width; /* If not 0, the prefix names the service in a column this wide. */
+    bool tasks;        /* The prefix names the task. */
+    bool containers;   /* The prefix names the container. */
     struct log_source **list;
     size_t count;
+    struct held_lines *held;
+    size_t held_count, held_capacity;
+    size_t held_bytes;      /* The memory that they use. */
+    uint64_t held_since_ms; /* When the first of them arrived. */
+    uint64_t sequence;
     struct buffer raw; /* Lines waiting to be written. */
     bool write_failed; /* Writing `raw` has failed. */
 };
@@ -25,8 +33,13 @@ struct log_lines {
 /* Return whether writing to standard output has failed, so that there is no point in continuing. */
 bool log_lines_failed(const struct log_lines *lines);
 
-/* Print output from a worker. `task` is used if the worker is too old to name the task itself. */
-void log_lines_add(struct log_lines *lines, const char *task, const Ask__Output *output);
+/* Hold a task's output. Borrows `service`, which may be NULL, until log_lines_fini(). */
+void log_lines_add(struct log_lines *lines, const char *service, const char *task,
+                   const Ask__Output *output);
+
+/* Print the lines that have been held for `hold_ms` or longer, and all that were written before
+ * them. */
+void log_lines_release(struct log_lines *lines, unsigned hold_ms);
 
 /* Return whether any output has arrived from a task whose ID starts with `task`. */
 bool log_lines_has_output(const struct log_lines *lines, const char *task);
@@ -35,5 +48,5 @@ bool log_lines_has_output(const struct log_lines *lines, const char *task);
  * The caller must free() the array. */
 void log_lines_positions(const struct log_lines *lines, const char *task, Ask__Logs *logs);
 
-/* Print any unterminated last lines, and free everything. */
+/* Print the held lines and any unterminated last lines, and free everything. */
 void log_lines_fini(struct log_lines *lines);

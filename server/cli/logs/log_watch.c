@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/base/clock.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/logs/log_lines.h"
@@ -16,11 +17,17 @@ enum {
     FEEDS_MAX = 24,       /* Workers queried at a time. Managers limit concurrent requests. */
     TASKS_PER_FEED = 100, /* Limits the files that a worker opens for one request. */
     LIST_MS = 2000,       /* Interval between checks for new tasks. */
+    FRAMES_PER_TURN = 16, /* A busy worker must not starve the others. */
     RETRY_MS = 300,
     STORED_MS = 1000,         /* Interval between requests to the managers for more lines. */
     RETRY_TIMEOUT_MS = 60000, /* How long to keep retrying after a connection is lost. */
     FIRST_TIMEOUT_MS = 5000,  /* How long to keep retrying if no connection has ever worked. */
     STEADY_MS = 10000,        /* A connection that lasted this long counts as having worked. */
+    /* With --follow, how long a line waits for older ones. Workers poll their files every 200 ms.
+     */
+    HOLD_MS = 300,
+    HOLD_POLL_MS = 50,
+    BACKLOG_MS = 5000, /* The same, until all workers have sent their existing lines. */
 };
 
 enum state { WAITING, STREAMING, STORED, FINISHED };
@@ -29,18 +36,20 @@ struct feed {
     struct query_client client;
     uint64_t since_ms; /* 0 if the feed is not in use. */
     bool has_output;   /* Output has been received. */
-    bool is_new;       /* Not read yet. Frames may have arrived while it was being opened. */
+    bool is_ready;     /* Frames may be buffered, which poll() would not report. */
 };
 
 struct watched {
     char *task;
     char *worker;
+    const char *service; /* NULL if the user named the task. */
     enum state state;
     struct feed *feed; /* Set while STREAMING. */
     /* Set while STORED, when the managers are queried instead of the worker. */
     struct stored_logs *stored;
     uint64_t stored_ms;     /* When the managers last responded. */
     bool is_late;           /* The task appeared later, so its log is printed from the start. */
+    bool is_caught_up;      /* No more old lines that could be sorted are to come. */
     bool needs_own_request; /* Its worker is too old to serve several tasks in one request. */
 };
 
@@ -88,23 +97,36 @@ static bool has_task(const struct watch *watch, const char *task)
     return false;
 }
 
-static void add_tasks(struct watch *watch, const Ask__Tasks *tasks)
+static void add_tasks(struct watch *watch, const char *service, const Ask__Tasks *tasks)
 {
-    for (size_t i = 0; i < tasks->n_tasks; i++)
-        if (!has_task(watch, tasks->tasks[i]->task))
-            add_task(watch, tasks->tasks[i]->task, tasks->tasks[i]->worker)->is_late =
-                watch->is_service;
+    for (size_t i = 0; i < tasks->n_tasks; i++) {
+        struct watched *task;
+
+        if (has_task(watch, tasks->tasks[i]->task))
+            continue;
+        task = add_task(watch, tasks->tasks[i]->task, tasks->tasks[i]->worker);
+        task->service = service;
+        task->is_late = task->is_caught_up = watch->is_service;
+    }
+}
+
+static const char *service_of(const struct watch *watch, const char *task)
+{
+    for (size_t i = 0; i < watch->count; i++)
+        if (strcmp(watch->tasks[i].task, task) == 0)
+            return watch->tasks[i].service;
+    return NULL;
 }
 
 /* Report the last failed task, because the cause is rarely in the logs of the running ones. */
-static void print_failures(const struct watch *watch, const Ask__Tasks *tasks)
+static void print_failures(const struct watch *watch, const char *service, const Ask__Tasks *tasks)
 {
     if (tasks->failed == 0)
         return;
     fprintf(stderr,
             "%s: %u task%s of %s failed recently, the last with: %s Its logs: cais logs --both %s",
-            watch->request->program, tasks->failed, tasks->failed == 1 ? "" : "s",
-            watch->request->question->task, tasks->failure, tasks->failed_task);
+            watch->request->program, tasks->failed, tasks->failed == 1 ? "" : "s", service,
+            tasks->failure, tasks->failed_task);
     fprintf(stderr, "%s\n", contact_flags_text(watch->request->contact));
 }
 
@@ -233,26 +255,67 @@ static void end_feed(struct watch *watch, struct feed *feed, const Ask__End *end
     close_feed(feed);
 }
 
+/* ---- order */
+
+static void set_caught_up(struct watch *watch, const struct feed *feed)
+{
+    for (size_t i = 0; i < watch->count; i++)
+        if (watch->tasks[i].state == STREAMING && watch->tasks[i].feed == feed)
+            watch->tasks[i].is_caught_up = true;
+}
+
+/* A worker that stays silent is not waited for: it may hang, or be of 0.2.0. */
+static bool is_caught_up(const struct watch *watch)
+{
+    for (size_t i = 0; i < watch->count; i++) {
+        const struct watched *task = &watch->tasks[i];
+
+        if (task->state == STREAMING && !task->is_caught_up &&
+            (task->feed->has_output || clock_steady_ms() < task->feed->since_ms + BACKLOG_MS))
+            return false;
+    }
+    return true;
+}
+
+/* One stream is already in order. Without --follow, several are sorted at the end. */
+static void release_lines(struct watch *watch)
+{
+    if (!watch->is_service && !watch->lines.containers && !watch->request->question->logs->both)
+        log_lines_release(&watch->lines, 0);
+    else if (follows(watch))
+        log_lines_release(&watch->lines, is_caught_up(watch) ? HOLD_MS : BACKLOG_MS);
+}
+
 /* ---- responses */
+
+static void set_listed(struct watch *watch)
+{
+    watch->is_service = watch->lines.tasks = watch->has_worked = true;
+    watch->listed_ms = clock_steady_ms();
+}
 
 static void handle_tasks(struct watch *watch, struct feed *feed, const Ask__Tasks *tasks)
 {
     set_state(watch, feed, FINISHED); /* This feed only requested the task list. */
     close_feed(feed);
-    add_tasks(watch, tasks);
+    add_tasks(watch, watch->request->names[0], tasks);
     if (!watch->is_service)
-        print_failures(watch, tasks);
-    watch->is_service = watch->lines.tasks = watch->has_worked = true;
-    watch->listed_ms = clock_steady_ms();
+        print_failures(watch, watch->request->names[0], tasks);
+    set_listed(watch);
 }
 
+/* Workers of 0.1.0 send no place, and those of 0.2.0 neither times nor Frame.caught_up. */
 static void handle_output(struct watch *watch, struct feed *feed, const Ask__Output *output)
 {
+    const char *task = output->place ? output->place->task : first_of(watch, feed);
+
     if (!output->place && !feed->has_output)
         request_separately(watch, feed);
+    if (output->n_run_ms == 0)
+        set_caught_up(watch, feed);
     feed->has_output = watch->has_worked = true;
     watch->lost_ms = 0;
-    log_lines_add(&watch->lines, first_of(watch, feed), output);
+    log_lines_add(&watch->lines, service_of(watch, task), task, output);
 }
 
 static void handle_frame(struct watch *watch, struct feed *feed, const Ask__Frame *frame)
@@ -261,14 +324,16 @@ static void handle_frame(struct watch *watch, struct feed *feed, const Ask__Fram
         handle_output(watch, feed, frame->output);
     else if (frame->body_case == ASK__FRAME__BODY_TASKS)
         handle_tasks(watch, feed, frame->tasks);
+    else if (frame->body_case == ASK__FRAME__BODY_CAUGHT_UP)
+        set_caught_up(watch, feed);
     else if (frame->body_case == ASK__FRAME__BODY_END)
         end_feed(watch, feed, frame->end);
 }
 
 static void read_feed(struct watch *watch, struct feed *feed)
 {
-    feed->is_new = false;
-    while (is_open(feed)) {
+    feed->is_ready = false;
+    for (unsigned i = 0; i < FRAMES_PER_TURN && is_open(feed); i++) {
         Ask__Frame *frame;
         int r = query_client_read(&feed->client, &frame);
 
@@ -282,6 +347,7 @@ static void read_feed(struct watch *watch, struct feed *feed)
         handle_frame(watch, feed, frame);
         ask__frame__free_unpacked(frame, NULL);
     }
+    feed->is_ready = is_open(feed);
 }
 
 /* ---- requests */
@@ -339,7 +405,7 @@ static bool request_logs(struct watch *watch, struct watched *first, struct feed
     /* Print nothing if the manager goes away, because another one is tried. */
     feed->client.program = NULL;
     feed->since_ms = clock_steady_ms();
-    feed->is_new = is_opened;
+    feed->is_ready = is_opened;
     free(logs.tasks);
     free(logs.from);
     return is_opened;
@@ -363,26 +429,97 @@ static bool send_requests(struct watch *watch)
     return true;
 }
 
-/* Check whether the service has new tasks. */
-static void refresh_tasks(struct watch *watch)
+/* ---- listing services */
+
+/* Return the first frame of the response, which the caller frees, or NULL after printing an error
+ * unless `program` is NULL. */
+static Ask__Frame *request_tasks(const struct watch *watch, const char *program,
+                                 const char *service)
 {
     Ask__Question question = *watch->request->question;
-    Ask__Logs logs = *question.logs;
-    Ask__Frame *frame;
+    Ask__Logs logs = ASK__LOGS__INIT;
+    Ask__Frame *frame = NULL;
     struct query_client client;
+
+    logs.list = true;
+    question.logs = &logs;
+    question.task = (char *)service;
+    if (!query_client_open(program, watch->request->contact, &question, &client) ||
+        query_client_next(&client, &frame) != 0)
+        frame = NULL;
+    query_client_close(&client);
+    return frame;
+}
+
+/* Among several services, one without tasks is not an error. */
+static void list_service(struct watch *watch, const char *service)
+{
+    const char *program = watch->request->program, *problem;
+    Ask__Frame *frame = request_tasks(watch, program, service);
+
+    if (!frame) {
+        watch->code = EXIT_FAILED;
+        return;
+    }
+    problem = frame->body_case == ASK__FRAME__BODY_END ? frame->end->problem : "";
+    if (frame->body_case == ASK__FRAME__BODY_TASKS) {
+        add_tasks(watch, service, frame->tasks);
+        print_failures(watch, service, frame->tasks);
+    } else if (!*problem) {
+        watch->code = cli_failed(program, "%s is a task: name one task, or only services", service);
+    } else if (!text_ends_with(problem, " has no task")) {
+        fail(watch, problem);
+    }
+    ask__frame__free_unpacked(frame, NULL);
+}
+
+static bool list_services(struct watch *watch)
+{
+    for (size_t i = 0; i < watch->request->name_count && watch->code == EXIT_DONE; i++) {
+        int len = (int)strlen(watch->request->names[i]);
+
+        list_service(watch, watch->request->names[i]);
+        if (len > watch->lines.service_width)
+            watch->lines.service_width = len;
+    }
+    set_listed(watch);
+    return watch->code == EXIT_DONE;
+}
+
+/* A worker allows few sessions, so tasks that appeared later share one: it is opened again for each
+ * new task, and resumes where it stopped. */
+static void close_late_feed(struct watch *watch, const char *worker)
+{
+    for (size_t i = 0; i < watch->count; i++) {
+        const struct watched *task = &watch->tasks[i];
+
+        if (task->state != STREAMING || !task->is_late || task->needs_own_request ||
+            strcmp(task->worker, worker) != 0)
+            continue;
+        set_state(watch, task->feed, WAITING);
+        close_feed(task->feed);
+    }
+}
+
+/* Check whether the services have new tasks. */
+static void refresh_tasks(struct watch *watch)
+{
+    size_t known = watch->count;
 
     if (!watch->is_service || !follows(watch) || clock_steady_ms() < watch->listed_ms + LIST_MS)
         return;
-    watch->listed_ms = clock_steady_ms();
-    logs.list = true;
-    question.logs = &logs;
-    if (query_client_open(NULL, watch->request->contact, &question, &client) &&
-        query_client_next(&client, &frame) == 0) {
+    for (size_t i = 0; i < watch->request->name_count; i++) {
+        Ask__Frame *frame = request_tasks(watch, NULL, watch->request->names[i]);
+
+        if (!frame)
+            break;
         if (frame->body_case == ASK__FRAME__BODY_TASKS)
-            add_tasks(watch, frame->tasks);
+            add_tasks(watch, watch->request->names[i], frame->tasks);
         ask__frame__free_unpacked(frame, NULL);
     }
-    query_client_close(&client);
+    for (size_t i = known; i < watch->count; i++)
+        close_late_feed(watch, watch->tasks[i].worker);
+    watch->listed_ms = clock_steady_ms();
 }
 
 /* ---- logs stored by the managers */
@@ -390,7 +527,7 @@ static void refresh_tasks(struct watch *watch)
 static void read_stored(struct watch *watch, struct watched *task)
 {
     const bool is_last = !follows(watch) || stored_logs_task_stopped(task->stored);
-    const int r = stored_logs_print(task->stored, &watch->lines);
+    const int r = stored_logs_print(task->stored, task->service, &watch->lines);
 
     if (r == 0)
         task->stored_ms = clock_steady_ms();
@@ -430,14 +567,16 @@ static void poll_feeds(struct watch *watch)
     int timeout_ms = watch->lost_ms || watch->stored_ms || watch->is_service ? RETRY_MS : -1;
     struct pollfd fds[FEEDS_MAX];
 
+    if (watch->lines.held_count > 0)
+        timeout_ms = HOLD_POLL_MS;
     for (size_t i = 0; i < FEEDS_MAX; i++) {
         fds[i] = (struct pollfd){.fd = watch->feeds[i].client.channel.fd, .events = POLLIN};
-        if (watch->feeds[i].is_new)
+        if (watch->feeds[i].is_ready)
             timeout_ms = 0;
     }
     poll(fds, FEEDS_MAX, timeout_ms);
     for (size_t i = 0; i < FEEDS_MAX; i++)
-        if (fds[i].revents || watch->feeds[i].is_new)
+        if (fds[i].revents || watch->feeds[i].is_ready)
             read_feed(watch, &watch->feeds[i]);
 }
 
@@ -456,18 +595,24 @@ static void watch_fini(struct watch *watch)
 
 int log_watch(const struct log_watch_request *request)
 {
-    struct watch watch = {.request = request, .lines.json = request->json};
+    struct watch watch = {.request = request,
+                          .lines = {.json = request->json, .times = request->times}};
+    bool is_listed = true;
 
     for (size_t i = 0; i < FEEDS_MAX; i++)
         watch.feeds[i].client.channel.fd = -1;
-    add_task(&watch, request->question->task, "");
-    while (!is_finished(&watch) && !log_lines_failed(&watch.lines)) {
+    if (request->name_count == 1)
+        add_task(&watch, request->names[0], "");
+    else
+        is_listed = list_services(&watch);
+    while (is_listed && !is_finished(&watch) && !log_lines_failed(&watch.lines)) {
         if (!send_requests(&watch)) {
             watch.code = EXIT_FAILED;
             break;
         }
         poll_feeds(&watch);
         read_all_stored(&watch);
+        release_lines(&watch);
         refresh_tasks(&watch);
     }
     watch_fini(&watch);

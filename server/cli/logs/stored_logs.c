@@ -114,6 +114,7 @@ const char *stored_logs_group(const struct stored_logs *logs)
 struct event_scan {
     const struct stored_logs *logs;
     struct output *output;
+    const char *service;
     struct log_lines *lines; /* NULL to only count the events. */
     uint64_t count;
 };
@@ -123,12 +124,17 @@ static void print_event(const struct event_scan *scan, const json_t *event)
     const struct output *output = scan->output;
     scope(text_free) char *line = mem_format("%s\n", text_of(event, "message"));
     Ask__Output piece = ASK__OUTPUT__INIT;
+    int64_t time_ms = number_of(event, "timestamp");
+    uint32_t len = (uint32_t)strlen(line);
 
     piece.container = (char *)text_of(output->log, "container");
     piece.containers = scan->logs->containers;
     piece.error = output->errors;
-    piece.data = (ProtobufCBinaryData){strlen(line), (uint8_t *)line};
-    log_lines_add(scan->lines, text_of(output->log, "task"), &piece);
+    piece.data = (ProtobufCBinaryData){len, (uint8_t *)line};
+    piece.n_run_bytes = piece.n_run_ms = 1;
+    piece.run_bytes = &len;
+    piece.run_ms = &time_ms;
+    log_lines_add(scan->lines, scan->service, text_of(output->log, "task"), &piece);
 }
 
 /* The output's position advances with each event, so that a failed scan resumes there. */
@@ -203,12 +209,13 @@ static int seek_tail(const struct stored_logs *logs, struct output *output)
     }
 }
 
-int stored_logs_print(struct stored_logs *logs, struct log_lines *lines)
+int stored_logs_print(struct stored_logs *logs, const char *service, struct log_lines *lines)
 {
     int r = 0;
 
     for (size_t i = 0; i < logs->count && r == 0; i++) {
-        struct event_scan scan = {.logs = logs, .output = &logs->outputs[i], .lines = lines};
+        struct event_scan scan = {
+            .logs = logs, .output = &logs->outputs[i], .service = service, .lines = lines};
 
         if (scan.output->tail >= 0)
             r = seek_tail(logs, scan.output);

@@ -9,7 +9,7 @@
 
 struct stored_logs;
 
-/* Find a task's stored logs. `task` is an ID or ID prefix, and `container` is "" for all
+/* Find a task's stored logs. `task` is a full or short ID, and `container` is "" for all
  * containers. `contact` is borrowed until the result is freed. Return NULL if no manager has such
  * logs or none is reachable. The caller frees the result. */
 struct stored_logs *stored_logs_find(struct contact *contact, const char *task,
@@ -19,9 +19,9 @@ void stored_logs_free(struct stored_logs *logs); /* Accepts NULL. */
 /* Return the log group of the first container. The string is borrowed. */
 const char *stored_logs_group(const struct stored_logs *logs);
 
-/* Print the lines not printed yet. Return 0, or -errno with a message in contact_problem(). The
+/* Add the new lines to `lines`. Return 0, or -errno with a message in contact_problem(). The
  * call can be retried. */
-int stored_logs_print(struct stored_logs *logs, struct log_lines *lines);
+int stored_logs_print(struct stored_logs *logs, const char *service, struct log_lines *lines);
 
 /* Return whether the task has stopped. Also return false if no manager can be reached at the
  * moment. */

@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/number.h"
 #include "proto/base/text.h"
+#include "proto/task/short_id.h"
 
 enum { COUNT_MAX = 10000 };
 
@@ -182,7 +183,7 @@ static char *resolve_place(struct target *target, const struct target_context *c
 
 static bool matches(const struct target *target, const struct lab_task *task)
 {
-    return target->nodes[task->node] && text_starts_with(task->id, target->task) &&
+    return target->nodes[task->node] && short_id_matches(task->id, target->task) &&
            (!*target->service || strcmp(task->service, target->service) == 0);
 }
 

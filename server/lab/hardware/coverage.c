@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/task/short_id.h"
 #include "server/base/log.h"
 #include "server/lab/daemon.h"
 #include "server/lab/hardware/reach.h"
 
 enum {
     REPORTED_MAX = 5, /* Unreachable tasks that are listed individually. */
-    SHORT_ID = 8,
     CHECKS_PER_POLL = 2,
 };
 
@@ -56,7 +56,7 @@ static void count_task(struct counts *counts, struct coverage *coverage, struct 
         return;
     buffer_append_format(&coverage->reported, "%s ", task->id);
     if (++counts->missed <= REPORTED_MAX && layout->options.preload_tasks)
-        fault_report(fault, "not reached: in task %.*s, %s", SHORT_ID, task->id, reach.missed);
+        fault_report(fault, "not reached: in task %s, %s", short_id(task->id), reach.missed);
     set_reason(counts, reach.missed);
 }
 
@@ -110,7 +110,7 @@ void coverage_poll(struct coverage *coverage, const struct fault *fault,
         why = reach_in(daemon->layout, task).missed;
         if (!why)
             continue;
-        coverage->late = mem_format("in task %.*s, %s", SHORT_ID, task->id, why);
+        coverage->late = mem_format("in task %s, %s", short_id(task->id), why);
         log_warning("lab.fault_missed number=%u task=%s error=\"%s\"", fault->number, task->id,
                     why);
     }

@@ -12,6 +12,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/task/short_id.h"
 #include "server/base/low_latency.h"
 #include "server/lab/relay/dispatch.h"
 #include "server/lab/relay/tap.h"
@@ -270,8 +271,8 @@ static char *find_unaffected(void *owner, const struct traffic_rule *rule, bool 
 
         if (!peer.is_container && has_udp_port(task->spec) &&
             (rule->latencies || matches_any_peer(rule, &peer, relay->inventory)))
-            return mem_format(
-                "UDP of plain processes is not affected, and task %.8s has a UDP port", task->id);
+            return mem_format("UDP of plain processes is not affected, and task %s has a UDP port",
+                              short_id(task->id));
     }
     return NULL;
 }

@@ -70,10 +70,10 @@ static int find_in_service(struct search *search, uint64_t *out)
 static int find_task(struct search *search, uint64_t *out)
 {
     const char *id = search->question->task;
-    int r = table_task_seq_by_prefix(search->txn, id, out);
+    int r = table_task_seq_by_short_id(search->txn, id, out);
 
     if (r == TABLE_SEVERAL)
-        return refuse(search, mem_format("several tasks begin with %s", id));
+        return refuse(search, mem_format("several tasks begin or end with %s", id));
     if (r == TABLE_ABSENT)
         return find_in_service(search, out);
     return err_up(r);

@@ -139,12 +139,12 @@ static int list_tasks(struct search *search, struct txn *txn)
 
 /* ---- the service */
 
-/* As in ask_find(), a name that is a prefix of a task's id means that task. */
+/* As in ask_find(), a name that abbreviates a task's id means that task. */
 static int find_service(struct txn *txn, const Ask__Question *question, State__Service **out)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     uint64_t seq;
-    int r = table_task_seq_by_prefix(txn, question->task, &seq);
+    int r = table_task_seq_by_short_id(txn, question->task, &seq);
 
     if (r < 0)
         return err_up(r);

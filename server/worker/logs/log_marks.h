@@ -13,6 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/base/bytes.h"
+
 enum { LOG_MARK_MS = 10 }; /* Text written within this time shares a mark. */
 
 struct log_mark {
@@ -29,6 +31,10 @@ char *log_marks_path(const char *name, uint64_t inode);
 /* Find the mark that applies to byte `at` of a log file, and where the next mark starts (UINT64_MAX
  * if there is none yet). `fd` is the marks file, or -1. Return false if the byte has no mark. */
 bool log_marks_find(int fd, uint64_t at, struct log_mark *out, uint64_t *out_until);
+
+/* Append to `out` the marks that apply to the bytes from `at` up to `end`, as an array of struct
+ * log_mark. Appends nothing if the first byte has no mark. */
+void log_marks_read(int fd, uint64_t at, uint64_t end, struct buffer *out);
 
 /* Return the number of newlines in `text`. */
 uint64_t log_count_lines(const void *text, size_t len);

@@ -52,7 +52,7 @@ int log_stream_open(struct log_stream *stream, const Supervise__Log *log,
     if (fcntl(stream->ends[0], F_SETFL, O_NONBLOCK) < 0)
         return err_new(-errno);
     log_file_open(&stream->file, name, log ? log->max_bytes : 0, log ? log->max_files : 1);
-    if (log && log->driver == SUPERVISE__LOG_DRIVER__SHIPPED)
+    if (strcmp(source->name, "health") != 0)
         log_file_enable_marks(&stream->file, clock_wall_ms);
     stream->sink = open_sink(log, source);
     stream->source = *source;

@@ -2,12 +2,12 @@
  * One output stream of a container: a pipe or terminal that lasts across all restarts, and the
  * destinations to which the supervisor copies what it reads.
  *
- * The output always goes to log files (log_file.h), which `cais logs` reads. Depending on the log
- * driver, it also goes to:
+ * The output always goes to log files (log_file.h) with marks of its times (log_marks.h), which
+ * `cais logs` reads. Depending on the log driver, it also goes to:
  *
  *   json-file    nothing else
  *   journald     systemd's journal, if the machine has one
- *   awslogs      marks next to the files (log_marks.h), from which the agent sends lines
+ *   awslogs      the managers, to which the agent sends lines from the files
  *   awsfirelens  the task's log router, through a sink that the supervisor sets
  *                (firelens/forwarder.h)
  */

@@ -5,15 +5,19 @@
  * Files are read in the loop's thread pool, because the disk may be slow and finding the last lines
  * may require reading a whole file.
  */
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "server/worker/logs/log_files.h"
+#include "server/worker/logs/log_marks.h"
 #include "server/worker/remote/remote.h"
 #include "server/worker/runtime/task_dir.h"
+#include "storage/files/file.h"
 
 enum { CHUNK_BYTES = 32 << 10, POLL_MS = 200 };
 
@@ -22,6 +26,7 @@ struct stream {
     char *task;
     bool errors;
     bool is_finished;        /* Everything was sent, and no more can come. */
+    bool is_caught_up;       /* A read has reached the end. */
     struct log_files *files; /* NULL: not open yet, or finished. */
     char *path;              /* The task's directory. */
 };
@@ -30,6 +35,7 @@ struct logs {
     struct remote_session *remote; /* NULL: the operator has disconnected. */
     uv_timer_t timer;
     uv_work_t work;
+    bool has_sent_caught_up;
     bool is_reading; /* While set, the pool thread owns all following fields. */
     char *dir;
     Ask__Question *request;
@@ -42,6 +48,7 @@ struct logs {
     const struct stream *chunk_stream; /* The stream that `chunk` came from. */
     const char *chunk_container;       /* The container that `chunk` came from. */
     struct log_offset chunk_end;       /* The position just after `chunk`. */
+    struct buffer run_bytes, run_ms;   /* The arrays of ask.Output for `chunk`. */
 };
 
 static void stream_fini(struct stream *stream)
@@ -60,6 +67,8 @@ static void on_timer_closed(uv_handle_t *handle)
     free(logs->streams);
     ask__question__free_unpacked(logs->request, NULL);
     buffer_fini(&logs->chunk);
+    buffer_fini(&logs->run_bytes);
+    buffer_fini(&logs->run_ms);
     free(logs->dir);
     free(logs->problem);
     free(logs);
@@ -116,7 +125,7 @@ static void open_files(struct logs *logs, struct stream *stream)
     switch (r) {
     case TASK_DIR_AMBIGUOUS:
         mark_missing(logs, stream,
-                     mem_format("several task ids on the worker start with %s", stream->task));
+                     mem_format("several task ids on the worker match %s", stream->task));
         return;
     case TASK_DIR_ABSENT:
         mark_missing(logs, stream,
@@ -141,6 +150,64 @@ static void close_files(struct stream *stream)
     log_files_free(steal(stream->files));
 }
 
+static int open_marks_in(const struct logs *logs, const char *task_path)
+{
+    scope(text_free) char *name = mem_format("%s/%s.%s", task_path, logs->chunk_container,
+                                             logs->chunk_stream->errors ? "stderr" : "stdout");
+    scope(text_free) char *path = log_marks_path(name, logs->chunk_end.file);
+
+    return open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+}
+
+/* The directory of a task moves when it stops. */
+static int open_marks(const struct logs *logs)
+{
+    const struct stream *stream = logs->chunk_stream;
+    scope(text_free) char *moved = NULL;
+    int fd = open_marks_in(logs, stream->path);
+
+    if (fd < 0 && access(stream->path, F_OK) < 0 &&
+        task_dir_find(logs->dir, stream->task, &moved) == 0)
+        return open_marks_in(logs, moved);
+    return fd;
+}
+
+/* Find when the chunk's lines were written. A line gets the time of its end. */
+static void find_runs(struct logs *logs)
+{
+    const uint64_t start = logs->chunk_end.at - logs->chunk.len;
+    scope(buffer_fini) struct buffer found = {0};
+    const uint8_t *text = logs->chunk.base;
+    const struct log_mark *marks;
+    int fd = open_marks(logs);
+    uint64_t before_ms = 0;
+    size_t count, done = 0;
+
+    log_marks_read(fd, start, logs->chunk_end.at, &found);
+    file_close(fd);
+    marks = (const void *)found.base;
+    count = found.len / sizeof *marks;
+    buffer_clear(&logs->run_bytes);
+    buffer_clear(&logs->run_ms);
+    for (size_t i = 0; i < count; i++) {
+        uint64_t end = i + 1 < count ? marks[i + 1].at - start : logs->chunk.len;
+        int64_t ms = (int64_t)(marks[i].time_ms - before_ms);
+        const uint8_t *last;
+        uint32_t len;
+
+        if (end <= done || end > logs->chunk.len)
+            continue;
+        last = i + 1 < count ? memrchr(text + done, '\n', end - done) : text + end - 1;
+        if (!last)
+            continue;
+        len = (uint32_t)(last + 1 - (text + done));
+        buffer_append(&logs->run_bytes, &len, sizeof len);
+        buffer_append(&logs->run_ms, &ms, sizeof ms);
+        before_ms = marks[i].time_ms;
+        done += len;
+    }
+}
+
 /* Checks whether the supervisor is running before reading: if it is not, the log is complete. */
 static void read_stream(struct logs *logs, struct stream *stream)
 {
@@ -154,9 +221,11 @@ static void read_stream(struct logs *logs, struct stream *stream)
     is_running = task_dir_lock_holder(stream->path) > 0;
     logs->is_running |= is_running;
     log_files_read(stream->files, CHUNK_BYTES, &logs->chunk, &logs->chunk_container);
+    stream->is_caught_up |= logs->chunk.len == 0;
     if (logs->chunk.len > 0) {
         logs->chunk_stream = stream;
         logs->chunk_end = log_files_offset(stream->files);
+        find_runs(logs);
     } else if (!is_running && *container && log_files_count(stream->files) == 0) {
         mark_missing(logs, stream, mem_format("the task has no log for container %s", container));
     } else if (!is_running || !logs->request->logs->follow) {
@@ -195,9 +264,29 @@ static void send_chunk(struct logs *logs)
     output.place = &place;
     output.containers = (uint32_t)log_files_count(logs->chunk_stream->files);
     output.data = (ProtobufCBinaryData){logs->chunk.len, logs->chunk.base};
+    output.run_bytes = (void *)logs->run_bytes.base;
+    output.run_ms = (void *)logs->run_ms.base;
+    output.n_run_bytes = output.n_run_ms = logs->run_ms.len / sizeof *output.run_ms;
     frame.body_case = ASK__FRAME__BODY_OUTPUT;
     frame.output = &output;
     remote_session_send(logs->remote, &frame);
+}
+
+/* Report once that the existing lines of all streams were sent. Return whether it did so now. */
+static bool send_caught_up(struct logs *logs)
+{
+    Ask__Frame frame = ASK__FRAME__INIT;
+
+    if (logs->has_sent_caught_up || !logs->request->logs->follow)
+        return false;
+    for (size_t i = 0; i < logs->count; i++)
+        if (!logs->streams[i].is_caught_up && !logs->streams[i].is_finished)
+            return false;
+    logs->has_sent_caught_up = true;
+    frame.body_case = ASK__FRAME__BODY_CAUGHT_UP;
+    frame.caught_up = true;
+    remote_session_send(logs->remote, &frame);
+    return true;
 }
 
 static void send_more(void *context);
@@ -229,7 +318,7 @@ static void send_more(void *context)
 {
     struct logs *logs = context;
 
-    if (logs->is_reading || !logs->remote)
+    if (logs->is_reading || !logs->remote || send_caught_up(logs))
         return;
     logs->is_reading = true;
     must_succeed(uv_queue_work(logs->timer.loop, &logs->work, read_next_chunk, on_read_done));

@@ -13,6 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/codec/message.h"
+#include "proto/task/short_id.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/message_file.h"
@@ -106,7 +107,7 @@ int task_dir_retire(const char *dir, const char *task_id)
 }
 
 struct search {
-    const char *prefix;
+    const char *typed;
     char *id;
     char *path;
     bool is_ambiguous;
@@ -120,7 +121,7 @@ static int find_in(struct search *search, const char *dir, const char *inner)
     int r = directory_open(path, &entries);
 
     for (const char *entry; (entry = directory_read(entries, &r));) {
-        if (!id_is_valid(entry) || !text_starts_with(entry, search->prefix))
+        if (!id_is_valid(entry) || !short_id_matches(entry, search->typed))
             continue;
         search->is_ambiguous |= search->id && strcmp(search->id, entry) != 0;
         free(search->id);
@@ -131,9 +132,9 @@ static int find_in(struct search *search, const char *dir, const char *inner)
     return err_up(r);
 }
 
-int task_dir_find(const char *dir, const char *prefix, char **out_path)
+int task_dir_find(const char *dir, const char *typed, char **out_path)
 {
-    struct search search = {.prefix = prefix};
+    struct search search = {.typed = typed};
     int r = find_in(&search, dir, "tasks");
 
     if (r == 0)

@@ -14,7 +14,7 @@
  *     prepared, containers/   only with OCI containers (task_setup.h)
  *     work/                 default working directory of its containers
  *     CONTAINER.stdout.log, CONTAINER.stderr.log (log_files.h)
- *     CONTAINER.*.marks     timestamps for those logs, with awslogs (log_marks.h)
+ *     CONTAINER.*.marks     timestamps for those logs (log_marks.h)
  *     CONTAINER.health.log  output of its health checks
  *     connect.cfg, connect.sock   files of its Service Connect proxy (connect_proxy.h)
  *     exec-SESSION.sock     socket of a `cais exec` command (exec_process.h)
@@ -35,7 +35,7 @@ enum task_dir_outcome {
     TASK_DIR_ABSENT = MESSAGE_FILE_ABSENT,   /* No such file. */
     TASK_DIR_DAMAGED = MESSAGE_FILE_DAMAGED, /* The file exists but is corrupt. */
     TASK_DIR_HELD = 3,                       /* Another process has the lock. */
-    TASK_DIR_AMBIGUOUS = 4,                  /* More than one task id has this prefix. */
+    TASK_DIR_AMBIGUOUS = 4,                  /* More than one task id matches. */
 };
 
 /* Create DIR and its subdirectories, if they are missing. */
@@ -54,9 +54,9 @@ int task_dir_create(const char *dir, const char *task_id);
 /* Move the task's logs to ended/ and remove the rest of its directory, if it exists. */
 int task_dir_retire(const char *dir, const char *task_id);
 
-/* Find the one task in tasks/ or ended/ whose id starts with `prefix`. The caller frees *out_path.
+/* Find the one task in tasks/ or ended/ that matches (short_id.h). The caller frees *out_path.
  * May return TASK_DIR_ABSENT or TASK_DIR_AMBIGUOUS. */
-int task_dir_find(const char *dir, const char *prefix, char **out_path);
+int task_dir_find(const char *dir, const char *typed, char **out_path);
 
 /* Call each(context, id) for every task that has a directory in tasks/. */
 int task_dir_each(const char *dir, void (*each)(void *context, const char *task_id), void *context);

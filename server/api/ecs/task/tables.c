@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "proto/base/err.h"
+#include "proto/task/short_id.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/leased.h"
 #include "server/api/state/tables_write.h"
@@ -117,6 +118,47 @@ int table_task_seq_by_prefix(struct txn *txn, const char *prefix, uint64_t *out)
     if (prefix_search.count != 1)
         return prefix_search.count ? TABLE_SEVERAL : TABLE_ABSENT;
     *out = prefix_search.seq;
+    return 0;
+}
+
+struct suffix_search {
+    const char *suffix;
+    size_t len, count;
+    uint64_t seq;
+};
+
+static int each_suffix_match(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    struct suffix_search *search = context;
+
+    (void)txn;
+    if (key.len != KEY_ID_BYTES || value.len != sizeof(uint64_t))
+        return err_new(-EUCLEAN);
+    for (size_t i = 0; i < search->len; i++) {
+        uint8_t byte = ((const uint8_t *)key.base)[KEY_ID_BYTES - 1 - i / 2];
+
+        if ((i % 2 ? byte >> 4 : byte & 0xf) != key_hex_digit(search->suffix[search->len - 1 - i]))
+            return 0;
+    }
+    search->seq = be64_get(value.base);
+    return ++search->count > 1;
+}
+
+int table_task_seq_by_short_id(struct txn *txn, const char *typed, uint64_t *out)
+{
+    struct suffix_search search = {.suffix = typed, .len = strspn(typed, "0123456789abcdef")};
+    struct key key = {0};
+    int r = table_task_seq_by_prefix(txn, typed, out);
+
+    if (r != TABLE_ABSENT || typed[search.len] || search.len < SHORT_ID_CHARS ||
+        search.len >= (size_t)2 * KEY_ID_BYTES)
+        return r < 0 ? err_up(r) : r;
+    r = record_walk(txn, TABLE_TASK_ID, &key, 0, each_suffix_match, &search);
+    if (r < 0)
+        return err_up(r);
+    if (search.count != 1)
+        return search.count ? TABLE_SEVERAL : TABLE_ABSENT;
+    *out = search.seq;
     return 0;
 }
 

@@ -36,12 +36,12 @@ static void opening_fini_scoped(struct session_target *session_target)
 
 /* ---- resolving the target */
 
-/* A worker accepts an id prefix, but policies only match full ids. */
+/* A worker accepts a short id, but policies only match full ids. */
 static int complete_id(struct txn *txn, struct session_target *session_target, char **id)
 {
     scope(task_record_free) State__Task *task = NULL;
     uint64_t seq;
-    int r = **id ? table_task_seq_by_prefix(txn, *id, &seq) : TABLE_SEVERAL;
+    int r = **id ? table_task_seq_by_short_id(txn, *id, &seq) : TABLE_SEVERAL;
 
     if (r == 0)
         r = table_task(txn, seq, &task);

@@ -14,6 +14,7 @@
 #include "proto/ask.pb-c.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "proto/logs/log_runs.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/services/console/console.h"
@@ -141,25 +142,29 @@ static void update_position(Ask__Logs *positions, Ask__Place *place)
 }
 
 /* A NUL would end the string, so it becomes a space. The caller frees the result. */
-static char *text_of(ProtobufCBinaryData data)
+static char *text_of(struct bytes data)
 {
     char *text = mem_new_array(char, data.len + 1);
+    const char *from = data.base;
 
     for (size_t i = 0; i < data.len; i++)
-        text[i] = (char)(data.data[i] ? data.data[i] : ' ');
+        text[i] = (char)(from[i] ? from[i] : ' ');
     return text;
 }
 
-static void add_piece(struct session *session, Ask__Output *output)
+static void add_pieces(struct session *session, Ask__Output *output)
 {
-    Operator__OutputPiece *piece =
-        (Operator__OutputPiece *)message_new(&operator__output_piece__descriptor);
+    for (struct log_run run = {0}; log_run_next(output, &run);) {
+        Operator__OutputPiece *piece =
+            (Operator__OutputPiece *)message_new(&operator__output_piece__descriptor);
 
-    piece->container = mem_string(output->container);
-    piece->text = text_of(output->data);
-    SET(piece, standard_error, output->error);
-    ADD(session->output, pieces, piece);
-    session->bytes += output->data.len + sizeof *piece;
+        piece->container = mem_string(output->container);
+        piece->text = text_of(run.text);
+        SET(piece, standard_error, output->error);
+        SET_TIME(piece, written_at, run.time_ms);
+        ADD(session->output, pieces, piece);
+        session->bytes += run.text.len + sizeof *piece;
+    }
     if (output->place)
         update_position(session->positions, steal(output->place));
 }
@@ -174,7 +179,7 @@ static int read_output(struct session *session)
         if (!frame)
             return err_up(r);
         if (frame->body_case == ASK__FRAME__BODY_OUTPUT)
-            add_piece(session, frame->output);
+            add_pieces(session, frame->output);
         if (frame->body_case != ASK__FRAME__BODY_END)
             continue;
         session->output->problem = *frame->end->problem ? mem_string(frame->end->problem) : NULL;

@@ -8,6 +8,7 @@
 #include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
+#include "proto/task/short_id.h"
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
 #include "server/manager/consensus/core/visibility.h"
@@ -53,7 +54,7 @@ static void add_stream(const char *group, const struct log_stream_entry *stream,
     const char *slash = strrchr(stream->name, '/'), *container = slash;
     Operator__TaskLog *log;
 
-    if (!slash || !text_starts_with(slash + 1, prefix) || !id_is_valid(slash + 1) ||
+    if (!slash || !short_id_matches(slash + 1, prefix) || !id_is_valid(slash + 1) ||
         !log_stream_is_live(stream))
         return;
     while (container > stream->name && container[-1] != '/')
