@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/base/number.h"
+#include "server/base/options.h"
 #include "server/base/settings.h"
 
 enum { FIRST_KEY = 256 }; /* argp treats lower keys as short options. */
@@ -106,7 +107,7 @@ char **flags_parse(const struct flag *flags, struct argp argp, int argc, char **
     argp_err_exit_status = 2;
     if (settings_arguments(table, SETTINGS_FILE, argc, argv, &argc, &arguments) < 0)
         exit(2);
-    if (argp_parse(&argp, argc, arguments, 0, NULL, options) != 0) {
+    if (options_parse(&argp, argc, arguments, 0, options) != 0) {
         fprintf(stderr, "%s: out of memory\n", argv[0]); /* argp reports all other errors itself. */
         exit(EXIT_FAILURE);
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/must.h"
+#include "server/base/options.h"
 #include "server/base/settings.h"
 #include "server/cli/cli_command.h"
 
@@ -86,6 +87,6 @@ size_t arguments_parse(int argc, char **argv, const struct arguments *arguments)
                                           .arg = arguments->flags[i].argument,
                                           .doc = arguments->flags[i].help};
     options[arguments->flag_count] = (struct argp_option)SETTINGS_OPTION;
-    argp_parse(&argp, argc, argv, arguments->in_order ? ARGP_IN_ORDER : 0, NULL, &parsing);
+    options_parse(&argp, argc, argv, arguments->in_order ? ARGP_IN_ORDER : 0, &parsing);
     return parsing.count;
 }

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/suggest.h"
+#include "proto/base/text.h"
 
 enum { SUMMARY_COLUMN = 34, GAP = 2 }; /* deploy/manual uses the gap to find the second column. */
 
@@ -116,6 +118,81 @@ bool cli_command_is(const char *name, int argc, char **argv)
     return at < argc && strcmp(argv[at], name) == 0 && move_command_first(argc, argv);
 }
 
+/* ---- suggestions */
+
+/* Commands that are typed at the wrong level. */
+static const struct {
+    const char *program, *meant;
+    const char *const *words;
+} misplaced[] = {
+    {"cais", "cais lab",
+     (const char *const[]){"up", "down", "serve", "open", "faults", "inject", "kill", "heal",
+                           "fail-zone", "restore-zone", NULL}},
+    {"cais", "cais services",
+     (const char *const[]){"show", "scale", "restart", "rollback", "remove", NULL}},
+    {"cais lab", "cais services",
+     (const char *const[]){"show", "scale", "rollback", "remove", NULL}},
+    {"cais lab", "cais",
+     (const char *const[]){"logs", "exec", "top", "events", "services", "compose", "doctor", NULL}},
+};
+
+/* Return our word for one that other tools use, or the word itself. */
+static const char *usual_word(const char *word)
+{
+    if (text_in_list(word, (const char *const[]){"ps", "ls", NULL}))
+        return "list";
+    return text_in_list(word, (const char *const[]){"rm", "delete", NULL}) ? "remove" : word;
+}
+
+/* Return the command line that was probably meant, which the caller frees, or NULL. */
+static char *suggest_command(const char *program, const struct cli_command *commands, size_t count,
+                             const char *typed)
+{
+    const char *word = usual_word(typed), *nearest, **names;
+
+    for (size_t i = 0; i < sizeof misplaced / sizeof *misplaced; i++) {
+        if (!text_equals(program, misplaced[i].program))
+            continue;
+        if (text_equals(word, "list"))
+            return mem_string("cais services");
+        if (text_in_list(word, misplaced[i].words))
+            return mem_format("%s %s", misplaced[i].meant, word);
+    }
+    names = mem_new_array(const char *, count);
+    for (size_t i = 0; i < count; i++)
+        names[i] = commands[i].summary ? commands[i].name : NULL;
+    nearest = suggest_nearest(word, names, count);
+    free(names);
+    return nearest ? mem_format("%s %s", program, nearest) : NULL;
+}
+
+static char *suggest_option(const char *typed)
+{
+    static const char *const names[] = {"endpoint", "profile", "authority", "dir",
+                                        "config",   "json",    "help"};
+    const char *start = typed + strspn(typed, "-");
+    scope(text_free) char *name = mem_format("%.*s", (int)strcspn(start, "="), start);
+    const char *nearest = suggest_nearest(name, names, sizeof names / sizeof *names);
+
+    return nearest ? mem_format("--%s", nearest) : NULL;
+}
+
+static int refuse_unknown(const char *program, const struct cli_command *commands, size_t count,
+                          const char *typed)
+{
+    bool is_option = typed[0] == '-';
+    scope(text_free) char *meant =
+        is_option ? suggest_option(typed) : suggest_command(program, commands, count, typed);
+
+    cli_failed(program, "unknown %s: %s", is_option ? "option" : "command", typed);
+    if (meant)
+        fprintf(stderr, "Did you mean `%s`?\n", meant);
+    fprintf(stderr, "Try `%s --help`.\n", program);
+    return EXIT_USAGE;
+}
+
+/* ---- dispatching */
+
 int cli_dispatch(const char *program, const char *summary, const struct cli_command *commands,
                  size_t count, int argc, char **argv)
 {
@@ -125,16 +202,17 @@ int cli_dispatch(const char *program, const char *summary, const struct cli_comm
         print_help(stderr, program, summary, commands, count);
         return EXIT_USAGE;
     }
-    if (asks_for_help(argv[1])) {
+    if (!asks_for_help(argv[1])) {
+        command = find(commands, count, argv[1]);
+        return command ? run(command, program, argc, argv)
+                       : refuse_unknown(program, commands, count, argv[1]);
+    }
+    command = argc > 2 ? find(commands, count, argv[2]) : NULL;
+    if (!command || !command->summary) {
         print_help(stdout, program, summary, commands, count);
         return EXIT_DONE;
     }
-    command = find(commands, count, argv[1]);
-    if (!command) {
-        fprintf(stderr, "%s: unknown %s: %s\nTry `%s --help`.\n", program,
-                argv[1][0] == '-' ? "option" : "command", argv[1], program);
-        return EXIT_USAGE;
-    }
+    argv[2] = (char *)"--help"; /* `help lab up` is `lab --help up`, and then `lab up --help`. */
     return run(command, program, argc, argv);
 }
 
@@ -149,4 +227,10 @@ int cli_failed(const char *program, const char *format, ...)
     va_end(args);
     fputc('\n', stderr);
     return EXIT_FAILED;
+}
+
+int cli_misused(const char *program, const char *message)
+{
+    cli_failed(program, "%s", message);
+    return EXIT_USAGE;
 }

@@ -36,3 +36,5 @@ bool cli_command_is(const char *name, int argc, char **argv);
 
 /* Print an error prefixed with the command's name. Return EXIT_FAILED. */
 int cli_failed(const char *program, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The same for invalid arguments. Return EXIT_USAGE. */
+int cli_misused(const char *program, const char *message);

@@ -11,7 +11,9 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "server/base/options.h"
 #include "server/cli/cli_command.h"
+#include "server/cli/no_lab.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
 #include "server/lab/faults/fault.h"
@@ -33,7 +35,7 @@ struct spec {
 };
 
 #define TARGET "TARGET is a node (m1, w3), leader, or zone:ZONE."
-#define TASKS  " It may also select tasks: web, web in b, one of web, task:01a2."
+#define TASKS  " It may also select tasks: web, web in b, one of web, task:7830bd9c."
 #define ENDS   "A and B are each a node (m1, w3), zone:ZONE or '*'."
 #define LINKS                                                                                      \
     ENDS " This affects the links between managers and workers. With `tasks` before A it affects " \
@@ -142,6 +144,8 @@ static void check_arguments(struct invocation *invocation, struct argp_state *st
         argp_error(state, "expected %s", invocation->spec->args);
     if (invocation->spec->min_args == 0 && invocation->count == 1)
         argp_error(state, "expected both A and B, neither, or a fault kind");
+    if (invocation->count == 0 && (invocation->flags & FLAG_ONE_WAY))
+        argp_error(state, "--one-way needs A and B");
 }
 
 static error_t parse(int key, char *text, struct argp_state *state)
@@ -219,7 +223,7 @@ static void read_arguments(int argc, char **argv, struct invocation *out)
 
     flags_of(spec, flags);
     *out = (struct invocation){.spec = spec};
-    argp_parse(&argp, argc, argv, 0, NULL, out);
+    options_parse(&argp, argc, argv, 0, out);
 }
 
 /* ---- the request */
@@ -270,6 +274,7 @@ static bool was_abandoned(const char *dir, const struct record *record)
 static void report_no_lab(const char *program, const char *dir)
 {
     scope(record_free) struct record *record = NULL;
+    scope(text_free) char *message = no_lab_message(dir);
 
     if (record_load(dir, &record) == 0 && was_abandoned(dir, record))
         cli_failed(
@@ -277,7 +282,7 @@ static void report_no_lab(const char *program, const char *dir)
             "the daemon of the lab in %s was killed; clean up its processes with `cais lab down`",
             dir);
     else
-        cli_failed(program, "no lab is running in %s", dir);
+        cli_failed(program, "%s", message);
 }
 
 /* Send the request. Return the response if it is ok, which the caller frees, or NULL after printing

@@ -18,8 +18,10 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/text.h"
 #include "server/base/clock.h"
 #include "server/base/flags.h"
+#include "server/base/options.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/logs/task_files.h"
 #include "server/cli/reply.h"
@@ -414,6 +416,20 @@ static void print_tasks(const struct up *up)
            up->missing ? ", not containers: " : "", up->missing ? up->missing : "");
 }
 
+static void print_next_step(const struct up *up)
+{
+    scope(text_free) char *usual = task_files_lab_dir();
+    scope(text_free) char *dir =
+        text_equals(usual, up->dir) ? mem_string("") : mem_format(" --dir %s", up->dir);
+
+    if (text_equals(up->options.runtime, "runc"))
+        printf("\nTo run an image:\n\n  cais run nginx%s\n", dir);
+    else if (!text_equals(up->options.runtime, "hollow"))
+        printf("\nTo run your own program, which must listen at $HOST:$PORT:\n\n"
+               "  cais lab serve hello%s -- python3 app.py\n",
+               dir);
+}
+
 static void print_network(const struct up *up)
 {
     const char *runtime = up->options.runtime;
@@ -467,6 +483,7 @@ static void print_result(const struct up *up, double seconds)
            "  export AWS_DEFAULT_REGION=%s\n"
            "  aws --endpoint-url http://%s:%u ecs list-clusters\n",
            o->region, o->api_host, o->api_port);
+    print_next_step(up);
 }
 
 static void print_json(const struct up *up, double seconds)
@@ -564,7 +581,7 @@ int up_main(int argc, char **argv)
 
     layout_options_default(&up.options);
     snprintf(up.options.runtime, sizeof up.options.runtime, "auto");
-    argp_parse(&argp, argc, argv, 0, NULL, &up);
+    options_parse(&argp, argc, argv, 0, &up);
     free(options);
     read_registry_setting(&up.options);
     if (!is_given(&up, "workers") && !is_given(&up, "capacity-providers"))

@@ -136,7 +136,7 @@ static bool kill_node(struct order *order, size_t node, const char **out_why)
     if (order->tasks && !order->daemon->layout->nodes[node].manager)
         tasks = destroy_tasks(order, node);
     if (tasks > 0)
-        add_output(order, "%s lost %zu tasks", name_of(order, node), tasks);
+        add_output(order, "%s lost %zu task%s", name_of(order, node), tasks, tasks == 1 ? "" : "s");
     *out_why = "is already dead";
     return is_alive || tasks > 0;
 }

@@ -9,6 +9,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "server/base/options.h"
 #include "server/base/settings.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
@@ -305,7 +306,7 @@ void setup_request_parse(enum token_role role, int argc, char **argv, struct set
     argp.options = parsing.options;
     if (settings_arguments(parsing.options, "/dev/null", argc, argv, &argc, &out->arguments) < 0)
         exit(EXIT_USAGE);
-    argp_parse(&argp, argc, out->arguments, 0, NULL, &parsing);
+    options_parse(&argp, argc, out->arguments, 0, &parsing);
     free(parsing.options);
     set_file_paths(out);
 }

@@ -18,6 +18,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "server/base/options.h"
 #include "server/inspect/inspect.h"
 #include "server/worker/balancer/balancer.h"
 #include "server/worker/images/image_store.h"
@@ -410,7 +411,7 @@ int check_main(int argc, char **argv)
 
     if (settings_arguments(options, "/dev/null", argc, argv, &argc, &arguments) < 0)
         return 2;
-    argp_parse(&argp, argc, arguments, 0, NULL, &parsed);
+    options_parse(&argp, argc, arguments, 0, &parsed);
     works =
         check_machine(&(struct check_config){.dir = parsed.dir,
                                              .oci = parsed.oci,

@@ -243,6 +243,9 @@ int restore_main(int argc, char **argv)
 
     unlock_flags(&unlock, flags + 3);
     unlock_parse(argc, argv, &arguments, &unlock);
+    if (options.is_isolated && options.resumes_copies)
+        return cli_misused(argv[0],
+                           "--isolated and --resume-copies: only one of them may be given");
     fd = unlock_read(argv[0], &unlock, &secret) ? open_file(argv[0], names[0]) : -1;
     if (fd < 0)
         return EXIT_FAILED;

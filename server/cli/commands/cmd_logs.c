@@ -51,14 +51,10 @@ static int show_logs(const char *program, const struct options *options)
         cli_failed(program, "--tail %s: expected a number of lines", options->tail);
         return EXIT_USAGE;
     }
-    if (options->errors && options->both) {
-        cli_failed(program, "--stderr and --both: only one of them may be given");
-        return EXIT_USAGE;
-    }
-    if (*options->worker && options->name_count > 1) {
-        cli_failed(program, "--worker is for one task, not for several services");
-        return EXIT_USAGE;
-    }
+    if (options->errors && options->both)
+        return cli_misused(program, "--stderr and --both: only one of them may be given");
+    if (*options->worker && options->name_count > 1)
+        return cli_misused(program, "--worker is for one task, not for several services");
     logs.follow = options->follow;
     logs.errors = options->errors;
     logs.both = options->both;

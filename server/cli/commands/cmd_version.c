@@ -88,6 +88,8 @@ int version_main(int argc, char **argv)
     arguments_parse(argc, argv, &arguments);
     if (checks)
         return check(argv[0], &contact, json);
+    if (contact.dir || contact.endpoint_count > 0 || contact.profile || contact.authority)
+        cli_failed(argv[0], "this is the program's own version; --check shows the cluster's");
     if (json)
         reply_print_and_free(version_report_of_program(&levels_known));
     else

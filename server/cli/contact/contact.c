@@ -8,7 +8,10 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "server/base/settings.h"
 #include "server/cli/cli_command.h"
+#include "server/cli/logs/task_files.h"
+#include "server/cli/no_lab.h"
 #include "server/net/local.h"
 
 #define DEFAULT_ENDPOINT "http://127.0.0.1:4510"
@@ -110,6 +113,25 @@ static void use_manager(struct contact *contact, const char *requested, const ch
     add_target(contact, mem_string(found ? found : fallback));
 }
 
+/* No manager was found in `requested`, which may be NULL. A lab was meant if that is a lab's
+ * directory, or if nothing says that this machine has a manager of its own. */
+static void note_no_lab(struct contact *contact, const struct contact_options *options,
+                        const char *requested)
+{
+    scope(text_free) char *dir = requested ? mem_string(requested) : task_files_lab_dir();
+    scope(text_free) char *lock = requested ? mem_format("%s/lab.lock", requested) : NULL;
+    scope(text_free) char *message = no_lab_message(dir);
+    bool means_lab =
+        lock ? access(lock, F_OK) == 0 : access(SETTINGS_MANAGER_FILE, F_OK) < 0 && errno == ENOENT;
+
+    if (dir && lab_is_running_in(dir))
+        contact->no_lab = mem_string("no manager of the lab is running; see `cais lab status`");
+    else if (options->is_local || (means_lab && requested))
+        contact->no_lab = steal(message);
+    else if (means_lab)
+        contact->no_lab = mem_format("%s (--endpoint or --dir selects another cluster)", message);
+}
+
 /* ---- lookup order */
 
 static bool is_set(const char *variable)
@@ -133,6 +155,8 @@ static void follow_flags(struct contact *contact, const struct contact_options *
     scope(text_free) char *found =
         options->dir ? find_manager(options->dir, OPERATOR_SOCKET) : NULL;
 
+    if (options->dir && !found)
+        note_no_lab(contact, options, options->dir);
     if (options->dir) {
         use_manager(contact, options->dir, found);
         buffer_append_format(&contact->flags_text, " --dir %s", options->dir);
@@ -165,9 +189,13 @@ static void follow_settings(const char *program, struct contact *contact,
     }
     dir = find_manager_setting(NULL);
     found = find_manager(dir, OPERATOR_SOCKET);
-    if (!found && endpoint && !is_set("CAIS_DIR"))
+    if (!found && endpoint && !is_set("CAIS_DIR")) {
         add_endpoints(contact, endpoint);
-    else if (options->is_status && (!found || default_endpoint_responds()))
+        return;
+    }
+    if (!found)
+        note_no_lab(contact, options, dir);
+    if (options->is_status && (!found || default_endpoint_responds()))
         add_endpoints(contact, DEFAULT_ENDPOINT);
     else
         use_manager(contact, dir, found);
@@ -218,6 +246,8 @@ struct contact *contact_find(const char *program, const struct contact_options *
         prepare_endpoints(program, contact, options);
     else if (options->profile) /* The socket would grant more rights than the user intended. */
         refuse(program, "--profile", "a key is only used with an endpoint: also pass --endpoint");
+    else if (options->authority && options->dir)
+        refuse(program, "--authority", "it is only used with --endpoint, not with --dir");
     return contact;
 }
 
@@ -229,6 +259,7 @@ void contact_free(struct contact *contact)
         free(contact->targets[i]);
     free(contact->targets);
     free(contact->sibling_dir);
+    free(contact->no_lab);
     free(contact->authority);
     aws_profile_fini(&contact->profile);
     buffer_fini(&contact->flags_text);

@@ -76,6 +76,19 @@ static const char *reason(const char *place, int r)
     return client_reason(r);
 }
 
+static bool finds_no_lab(const struct contact *contact, int r)
+{
+    return contact->no_lab && (r == -ENOENT || r == -ECONNREFUSED);
+}
+
+static void add_error(struct contact *contact, const char *place, int r)
+{
+    if (finds_no_lab(contact, r))
+        add_problem(contact, NULL, contact->no_lab);
+    else
+        add_problem(contact, place, reason(place, r));
+}
+
 /* A 0.1.0 manager serves operator operations only on its socket. */
 static bool is_too_old(const struct call *call)
 {
@@ -121,7 +134,7 @@ int contact_dial_local(struct contact *contact, const char *socket, struct chann
 
     buffer_clear(&contact->problem);
     if (r < 0)
-        add_problem(contact, contact->targets[0], reason(contact->targets[0], r));
+        add_error(contact, contact->targets[0], r);
     return err_up(r);
 }
 
@@ -224,7 +237,10 @@ static bool note_failure(struct contact *contact, struct call *call, int r)
     const char *place = contact->targets[contact->current];
     bool may_retry = may_send_again(call);
 
-    add_problem(contact, place, r < 0 ? reason(place, r) : refusal_of(contact, call));
+    if (r < 0)
+        add_error(contact, place, r);
+    else
+        add_problem(contact, place, refusal_of(contact, call));
     if (r < 0 && !may_retry && call->stream_status != STATUS_OK)
         add_problem(contact, NULL, "the request may have been executed anyway");
     json_decref(call->response.body);
@@ -334,6 +350,6 @@ int contact_get(struct contact *contact, size_t index, const char *path, unsigne
 
     buffer_clear(&contact->problem);
     if (r < 0)
-        add_problem(contact, NULL, reason(place, r));
+        add_problem(contact, NULL, finds_no_lab(contact, r) ? contact->no_lab : reason(place, r));
     return err_up(r);
 }

@@ -13,6 +13,7 @@ struct contact {
     bool is_local;
     char *sibling_dir; /* For a local contact: where to look for another manager of the same
                           cluster. */
+    char *no_lab; /* The error if nothing listens at the target, when a lab was meant; or NULL. */
     struct aws_profile profile;
     char *authority; /* NULL to use the profile's. */
     struct buffer flags_text;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "server/base/options.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
@@ -256,7 +257,7 @@ int down_main(int argc, char **argv)
     struct teardown teardown = {.program = argv[0]};
     int code;
 
-    argp_parse(&argp, argc, argv, 0, NULL, &teardown);
+    options_parse(&argp, argc, argv, 0, &teardown);
     teardown.dir = lab_dir_path(argv[0], teardown.requested_dir);
     if (!teardown.dir)
         return EXIT_FAILED;

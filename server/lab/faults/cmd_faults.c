@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
+#include "server/base/options.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/lab/containers.h"
@@ -121,7 +122,7 @@ int faults_main(int argc, char **argv)
     struct faults_options given = {0};
     json_t *kinds;
 
-    argp_parse(&argp, argc, argv, 0, NULL, &given);
+    options_parse(&argp, argc, argv, 0, &given);
     dir = lab_dir_path(argv[0], given.dir);
     if (!dir)
         return EXIT_FAILED;

@@ -16,6 +16,7 @@
 #include "proto/level/version.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
+#include "server/cli/no_lab.h"
 #include "server/cli/reply.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
@@ -161,6 +162,7 @@ static char *rerun_command(const struct run *run, const char *const *paths, size
 static int find_lab(struct run *run)
 {
     scope(record_free) struct record *record = NULL;
+    scope(text_free) char *message = NULL;
     int lock = -1;
     int r;
 
@@ -174,9 +176,8 @@ static int find_lab(struct run *run)
     }
     if (lock >= 0)
         close(lock);
-    return cli_failed(run->program,
-                      "no lab is running in %s; omit --dir to create one for the scenario",
-                      run->dir);
+    message = no_lab_message(run->dir);
+    return cli_failed(run->program, "%s, or omit --dir to create one for the scenario", message);
 }
 
 static bool is_free(const struct layout *layout)

@@ -16,6 +16,7 @@
 #include "proto/base/text.h"
 #include "server/base/clock.h"
 #include "server/base/directory_lock.h"
+#include "server/base/options.h"
 #include "server/base/output.h"
 #include "server/base/settings.h"
 #include "server/worker/images/image_internal.h"
@@ -61,9 +62,13 @@ static int parse(int key, char *arg, struct argp_state *state)
         request->json = true;
         return 0;
     case 'u':
+        if (!text_ends_with(state->name, " remove"))
+            argp_error(state, "--unused is only for `cais images remove`");
         request->unused = true;
         return 0;
     case ARGP_KEY_ARG:
+        if (!request->needs_operands)
+            argp_error(state, "unexpected argument: %s", arg);
         if (request->count == OPERANDS_MAX)
             argp_error(state, "at most %d images can be given at once", OPERANDS_MAX);
         request->operands[request->count++] = arg;
@@ -93,7 +98,7 @@ static struct request parse_request(int argc, char **argv, const char *form, con
 
     if (settings_arguments(settings, file, argc, argv, &argc, &request.arguments) < 0)
         exit(2);
-    argp_parse(&argp, argc, request.arguments, 0, NULL, &request);
+    options_parse(&argp, argc, request.arguments, 0, &request);
     return request;
 }
 

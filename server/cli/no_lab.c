@@ -1,0 +1,27 @@
+#include "server/cli/no_lab.h"
+
+#include <unistd.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/cli/logs/task_files.h"
+#include "server/net/local.h"
+
+char *no_lab_message(const char *dir)
+{
+    scope(text_free) char *usual = task_files_lab_dir();
+
+    if (!dir || text_equals(usual, dir))
+        return mem_string("no lab is running; `cais lab up` starts one");
+    return mem_format("no lab is running in %s; `cais lab up --dir %s` starts one", dir, dir);
+}
+
+bool lab_is_running_in(const char *dir)
+{
+    int fd;
+
+    if (local_dial(dir, "control.sock", &fd) < 0)
+        return false;
+    close(fd);
+    return true;
+}
