@@ -64,7 +64,7 @@ def test_each_port_leads_to_one_service(lab, address):
     with socket.socket() as holder:
         holder.bind((address[0], address[1] + 2))  # Somebody has the port, and nobody listens.
         deaf = lab.cais("open", "web", "--port", address[1] + 2, check=False)
-    assert deaf.returncode == 1 and f"nothing is listening at http://{address[0]}:{address[1] + 2};" in deaf.stderr
+    assert deaf.returncode == 1 and f"port {address[1] + 2} is already used by another program" in deaf.stderr
     lab.client().delete_service(service="web", force=True)
 
 
@@ -167,6 +167,6 @@ def test_tasks_that_no_worker_takes_are_told_of_while_it_waits(fresh_lab):
     fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "process", "--capacity-providers", "FARGATE")
     line = [fresh_lab.program, "lab", "serve", "--dir", fresh_lab.directory, "hello", "--", "/bin/true"]
     with subprocess.Popen(line, stderr=subprocess.PIPE, text=True) as waiting:
-        said = waiting.stderr.readline()
+        said = next(line for line in waiting.stderr if "tasks started" not in line)
         waiting.kill()
     assert "still waiting: (service hello) was unable to place a task" in said

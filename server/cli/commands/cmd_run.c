@@ -10,7 +10,6 @@
 #include "server/cli/cmd.h"
 #include "server/cli/reply.h"
 #include "server/cli/web/serve.h"
-#include "server/net/local.h"
 
 enum { ARGS_MAX = 64, VARIABLES_MAX = 64, LAB_PORT = 8080, HTTP_PORT = 80 };
 
@@ -37,9 +36,12 @@ static void read_arguments(int argc, char **argv, struct run *run, const struct 
                         : "The port to serve on, and the port the image listens on (default: 80 "
                           "for both; 8080:80 in a lab)",
          .text = &run->port},
-        {"env", 'e', "NAME=VALUE", "Set an environment variable", .texts = run->variables,
-         .count = &run->variable_count, .max = VARIABLES_MAX},
-        {"health", 'H', "PATH", "The health check path (default: /)", .text = &run->path},
+        {"env", 'e', "NAME=VALUE",
+         base->max == 1 ? "Not supported: the task definition sets the variables"
+                        : "Set an environment variable",
+         .texts = run->variables, .count = &run->variable_count, .max = VARIABLES_MAX},
+        {"health", 'H', "PATH", "The health check path (default: the current one, or /)",
+         .text = &run->path},
         {"no-wait", 'w', NULL, "Do not wait until all tasks respond", .set = &run->no_wait},
         reply_json_flag(&run->json),
         CONTACT_FLAGS(&run->contact),
@@ -54,7 +56,6 @@ static void read_arguments(int argc, char **argv, struct run *run, const struct 
         arguments.flag_count -= CONTACT_FLAG_COUNT;
     }
     arguments.positional = run->args;
-    arguments.max = ARGS_MAX;
     run->arg_count = arguments_parse(argc, argv, &arguments);
 }
 
@@ -93,12 +94,7 @@ static int execute(const char *program, const struct run *run, struct serve *ser
                    int (*action)(const struct serve *serve))
 {
     scope(contact_free) struct contact *contact = contact_find(program, &run->contact);
-    scope(channel_close) struct channel channel = CHANNEL_CLOSED;
 
-    if (contact_is_local(contact) && contact_dial_local(contact, OPERATOR_SOCKET, &channel) < 0)
-        return cli_failed(program,
-                          "no manager is running on this machine; `cais lab up` starts a lab");
-    channel_close(&channel);
     serve->program = program;
     serve->contact = contact;
     serve->json = run->json;
@@ -107,7 +103,7 @@ static int execute(const char *program, const struct run *run, struct serve *ser
         return cli_failed(program, "--count must be a number");
     serve->variables = run->variables;
     serve->variable_count = run->variable_count;
-    serve->path = run->path ? run->path : "/";
+    serve->path = run->path;
     serve->no_wait = run->no_wait;
     set_ports(run, contact_is_lab(contact), serve);
     return action(serve);
@@ -126,6 +122,7 @@ int run_image_main(int argc, char **argv)
                             .doc = "Run an image as a web service behind a load balancer, and "
                                    "print its address. Repeat the command to roll out changes.",
                             .min = 1,
+                            .max = ARGS_MAX,
                             .missing_errors = missing_errors});
     name = run.name ? mem_string(run.name) : name_of_image(run.args[0]);
     serve.name = name;
@@ -148,9 +145,11 @@ int serve_main(int argc, char **argv)
         &(struct arguments){
             .usage = "NAME -- PROGRAM [ARGUMENT...]",
             .doc = "Run a local program as a web service in the lab, with several tasks across all "
-                   "zones, and print its address. The program must listen on the port in the PORT "
-                   "variable. Repeat the command to roll out a new version.",
+                   "zones, and print its address. The program must listen at the address and port "
+                   "in the variables HOST and PORT. "
+                   "Repeat the command to roll out a new version.",
             .min = 2,
+            .max = ARGS_MAX,
             .missing_errors = missing_errors});
     serve.name = run.args[0];
     serve.cwd = cwd;
@@ -171,7 +170,12 @@ int open_main(int argc, char **argv)
             .usage = "SERVICE",
             .doc = "Give a running service an address that balances over all its healthy tasks.",
             .min = 1,
+            .max = 1,
             .missing_errors = missing_errors});
+    if (run.variable_count > 0)
+        return cli_misused(argv[0], "--env: the service's task definition sets its variables");
+    if (run.port && strchr(run.port, ':'))
+        return cli_misused(argv[0], "--port takes one port: the task definition has the other");
     serve.name = run.args[0];
     return execute(argv[0], &run, &serve, serve_expose);
 }

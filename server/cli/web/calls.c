@@ -36,10 +36,13 @@ json_t *web_call(struct web_calls *calls, const char *target, json_t *request, c
 {
     json_auto_t *owned = request;
     struct client_response response = {0};
+    int r;
 
     if (calls->failed)
         return NULL;
-    if (contact_call(calls->contact, target, owned, WEB_CALL_TIMEOUT_MS, &response) < 0)
+    r = contact_call(calls->contact, target, owned, WEB_CALL_TIMEOUT_MS, &response);
+    calls->is_unanswered = r < 0 || response.status >= 500;
+    if (r < 0)
         web_fail(calls, "%s", contact_problem(calls->contact));
     else if (response.status == 200)
         return response.body;

@@ -21,6 +21,7 @@ struct web_calls {
     const char *program; /* "cais run", for messages. NULL prints nothing. */
     struct contact *contact;
     bool failed;
+    bool is_unanswered; /* The call that failed may have been executed. */
 };
 
 /* Print an error and stop the sequence, unless it has already stopped. Return false. */

@@ -2,7 +2,8 @@
  * Runs a program or an image as a web service behind one address, for `cais run` and `cais lab
  * serve`. The task definition, target group, load balancer, listener and service all get the same
  * name, and are created through the ordinary APIs. Existing ones are reused, so repeating the
- * command rolls out a new version.
+ * command rolls out a new version. What a command created is deleted again if it is refused, or if
+ * the first deployment of its service fails.
  */
 #pragma once
 
@@ -25,7 +26,7 @@ struct serve {
     long port;           /* The port to serve on; 0 keeps the current one, or uses default_port. */
     long default_port;   /* The default port. If it is taken, the next free one is used. */
     long container_port; /* The port the image listens on. Programs get theirs in PORT. */
-    const char *path;    /* Health check path. */
+    const char *path;    /* Health check path; NULL keeps the current one, or uses "/". */
     bool no_wait;
     bool json;
 };

@@ -1,0 +1,56 @@
+"""What `cais` says about a command line that it cannot carry out. No lab runs here."""
+import pytest
+
+import harness
+
+
+@pytest.fixture
+def cais(tmp_path, monkeypatch):
+    monkeypatch.setenv("CAIS_LAB_DIR", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "lab.lock").touch()
+    return lambda line: harness.Lab.verb(*line.split())
+
+
+@pytest.mark.parametrize("line, meant", [
+    ("stauts", "cais status"), ("lab sevre", "cais lab serve"), ("cost prices lsit", "cais cost prices list"),
+    ("workers ls", "cais workers list"), ("ps", "cais services"), ("lab ps", "cais services"), ("rm web", "cais services remove"),
+    ("up", "cais lab up"), ("serve", "cais lab serve"), ("lab logs", "cais logs"),
+    ("logs web --folow", "--follow"), ("logs -n 1 web --contianer=a", "--container"), ("lab up --wrokers 3", "--workers"),
+    ("lab down --prune", None), ("lab kill w1 --taks", "--tasks"), ("manager --bootsrap", "--bootstrap"),
+    ("--endpiont x zone list", "--endpoint"), ("frobnicate", None), ("shimm", None), ("logs web --c", None),
+])
+def test_a_typo_gets_a_suggestion(cais, line, meant):
+    done = cais(line)
+    assert done.returncode == 2 and not done.stdout
+    assert [text for text in done.stderr.splitlines() if "Did you" in text] == ([f"Did you mean `{meant}`?"] if meant else [])
+
+
+@pytest.mark.parametrize("words", ["lab", "lab serve", "logs", "cost prices set"])
+def test_help_takes_a_command(cais, words):
+    assert cais(f"help {words}").stdout.startswith(f"Usage: cais {words} ")
+
+
+@pytest.mark.parametrize("line", [
+    "logs web", "logs web db", "top", "events", "workers list", "doctor", "run nginx", "status --dir {}", "lab status", "lab kill w1", "lab open web",
+    "exec web ls --contianer", "lab serve web -- app --prot", "logs web --container --folow",  # These are no typos of ours.
+])
+def test_no_lab_is_reported_in_one_way(cais, tmp_path, line):
+    done = cais(line.format(tmp_path))
+    assert done.returncode != 0 and ": no lab is running; `cais lab up` starts one" in done.stderr, done.stderr
+
+
+@pytest.mark.parametrize("line, named", [
+    ("lab open web --env A=1", "--env"), ("lab open web --port 8080:80", "--port"), ("lab open web db", "db"),
+    ("lab heal --one-way", "--one-way"), ("logs web --stderr --both", "--stderr"), ("logs web db --worker w1", "--worker"),
+    ("images list --dir . --unused", "--unused"), ("images pull --dir . --unused", "--unused"), ("images list --dir . nginx", "nginx"),
+    ("restore file dir --isolated --resume-copies", "--resume-copies"), ("zone list --dir . --authority ca.pem", "--authority"),
+])
+def test_an_argument_that_would_not_act_is_refused(cais, line, named):
+    done = cais(line)
+    assert done.returncode == 2 and named in done.stderr, done.stderr
+
+
+def test_version_says_that_it_did_not_ask_the_cluster(cais):
+    done = cais("version --dir .")
+    assert done.returncode == 0 and "--check" in done.stderr

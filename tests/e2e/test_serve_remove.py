@@ -1,0 +1,94 @@
+"""`cais services remove` takes along what `cais lab serve` created, and nothing else."""
+import json
+
+import pytest
+
+from balanced import PROGRAM
+from harness import wait_until
+
+LAB = ("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "process")
+TAG = "cais.created-for"
+ALL = ["service", "listener", "load balancer", "task definition", "target group"]
+
+
+class Served:
+    def __init__(self, lab, name, is_tagged):
+        self.lab, self.name, self.is_tagged = lab, name, is_tagged
+        self.ecs, self.elb = lab.client(), lab.client(service="elbv2")
+
+    def serve(self, count=0):
+        """Without tags, the resources are as 0.2.0 created them."""
+        self.lab.cais("serve", self.name, "--count", count, *([] if count else ["--no-wait"]), "--", *PROGRAM)
+        self.group = self.elb.describe_target_groups(Names=[self.name])["TargetGroups"][0]["TargetGroupArn"]
+        self.balancer = self.elb.describe_load_balancers(Names=[self.name])["LoadBalancers"][0]["LoadBalancerArn"]
+        self.listener = self.elb.describe_listeners(LoadBalancerArn=self.balancer)["Listeners"][0]["ListenerArn"]
+        if not self.is_tagged:
+            self.ecs.untag_resource(resourceArn=self.definitions()[-1], tagKeys=[TAG])
+            for arn in (self.group, self.balancer, self.listener):
+                self.elb.remove_tags(ResourceArns=[arn], TagKeys=[TAG])
+
+    def definitions(self):
+        return self.ecs.list_task_definitions(familyPrefix=self.name)["taskDefinitionArns"]
+
+    def left(self):
+        groups, balancers = self.elb.describe_target_groups()["TargetGroups"], self.elb.describe_load_balancers()["LoadBalancers"]
+        return (["load balancer" for one in balancers if one["LoadBalancerName"] == self.name] +
+                ["task definition" for _ in self.definitions()] + ["target group" for one in groups if one["TargetGroupName"] == self.name])
+
+    def remove(self):
+        done = self.lab.verb("services", "remove", self.name, "--json", "--dir", self.lab.directory)
+        assert done.returncode == 0, done.stderr
+        result = json.loads(done.stdout)
+        return [one["type"] for one in result["removed"]], {one["type"]: one["reason"] for one in result["kept"]}
+
+
+@pytest.fixture(params=["tagged", "untagged"])
+def web(lab, request):
+    return Served(lab, f"{request.param}-{request.node.location[1]}", request.param == "tagged")
+
+
+def test_everything_goes_and_the_name_is_free_at_once(web):
+    web.serve(count=1)
+    assert web.remove() == (ALL, {}) and web.left() == []
+    web.serve()
+
+
+@pytest.mark.parametrize("done", [1, 2, 3, 4])
+def test_an_interrupted_removal_is_finished(web, done):
+    web.serve()
+    steps = [lambda: web.ecs.delete_service(service=web.name), lambda: web.elb.delete_listener(ListenerArn=web.listener),
+             lambda: web.elb.delete_load_balancer(LoadBalancerArn=web.balancer),
+             lambda: web.ecs.deregister_task_definition(taskDefinition=web.definitions()[0])]
+    for step in steps[:done]:
+        step()
+    assert web.remove() == (ALL[done:], {}) and web.left() == []
+
+
+def test_what_the_user_created_under_the_same_name_stays(web):
+    web.elb.create_load_balancer(Name=web.name)
+    web.ecs.register_task_definition(family=web.name, containerDefinitions=[{"name": "main", "image": "mine", "memory": 256}])
+    own = web.definitions()
+    web.serve()
+    web.remove()
+    assert web.left() == ["load balancer", "task definition"] and web.definitions() == own
+
+
+def test_a_rule_of_the_user_keeps_the_address(web):
+    web.serve()
+    web.elb.create_rule(ListenerArn=web.listener, Priority=1, Conditions=[{"Field": "path-pattern", "Values": ["/old"]}],
+                        Actions=[{"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "410"}}])
+    assert web.remove()[1] == {"listener": "its rules were changed", "load balancer": "it still has a listener",
+                               "target group": "a listener uses it"}
+    assert len(web.elb.describe_rules(ListenerArn=web.listener)["Rules"]) == 2
+
+
+def test_what_another_service_uses_stays_until_that_is_gone(web):
+    web.serve()
+    web.ecs.create_cluster(clusterName="other")
+    web.ecs.create_service(cluster="other", serviceName="twin", taskDefinition=web.name, desiredCount=0,
+                           loadBalancers=[{"targetGroupArn": web.group, "containerName": "main", "containerPort": 80}])
+    removed, kept = web.remove()
+    assert removed == ["service"] and kept["listener"] == kept["task definition"] == kept["target group"] == "the service twin uses it"
+    web.ecs.delete_service(cluster="other", service="twin")
+    wait_until("it is gone", lambda: not web.ecs.list_services(cluster="other")["serviceArns"])
+    assert web.remove() == (ALL[1:], {})
