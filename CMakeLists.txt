@@ -15,6 +15,7 @@ pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.75)
+pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls) # For connections taken over from libmicrohttpd.
 pkg_check_modules(CURL REQUIRED libcurl>=7.85) # Headers only: server/manager/services/gateway/curl_library.h loads it.
 find_path(SNAPPY_HEADERS snappy-c.h REQUIRED) # Likewise: server/manager/services/prometheus/receiver.c. From libsnappy-dev.
 pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)
@@ -96,7 +97,7 @@ layer(base server/base files proto PkgConfig::UV PkgConfig::CRYPTO)
 layer(disk server/disk base env proto)
 layer(net server/net base proto PkgConfig::UV PkgConfig::NGHTTP2 PkgConfig::TLS)
 layer(inspect server/inspect net base proto)
-layer(manager server/manager inspect net disk base scheduler api policy storage proto PkgConfig::UV raft PkgConfig::MICROHTTPD PkgConfig::LDNS PkgConfig::ZLIB)
+layer(manager server/manager inspect net disk base scheduler api policy storage proto PkgConfig::UV raft PkgConfig::MICROHTTPD PkgConfig::GNUTLS PkgConfig::LDNS PkgConfig::ZLIB)
 layer(worker server/worker inspect net disk base env proto PkgConfig::UV PkgConfig::MICROHTTPD PkgConfig::JANSSON PkgConfig::LDNS PkgConfig::ARCHIVE PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::MNL)
 layer(cli server/cli net base api storage proto PkgConfig::UV)
 layer(lab server/lab worker cli net base proto PkgConfig::UV PkgConfig::MICROHTTPD)

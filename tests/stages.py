@@ -159,6 +159,8 @@ def download_tools(run, tests):
         "CAIS_TERRAFORM": ("terraform", "terraform", [ROOT / "deploy/install-terraform"], []),
         "CAIS_SEAWEEDFS": ("seaweedfs", "object_store", [ROOT / "deploy/from-conda-forge"], ["weed", "seaweedfs"]),
         "CAIS_JAVASCRIPT": ("javascript", "CAIS_JAVASCRIPT", [ROOT / "tests/interop/javascript/install"], []),
+        "E2E_SESSION_PLUGIN": ("session-plugin", "E2E_SESSION_PLUGIN", [ROOT / "deploy/from-conda-forge"],
+                               ["session-manager-plugin", "aws-session-manager-plugin"]),
         "E2E_DATABASES": ("databases", "import databases", [E2E / "databases.py"], []),
         "CAIS_BROWSER_TOOLS": ("browser", "CAIS_BROWSER_TOOLS", [ROOT / "tests/console/install"], []),
     }

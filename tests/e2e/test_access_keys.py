@@ -115,6 +115,7 @@ def test_a_read_only_key_changes_nothing_and_reads_no_secret(cluster):
     assert refusal(cluster.client("m1", keys=keys).create_cluster)[0] == "AccessDeniedException"
     secrets = cluster.client("m1", keys=keys, service="secretsmanager")
     assert refusal(secrets.get_secret_value, SecretId="db")[0] == "AccessDeniedException"
+    assert "read-only" in refusal(cluster.client("m1", keys=keys).execute_command, task="0" * 32, command="sh", interactive=True)[1]
 
 
 def test_the_printed_lines_are_what_the_aws_cli_needs(cluster):

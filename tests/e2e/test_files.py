@@ -156,6 +156,7 @@ def test_a_value_that_is_missing_forbidden_or_too_large_stops_the_start(files, l
                                (files.register("true", {"file:/x?mode:0": bytes(35 * PART)}), "at most 2 MiB"),
                                (files.register("true", {"V": b"\0"}), "a variable must be text")):
         assert reason in files.wait(files.start(definition)).raw["stoppedReason"]
+    wait_until("nothing is in memory", lambda: not os.listdir(lab.directory / "w1/memory"))
 
 
 @pytest.mark.parametrize("names, reason", [

@@ -395,6 +395,7 @@ static const struct access_row ssm_rows[] = {
      AWS("ssm") "parameter/app/db", .tagged = TAGGED},
     {"GetParametersByPath", AWS("ssm") "parameter/app", .tagged = TAGGED},
     {"DescribeParameters", "*", .tagged = UNTAGGED},
+    {"ResumeSession", NULL, .tagged = UNTAGGED},
 };
 
 static const struct access_row sts_rows[] = {

@@ -1,4 +1,7 @@
 /* Test tasks through the API. */
+#include "server/api/ecs/task/execute.h"
+#include "server/api/sts/session.h"
+#include "server/base/random_bytes.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -200,12 +203,29 @@ TEST(tasks_come_in_pages)
     json_decref(json);
 }
 
-TEST(a_command_is_refused_with_the_one_that_does_it)
+TEST(a_command_needs_a_task)
 {
     ck_assert_ecs_refused("ExecuteCommand",
                           "{\"task\":\"" ARN "task/default/" HEX32 "\",\"interactive\":true,"
                           "\"container\":\"app\",\"command\":\"ls /\"}",
-                          "ClientException", "cais exec -C default -c app " HEX32 " ls /");
+                          "InvalidParameterException", "The referenced task was not found.");
+}
+
+TEST(a_command_s_ticket_expires_and_belongs_to_one_cluster)
+{
+    State__Settings ours = STATE__SETTINGS__INIT, other = STATE__SETTINGS__INIT;
+    Ask__Ticket ticket = ASK__TICKET__INIT;
+    scope(text_free) char *text = NULL;
+    Sts__Session *login;
+
+    ours.ca_key = (ProtobufCBinaryData){1, (uint8_t[]){1}};
+    other.ca_key = (ProtobufCBinaryData){1, (uint8_t[]){2}};
+    ticket.expires_ms = 1000;
+    ck_assert_int_eq(ticket_issue(&ours, &ticket.base, random_bytes, &text), 0);
+    ck_assert(execute_ticket_open(&ours, text, 999, NULL));
+    ck_assert(!execute_ticket_open(&ours, text, 1000, NULL));
+    ck_assert(!execute_ticket_open(&other, text, 999, NULL));
+    ck_assert_int_eq(login_open(&ours, text, &login), SESSION_INVALID);
 }
 
 SUITE(.set_up = open_cluster, .tear_down = world_close);

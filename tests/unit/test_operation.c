@@ -171,11 +171,10 @@ static char *make_document(void)
     char line[LINE_CHARS];
 
     ck_assert_ptr_nonnull(models);
-    buffer_append_text(
-        &out,
-        "# Operations\n\nWhat Cais serves of AWS's APIs. What it does not "
-        "serve, here or of other services, is "
-        "refused by name. ExecuteCommand answers with the `cais exec` line that does it.\n\n");
+    buffer_append_text(&out,
+                       "# Operations\n\nWhat Cais serves of AWS's APIs. What it does not "
+                       "serve, here or of other services, is "
+                       "refused by name. ResumeSession only reports that a session has ended.\n\n");
     while (fgets(line, sizeof line, models)) {
         line[strcspn(line, "\n")] = '\0';
         if (line[0] == '#')

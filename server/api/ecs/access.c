@@ -207,14 +207,34 @@ int access_list_tasks(struct access *access)
     return err_up(access_ecs_resource(access, member_arn(access, "container-instance", text)));
 }
 
+/* A request may omit the name of a task's only container, but policies still apply to it. */
+static int put_only_container(struct access *access, const char *id)
+{
+    scope(task_record_free) State__Task *task = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    uint64_t seq;
+    int r = id_is_valid(id) ? table_task_seq(access->txn, id, &seq) : TABLE_ABSENT;
+
+    if (r == 0)
+        r = table_task(access->txn, seq, &task);
+    if (r == 0)
+        r = table_task_definition(access->txn, task->family, task->revision, &definition);
+    if (r == 0 && definition->spec && definition->spec->n_container_definitions == 1)
+        access_key(access, &access->request_keys, "ecs:container-name",
+                   access_text(access, "%s", definition->spec->container_definitions[0]->name));
+    return r < 0 ? err_up(r) : 0;
+}
+
 /* As in ECS, both the task and its cluster must be allowed. */
 int access_execute_command(struct access *access)
 {
     const char *task = member_arn(access, "task", text_or(access_member(access, "task"), "*"));
-    int r;
+    const char *id = strrchr(task, '/');
+    int r = id && !access_member(access, "container") ? put_only_container(access, id + 1) : 0;
 
     access_key(access, &access->request_keys, "ecs:task", task);
-    r = access_ecs_resource(access, task);
+    if (r == 0)
+        r = access_ecs_resource(access, task);
     return r < 0 ? err_up(r) : err_up(access_ecs_cluster(access));
 }
 

@@ -39,6 +39,9 @@ Ecs__LaunchType__Value render_launch_type(const State__Task *task, const State__
  * record. */
 int render_task(struct render *render, const char *cluster_name, uint64_t task_seq, bool tags,
                 Ecs__Task **out);
+/* Render the task with this id if it is in the cluster; otherwise *out stays NULL. */
+int render_task_by_id(struct render *render, const State__Cluster *cluster, const char *id,
+                      bool tags, Ecs__Task **out);
 int render_service(struct render *render, const char *cluster_name, State__Service *record,
                    bool tags, Ecs__Service **out);
 

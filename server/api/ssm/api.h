@@ -18,6 +18,7 @@ int render_get_parameter_history(struct render *render);
 int render_get_parameters(struct render *render);
 int render_get_parameters_by_path(struct render *render);
 int render_describe_parameters(struct render *render);
+int render_resume_session(struct render *render);
 
 /* Apply a Raft command to the tables (state/apply_internal.h). */
 command_applier apply_change_parameter;

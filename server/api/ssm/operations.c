@@ -23,6 +23,8 @@ static const struct operation operations[] = {
     {READ(DescribeParameters, describe_parameters), .render = render_describe_parameters},
     {READ(ListTagsForResource, list_tags_for_resource), .render = render_resource_tags,
      .resource = &parameter_kind},
+    {READ(ResumeSession, resume_session), .render = render_resume_session,
+     .access = access_unrestricted},
 };
 
 static const struct error_row errors[] = {

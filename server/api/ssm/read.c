@@ -323,3 +323,16 @@ int render_describe_parameters(struct render *render)
         ADD(response, parameters, description_new(render, record));
     return page_end(&page, &response->next_token);
 }
+
+/* ---- ResumeSession */
+
+/* A session of ECS ExecuteCommand ends with its connection. A response without a token reports that
+ * to session-manager-plugin, which would hang after an error. */
+int render_resume_session(struct render *render)
+{
+    const Parameters__ResumeSessionRequest *request = render->request;
+    Parameters__ResumeSessionResponse *response = render->response;
+
+    response->session_id = mem_string(request->session_id);
+    return 0;
+}

@@ -23,6 +23,7 @@ enum {
     SALT_BYTES = 16,
     HEAD_BYTES = 1 + SALT_BYTES,
     TAG_BYTES = 16,
+    TICKET_BYTES = 65536,
     KEY_BYTES = SHA256_DIGEST_LENGTH,
 };
 
@@ -114,13 +115,13 @@ static const char login_purpose[] = "cais login seal";
 
 /* The caller frees the result. */
 static char *make_token(const State__Settings *settings, const char *purpose,
-                        const Sts__Session *session, const uint8_t salt[SALT_BYTES])
+                        const ProtobufCMessage *message, const uint8_t salt[SALT_BYTES])
 {
     scope(buffer_fini) struct buffer plain = {0}, token = {0}, text = {0};
-    size_t len = sts__session__get_packed_size(session);
+    size_t len = protobuf_c_message_get_packed_size(message);
     uint8_t key[KEY_BYTES];
 
-    sts__session__pack(session, buffer_extend(&plain, len));
+    protobuf_c_message_pack(message, buffer_extend(&plain, len));
     buffer_append(&token, &(uint8_t){VERSION}, 1);
     buffer_append(&token, salt, SALT_BYTES);
     derive(settings, salt, purpose, key);
@@ -140,30 +141,42 @@ int session_issue(const State__Settings *settings, const Sts__Session *session,
         return err_up(r);
     derive_key(settings, salt, out->key);
     derive_secret(settings, salt, out->secret);
-    out->token = make_token(settings, session_purpose, session, salt);
+    out->token = make_token(settings, session_purpose, &session->base, salt);
     return 0;
 }
 
-int login_issue(const State__Settings *settings, const Sts__Session *session,
-                random_source *random_fill, char **out)
+static int issue(const State__Settings *settings, const char *purpose,
+                 const ProtobufCMessage *message, random_source *random_fill, char **out)
 {
     uint8_t salt[SALT_BYTES];
     int r = random_fill(salt, sizeof salt);
 
     if (r < 0)
         return err_up(r);
-    *out = make_token(settings, login_purpose, session, salt);
+    *out = make_token(settings, purpose, message, salt);
     return 0;
 }
 
-static bool read_token(const char *token, struct buffer *out)
+int login_issue(const State__Settings *settings, const Sts__Session *session,
+                random_source *random_fill, char **out)
 {
-    return strnlen(token, SESSION_TOKEN_BYTES + 1) <= SESSION_TOKEN_BYTES &&
-           base64_read(token, out) && out->len >= HEAD_BYTES + TAG_BYTES && out->base[0] == VERSION;
+    return err_up(issue(settings, login_purpose, &session->base, random_fill, out));
 }
 
-static Sts__Session *open_token(const State__Settings *settings, const char *purpose,
-                                const struct buffer *token)
+int ticket_issue(const State__Settings *settings, const ProtobufCMessage *message,
+                 random_source *random_fill, char **out)
+{
+    return err_up(issue(settings, message->descriptor->name, message, random_fill, out));
+}
+
+static bool read_token(const char *token, size_t max_len, struct buffer *out)
+{
+    return strnlen(token, max_len + 1) <= max_len && base64_read(token, out) &&
+           out->len >= HEAD_BYTES + TAG_BYTES && out->base[0] == VERSION;
+}
+
+static void *open_token(const State__Settings *settings, const char *purpose,
+                        const ProtobufCMessageDescriptor *type, const struct buffer *token)
 {
     scope(buffer_fini) struct buffer plain = {0};
     const struct bytes sealed = {token->base + HEAD_BYTES, token->len - HEAD_BYTES};
@@ -174,7 +187,7 @@ static Sts__Session *open_token(const State__Settings *settings, const char *pur
     derive(settings, token->base + 1, purpose, key);
     opened = unseal(key, sealed, buffer_extend(&plain, len + 1));
     OPENSSL_cleanse(key, sizeof key);
-    return opened ? sts__session__unpack(&unpacking, len, plain.base) : NULL;
+    return opened ? protobuf_c_message_unpack(type, &unpacking, len, plain.base) : NULL;
 }
 
 int session_open(const State__Settings *settings, const char *key, const char *token,
@@ -184,12 +197,12 @@ int session_open(const State__Settings *settings, const char *key, const char *t
     char own_key[ACCESS_KEY_ID_CHARS + 1];
     Sts__Session *session;
 
-    if (!read_token(token, &bytes))
+    if (!read_token(token, SESSION_TOKEN_BYTES, &bytes))
         return SESSION_INVALID;
     derive_key(settings, bytes.base + 1, own_key);
     if (strcmp(own_key, key) != 0)
         return SESSION_INVALID;
-    session = open_token(settings, session_purpose, &bytes);
+    session = open_token(settings, session_purpose, &sts__session__descriptor, &bytes);
     if (!session)
         return SESSION_INVALID;
     derive_secret(settings, bytes.base + 1, out_secret);
@@ -201,10 +214,19 @@ int login_open(const State__Settings *settings, const char *password, Sts__Sessi
 {
     scope(buffer_fini) struct buffer bytes = {0};
 
-    if (!read_token(password, &bytes))
+    if (!read_token(password, SESSION_TOKEN_BYTES, &bytes))
         return SESSION_INVALID;
-    *out = open_token(settings, login_purpose, &bytes);
+    *out = open_token(settings, login_purpose, &sts__session__descriptor, &bytes);
     return *out ? 0 : SESSION_INVALID;
+}
+
+void *ticket_open(const State__Settings *settings, const ProtobufCMessageDescriptor *type,
+                  const char *ticket)
+{
+    scope(buffer_fini) struct buffer bytes = {0};
+
+    return read_token(ticket, TICKET_BYTES, &bytes) ? open_token(settings, type->name, type, &bytes)
+                                                    : NULL;
 }
 
 void session_credentials_fini(struct session_credentials *credentials)

@@ -49,6 +49,13 @@ int login_issue(const State__Settings *settings, const Sts__Session *session,
 /* Return SESSION_INVALID if this cluster did not issue the password. The caller frees *out. */
 int login_open(const State__Settings *settings, const char *password, Sts__Session **out);
 
+/* A ticket is any message, encrypted with a key for its type. The caller frees *out. */
+int ticket_issue(const State__Settings *settings, const ProtobufCMessage *message,
+                 random_source *random_fill, char **out);
+/* Return NULL if this cluster did not issue the ticket. The caller frees the result. */
+void *ticket_open(const State__Settings *settings, const ProtobufCMessageDescriptor *type,
+                  const char *ticket);
+
 void session_credentials_fini(struct session_credentials *credentials);
 
 static inline void session_free(Sts__Session *session)

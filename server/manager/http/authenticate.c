@@ -403,7 +403,7 @@ static bool is_tls(struct MHD_Connection *connection)
 }
 
 /* Return whether the request is safe from eavesdropping: it used TLS or came from this machine. */
-static bool is_private(struct MHD_Connection *connection)
+bool connection_is_private(struct MHD_Connection *connection)
 {
     const union MHD_ConnectionInfo *from =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
@@ -441,7 +441,8 @@ static Command__Problem *check_connection(const struct http_exchange *exchange)
         return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                            "This manager accepts any key, so a browser must reach it by IP "
                            "address, as localhost, or over HTTPS.");
-    if (!exchange->settings->https_only || exchange->from_task || is_private(exchange->connection))
+    if (!exchange->settings->https_only || exchange->from_task ||
+        connection_is_private(exchange->connection))
         return NULL;
     return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                        "This manager accepts requests from other machines over HTTPS only: use "
@@ -469,7 +470,7 @@ static Command__Problem *check_reach(const struct http_exchange *exchange,
         error = "may not be called with the credentials of GetSessionToken";
     else if (operation->reach == REACH_SOCKET)
         error = "is only served on a manager's own socket";
-    else if (operation->reach == REACH_PRIVATE && !is_private(exchange->connection))
+    else if (operation->reach == REACH_PRIVATE && !connection_is_private(exchange->connection))
         error = "carries secrets, so it needs HTTPS: use https:// with the same address";
     return error ? problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED, "%s %s.", operation->name,
                                error)

@@ -101,7 +101,7 @@ enum exchange_state {
     EXCHANGE_READING,  /* Headers and body are arriving. */
     EXCHANGE_WAITING,  /* Suspended while the core has the call. */
     EXCHANGE_RETURNED, /* The core has completed the call; `pending` holds the outcome. */
-    EXCHANGE_DETACHED, /* The API closed first. */
+    EXCHANGE_DETACHED, /* The API closed first, or a session took over the connection. */
 };
 
 struct http_exchange {
@@ -135,8 +135,6 @@ struct http_exchange {
     bool lacks_definition; /* The result of the last authorize() (see struct access). */
     /* NULL if the call is not audited, or was already recorded (audit_calls.h). */
     struct audit_record *record;
-    struct session_proxy
-        *session_proxy; /* For a session, until the connection is upgraded; or NULL. */
 
     /* The service that proxies the request (gateway.h), or NULL. */
     const struct gateway_service *service;
@@ -177,6 +175,8 @@ enum MHD_Result answer_refusal(struct http_exchange *exchange, Command__ErrorCod
 /* Takes ownership of the contents of `body`. */
 enum MHD_Result answer_text(struct http_exchange *exchange, unsigned status,
                             const char *content_type, struct buffer *body);
+/* Count a response that does not go through libmicrohttpd. */
+void answer_count(const struct http_exchange *exchange, unsigned status);
 /* Queue `response`, taking ownership of it. */
 enum MHD_Result answer_with(struct http_exchange *exchange, unsigned status,
                             struct MHD_Response *response);
@@ -192,6 +192,8 @@ bool is_for_other_service(const struct http_exchange *exchange);
 
 /* authenticate.c: return the Authorization header or its presigned equivalent, or NULL. */
 const char *exchange_authorization(const struct http_exchange *exchange);
+/* Return whether the connection may carry secrets: it has TLS, or is local. */
+bool connection_is_private(struct MHD_Connection *connection);
 /* Authenticate the request. Return NULL, or a problem that the caller frees. *out_session gets the
  * session, if any; the caller frees it even if there is a problem. `out_key` (may be NULL) gets the
  * signing key, and is untouched when any key is accepted. */
@@ -227,6 +229,8 @@ enum MHD_Result answer_backup(struct http_exchange *exchange);
 
 /* sessions/upgrade.c: authorize a call that upgrades the connection, and open its session. */
 enum MHD_Result answer_upgrade(struct http_exchange *exchange);
+/* Open the WebSocket of an ECS ExecuteCommand. */
+enum MHD_Result answer_websocket(struct http_exchange *exchange);
 
 /* http_server.c: append a piece of the body to exchange->body. A body that is too large, or that
  * does not fit in the budget now (exchange->throttled), is read and discarded. */

@@ -29,6 +29,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
 #include "scheduler/view/textmap.h"
+#include "server/api/ecs/task/execute.h"
 #include "server/api/s3/api.h"
 #include "server/api/sqs/api.h"
 #include "server/base/log.h"
@@ -246,7 +247,10 @@ bool exchange_submit(struct http_exchange *exchange, const struct operation *ope
     pending->session = steal(exchange->session);
     pending->registry = exchange->settings->registry;
     pending->backups = backups_plan(exchange->settings->backups);
-    pending->origin = operation->api == &queue_api ? origin_of(exchange) : NULL;
+    pending->origin = operation->api == &queue_api ||
+                              operation->request == &ecs__execute_command_request__descriptor
+                          ? origin_of(exchange)
+                          : NULL;
     pending->socket =
         MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
             ->connect_fd;
@@ -453,7 +457,6 @@ static void exchange_ended(void *context, struct MHD_Connection *connection, voi
     must(exchange->state != EXCHANGE_WAITING);
     resume_all(exchange->api, &exchange->resume_batch);
     gateway_end(exchange);
-    session_proxy_free(exchange->session_proxy);
     if (exchange->record) /* The API closed first. */
         record_answer(exchange, "NotAnswered",
                       "The manager stopped: the request may have been executed.");
@@ -503,6 +506,8 @@ static enum MHD_Result route(struct http_exchange *exchange, const char *url, co
         return answer_get(exchange, method, answer_metrics);
     if (is_console_path(url))
         return answer_get(exchange, method, answer_console_file);
+    if (strcmp(url, EXECUTE_PATH) == 0)
+        return answer_get(exchange, method, answer_websocket);
     if (text_starts_with(url, SIGNER_PATH))
         return answer_get(exchange, method, answer_signer);
     exchange->protocol = protocol_detect(exchange);
@@ -588,7 +593,8 @@ static void on_library_message(void *context, const char *format, va_list args)
         return;
     vsnprintf(text, sizeof text, format, args);
     text[strcspn(text, "\r\n")] = '\0';
-    log_info("api.http message=\"%s\"", text);
+    if (!text_starts_with(text, "Application reported")) /* MHD_NO, as after each session. */
+        log_info("api.http message=\"%s\"", text);
 }
 
 /* ---- open and close */
@@ -643,7 +649,7 @@ static struct MHD_Daemon *start_clients(void *context, const char *certificate, 
 {
     struct api *api = context;
     unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG |
-                     MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_UPGRADE | (certificate ? MHD_USE_TLS : 0);
+                     MHD_USE_NO_LISTEN_SOCKET | (certificate ? MHD_USE_TLS : 0);
     struct MHD_OptionItem plain[] = {{.option = MHD_OPTION_END}};
     struct MHD_OptionItem tls[] = {
         {MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)certificate},

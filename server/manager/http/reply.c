@@ -18,7 +18,7 @@
 /* Max length of a refusal; longer than any message from sigv4_parse(). */
 enum { TEXT_CHARS = 500 };
 
-static void count(struct http_exchange *exchange, unsigned status)
+void answer_count(const struct http_exchange *exchange, unsigned status)
 {
     size_t row = counted_row(exchange->operation);
     enum counted_status column = status <= MHD_HTTP_OK                      ? COUNTED_200
@@ -38,7 +38,7 @@ enum MHD_Result answer_with(struct http_exchange *exchange, unsigned status,
     MHD_add_response_header(response, "x-amzn-RequestId", exchange->id);
     if (exchange->service)
         MHD_add_response_header(response, "Content-Security-Policy", SANDBOX);
-    count(exchange, status);
+    answer_count(exchange, status);
     if (gateway_defer_response(exchange, status, response))
         return MHD_YES;
     result = MHD_queue_response(exchange->connection, status, response);

@@ -70,5 +70,5 @@ int enter_main(int argc, char **argv)
     if (term && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
         return fail(strerror(errno), EXIT_NOT_STARTED);
     prctl(PR_SET_PDEATHSIG, SIGHUP);
-    return enter(term, argv + first, (size_t)(argc - first));
+    _exit(enter(term, argv + first, (size_t)(argc - first))); /* As after any failed exec. */
 }

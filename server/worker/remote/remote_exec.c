@@ -3,6 +3,7 @@
  * (exec_process.h). If either connection breaks, the exec process waits for the operator to
  * reconnect.
  */
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +15,7 @@
 #include "server/worker/remote/exec_process.h"
 #include "server/worker/remote/remote.h"
 #include "server/worker/runtime/task_dir.h"
+#include "storage/files/file.h"
 
 enum { READ_BUFFER_BYTES = 64 << 10 };
 
@@ -201,6 +203,15 @@ static int connect_exec_process(struct relay *relay, const char *path, const cha
     return r;
 }
 
+/* Record in the task's directory that a session has started. -EEXIST: it had before. */
+static int mark_used(const char *path, const char *session)
+{
+    scope(text_free) char *name = exec_process_socket_name(session);
+    scope(text_free) char *file = name ? mem_format("%s/%s.used", path, name) : NULL;
+
+    return file ? file_write(file, O_CREAT | O_EXCL, 0600, (struct bytes){0}) : -EINVAL;
+}
+
 /* Start the command, or connect to that of a resumed session. Return NULL, or an error message that
  * the caller frees. */
 static char *find_command(struct relay *relay, const char *dir, const Ask__Question *request)
@@ -215,7 +226,11 @@ static char *find_command(struct relay *relay, const char *dir, const Ask__Quest
                                 "resumed in time");
     if (task_dir_lock_holder(path) == 0)
         return mem_format("task %s is not running", request->task);
-    r = spawn_exec_process(relay, path, request->task);
+    r = request->exec->once ? mark_used(path, request->exec->session) : 0;
+    if (r == -EEXIST)
+        return mem_string("the token was already used: call ExecuteCommand again");
+    if (r == 0)
+        r = spawn_exec_process(relay, path, request->task);
     return r < 0 ? mem_format("the command could not be started: %s", strerror(-r)) : NULL;
 }
 

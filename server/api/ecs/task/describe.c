@@ -165,6 +165,17 @@ static void add_reported(Ecs__Container *container, const State__Container *repo
         ADD(container, network_bindings, binding_message(reported->bindings[i]));
 }
 
+/* Tools wait for this agent before they call ExecuteCommand. */
+static void add_managed_agent(Ecs__Container *container)
+{
+    Ecs__ManagedAgent *agent = mem_new(Ecs__ManagedAgent);
+
+    ecs__managed_agent__init(agent);
+    SET(agent, name, ECS__MANAGED_AGENT_NAME__VALUE__ExecuteCommandAgent);
+    agent->last_status = mem_string(container->last_status);
+    ADD(container, managed_agents, agent);
+}
+
 static Ecs__Container *container_message(struct render *render, const struct sources *from,
                                          const char *name)
 {
@@ -185,6 +196,8 @@ static Ecs__Container *container_message(struct render *render, const struct sou
         container->last_status = mem_string(stopped ? "STOPPED" : "PENDING");
     if (has_address(from) && from->status->interface)
         add_interface(container, from);
+    if (from->task->enable_execute_command)
+        add_managed_agent(container);
     return container;
 }
 

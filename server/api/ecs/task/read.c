@@ -7,8 +7,7 @@
 #include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
 
-/* Render the task with this id if it is in the cluster; otherwise *out stays NULL. */
-static int task_by_id(struct render *render, const State__Cluster *cluster, const char *id,
+int render_task_by_id(struct render *render, const State__Cluster *cluster, const char *id,
                       bool tags, Ecs__Task **out)
 {
     scope(task_record_free) State__Task *task = NULL;
@@ -33,7 +32,7 @@ static int add_started(struct render *render, const State__Cluster *cluster,
 
     for (size_t i = 0; i < result->n_task_ids; i++) {
         Ecs__Task *task = NULL;
-        int r = task_by_id(render, cluster, result->task_ids[i], true, &task);
+        int r = render_task_by_id(render, cluster, result->task_ids[i], true, &task);
 
         if (r < 0)
             return err_up(r);
@@ -99,7 +98,7 @@ int render_stop_task(struct render *render)
     if (r != 0)
         return render_up(r);
     if (arn_parse_member(request->task, "task", &id) == 0)
-        r = task_by_id(render, cluster, id, true, &response->task);
+        r = render_task_by_id(render, cluster, id, true, &response->task);
     if (r == 0 && !response->task)
         r = render_gone(render);
     free(id);
@@ -128,7 +127,7 @@ static int describe_task(struct render *render, const State__Cluster *cluster,
     if (arn_parse_member(requested, "task", &id) == ARN_MALFORMED)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "Invalid task: '%s'.", requested);
-    r = task_by_id(render, cluster, id, tags, &task);
+    r = render_task_by_id(render, cluster, id, tags, &task);
     if (task)
         ADD(response, tasks, task);
     else if (r == 0)
@@ -316,25 +315,4 @@ int render_list_tasks(struct render *render)
     if (r == 0)
         r = list_tasks(render, cluster);
     return render_up(r);
-}
-
-/* ---- ECS ExecuteCommand, which on AWS opens a Systems Manager session */
-
-/* Refuse the request and suggest the equivalent `cais exec`. The command is repeated as typed,
- * because a shell splits both the same way. */
-int render_execute_command(struct render *render)
-{
-    const Ecs__ExecuteCommandRequest *request = render->request;
-    scope(text_free) char *cluster = NULL;
-    scope(text_free) char *task = NULL;
-
-    if (arn_parse_cluster(request->cluster, &cluster) == ARN_MALFORMED ||
-        arn_parse_member(request->task, "task", &task) == ARN_MALFORMED)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid cluster or task.");
-    return render_refuse(render, COMMAND__ERROR_CODE__ERROR_CLIENT,
-                         "Cais does not support ecs:ExecuteCommand, which needs AWS Systems "
-                         "Manager. Use this instead: cais exec -C %s%s%s %s %.500s",
-                         cluster, request->container ? " -c " : "",
-                         request->container ? request->container : "", task, request->command);
 }

@@ -1,6 +1,8 @@
 #include "server/manager/http/sessions/session_proxy.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -11,6 +13,8 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "server/manager/http/sessions/plugin_session.h"
+#include "server/manager/http/sessions/session_end.h"
 #include "server/manager/remote/remote_sessions.h"
 #include "server/net/local.h"
 #include "server/net/tcp.h"
@@ -31,107 +35,53 @@ struct session_proxies {
 struct session_proxy {
     struct list link;
     struct session_proxies *session_proxies;
-    struct MHD_UpgradeResponseHandle *upgrade;
-    /* Owned by libmicrohttpd: the connection, or with TLS a socket for its plaintext. */
-    int client;
-    int network;        /* Owned by libmicrohttpd: the TCP connection itself. */
-    int manager;        /* -1 after the manager has sent everything. */
-    struct buffer up;   /* Bytes for the manager. */
-    struct buffer down; /* Bytes for the client. */
+    struct MHD_Connection *connection;
+    struct session_end client;     /* libmicrohttpd owns its socket. */
+    struct session_end manager;    /* Closed once the manager has sent everything. */
+    struct plugin_session *plugin; /* If set, it serves the client instead. */
 };
 
-/* ---- forwarding */
+/* ---- forwarding: an end is read once its previous data has been sent on */
 
-/* Return false if that end has disconnected. */
-static bool receive(int fd, struct buffer *out)
-{
-    uint8_t piece[ASK_PIECE_BYTES];
-    ssize_t n = recv(fd, piece, sizeof piece, MSG_DONTWAIT);
-
-    if (n > 0)
-        buffer_append(out, piece, (size_t)n);
-    return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
-}
-
-static bool send_some(int fd, struct buffer *bytes)
-{
-    ssize_t n = send(fd, bytes->base, bytes->len, MSG_DONTWAIT | MSG_NOSIGNAL);
-
-    if (n > 0)
-        buffer_consume(bytes, (size_t)n);
-    return n >= 0 || errno == EAGAIN || errno == EINTR;
-}
-
-/* Read an end once its previous data has been forwarded, and write to it when data is waiting. */
-static struct pollfd interest(int fd, const struct buffer *from, const struct buffer *to)
-{
-    short events = (short)((from->len == 0 ? POLLIN : 0) | (to->len > 0 ? POLLOUT : 0));
-
-    return (struct pollfd){.fd = events ? fd : -1, .events = events};
-}
-
-/* Output from a manager that has stopped reading is still forwarded. */
-static void serve_manager(struct session_proxy *session_proxy)
-{
-    if (session_proxy->up.len > 0 && !send_some(session_proxy->manager, &session_proxy->up))
-        buffer_clear(&session_proxy->up);
-    if (session_proxy->down.len > 0 || receive(session_proxy->manager, &session_proxy->down))
-        return;
-    close(session_proxy->manager);
-    session_proxy->manager = -1;
-}
-
-static bool serve_client(struct session_proxy *session_proxy)
-{
-    return (session_proxy->down.len == 0 ||
-            send_some(session_proxy->client, &session_proxy->down)) &&
-           (session_proxy->up.len > 0 || receive(session_proxy->client, &session_proxy->up));
-}
-
-/* Poll and forward what is ready. Return false if the client disconnected or the timeout expired.
- * With TLS, libmicrohttpd 0.9.75 does not pass on a client's disconnect, so the TCP connection is
- * watched too. */
-static bool step(struct session_proxy *session_proxy, int timeout_ms)
+/* Return false if the client disconnected or the timeout expired. */
+static bool step(struct session_end *client, struct session_end *manager, int timeout_ms)
 {
     struct pollfd ends[] = {
-        {.fd = session_proxy->network, .events = POLLRDHUP},
-        interest(session_proxy->client, &session_proxy->up, &session_proxy->down),
-        interest(session_proxy->manager, &session_proxy->down, &session_proxy->up),
+        {.fd = client->fd, .events = POLLRDHUP},
+        session_end_interest(client, manager->out.len == 0),
+        session_end_interest(manager, client->out.len == 0),
     };
     int n = poll(ends, sizeof ends / sizeof *ends, timeout_ms);
 
     if (n <= 0 || ends[0].revents)
         return n < 0 && errno == EINTR;
-    if (ends[2].revents)
-        serve_manager(session_proxy);
-    return !ends[1].revents || serve_client(session_proxy);
+    if (ends[1].revents && manager->out.len == 0 && !session_end_receive(client, &manager->out))
+        return false;
+    if (manager->fd < 0 || !session_end_flush(manager)) /* Its output is still forwarded. */
+        buffer_clear(&manager->out);
+    if (ends[2].revents && client->out.len == 0 && !session_end_receive(manager, &client->out))
+        session_end_close(manager);
+    return session_end_flush(client);
 }
 
 /* Let the client disconnect first if it can: closing with unread input would reset the connection
  * and lose the end of the response. */
-static void forward(struct session_proxy *session_proxy)
+static void forward(struct session_end *client, struct session_end *manager)
 {
-    bool is_open = true;
-
-    while (is_open) {
-        bool is_drained = session_proxy->manager < 0 && session_proxy->down.len == 0;
-
-        if (session_proxy->manager < 0)
-            buffer_clear(&session_proxy->up);
-        is_open = step(session_proxy, is_drained ? LINGER_MS : -1);
-    }
+    while (step(client, manager, manager->fd < 0 && client->out.len == 0 ? LINGER_MS : -1))
+        continue;
 }
 
 /* ---- session lifecycle */
 
-/* In 0.9.75, MHD_upgrade_action() still uses the connection after the daemon's thread may have
- * started to free it. The lock blocks that thread in session_proxies_await_closing(). */
+/* MHD_resume_connection() still uses the daemon after its thread may have closed its last
+ * connection. The lock blocks that thread in session_proxies_await_closing(). */
 static void end(struct session_proxy *session_proxy)
 {
     struct session_proxies *session_proxies = session_proxy->session_proxies;
 
     pthread_mutex_lock(&session_proxies->lock);
-    MHD_upgrade_action(session_proxy->upgrade, MHD_UPGRADE_ACTION_CLOSE);
+    MHD_resume_connection(session_proxy->connection);
     list_remove(&session_proxy->link);
     pthread_mutex_unlock(&session_proxies->lock);
     session_proxy_free(session_proxy);
@@ -139,31 +89,52 @@ static void end(struct session_proxy *session_proxy)
 
 static void *run(void *context)
 {
-    forward(context);
-    end(context);
+    struct session_proxy *session_proxy = context;
+
+    if (session_proxy->plugin)
+        plugin_session_run(session_proxy->plugin, &session_proxy->client);
+    else
+        forward(&session_proxy->client, &session_proxy->manager);
+    end(session_proxy);
     return NULL;
 }
 
-void session_proxy_start(struct session_proxy *session_proxy, struct MHD_Connection *connection,
-                         MHD_socket client, struct MHD_UpgradeResponseHandle *upgrade)
+static void open_client(struct session_end *client, struct MHD_Connection *connection,
+                        const char *head)
+{
+    const union MHD_ConnectionInfo *tls =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+    scope(buffer_fini) struct buffer frames = client->out;
+
+    *client = (struct session_end){.tls = tls ? tls->tls_session : NULL};
+    client->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    tcp_set_keepalive(client->fd, KEEPALIVE_S);
+    setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    buffer_append_text(&client->out, head);
+    buffer_append(&client->out, frames.base, frames.len);
+}
+
+bool session_proxy_start(struct session_proxy *session_proxy, struct MHD_Connection *connection,
+                         const char *head)
 {
     struct session_proxies *session_proxies = session_proxy->session_proxies;
     pthread_t thread;
-    bool is_stopped;
+    bool is_started;
 
-    session_proxy->upgrade = upgrade;
-    session_proxy->client = client;
-    session_proxy->network =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    tcp_set_keepalive(session_proxy->network, KEEPALIVE_S);
+    session_proxy->connection = connection;
+    open_client(&session_proxy->client, connection, head);
     pthread_mutex_lock(&session_proxies->lock);
-    is_stopped = session_proxies->is_stopped;
-    list_append(&session_proxies->running, &session_proxy->link);
-    pthread_mutex_unlock(&session_proxies->lock);
-    if (is_stopped || pthread_create(&thread, NULL, run, session_proxy) != 0)
-        end(session_proxy);
-    else
+    is_started =
+        !session_proxies->is_stopped && pthread_create(&thread, NULL, run, session_proxy) == 0;
+    if (is_started) {
         pthread_detach(thread);
+        MHD_suspend_connection(connection);
+        list_append(&session_proxies->running, &session_proxy->link);
+    }
+    pthread_mutex_unlock(&session_proxies->lock);
+    if (!is_started)
+        session_proxy_free(session_proxy);
+    return is_started;
 }
 
 static bool reserve_slot(struct session_proxies *session_proxies)
@@ -187,16 +158,22 @@ int session_proxy_new(struct session_proxies *session_proxies, const char *dir, 
         return err_new(-EAGAIN);
     session_proxy = mem_new(struct session_proxy);
     session_proxy->session_proxies = session_proxies;
-    session_proxy->manager = -1;
+    session_proxy->manager.fd = -1;
     list_init(&session_proxy->link);
-    buffer_append(dir ? &session_proxy->up : &session_proxy->down, frames.base, frames.len);
-    r = dir ? local_dial(dir, ASK_SOCKET, &session_proxy->manager) : 0;
+    buffer_append(dir ? &session_proxy->manager.out : &session_proxy->client.out, frames.base,
+                  frames.len);
+    r = dir ? local_dial(dir, ASK_SOCKET, &session_proxy->manager.fd) : 0;
     if (r < 0) {
         session_proxy_free(session_proxy);
         return err_up(r);
     }
     *out = session_proxy;
     return 0;
+}
+
+void session_proxy_set_plugin(struct session_proxy *session_proxy, struct plugin_session *plugin)
+{
+    session_proxy->plugin = plugin;
 }
 
 void session_proxy_free(struct session_proxy *session_proxy)
@@ -206,10 +183,9 @@ void session_proxy_free(struct session_proxy *session_proxy)
     if (!session_proxy)
         return;
     session_proxies = session_proxy->session_proxies;
-    if (session_proxy->manager >= 0)
-        close(session_proxy->manager);
-    buffer_fini(&session_proxy->up);
-    buffer_fini(&session_proxy->down);
+    session_end_close(&session_proxy->manager);
+    buffer_fini(&session_proxy->client.out);
+    plugin_session_free(session_proxy->plugin);
     free(session_proxy);
     pthread_mutex_lock(&session_proxies->lock);
     session_proxies->count--;
@@ -240,7 +216,7 @@ void session_proxies_stop(struct session_proxies *session_proxies)
     pthread_mutex_lock(&session_proxies->lock);
     session_proxies->is_stopped = true;
     list_each (link, &session_proxies->running)
-        shutdown(list_entry(link, struct session_proxy, link)->network, SHUT_RDWR);
+        shutdown(list_entry(link, struct session_proxy, link)->client.fd, SHUT_RDWR);
     while (!list_is_empty(&session_proxies->running))
         pthread_cond_wait(&session_proxies->ended, &session_proxies->lock);
     pthread_mutex_unlock(&session_proxies->lock);

@@ -4,6 +4,9 @@
  *
  * Each session has a thread, with one buffer in flight in each direction, so a slow end slows the
  * other. All functions are thread-safe.
+ *
+ * The thread uses the socket and TLS state of a suspended connection. libmicrohttpd's own upgrades
+ * are not used, because 0.9.75 relays TLS through a buffer of four bytes.
  */
 #pragma once
 
@@ -11,6 +14,7 @@
 
 #include "proto/base/bytes.h"
 
+struct plugin_session;
 struct session_proxies;
 struct session_proxy;
 
@@ -30,9 +34,14 @@ void session_proxies_await_closing(struct session_proxies *session_proxies);
 int session_proxy_new(struct session_proxies *session_proxies, const char *dir, struct bytes frames,
                       struct session_proxy **out);
 
-/* Start the session from an upgrade handler. Takes ownership of `session_proxy`. */
-void session_proxy_start(struct session_proxy *session_proxy, struct MHD_Connection *connection,
-                         MHD_socket client, struct MHD_UpgradeResponseHandle *upgrade);
+/* Make a proxy without frames serve AWS's plugin. Takes ownership of `plugin`. */
+void session_proxy_set_plugin(struct session_proxy *session_proxy, struct plugin_session *plugin);
+
+/* Suspend the connection, send it the HTTP response `head`, and start the session. Call from the
+ * request handler, which must close the connection if this returns false, or when it is called
+ * again. Always takes ownership of `session_proxy`. */
+bool session_proxy_start(struct session_proxy *session_proxy, struct MHD_Connection *connection,
+                         const char *head);
 
 /* Free a proxy that was not started. Accepts NULL. */
 void session_proxy_free(struct session_proxy *session_proxy);

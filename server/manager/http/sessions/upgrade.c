@@ -8,13 +8,18 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
+#include "server/api/ecs/task/execute.h"
 #include "server/api/operator/sessions.h"
 #include "server/manager/consensus/core/visibility.h"
+#include "server/manager/core_loop.h"
 #include "server/manager/http/audit_calls.h"
 #include "server/manager/http/authorize.h"
 #include "server/manager/http/request_keys.h"
+#include "server/manager/http/sessions/plugin_session.h"
 #include "server/manager/http/sessions/session_proxy.h"
+#include "server/manager/http/sessions/websocket.h"
 #include "server/manager/remote/find_task.h"
 #include "server/manager/remote/service_tasks.h"
 #include "server/net/grpc/frame.h"
@@ -133,7 +138,7 @@ static char *name_of_caller(const struct http_exchange *exchange)
 }
 
 static int prepare_proxy(struct http_exchange *exchange,
-                         const struct session_target *session_target)
+                         const struct session_target *session_target, struct session_proxy **out)
 {
     scope(buffer_fini) struct buffer packed = {0};
     Ask__Frame frame = ASK__FRAME__INIT;
@@ -150,56 +155,54 @@ static int prepare_proxy(struct http_exchange *exchange,
     return err_up(
         session_proxy_new(exchange->api->session_proxies,
                           session_target->tasks ? NULL : exchange->api->config.operator_dir,
-                          (struct bytes){packed.base, packed.len}, &exchange->session_proxy));
+                          (struct bytes){packed.base, packed.len}, out));
 }
 
-/* A client sends nothing before it has the response headers, so there is no early data. */
-static void on_upgraded(void *context, struct MHD_Connection *connection, void *request_context,
-                        const char *early, size_t early_len, MHD_socket client,
-                        struct MHD_UpgradeResponseHandle *upgrade)
+/* `headers` ends with CRLF. Takes ownership of `proxy`. A client sends nothing before it has the
+ * response, so libmicrohttpd has read no data of the session. */
+static enum MHD_Result switch_protocols(struct http_exchange *exchange, struct session_proxy *proxy,
+                                        const char *headers)
 {
-    struct http_exchange *exchange = request_context;
+    scope(text_free) char *head =
+        mem_format("HTTP/1.1 101 Switching Protocols\r\n"
+                   "Connection: Upgrade\r\nx-amzn-RequestId: %s\r\n%s\r\n",
+                   exchange->id, headers);
 
-    (void)context;
-    (void)early;
-    (void)early_len;
-    session_proxy_start(steal(exchange->session_proxy), connection, client, upgrade);
-}
-
-static enum MHD_Result switch_protocols(struct http_exchange *exchange)
-{
-    struct MHD_Response *response = MHD_create_response_for_upgrade(on_upgraded, NULL);
-
-    mem_must_have(response);
-    MHD_add_response_header(response, MHD_HTTP_HEADER_UPGRADE, ASK_PROTOCOL);
     record_answer(exchange, NULL, NULL);
-    return answer_with(exchange, MHD_HTTP_SWITCHING_PROTOCOLS, response);
+    answer_count(exchange, MHD_HTTP_SWITCHING_PROTOCOLS);
+    exchange->state = EXCHANGE_DETACHED;
+    return session_proxy_start(proxy, exchange->connection, head) ? MHD_YES : MHD_NO;
 }
 
-static bool wants_upgrade(const struct http_exchange *exchange)
+static enum MHD_Result answer_failure(struct http_exchange *exchange, int r)
+{
+    return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
+                          "This manager cannot open a session, so " NOTHING_DONE ": %s.",
+                          r == -EAGAIN ? "too many are open" : strerror(-r));
+}
+
+static bool wants_upgrade(const struct http_exchange *exchange, const char *wanted)
 {
     const char *protocol =
         MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_UPGRADE);
 
     return exchange->api->config.listen && exchange->api->config.operator_dir && protocol &&
-           strcasecmp(protocol, ASK_PROTOCOL) == 0;
+           strcasecmp(protocol, wanted) == 0;
 }
 
 static enum MHD_Result open_session(struct http_exchange *exchange,
                                     struct session_target *session_target)
 {
+    struct session_proxy *proxy = NULL;
     int r = check_enabled(exchange, session_target);
 
     if (r == 0 && session_target->problem)
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s",
                               session_target->problem);
     if (r == 0)
-        r = prepare_proxy(exchange, session_target);
-    if (r == 0)
-        return switch_protocols(exchange);
-    return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
-                          "This manager cannot open a session, so " NOTHING_DONE ": %s.",
-                          r == -EAGAIN ? "too many are open" : strerror(-r));
+        r = prepare_proxy(exchange, session_target, &proxy);
+    return r < 0 ? answer_failure(exchange, r)
+                 : switch_protocols(exchange, proxy, "Upgrade: " ASK_PROTOCOL "\r\n");
 }
 
 enum MHD_Result answer_upgrade(struct http_exchange *exchange)
@@ -209,7 +212,7 @@ enum MHD_Result answer_upgrade(struct http_exchange *exchange)
         .question = session_question(pending->request)};
     scope(problem_free) Command__Problem *refusal = NULL;
 
-    if (!wants_upgrade(exchange))
+    if (!wants_upgrade(exchange, ASK_PROTOCOL))
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                               "%s needs the header \"Upgrade: " ASK_PROTOCOL
                               "\" on the API port. Any proxy in between must forward it.",
@@ -221,4 +224,49 @@ enum MHD_Result answer_upgrade(struct http_exchange *exchange)
     refusal = authorize(exchange, pending->session, pending->request);
     exchange->subject = NULL;
     return refusal ? answer_problem(exchange, refusal) : open_session(exchange, &session_target);
+}
+
+/* ---- the WebSocket of ECS ExecuteCommand, which has already authorized it */
+
+/* Return the cluster's settings if the URL has a valid ticket, or NULL. The caller frees them. */
+static State__Settings *check_ticket(const struct http_exchange *exchange)
+{
+    scope(settings_record_free) State__Settings *settings = NULL;
+    scope(txn_abort) struct txn *txn = NULL;
+    const char *uri = exchange_uri(exchange);
+
+    if (!text_starts_with(uri, EXECUTE_URI) || read_stale(exchange->api->config.env, &txn) != 0 ||
+        table_settings(txn, &settings) != 0 ||
+        !execute_ticket_open(settings, uri + strlen(EXECUTE_URI), core_loop_wall_ms(), NULL))
+        return NULL;
+    return steal(settings);
+}
+
+enum MHD_Result answer_websocket(struct http_exchange *exchange)
+{
+    const char *key =
+        MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "Sec-WebSocket-Key");
+    scope(settings_record_free) State__Settings *settings = check_ticket(exchange);
+    scope(buffer_fini) struct buffer headers = {0};
+    char source[INET6_ADDRSTRLEN];
+    struct session_proxy *proxy;
+    int r;
+
+    if (!settings || !connection_is_private(exchange->connection))
+        return answer_http(exchange, MHD_HTTP_FORBIDDEN, "AccessDeniedException",
+                           "This needs the streamUrl of a recent ExecuteCommand, over HTTPS.",
+                           NULL);
+    if (!key || exchange->body_seen || !wants_upgrade(exchange, "websocket"))
+        return answer_http(exchange, MHD_HTTP_BAD_REQUEST, "InvalidParameterException",
+                           "This is a WebSocket. Any proxy in between must forward Upgrade.", NULL);
+    r = session_proxy_new(exchange->api->session_proxies, NULL, (struct bytes){0}, &proxy);
+    if (r < 0)
+        return answer_failure(exchange, r);
+    session_proxy_set_plugin(proxy,
+                             plugin_session_new(steal(settings), exchange->api->config.operator_dir,
+                                                request_source(exchange->connection, source)));
+    buffer_append_text(&headers, "Upgrade: websocket\r\nSec-WebSocket-Accept: ");
+    websocket_accept(key, &headers);
+    buffer_append_text(&headers, "\r\n");
+    return switch_protocols(exchange, proxy, buffer_text(&headers));
 }

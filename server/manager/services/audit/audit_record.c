@@ -293,7 +293,8 @@ void audit_record_print(const struct audit_record *record, const struct audit_ca
 {
     const struct operation *operation = call->operation;
     scope(text_free) char *source = mem_format("%s.amazonaws.com", operation->api->service);
-    bool changes = !operation_reads(operation) || operation->upgrades;
+    bool changes = !operation_reads(operation) || operation->upgrades ||
+                   operation->request == &ecs__execute_command_request__descriptor;
     char id[EVENT_ID_CHARS + 1];
 
     event_id_generate(call->now_ms, call->request_id, id);

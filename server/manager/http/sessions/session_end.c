@@ -1,0 +1,60 @@
+#include "server/manager/http/sessions/session_end.h"
+
+#include <errno.h>
+#include <gnutls/gnutls.h>
+#include <sys/socket.h>
+
+#include "storage/files/file.h"
+
+enum {
+    READ_BYTES = 128 << 10, /* More than a TLS record. */
+};
+
+static bool may_retry(const struct session_end *end, ssize_t n)
+{
+    if (end->tls)
+        return n == GNUTLS_E_AGAIN || n == GNUTLS_E_INTERRUPTED;
+    return n < 0 && (errno == EAGAIN || errno == EINTR);
+}
+
+bool session_end_receive(struct session_end *end, struct buffer *out)
+{
+    uint8_t *space = buffer_extend(out, READ_BYTES);
+    ssize_t n = end->tls ? gnutls_record_recv(end->tls, space, READ_BYTES)
+                         : recv(end->fd, space, READ_BYTES, MSG_DONTWAIT);
+
+    out->len -= READ_BYTES - (n > 0 ? (size_t)n : 0);
+    return n > 0 || may_retry(end, n);
+}
+
+bool session_end_flush(struct session_end *end)
+{
+    size_t sent = 0;
+    ssize_t n = 1;
+
+    while (n > 0 && sent < end->out.len) {
+        const uint8_t *rest = end->out.base + sent;
+        size_t len = end->out.len - sent;
+
+        n = end->tls ? gnutls_record_send(end->tls, rest, len)
+                     : send(end->fd, rest, len, MSG_DONTWAIT | MSG_NOSIGNAL);
+        sent += n > 0 ? (size_t)n : 0;
+    }
+    if (sent > 0)
+        buffer_consume(&end->out, sent);
+    return n > 0 || may_retry(end, n);
+}
+
+struct pollfd session_end_interest(const struct session_end *end, bool wants_input)
+{
+    short events = (short)((wants_input ? POLLIN : 0) | (end->out.len > 0 ? POLLOUT : 0));
+
+    return (struct pollfd){.fd = events ? end->fd : -1, .events = events};
+}
+
+void session_end_close(struct session_end *end)
+{
+    file_close(end->fd);
+    buffer_fini(&end->out);
+    *end = (struct session_end){.fd = -1};
+}
