@@ -143,8 +143,8 @@ def test_nginx_fails_no_request_while_its_backend_is_replaced(shop):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         clients = [pool.submit(load) for _ in range(2)]
         try:
-            for ports in (PORT, []):  # The program is slow to start, and does not finish requests after SIGTERM.
-                shop.ecs.update_service(service="backend", taskDefinition=shop.define("backend", f"sleep 1; {SERVE}", portMappings=ports))
+            for ports, delay in ((PORT, 6), ([], 1)):  # The program listens a second after it is RUNNING, and dies of SIGTERM.
+                shop.ecs.update_service(service="backend", taskDefinition=shop.define("backend", f"sleep {delay}; {SERVE}", portMappings=ports))
                 shop.settle("backend")
         finally:
             done.set()

@@ -117,8 +117,9 @@ bool listeners_reach(const struct listeners *listeners, const char *address, uin
     for (size_t i = 0; i < listeners->count; i++) {
         const struct tcp_listener *at = &listeners->list[i];
 
-        if (at->port == port && (!address || is_any(at->address.s6_addr) ||
-                                 !memcmp(at->address.s6_addr, wanted, ADDRESS_BYTES)))
+        if ((port == PORT_ANY || at->port == port) &&
+            (!address || is_any(at->address.s6_addr) ||
+             !memcmp(at->address.s6_addr, wanted, ADDRESS_BYTES)))
             return true;
     }
     return false;

@@ -32,8 +32,10 @@ struct listeners;
 struct listeners *listeners_read(pid_t pid);
 void listeners_free(struct listeners *listeners);
 
+#define PORT_ANY UINT32_MAX
+
 /* Return whether a connection to this numeric address and port would reach a listener that is bound
- * to the address or to all addresses. A NULL `address` matches any. */
+ * to the address or to all addresses. A NULL `address` matches any, and so does PORT_ANY. */
 bool listeners_reach(const struct listeners *listeners, const char *address, uint32_t port);
 
 SCOPED(struct listeners *, listeners_free);

@@ -33,8 +33,8 @@ struct shim_task {
     Supervise__State *state;
     struct container *containers;
     size_t count;
-    struct connect_proxy *proxy;     /* NULL: the task has no proxy. */
-    struct listen_wait *listen_wait; /* Until it is over, the task's health is unknown. */
+    struct connect_proxy *proxy; /* NULL: the task has no proxy. */
+    struct listen_wait listen_wait;
     uint64_t oom_kills;
     uint64_t drained_by_ms; /* Deadline for stopping the log router; 0: not set yet. */
     bool stopping;
@@ -71,9 +71,10 @@ static void record_health_cause(struct shim_task *task, State__HealthState healt
 /* The task's health is the worst of its essential containers that have a health check. */
 static void update_health(struct shim_task *task)
 {
-    State__HealthState health =
-        task->listen_wait ? STATE__HEALTH_STATE__HEALTH_UNKNOWN : STATE__HEALTH_STATE__HEALTH_NONE;
+    State__HealthState health = STATE__HEALTH_STATE__HEALTH_NONE;
 
+    if (task->listen_wait.deadline_ms)
+        health = STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     for (size_t i = 0; i < task->count; i++)
         if (task->containers[i].spec->essential)
             health = health_worse(health, task->containers[i].report->health);
@@ -123,7 +124,6 @@ void shim_task_free(struct shim_task *task)
     for (size_t i = 0; i < task->count; i++)
         container_fini(&task->containers[i]);
     connect_proxy_close(task->proxy);
-    listen_wait_close(task->listen_wait);
     supervise__spec__free_unpacked(task->spec, NULL);
     supervise__state__free_unpacked(task->state, NULL);
     free(task->containers);
@@ -280,8 +280,6 @@ void shim_task_prepared(struct shim_task *task)
         record_problem(task, prepared);
     if (task->spec->proxy_log && !task->stopping)
         start_proxy(task, prepared->network);
-    if (prepared->network)
-        task->listen_wait = listen_wait_open(task->spec, prepared->network);
     for (size_t i = 0; i < prepared->n_containers && i < task->count; i++) {
         if (task->spec->containers[i]->image) /* The OCI runtime probe supplies its own image. */
             oci__image__free_unpacked(task->spec->containers[i]->image, NULL);
@@ -412,6 +410,7 @@ void shim_task_advance(struct shim_task *task)
         return;
     report->state = STATE__TASK_STATE__TASK_RUNNING;
     report->started_ms = clock_wall_ms();
+    listen_wait_begin(&task->listen_wait, task->spec, clock_steady_ms());
     update_health(task);
 }
 
@@ -497,11 +496,9 @@ int shim_task_tick(struct shim_task *task)
         if (container_tick(&task->containers[i], now_ms, &next_ms))
             update_health(task);
     connect_proxy_tick(task->proxy, now_ms, &next_ms);
-    if (task->listen_wait && task->state->report->state == STATE__TASK_STATE__TASK_RUNNING &&
-        listen_wait_is_over(task->listen_wait, now_ms, &next_ms)) {
-        listen_wait_close(steal(task->listen_wait));
+    if (listen_wait_tick(&task->listen_wait, task->containers, task->state->report->interface,
+                         now_ms, &next_ms))
         update_health(task);
-    }
     if (next_ms == UINT64_MAX)
         return -1;
     return next_ms > now_ms ? (int)(next_ms - now_ms) : 0;

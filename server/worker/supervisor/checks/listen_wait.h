@@ -1,22 +1,21 @@
 /*
  * Waits until a task behind a virtual address listens, if no health check shows when it is ready
- * (docs/reference/virtual-addresses.md). Reads the kernel's list of sockets, so the task sees no
- * connections.
+ * (docs/reference/virtual-addresses.md). The agent's wait before RUNNING (decision 9) is too short
+ * for that, and knows only declared ports.
  */
 #pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "server/worker/supervisor/container.h"
 
-#include "proto/supervise.pb-c.h"
+struct listen_wait {
+    uint64_t deadline_ms; /* 0: there is no wait, or it is over. */
+    uint64_t due_ms;      /* When the ports are read next. */
+};
 
-struct listen_wait;
+/* Call when all containers have started. */
+void listen_wait_begin(struct listen_wait *wait, const Supervise__Spec *spec, uint64_t now_ms);
 
-/* Return NULL if there is nothing to wait for. Borrows `spec` until listen_wait_close(). */
-struct listen_wait *listen_wait_open(const Supervise__Spec *spec,
-                                     const Supervise__Network *network);
-void listen_wait_close(struct listen_wait *wait); /* Accepts NULL. */
-
-/* Return whether the task listens or the wait has timed out. If not, lower *next_ms to the time of
- * the next check. The timeout starts with the first call. */
-bool listen_wait_is_over(struct listen_wait *wait, uint64_t now_ms, uint64_t *next_ms);
+/* Return whether the wait ends now. While it lasts, lower *next_ms to the time of the next check.
+ * `containers` are all those of the task, which has `interface`. */
+bool listen_wait_tick(struct listen_wait *wait, const struct container *containers,
+                      const State__NetworkInterface *interface, uint64_t now_ms, uint64_t *next_ms);
