@@ -1,27 +1,12 @@
 """`cais services`: the condition of services, and whether its changes report what really happened."""
 import json
-import sys
-import urllib.error
-import urllib.request
 
 import pytest
 
+from failing_app import serve, status_of
 from harness import HANG_S, wait_until
 
 LAB = ("--workers", "3", "--runtime", "process")
-
-# It passes its health check at /, fails /500, drops /502 without a response, and obeys two files.
-APP = """
-import http.server, os, sys
-if os.path.exists(sys.argv[1] + "/crash") or os.environ.get("CRASH"):
-    sys.exit("no STRIPE_KEY")
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        if self.path != "/502":
-            self.send_response(500 if self.path == "/500" or os.path.exists(sys.argv[1] + "/sick") else 200)
-            self.end_headers()
-http.server.ThreadingHTTPServer((os.environ["HOST"], int(os.environ["PORT"])), Handler).serve_forever()
-"""
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -45,23 +30,11 @@ def problems(lab, name):
     return {each["kind"]: each["text"] for each in shown(lab, name)["problems"]}
 
 
-def serve(lab, name, directory, *words):
-    return json.loads(lab.cais("serve", name, "--json", "--count", 1, *words, "--", sys.executable, "-c", APP, directory).stdout)["url"]
-
-
 def create(lab, name, script, memory=16, count=1, **more):
     ecs = lab.client()
     ecs.register_task_definition(family=name, containerDefinitions=[
         {"name": "main", "image": "none", "memory": memory, "stopTimeout": 1, "command": ["sh", "-c", script]}])
     ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=count, **more)
-
-
-def status_of(url):
-    try:
-        with urllib.request.urlopen(url, timeout=HANG_S) as response:
-            return response.status
-    except urllib.error.HTTPError as error:
-        return error.code
 
 
 @pytest.fixture(scope="module")
@@ -161,6 +134,33 @@ def test_a_task_that_fits_nowhere_times_out(lab):
     assert "--timeout" in services(lab, "scale", "huge", 1, "--timeout", "1s", status=1).stderr
     assert "insufficient memory" in wait_until("it waits", lambda: problems(lab, "huge").get("WAITING"))
     assert "cais compose down -p shop" in services(lab, "remove", "huge").stderr
+
+
+def test_a_failed_deployment_is_not_scaled_up_but_can_be_scaled_to_zero(lab):
+    ecs = lab.client()
+    ecs.register_task_definition(family="broken", containerDefinitions=[{"name": "main", "image": "none", "memory": 16, "command": ["/not-there"]}])
+    ecs.create_service(serviceName="broken", taskDefinition="broken", desiredCount=3,
+                       deploymentConfiguration={"deploymentCircuitBreaker": {"enable": True, "rollback": False}})
+    assert "not-there" in wait_until("it has failed", lambda: problems(lab, "broken").get("DEPLOYMENT_FAILED"))
+    assert "starts no more tasks" in services(lab, "scale", "broken", 4, status=1).stderr
+    services(lab, "scale", "broken", 0)
+
+
+def test_rules_and_names_are_addresses(lab, search):
+    elb, names = lab.client(service="elbv2"), lab.client(service="servicediscovery")
+    own = elb.describe_target_groups(Names=["search"])["TargetGroups"][0]
+    listener = elb.describe_listeners(LoadBalancerArn=own["LoadBalancerArns"][0])["Listeners"][0]
+    group = elb.create_target_group(Name="api", Protocol="HTTP", Port=80, VpcId=own["VpcId"])["TargetGroups"][0]["TargetGroupArn"]
+    elb.create_rule(ListenerArn=listener["ListenerArn"], Priority=1, Actions=[{"Type": "forward", "TargetGroupArn": group}],
+                    Conditions=[{"Field": "host-header", "Values": ["shop.test"]}, {"Field": "path-pattern", "Values": ["/api/*"]}])
+    names.create_private_dns_namespace(Name="inner", Vpc=own["VpcId"])
+    name = names.create_service(Name="api", NamespaceId=names.list_namespaces()["Namespaces"][0]["Id"],
+                                DnsConfig={"DnsRecords": [{"Type": "SRV", "TTL": 5}]})["Service"]["Arn"]
+    port = {"containerName": "main", "containerPort": own["Port"]}
+    lab.client().create_service(serviceName="api", taskDefinition="search", desiredCount=0,
+                                loadBalancers=[{"targetGroupArn": group, **port}], serviceRegistries=[{"registryArn": name, **port}])
+    assert shown(lab, "api")["addresses"] == [f"http://shop.test:{listener['Port']}/api/", "api.inner"]
+    assert shown(lab, "search")["addresses"] == [search]
 
 
 def test_other_clusters_are_listed_in_pages_and_suggested(lab, search):

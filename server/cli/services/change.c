@@ -50,8 +50,10 @@ int service_scale(const struct named_service *named, json_int_t count)
 {
     json_auto_t *service = named_read(named);
     json_auto_t *response = service ? update(named, "desiredCount", json_integer(count)) : NULL;
+    const struct goal goal = {
+        .count = count, .only_stops = count == 0 || count < reply_number(service, "runningCount")};
 
-    return response ? service_settle(named, &(struct goal){.count = count}) : EXIT_FAILED;
+    return response ? service_settle(named, &goal) : EXIT_FAILED;
 }
 
 int service_restart(const struct named_service *named)

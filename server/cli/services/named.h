@@ -46,6 +46,7 @@ struct goal {
     json_int_t count;            /* -1: any. */
     const char *deployment_id;   /* The primary deployment; NULL: any. */
     const char *task_definition; /* Of the primary deployment; NULL: any. */
+    bool only_stops;             /* No new task is needed. */
 };
 
 /* Wait for the goal, with progress on standard error, and print the outcome. */

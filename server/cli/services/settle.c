@@ -15,7 +15,7 @@ enum {
     POLL_MS = 200,
     FAILURES_MAX = 3, /* Without a circuit breaker, ECS would try for ever. */
     /* A task without health checks counts as healthy once it runs, even if it is about to exit. */
-    UNCHECKED_HOLD_MS = 2000,
+    UNCHECKED_HOLD_MS = 5000,
 };
 
 struct settling {
@@ -74,7 +74,7 @@ static const char *obstacle_of(const struct settling *settling)
 
 static bool has_held(struct settling *settling)
 {
-    bool is_checked = settling->goal->count == 0 ||
+    bool is_checked = settling->goal->only_stops ||
                       json_array_size(json_object_get(settling->service, "targetGroupArns")) > 0;
 
     if (!is_reached(settling->goal, settling->service)) {
@@ -172,6 +172,10 @@ int service_settle(const struct named_service *named, const struct goal *goal)
     is_known = settling.service != NULL;
     if (is_known)
         print_outcome(named, settling.service);
+    fflush(stdout);
+    if (has_problem(settling.service, "ERRORS") || has_problem(settling.service, "ALARM"))
+        fprintf(stderr, "failed requests and alarms may be from before this change: check `cais "
+                        "services` again in a minute\n");
     json_decref(settling.service);
     free(settling.progress);
     if (error)
