@@ -1,13 +1,17 @@
 // Maps URLs to pages. The whole route follows the "#", so a manager serves only one page.
+import { alarmPage } from './pages/alarm.js';
 import { alarmsPage } from './pages/alarms.js';
 import { backupsPage } from './pages/backups.js';
+import { balancerPage, balancersPage } from './pages/balancers.js';
 import { certificatesPage } from './pages/certificates.js';
 import { costPage } from './pages/cost.js';
 import { eventsPage } from './pages/events.js';
+import { inventoryPage } from './pages/inventory.js';
 import { labPage } from './pages/lab.js';
 import { machinesPage } from './pages/machines.js';
 import { metricsPage } from './pages/metrics.js';
 import { overviewPage } from './pages/overview.js';
+import { queuePage, queuesPage } from './pages/queues.js';
 import { servicePage } from './pages/service.js';
 import { servicesPage } from './pages/services.js';
 import { taskPage } from './pages/task.js';
@@ -27,11 +31,14 @@ export const SECTIONS = [
     { path: 'services', title: 'Services', list: servicesPage, item: servicePage, segments: 2 },
     { path: 'tasks', title: 'Tasks', list: tasksPage, item: taskPage, segments: 2 },
     { path: 'machines', title: 'Machines', list: machinesPage, item: workerPage, segments: 1 },
+    { path: 'balancers', title: 'Load balancers', list: balancersPage, item: balancerPage, segments: 1 },
+    { path: 'queues', title: 'Queues', list: queuesPage, item: queuePage, segments: 1 },
     { path: 'volumes', title: 'Volumes', list: volumesPage },
     { path: 'certificates', title: 'Certificates', list: certificatesPage },
+    { path: 'inventory', title: 'Inventory', list: inventoryPage },
     { path: 'events', title: 'Events', list: eventsPage },
     { path: 'metrics', title: 'Metrics', list: metricsPage },
-    { path: 'alarms', title: 'Alarms', list: alarmsPage },
+    { path: 'alarms', title: 'Alarms', list: alarmsPage, item: alarmPage, segments: 1 },
     { path: 'cost', title: 'Cost', list: costPage },
     { path: 'backups', title: 'Backups', list: backupsPage },
     { path: 'lab', title: 'Laboratory', list: labPage },
@@ -40,12 +47,21 @@ export const SECTIONS = [
 /** @type {Opener} */
 const missingPage = () => () => [heading('No such page'), empty('The console has no such page.')];
 
+/** @param {string} segment */
+function decoded(segment) {
+    try {
+        return decodeURIComponent(segment);
+    } catch {
+        return segment;
+    }
+}
+
 /**
  * @param {string} hash
  * @returns {{section: string, title: string, open: (page: Page) => View}}
  */
 export function routeOf(hash) {
-    const [path = '', ...segments] = hash.replace(/^#/, '').split('/').filter(Boolean);
+    const [path = '', ...segments] = hash.replace(/^#/, '').split('/').filter(Boolean).map(decoded);
     const section = SECTIONS.find(each => each.path === path);
 
     if (section && segments.length === 0)

@@ -41,6 +41,7 @@ const stories = {
         await page.getByRole('link', { name: 'shop is failing' }).click();
         await see(page, /Tasks are failing/);
         await see(page, /not-there/, '.callout');
+        await see(page, '2 of shop:1, 0 of shop:2', '.heading');
         await button(page, 'Roll back').click();
         await page.getByRole('dialog', { name: 'Roll shop back to shop:1?' }).waitFor();
         await assertAccessible(page);
@@ -48,6 +49,41 @@ const stories = {
         await see(page, 'Steady', '.heading');
         await see(page, '2 of 2 tasks running · shop:1');
         await see(page, 'Rolled back');
+    },
+
+    async degraded(page, { console: url, address }) {
+        await page.goto(url);
+        await page.getByRole('link', { name: /search is degraded.*of requests fail/ }).waitFor();
+        await page.getByRole('link', { name: 'Alarm search/5xx See the runbook' }).click();
+        await see(page, 'Threshold', '.legend');
+        await see(page, '2 deployments', '.legend');
+        await assertAccessible(page);
+        await page.getByRole('group', { name: 'Services' }).getByRole('link', { name: 'search' }).click();
+        await see(page, 'Degraded', '.heading');
+        await see(page, address, '.heading');
+        await see(page, '1 of 1 healthy');
+        await see(page, 'In alarm');
+        await assertAccessible(page);
+        await page.getByRole('link', { name: 'See what changed' }).first().click();
+        await see(page, 'taskDefinition: search:2', 'tr:has-text("UpdateService"):has-text("root")');
+        await see(page, 'BAD', '.differences');
+        assert.deepEqual(await page.locator('.differences li > *').allTextContents(), ['main: environment[BAD]', '+ 1']);
+        await assertAccessible(page);
+        await goTo(page, 'Load balancers');
+        await see(page, '1 of 1 healthy');
+        await page.getByRole('link', { name: 'search', exact: true }).click();
+        await see(page, 'Forward to search');
+        await see(page, 'Degraded');
+        await see(page, '5xx of targets', '.legend');
+        await assertAccessible(page);
+    },
+
+    async crash_loop(page, { console: url }) {
+        await page.goto(`${url}#/services/default/loop`);
+        await see(page, /like this since/, '.events li:has(.bad)');
+        await goTo(page, 'Events');
+        await see(page, /\d+ tasks of loop failed since/);
+        assert.equal(await page.locator('.events li', { hasText: /of loop (failed|is stopped)/ }).count(), 1);
     },
 
     async scale_and_deploy_by_keyboard(page, { console: url }) {
@@ -253,6 +289,7 @@ const stories = {
         await page.getByRole('link', { name: 'shop', exact: true }).click();
         await button(page, 'Scale').waitFor();
         await button(page, 'Deploy').waitFor();
+        await see(page, 'Steady', '.heading');
         assert.deepEqual(await buttonsAt(page, `${url}#/services/default/web`, 'Successful'), []);
         await goTo(page, 'Cost');
         await see(page, 'Your key may not read this');

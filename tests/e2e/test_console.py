@@ -1,5 +1,6 @@
 """The console in Chromium: every page, what its buttons do, and who may press them."""
 import base64
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -8,6 +9,7 @@ import re
 import shutil
 import subprocess
 import time
+import urllib.parse
 
 import botocore.auth
 import botocore.awsrequest
@@ -15,6 +17,7 @@ import botocore.exceptions
 import botocore.httpsession
 import pytest
 
+import failing_app
 import harness
 from conftest import KEPT
 from managers import NET, Managers
@@ -60,6 +63,21 @@ def wait_deployed(lab, name):
                        lambda: [each["rolloutState"] for each in lab.service(name)["deployments"]] == ["COMPLETED"])
 
 
+def add_queues_and_inventory(lab):
+    sqs, names, fis = (lab.client(service=service) for service in ("sqs", "servicediscovery", "fis"))
+    sqs.send_message(QueueUrl=sqs.create_queue(QueueName="dead")["QueueUrl"], MessageBody="poison")
+    sqs.create_queue(QueueName="orders", Attributes={"RedrivePolicy": json.dumps(
+        {"deadLetterTargetArn": "arn:aws:sqs:us-east-1:000000000000:dead", "maxReceiveCount": 3})})
+    names.create_http_namespace(Name="shop.test")
+    names.create_service(Name="db", NamespaceId=names.list_namespaces()["Namespaces"][0]["Id"], Description=MARKUP)
+    lab.client(service="logs").create_log_group(logGroupName="/shop/db")
+    role = lab.client(service="iam").create_role(RoleName="fis", AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": {"Service": "fis.amazonaws.com"}, "Action": "sts:AssumeRole"}]}))["Role"]["Arn"]
+    template = fis.create_experiment_template(description="wait", roleArn=role, stopConditions=[{"source": "none"}],
+                                              actions={"wait": {"actionId": "aws:fis:wait", "parameters": {"duration": "PT1H"}}})
+    fis.start_experiment(experimentTemplateId=template["experimentTemplate"]["id"])
+
+
 @pytest.fixture(scope="module")
 def cluster(lab):
     """The lab with services, an alarm and a metric, and with markup wherever users may write it."""
@@ -81,6 +99,7 @@ def cluster(lab):
     cloudwatch.set_alarm_state(AlarmName=MARKUP, StateValue="ALARM", StateReason=MARKUP)
     assert lab.post(json.dumps({"currency": "EUR", "prices": [{"vcpuHour": 4, "gbHour": 1}]}), "Cais.PutPrices")[0] == 200
     lab.client(service="acm").request_certificate(DomainName="shop.example.test", KeyAlgorithm="EC_prime256v1")
+    add_queues_and_inventory(lab)
     wait_deployed(lab, "shop")
     return lab
 
@@ -104,7 +123,35 @@ def test_every_page_is_accessible_and_users_text_stays_text(browse, cluster, dar
         ("services/default/talker/logs", f"said first {MARKUP}"), ("services/default/web/metrics", "CPU, in percent"),
         ("tasks", "talker"), (f"tasks/default/{stopped}", MARKUP), ("machines", "Leader"), (f"machines/{worker}", "Memory reserved"),
         ("events", "has reached a steady state"), ("alarms", MARKUP), ("cost", "All tasks"), ("backups", "No schedule"),
+        (f"alarms/{urllib.parse.quote(MARKUP, safe='')}", "Sum of none > 1"), ("services/default/talker", "diary"),
+        ("queues", "1 dead letter"), ("queues/orders", "1 dead letter in dead"), ("inventory", "db.shop.test"),
         ("volumes", "diary"), ("certificates", "89 days"), ("lab", "always answered"), ("nowhere", "no such page")])
+
+
+def test_a_service_that_answers_errors_is_found_by_its_alarm_and_shows_what_changed(browse, cluster, tmp_path):
+    for words in ([], ["--env", "BAD=1"]):
+        url = failing_app.serve(cluster, "search", tmp_path, *words)
+    balancer = cluster.client(service="elbv2").describe_load_balancers(Names=["search"])["LoadBalancers"][0]["LoadBalancerArn"]
+    cloudwatch = cluster.client(service="cloudwatch")
+    cloudwatch.put_metric_alarm(AlarmName="search/5xx", AlarmDescription="See the runbook", Namespace="AWS/ApplicationELB",
+                                MetricName="HTTPCode_Target_5XX_Count", Statistic="Sum", Period=10, EvaluationPeriods=1, Threshold=1,
+                                Dimensions=[{"Name": "LoadBalancer", "Value": balancer.split(":loadbalancer/")[1]}],
+                                ComparisonOperator="GreaterThanThreshold")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        browsing = pool.submit(browse, "degraded", cluster.endpoint, address=url, darkAndNarrow=True)
+        while not concurrent.futures.wait([browsing], timeout=0.1).done:
+            failing_app.status_of(f"{url}/500")
+    cloudwatch.delete_alarms(AlarmNames=["search/5xx"])
+    cluster.client().delete_service(service="search", force=True)
+    browsing.result()
+
+
+def test_a_crash_loop_is_one_line(browse, cluster):
+    ecs = cluster.client()
+    define(ecs, "loop", "sh", "-c", "echo process $$ gives up >&2; exit 1")
+    ecs.create_service(serviceName="loop", taskDefinition="loop", desiredCount=3)
+    browse("crash_loop", cluster.endpoint)
+    ecs.delete_service(service="loop", force=True)
 
 
 def test_a_paused_deployment_says_so_and_is_continued_and_a_task_is_stopped(browse, cluster):
@@ -146,6 +193,7 @@ def test_a_user_sees_the_buttons_that_her_policy_allows_and_is_refused_the_other
     iam.create_user(UserName="ann")
     iam.put_user_policy(UserName="ann", PolicyName="shop", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [
         {"Effect": "Allow", "Action": ["ecs:List*", "ecs:Describe*", "cais:GetOverview", "cais:List*"], "Resource": "*"},
+        {"Effect": "Deny", "Action": "cais:ListServiceConditions", "Resource": "*"},  # Policies for 0.2.0 do not allow it.
         {"Effect": "Allow", "Action": "ecs:UpdateService", "Resource": "arn:aws:ecs:*:*:service/default/shop"}]}))
     key = iam.create_access_key(UserName="ann")["AccessKey"]
     browse("limited_user", cluster.endpoint, key={"id": key["AccessKeyId"], "secret": key["SecretAccessKey"]})

@@ -5,9 +5,15 @@ const TIMEOUT_MS = 30e3;
 const TARGETS = {
     acm: 'CertificateManager.',
     cais: 'Cais.',
+    cloudtrail: 'CloudTrail_20131101.',
+    ec2: 'AmazonEC2.',
     ecs: 'AmazonEC2ContainerServiceV20141113.',
+    elasticloadbalancing: 'ElasticLoadBalancing_v10.',
+    fis: 'FaultInjectionSimulator.',
     logs: 'Logs_20140328.',
     monitoring: 'GraniteServiceVersion20100801.',
+    servicediscovery: 'Route53AutoNaming_v20170314.',
+    sqs: 'AmazonSQS.',
 };
 const REJECTIONS = ['UnrecognizedClientException', 'InvalidSignatureException', 'ExpiredTokenException'];
 
@@ -43,6 +49,12 @@ const callsOf = service => (operation, request = {}) => ({ service, operation, r
 export const acm = callsOf('acm');
 export const cais = callsOf('cais');
 export const ecs = callsOf('ecs');
+export const elb = callsOf('elasticloadbalancing');
+export const sqs = callsOf('sqs');
+export const cloudtrail = callsOf('cloudtrail');
+export const cloudMap = callsOf('servicediscovery');
+export const ec2 = callsOf('ec2');
+export const fis = callsOf('fis');
 export const logs = callsOf('logs');
 export const cloudwatch = callsOf('monitoring');
 

@@ -1,7 +1,11 @@
 // The response members that the console reads. proto/ defines and documents all of them.
 // Times are seconds since the epoch, unless their names end with Ms.
 
-interface Call { service: 'acm' | 'cais' | 'ecs' | 'logs' | 'monitoring'; operation: string; request: object }
+interface Call {
+    service: 'acm' | 'cais' | 'cloudtrail' | 'ec2' | 'ecs' | 'elasticloadbalancing' | 'fis' | 'logs' | 'monitoring' |
+             'servicediscovery' | 'sqs';
+    operation: string; request: object;
+}
 interface Key { id: string; name: string; token: string; days: Record<string, CryptoKey>; endsAt: number }
 /** Returns a request's headers, or null if the session has ended. */
 type Signer = (request: { service: string; target: string; body: string; now: number }) =>
@@ -11,10 +15,10 @@ interface ManagerStatus { name: string; version: string; leader_name: string; se
 
 // ---- operator.proto
 
-type Condition = 'FAILING' | 'WAITING' | 'DEPLOYING' | 'SCALING' | 'STEADY';
+type Condition = 'FAILING' | 'WAITING' | 'DEGRADED' | 'DEPLOYING' | 'SCALING' | 'STEADY';
 
 interface ServiceSummary {
-    cluster: string; name: string; condition: Condition; reason?: string; taskDefinition?: string;
+    cluster: string; name: string; condition: Condition; problem?: string; taskDefinition?: string;
     desiredCount: number; runningCount: number; pendingCount: number;
 }
 interface WorkerSummary {
@@ -38,7 +42,7 @@ interface TaskSummary {
 }
 interface TaskSummaries { tasks: TaskSummary[]; next?: number }
 interface TaskOutput {
-    task: string; pieces: { container: string; standardError: boolean; text: string }[];
+    task: string; pieces: { container: string; standardError: boolean; text: string; writtenAt?: number }[];
     cursor?: string; more?: boolean; problem?: string;
 }
 interface Manager {
@@ -49,7 +53,7 @@ interface Managers { leader: string; term: number; managers: Manager[] }
 interface StateChange {
     number: number; time: number; kind: string; cluster: string; service?: string; id?: string;
     eventName?: string; lastStatus?: string; desiredStatus?: string; status?: string;
-    agentConnected?: boolean; worker?: string;
+    agentConnected?: boolean; worker?: string; failure?: string;
 }
 interface BackupFailure { failedAt: number; manager: string; reason: string }
 interface Backups {
@@ -77,6 +81,14 @@ interface Prices {
     prices: { launchType?: string; spot?: boolean; zone?: string; vcpuHour?: number; gbHour?: number; gpuHour?: number }[];
 }
 
+// ---- operator_services.proto
+
+interface ServiceProblem { kind: string; text: string; alarm?: string }
+interface ServiceCondition extends Omit<ServiceSummary, 'problem'> {
+    problems: ServiceProblem[]; addresses: string[]; targetGroupArns: string[];
+    alarms: { name: string; state: string; description?: string }[];
+}
+
 // ---- operator_volumes.proto
 
 interface VolumeCopy {
@@ -98,7 +110,7 @@ interface Deployment {
     rolloutState?: string; rolloutStateReason?: string;
 }
 interface Service {
-    serviceName: string; status: string; taskDefinition?: string; desiredCount: number; runningCount: number;
+    serviceArn: string; serviceName: string; status: string; taskDefinition?: string; desiredCount: number; runningCount: number;
     pendingCount: number; schedulingStrategy: string; deploymentController: { type: string };
     deployments?: Deployment[]; taskSets?: Deployment[]; events: { id: string; createdAt: number; message: string }[];
     loadBalancers?: { targetGroupArn: string }[];
@@ -107,7 +119,7 @@ interface RevisionShare { arn: string; requestedProductionTrafficWeight?: number
 interface ServiceDeployment {
     serviceDeploymentArn: string; status: string; statusReason?: string; lifecycleStage?: string;
     createdAt: number; targetServiceRevision: RevisionShare; sourceServiceRevisions?: RevisionShare[];
-    lifecycleHookDetails?: { hookId: string; status: string }[];
+    rollback?: { startedAt: number }; lifecycleHookDetails?: { hookId: string; status: string }[];
 }
 interface Container {
     name: string; image: string; lastStatus: string; healthStatus?: string; exitCode?: number; reason?: string;
@@ -120,6 +132,31 @@ interface Task {
 }
 interface ContainerDefinition { name: string; dependsOn?: { containerName: string; condition: string }[] }
 
+// ---- elbv2.proto
+
+interface LoadBalancer { LoadBalancerArn: string; LoadBalancerName: string; DNSName: string; Type: string }
+interface Listener { ListenerArn: string; Protocol: string; Port: number }
+interface ListenerRule {
+    RuleArn: string; Conditions?: { Field: string; Values?: string[] }[];
+    Actions: { Type: string; FixedResponseConfig?: { StatusCode: string };
+               ForwardConfig?: { TargetGroups: { TargetGroupArn: string; Weight: number }[] } }[];
+}
+interface TargetGroup { TargetGroupArn: string; TargetGroupName: string; LoadBalancerArns?: string[] }
+interface TargetHealth {
+    Target: { Id: string; Port: number; AvailabilityZone?: string }; TargetHealth: { State: string; Description?: string };
+}
+
+// ---- ec2.proto
+
+interface IpPermission {
+    IpProtocol: string; FromPort?: number; ToPort?: number;
+    IpRanges?: { CidrIp: string }[]; Ipv6Ranges?: { CidrIpv6: string }[]; Groups?: { GroupId: string }[];
+}
+
+// ---- cloudtrail.proto
+
+interface AuditEvent { EventId: string; EventName: string; EventTime: number; Username?: string; CloudTrailEvent: string }
+
 // ---- acm.proto
 
 interface Certificate {
@@ -130,10 +167,15 @@ interface Certificates { CertificateSummaryList?: Certificate[]; NextToken?: str
 // ---- cloudwatch.proto
 
 interface Metric { Namespace: string; MetricName: string; Dimensions?: { Name: string; Value: string }[] }
+interface MetricQuery {
+    Id: string; Label?: string; Expression?: string; ReturnData?: boolean; Period?: number;
+    MetricStat?: { Metric: Metric; Period: number; Stat?: string };
+}
 interface Alarm extends Partial<Metric> {
     AlarmName: string; AlarmDescription?: string; StateValue: string; StateReason?: string;
     StateUpdatedTimestamp?: number; Statistic?: string; ExtendedStatistic?: string; Threshold?: number;
-    ComparisonOperator?: string; AlarmRule?: string;
+    ComparisonOperator?: string; AlarmRule?: string; Period?: number; EvaluationPeriods?: number;
+    DatapointsToAlarm?: number; Metrics?: MetricQuery[];
 }
 
 // ---- server/lab/status.h, server/lab/panel/live_timeline.h

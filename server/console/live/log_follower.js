@@ -1,12 +1,13 @@
-// Reads tasks' output from where the last read stopped, and keeps the newest lines.
+// Reads tasks' output from where the last read stopped, and keeps the newest lines in order of time.
 import { cais, logs, send } from '../api/client.js';
+import { now } from '../api/manager.js';
 
 const LINES_KEPT = 2000;
 const LINE_CHARS = 4000;
 const STORED_LINES = 100;
 const COLOUR_CODES = /\x1b\[[0-9;]*[A-Za-z]/g;
 
-/** @typedef {{number: number, task: string, order: number, container: string, isError: boolean, text: string}} Line */
+/** @typedef {{number: number, at?: number, sortAt: number, task: string, order: number, container: string, isError: boolean, text: string}} Line */
 /** @typedef {{order: number, cursor?: string, problem?: string, isLookedUp?: boolean}} Position */
 
 export class LogFollower {
@@ -24,11 +25,11 @@ export class LogFollower {
 
     /** @type {(task: string, position: Position, pieces: TaskOutput['pieces']) => void} */
     #add(task, { order }, pieces) {
-        for (const { container, standardError: isError, text } of pieces)
+        for (const { container, standardError: isError, text, writtenAt: at } of pieces)
             for (const line of text.replace(COLOUR_CODES, '').replace(/\r?\n$/, '').split(/\r?\n/).slice(-LINES_KEPT))
-                this.lines.push({ number: this.#lineCount++, task, order, container, isError,
+                this.lines.push({ number: this.#lineCount++, at, sortAt: at ?? now() / 1000, task, order, container, isError,
                                   text: line.length > LINE_CHARS ? `${line.slice(0, LINE_CHARS)}…` : line });
-        this.lines.splice(0, this.lines.length - LINES_KEPT);
+        this.lines.sort((a, b) => a.sortAt - b.sortAt).splice(0, this.lines.length - LINES_KEPT);
     }
 
     /**
@@ -51,10 +52,11 @@ export class LogFollower {
     async #readStored(task, position) {
         position.isLookedUp = true;
         for (const { container, logGroupName, logStreamName } of (await send(cais('FindTaskLogs', { task }))).logs) {
-            /** @type {{events: {message: string}[]}} */
+            /** @type {{events: {message: string, timestamp: number}[]}} */
             const { events } = await send(logs('GetLogEvents', { logGroupName, logStreamName, limit: STORED_LINES }));
 
-            this.#add(task, position, events.map(event => ({ container, standardError: false, text: event.message })));
+            this.#add(task, position, events.map(({ message, timestamp }) =>
+                ({ container, standardError: false, text: message, writtenAt: timestamp / 1000 })));
         }
     }
 

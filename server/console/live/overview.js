@@ -2,6 +2,7 @@
 import { cais, send } from '../api/client.js';
 
 const PAUSE_MS_PER_RECORD = 3;
+export const FRESH_MS = 10e3; // Failed requests change a service's condition, but not the log.
 
 /** @type {(overview: Overview, of: (zone: ZoneSummary) => number) => number} */
 export const overZones = (overview, of) => overview.zones.reduce((sum, zone) => sum + of(zone), 0);
@@ -20,7 +21,7 @@ function pauseMs(overview) {
  * @returns {Source<Overview>}
  */
 export const watchOverview = (page, request) =>
-    page.watch(() => send(cais('GetOverview', request())), { pauseMs });
+    page.watch(() => send(cais('GetOverview', request())), { pauseMs, freshMs: FRESH_MS });
 
 /** @type {(page: Page) => Source<Managers>} */
 export const watchManagers = page => page.watch(() => send(cais('ListManagers')), { everyMs: 2000 });

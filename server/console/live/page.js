@@ -9,9 +9,10 @@ const SLACK_MS = 100; // Status polls are not exactly a second apart.
 
 /**
  * `everyMs` is for data that changes outside the Raft log, such as metrics. Anything else is
- * read when the log has grown, but not sooner than `pauseMs` after the last time.
+ * read when the log has grown, but not sooner than `pauseMs` after the last time. `freshMs` is for
+ * data that changes in both ways: it is also read that often while the log stands still.
  * @template T
- * @typedef {{everyMs?: number, pauseMs?: (value: T) => number}} Pace
+ * @typedef {{everyMs?: number, freshMs?: number, pauseMs?: (value: T) => number}} Pace
  */
 
 /** @template T */
@@ -55,13 +56,12 @@ export class Source {
     }
 
     #waitMs() {
-        const { everyMs, pauseMs } = this.#pace;
+        const { everyMs, freshMs = UNCHANGED_MS, pauseMs } = this.#pace;
+        const pause = pauseMs && this.value !== undefined ? pauseMs(this.value) : 0;
 
         if (this.error)
             return this.isDenied ? UNCHANGED_MS : RETRY_MS;
-        if (everyMs || this.#changes === pulse.changes)
-            return everyMs ?? UNCHANGED_MS;
-        return pauseMs && this.value !== undefined ? pauseMs(this.value) : 0;
+        return everyMs ?? (this.#changes === pulse.changes ? Math.max(freshMs, pause) : pause);
     }
 
     reloadIfDue() {
@@ -90,6 +90,30 @@ export class Page {
         this.onClose(() => listeners.delete(listener));
         source.reload();
         return source;
+    }
+
+    /**
+     * Like watch(), for a request that depends on another response. A view calls the result with the
+     * argument for `load`, and gets a new source whenever the argument's key has changed.
+     * @template A, T
+     * @param {(argument: A) => Promise<T>} load
+     * @param {Pace<T>} pace
+     * @param {(argument: A) => unknown} keyOf
+     * @returns {(argument: A) => Source<T>}
+     */
+    watchFor(load, pace, keyOf = JSON.stringify) {
+        const scope = new Page();
+        /** @type {{key: unknown, source: Source<T>} | undefined} */
+        let last;
+
+        this.onClose(() => scope.close());
+        return argument => {
+            if (!last || last.key !== keyOf(argument)) {
+                scope.close();
+                last = { key: keyOf(argument), source: scope.watch(() => load(argument), pace) };
+            }
+            return last.source;
+        };
     }
 
     /** @param {() => void} closer */

@@ -2,13 +2,13 @@
 import { cloudwatch, send } from '../api/client.js';
 import { h } from '../ui/dom.js';
 import { number } from '../ui/format.js';
-import { age, badge, card, empty, heading, loaded, note, table } from '../ui/parts.js';
+import { age, alarmHref, badge, card, empty, heading, loaded, note, table } from '../ui/parts.js';
+import { ALARM_STATES } from '../ui/states.js';
 
 const PAGES_MAX = 5; // Each page has 100 alarms.
 const PAUSE_MS = 5000;
 
-/** @type {Record<string, [Tone, string]>} In the order in which they are shown. */
-const STATES = { ALARM: ['bad', 'In alarm'], INSUFFICIENT_DATA: ['idle', 'No data'], OK: ['good', 'OK'] };
+export const ALARM_TYPES = ['MetricAlarm', 'CompositeAlarm'];
 
 /** @type {Record<string, string>} */
 const SIGNS = { GreaterThanThreshold: '>', GreaterThanOrEqualToThreshold: '≥', LessThanThreshold: '<', LessThanOrEqualToThreshold: '≤' };
@@ -22,7 +22,7 @@ export const watchAlarms = (page, filter) => page.watch(async () => {
     do {
         /** @type {{MetricAlarms?: Alarm[], CompositeAlarms?: Alarm[], NextToken?: string}} */
         const answer = await send(cloudwatch('DescribeAlarms',
-            { ...filter, AlarmTypes: ['MetricAlarm', 'CompositeAlarm'], MaxRecords: 100, NextToken }));
+            { ...filter, AlarmTypes: ALARM_TYPES, MaxRecords: 100, NextToken }));
 
         alarms.push(...answer.MetricAlarms ?? [], ...answer.CompositeAlarms ?? []);
         NextToken = answer.NextToken;
@@ -31,16 +31,16 @@ export const watchAlarms = (page, filter) => page.watch(async () => {
 }, { pauseMs: () => PAUSE_MS });
 
 /** @param {Alarm} alarm */
-const ruleOf = alarm => alarm.AlarmRule ?? [
+export const ruleOf = alarm => alarm.AlarmRule ?? [
     alarm.MetricName ? `${alarm.Statistic ?? alarm.ExtendedStatistic} of ${alarm.MetricName}` : 'An expression',
     SIGNS[alarm.ComparisonOperator ?? ''], number(alarm.Threshold ?? 0)].join(' ');
 
 /** @param {Alarm[]} alarms */
-const alarmTable = alarms => table('Alarms',
-    Object.keys(STATES).flatMap(state => alarms.filter(alarm => alarm.StateValue === state)), alarm => alarm.AlarmName, {
-        'Alarm': alarm => [h('span.name', alarm.AlarmName), alarm.AlarmDescription && h('p.reason', alarm.AlarmDescription),
-                           alarm.StateValue === 'ALARM' && h('p.reason', alarm.StateReason)],
-        'State': alarm => badge(...STATES[alarm.StateValue]),
+export const alarmTable = alarms => table('Alarms',
+    Object.keys(ALARM_STATES).flatMap(state => alarms.filter(alarm => alarm.StateValue === state)), alarm => alarm.AlarmName, {
+        'Alarm': alarm => [h('a.name', { href: alarmHref(alarm.AlarmName) }, alarm.AlarmName),
+                           h('p.reason', alarm.AlarmDescription || alarm.StateValue === 'ALARM' && alarm.StateReason)],
+        'State': alarm => badge(...ALARM_STATES[alarm.StateValue]),
         'Rule.wide': alarm => h('span.muted', ruleOf(alarm)),
         'Changed.wide.number': alarm => age(alarm.StateUpdatedTimestamp),
     });

@@ -1,7 +1,8 @@
 // Recent state changes.
+import { watchEvents } from '../live/event_log.js';
 import { redraw } from '../ui/dom.js';
 import { card, choice, heading, loaded, search } from '../ui/parts.js';
-import { eventList, watchEvents } from '../views/event_list.js';
+import { eventList } from '../views/event_list.js';
 
 const KEPT = 500;
 const KINDS = { All: '', Services: 'service deployment', Tasks: 'task', Workers: 'instance' };

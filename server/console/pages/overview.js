@@ -1,13 +1,14 @@
 // The first page: whether all is well, and if not, where to look.
+import { watchEvents } from '../live/event_log.js';
 import { watchManagers, watchOverview, overZones } from '../live/overview.js';
 import { h } from '../ui/dom.js';
-import { counted, eventText, number } from '../ui/format.js';
-import { card, heading, loaded, serviceHref, tile } from '../ui/parts.js';
+import { counted, number, problemText } from '../ui/format.js';
+import { alarmHref, card, heading, loaded, serviceHref, tile } from '../ui/parts.js';
 import { CONDITIONS, isSilent, zoneState } from '../ui/states.js';
-import { eventList, watchEvents } from '../views/event_list.js';
+import { eventList } from '../views/event_list.js';
 import { serviceTable } from '../views/service_table.js';
 import { zoneBoard } from '../views/zones.js';
-import { watchAlarms } from './alarms.js';
+import { ruleOf, watchAlarms } from './alarms.js';
 import { backupTile, backupTrouble, watchBackups } from './backups.js';
 import { certificateTroubles, watchCertificates } from './certificates.js';
 
@@ -18,11 +19,10 @@ const TROUBLES_SHOWN = 5;
 
 /** @type {(overview: Overview) => Trouble[]} */
 const serviceTroubles = ({ services }) => services
-    .filter(({ condition }) => condition === 'FAILING' || condition === 'WAITING')
-    .map(({ cluster, name, condition, reason }) => ({
-        tone: CONDITIONS[condition][0], href: serviceHref(cluster, name), text: reason && eventText(reason),
-        title: condition === 'FAILING' ? `${name} is failing` : `${name} is waiting`,
-    }));
+    .flatMap(({ cluster, name, condition, problem }) => problem ? {
+        tone: CONDITIONS[condition][0], href: serviceHref(cluster, name), text: problemText(problem),
+        title: `${name} is ${condition.toLowerCase()}`,
+    } : []);
 
 /** @type {(overview: Overview) => Trouble[]} */
 const zoneTroubles = ({ zones }) => zones.filter(zone => zone.lostWorkers > 0).map(zone => ({
@@ -38,10 +38,10 @@ const managerTroubles = managers => managers.filter(manager => isSilent(manager)
 
 /** @type {(alarms: Alarm[]) => Trouble[]} */
 const alarmTroubles = alarms => alarms.map(alarm =>
-    ({ tone: 'bad', href: '#/alarms', title: `Alarm ${alarm.AlarmName}`, text: alarm.StateReason }));
+    ({ tone: 'bad', href: alarmHref(alarm.AlarmName), title: `Alarm ${alarm.AlarmName}`, text: alarm.AlarmDescription || ruleOf(alarm) }));
 
 /** @param {Trouble[]} troubles */
-const troubleList = troubles => troubles.length > 0 && h('ul.card.troubles', { 'aria-label': 'What needs attention' },
+const troubleList = troubles => troubles.length > 0 && h('ul.card.troubles', { key: 'troubles', 'aria-label': 'What needs attention' },
     troubles.slice(0, TROUBLES_SHOWN).map(({ tone, href, title, text }) =>
         h('li', { key: title + href }, h('a', { href }, h(`span.dot.${tone}`), h('strong', title), h('span.muted', text)))),
     troubles.length > TROUBLES_SHOWN && h('li.more.muted', 'There is more: see Services, Machines and Alarms.'));
@@ -83,12 +83,12 @@ export function overviewPage(page) {
         const known = !managers.error && managers.value?.managers || [];
 
         return [heading('Overview'), loaded(overview, value => [
-            h('div.tiles', clusterTiles(value), managerTile(managers), backupTile(backups)),
             troubleList([...zoneTroubles(value), ...managerTroubles(known), ...serviceTroubles(value),
                          ...alarmTroubles(alarms.value?.alarms ?? []), ...certificateTroubles(certificates), ...backupTrouble(backups)]),
-            zoneBoard(value.zones, known),
+            h('div.tiles', clusterTiles(value), managerTile(managers), backupTile(backups)),
+            zoneBoard(value.zones, known, value.services),
             h('div.columns',
-                card('Services', serviceTable(value.services.map(service => ({ ...service, reason: undefined }))), h('a', { href: '#/services' }, 'All services')),
+                card('Services', serviceTable(value.services.map(service => ({ ...service, problem: undefined, taskDefinition: undefined }))), h('a', { href: '#/services' }, 'All services')),
                 card('Events', loaded(events, eventList), h('a', { href: '#/events' }, 'All events'))),
         ])];
     };

@@ -1,35 +1,22 @@
 // One service: its state and its actions.
 import { cais, ecs, send } from '../api/client.js';
-import { watchOverview } from '../live/overview.js';
+import { watchCondition } from '../live/conditions.js';
 import { h } from '../ui/dom.js';
-import { eventText, nameIn, number, sentenceCase } from '../ui/format.js';
-import { age, badge, callout, card, empty, heading, loaded, serviceHref, withCode } from '../ui/parts.js';
+import { eventText, nameIn, number, problemText, sentenceCase } from '../ui/format.js';
+import { age, alarmHref, badge, callout, card, empty, heading, loaded, serviceHref, withCode } from '../ui/parts.js';
 import { CONDITIONS } from '../ui/states.js';
-import { eventRow } from '../views/event_list.js';
 import { logView } from '../views/log_view.js';
-import { deploymentTable, pauseOf, readRollouts, rolloutTable } from '../views/rollouts.js';
+import { deploymentTable, marksOf, pauseOf, readRollouts, rolloutTable } from '../views/rollouts.js';
 import { serviceActions } from '../views/service_actions.js';
+import { serviceChanges } from '../views/service_changes.js';
+import { serviceEvents } from '../views/service_events.js';
 import { serviceMetrics } from '../views/service_metrics.js';
+import { serviceResources } from '../views/service_resources.js';
 import { readTasks, taskList } from '../views/task_list.js';
 
-const TABS = { '': 'Summary', 'logs': 'Logs', 'metrics': 'Metrics' };
-const EVENTS_SHOWN = 12;
+const TABS = { '': 'Summary', 'logs': 'Logs', 'metrics': 'Metrics', 'changes': 'Changes' };
 const WAITS_SHOWN = 5;
 const PAUSE_MS = 2000;
-
-/** @type {(message: string) => Tone} */
-function toneOf(message) {
-    if (/\) (deployment failed|failed|stopped:)|unhealthy|unable to consistently/.test(message))
-        return 'bad';
-    if (/unable to|rolling back|avoids/.test(message))
-        return 'warn';
-    return /steady state|completed/.test(message) ? 'good' : 'idle';
-}
-
-/** @param {Service} service */
-const serviceEvents = ({ events }) => events.length === 0 ? empty('No events.')
-    : h('ol.events', events.slice(0, EVENTS_SHOWN).map(({ createdAt, message }) =>
-        eventRow(undefined, createdAt, toneOf(message), eventText(message))));
 
 /** @param {Waits} value */
 const waitList = ({ waits, waitCount }) => [
@@ -39,13 +26,30 @@ const waitList = ({ waits, waitCount }) => [
     waitCount > WAITS_SHOWN && callout('warn', `${number(waitCount - WAITS_SHOWN)} more are waiting.`),
 ];
 
-/** @type {(summary: ServiceSummary, logsHref: string, hasWaits: boolean) => Child} */
-function diagnosis({ condition, reason }, logsHref, hasWaits) {
-    if (condition === 'WAITING')
-        return !hasWaits && callout('warn', h('strong', 'Tasks are waiting. '), withCode(eventText(reason ?? '')));
-    return condition === 'FAILING' && callout('bad', h('strong', 'Tasks are failing. '), reason && `${eventText(reason)} `,
-        h('a', { href: logsHref }, 'Read their logs'));
+/** @type {(problem: ServiceProblem, href: string) => Child} */
+function problemCallout({ kind, text, alarm }, href) {
+    const isFailing = kind === 'TASKS_FAILING' || kind === 'DEPLOYMENT_FAILED';
+    const sentence = problemText(text).replace(/[.]?$/, '. ');
+
+    if (kind === 'WAITING')
+        return callout('warn', h('strong', 'Tasks are waiting. '), withCode(sentence));
+    return callout(isFailing ? 'bad' : 'warn', kind === 'TASKS_FAILING' && h('strong', 'Tasks are failing. '), sentence,
+        alarm ? h('a', { href: alarmHref(alarm) }, 'See the alarm')
+              : [h('a', { href: `${href}/logs` }, 'Read the logs'), ' · ', h('a', { href: `${href}/changes` }, 'See what changed')]);
 }
+
+/** @param {Service} service While revisions are mixed, the line says which ones the running tasks have. */
+function headline({ runningCount, desiredCount, pendingCount, taskDefinition, deployments = [] }) {
+    const current = deployments.filter(each => each.status === 'PRIMARY' || each.runningCount > 0).reverse();
+    const revisions = current.length > 1 ? current.map(each => `${number(each.runningCount)} of ${nameIn(each.taskDefinition)}`).join(', ')
+                                         : taskDefinition && nameIn(taskDefinition);
+
+    return [`${number(runningCount)} of ${number(desiredCount)} tasks running`, pendingCount > 0 && `, ${number(pendingCount)} pending`,
+            revisions && ` · ${revisions}`];
+}
+
+/** @param {string} address */
+const addressLink = address => /^https?:[^*?]*$/.test(address) ? h('a', { href: address, target: '_blank', rel: 'noreferrer' }, address) : address;
 
 /**
  * A failing task's output is often the only clue, so the last stopped tasks are included.
@@ -58,20 +62,20 @@ async function tasksToFollow(cluster, service) {
     return [...new Set([...current.tasks, ...stopped.tasks].map(task => task.id))].reverse();
 }
 
-/** @type {(page: Page, cluster: string, name: string, tab?: string) => View} */
-export function servicePage(page, cluster, name, tab = '') {
+/** @type {(page: Page, cluster: string, name: string, tab?: string, deployment?: string) => View} */
+export function servicePage(page, cluster, name, tab = '', deployment = '') {
     const href = serviceHref(cluster, name);
     /** @type {Source<Service | null>} */
     const described = page.watch(() => send(ecs('DescribeServices', { cluster, services: [name] }))
         .then(answer => answer.services[0] ?? null));
-    const overview = watchOverview(page, () => ({ maxWorkers: 0, maxServices: 1000, match: name }));
+    const conditions = watchCondition(page, cluster, name);
     const rollouts = page.watch(() => readRollouts(cluster, name));
     /** @type {Source<Waits>} */
     const waits = page.watch(() => send(cais('ListWaits', { cluster, service: name })));
 
     /** @returns {(service: Service) => Child} */
     function summaryTab() {
-        const tasks = taskList(page, { cluster, service: name }, 10);
+        const tasks = taskList(page, { cluster, service: name }, 10), resources = serviceResources(page, cluster);
 
         return service => {
             const newest = rollouts.value?.[0];
@@ -79,34 +83,39 @@ export function servicePage(page, cluster, name, tab = '') {
 
             return [
                 card('Deployments', deploymentTable(service, newest), stage && badge('busy', sentenceCase(stage))),
-                tasks(),
-                h('div.columns', card('Events', serviceEvents(service)), card('History', loaded(rollouts, rolloutTable))),
+                tasks(), resources(service, conditions.value?.[0]),
+                h('div.columns', card('Events', serviceEvents(service)),
+                    card('History', loaded(rollouts, value => rolloutTable(value, `${href}/changes`)))),
             ];
         };
     }
 
+    /** @returns {(service: Service) => Child} */
+    function metricsTab() {
+        const charts = serviceMetrics(page, cluster, name);
+
+        return service => charts(service, { marks: marksOf(rollouts.value ?? []) });
+    }
+
     const body = tab === 'logs' ? logView(page, page.watch(() => tasksToFollow(cluster, name), { pauseMs: () => PAUSE_MS }))
-        : tab === 'metrics' ? serviceMetrics(page, cluster, name) : summaryTab();
+        : tab === 'metrics' ? metricsTab() : tab === 'changes' ? serviceChanges(page, rollouts, deployment) : summaryTab();
 
     return () => {
-        const service = described.value;
-        const summary = overview.value?.services.find(each => each.cluster === cluster && each.name === name);
+        const service = described.value, condition = conditions.value?.[0];
 
         return [
             heading(name, {
                 above: [h('a', { href: '#/services' }, 'Services'), ` / ${cluster}`],
-                beside: summary ? badge(...CONDITIONS[summary.condition])
-                                : service && service.status !== 'ACTIVE' && badge('idle', 'Deleted'),
-                below: service && [`${number(service.runningCount)} of ${number(service.desiredCount)} tasks running`,
-                                   service.pendingCount > 0 && `, ${number(service.pendingCount)} pending`,
-                                   service.taskDefinition && ` · ${nameIn(service.taskDefinition)}`],
+                beside: condition ? badge(...CONDITIONS[condition.condition])
+                                  : service && service.status !== 'ACTIVE' && badge('idle', 'Deleted'),
+                below: service && [headline(service), condition?.addresses.map(address => [' · ', addressLink(address)])],
                 actions: service && serviceActions(cluster, service, rollouts.value ?? []),
             }),
-            summary && diagnosis(summary, `${href}/logs`, Boolean(waits.value?.waitCount)),
+            condition?.problems.filter(({ kind }) => kind !== 'WAITING' || !waits.value?.waitCount).map(each => problemCallout(each, href)),
             waits.value && waitList(waits.value),
             pauseOf(rollouts.value?.[0]) && callout('warn', h('strong', 'The deployment has paused. '),
                 'It is waiting for someone to continue it.'),
-            h('nav.tabs', { 'aria-label': 'Views of the service' }, Object.entries(TABS).map(([path, title]) =>
+            h('nav.tabs', { key: 'tabs', 'aria-label': 'Views of the service' }, Object.entries(TABS).map(([path, title]) =>
                 h('a', { href: `${href}/${path}`, 'aria-current': path === tab && 'page' }, title))),
             loaded(described, value => value ? body(value) : empty('There is no such service.')),
         ];

@@ -13,14 +13,14 @@ const TROUBLES_SHOWN = 10;
 /** @typedef {Volumes & {calls: number}} Listing */
 /** @typedef {{volume: Volume, copy?: VolumeCopy}} Row */
 
-/** @returns {Promise<Listing>} */
-async function readVolumes() {
+/** @param {string} [cluster] */
+export async function readVolumes(cluster) {
     /** @type {Listing} */
     const all = { volumes: [], calls: 0 };
 
     do {
         /** @type {Volumes} */
-        const answer = await send(cais('ListVolumes', { nextToken: all.nextToken }));
+        const answer = await send(cais('ListVolumes', { cluster, nextToken: all.nextToken }));
 
         all.volumes.push(...answer.volumes);
         all.nextToken = answer.nextToken;
@@ -43,8 +43,12 @@ function users({ volume: { cluster }, copy }) {
 const worker = ({ copy }) => copy?.workerState === 'removed' ? copy.worker
     : copy && h('a', { href: `#/machines/${copy.workerId}` }, copy.worker);
 
+/** @param {Volume[]} volumes */
+export const volumeRows = volumes => volumes
+    .flatMap(/** @returns {Row[]} */ volume => volume.copies.length > 0 ? volume.copies.map(copy => ({ volume, copy })) : [{ volume }]);
+
 /** @param {Row[]} rows */
-const volumeTable = rows => table('Volumes', rows, ({ volume, copy }) => `${volume.cluster}/${volume.name}/${copy?.workerId}`, {
+export const volumeTable = rows => table('Volumes', rows, ({ volume, copy }) => `${volume.cluster}/${volume.name}/${copy?.workerId}`, {
     'Volume': ({ volume: { name, job, copies, copyCount }, copy }) => [h('span.name', name), copy === copies[0] && [
         job && h('p.reason', `${sentenceCase(job.kind)} in progress`),
         copyCount > copies.length && h('p.reason', `${number(copyCount)} copies in all`)]],
@@ -59,9 +63,8 @@ const volumeTable = rows => table('Volumes', rows, ({ volume, copy }) => `${volu
 
 /** @type {(listing: Listing, match: string) => Child} */
 function volumeList({ volumes, nextToken }, match) {
-    const rows = volumes.filter(volume => volume.name.toLowerCase().includes(match))
-        .sort((a, b) => Number(b.troubles.length > 0) - Number(a.troubles.length > 0) || (a.name < b.name ? -1 : 1))
-        .flatMap(/** @returns {Row[]} */ volume => volume.copies.length > 0 ? volume.copies.map(copy => ({ volume, copy })) : [{ volume }]);
+    const rows = volumeRows(volumes.filter(volume => volume.name.toLowerCase().includes(match))
+        .sort((a, b) => Number(b.troubles.length > 0) - Number(a.troubles.length > 0) || (a.name < b.name ? -1 : 1)));
 
     if (volumes.length === 0)
         return empty('There are no volumes. A task creates one when it mounts a volume with the scope ', h('code', 'shared'), '.');

@@ -50,6 +50,12 @@ export function clockTime(at) {
 /** @param {string} word "IN_PROGRESS" becomes "In progress". */
 export const sentenceCase = word => word[0].toUpperCase() + word.slice(1).toLowerCase().replaceAll('_', ' ');
 
+/** @param {string} text */
+const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** @param {string} text A service's problem. It may start with the name of a task definition. */
+export const problemText = text => /^\S+:\d/.test(text) ? text : capitalized(text);
+
 /** @param {string} arn */
 export const nameIn = arn => arn.slice(arn.lastIndexOf('/') + 1);
 
@@ -61,8 +67,10 @@ export function eventText(message) {
     const text = message.replace(/^\(service [^)]*\) /, '').replace(/ For more information, see .*/, '')
         .replace(/ because no container instance met all of its requirements\. Reason:/, '.')
         .replace(/\(deployment [^)]*\) (?=deployment)/, '').replace(/^(has|was|is) /, '')
+        .replace(/\(target-group \S*?\/([^/]+)\/\w+\)/g, 'target group $1').replace(/ due to \(reason (.*)\)/, ': $1')
+        .replace(/\(instance (\S+)\) \(port (\d+)\)/, 'at $1:$2').replace(/\b1 (running )?tasks/, '1 $1task')
         .replace(/\) \(task (?=\w{32})/g, '), (task ').replace(/(?<=: |, )\(task (\w{32})\)/g, (_, id) => shortId(id))
         .replace(/\((task|container-instance) (\w{32})\)/g, (_, kind, id) => `${kind === 'task' ? kind : 'worker'} ${shortId(id)}`);
 
-    return text.charAt(0).toUpperCase() + text.slice(1);
+    return capitalized(text);
 }

@@ -105,6 +105,9 @@ export const choice = (label, options, current, chosen) =>
 /** @type {(cluster: string, name: string) => string} */
 export const serviceHref = (cluster, name) => `#/services/${cluster}/${name}`;
 
+/** @param {string} name */
+export const alarmHref = name => `#/alarms/${encodeURIComponent(name)}`;
+
 /** @type {(cluster: string, group: string) => Child} */
 export function groupLink(cluster, group) {
     const name = /^service:([\w-]+)$/.exec(group)?.[1];

@@ -9,10 +9,14 @@ const SILENT_MS = 2000;
 export const CONDITIONS = {
     FAILING: ['bad', 'Failing'],
     WAITING: ['warn', 'Waiting'],
+    DEGRADED: ['warn', 'Degraded'],
     DEPLOYING: ['busy', 'Deploying'],
     SCALING: ['busy', 'Scaling'],
     STEADY: ['good', 'Steady'],
 };
+
+/** @type {Record<string, State>} In the order in which they are shown. */
+export const ALARM_STATES = { ALARM: ['bad', 'In alarm'], INSUFFICIENT_DATA: ['idle', 'No data'], OK: ['good', 'OK'] };
 
 /** @type {(lastStatus: string, unhealthy?: boolean, silent?: boolean) => State} */
 export function taskState(lastStatus, unhealthy, silent = false) {

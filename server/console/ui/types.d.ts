@@ -14,6 +14,8 @@ declare class Dygraph {
     static Plugins: { Legend: unknown };
     constructor(element: Element, rows: unknown[][], options: object);
     updateOptions(options: object): void;
+    toDomXCoord(x: number): number;
+    toDomYCoord(y: number): number;
     resize(): void;
     destroy(): void;
 }

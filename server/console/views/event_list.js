@@ -1,8 +1,9 @@
 // The log of state changes, as `cais events` shows it.
-import { cais, send } from '../api/client.js';
 import { h } from '../ui/dom.js';
-import { clockTime, dateTime, shortId } from '../ui/format.js';
+import { clockTime, dateTime, number, shortId } from '../ui/format.js';
 import { empty, serviceHref } from '../ui/parts.js';
+
+/** @typedef {import('../live/event_log.js').Entry} Entry */
 
 /** @type {Record<string, [Tone, string]>} */
 const NAMED = {
@@ -15,31 +16,10 @@ const NAMED = {
     SERVICE_DEPLOYMENT_FAILED: ['bad', 'has a failed deployment'],
 };
 
-/**
- * The newest events, newest first. After the first time only new ones are read.
- * @param {Page} page
- * @param {number} count At most 1,000.
- */
-export function watchEvents(page, count) {
-    /** @type {StateChange[]} */
-    let known = [];
-
-    return page.watch(async () => {
-        const after = known[0]?.number ?? 0;
-        /** @type {number} The number of new events; negative if the cluster was restored. */
-        const fresh = after > 0 ? (await send(cais('ListEvents', { latest: 0 }))).last - after : count;
-
-        if (fresh < 0 || fresh >= count)
-            known = (await send(cais('ListEvents', { latest: count }))).events.reverse();
-        else if (fresh > 0)
-            known = [...(await send(cais('ListEvents', { after }))).events.reverse(), ...known].slice(0, count);
-        return known;
-    }, { pauseMs: () => count * 5 });
-}
-
-/** @type {(event: StateChange) => [Tone, ...Child[]]} */
+/** @type {(event: Entry) => [Tone, ...Child[]]} */
 function describe({ kind, cluster, service, id = '', worker, eventName = '', ...event }) {
     const serviceLink = service && h('a', { href: serviceHref(cluster, service) }, service);
+    const taskLink = h('a.id', { href: `#/tasks/${cluster}/${id}` }, shortId(id));
 
     if (kind === 'instance') {
         const state = event.agentConnected ? String(event.status).toLowerCase() : 'lost';
@@ -47,11 +27,16 @@ function describe({ kind, cluster, service, id = '', worker, eventName = '', ...
         return [state === 'active' ? 'good' : state === 'lost' ? 'bad' : 'warn',
                 'Worker ', h('a', { href: `#/machines/${id}` }, worker ?? shortId(id)), ` is ${state}`];
     }
+    if (event.failures === 1)
+        return ['bad', 'Task ', taskLink, ' of ', serviceLink, ` failed: ${event.failure}`];
+    if (event.failures)
+        return ['bad', h('strong', `${number(event.failures)} tasks`), ' of ', serviceLink,
+                ` failed since ${clockTime(event.since ?? event.time)}. The last was `, taskLink, `: ${event.failure}`];
     if (kind === 'task') {
         const stops = event.desiredStatus === 'STOPPED' && event.lastStatus === 'RUNNING';
 
         return [event.lastStatus === 'RUNNING' && !stops ? 'good' : 'idle',
-                'Task ', h('a.id', { href: `#/tasks/${cluster}/${id}` }, shortId(id)), service && [' of ', serviceLink],
+                'Task ', taskLink, service && [' of ', serviceLink],
                 stops ? ' is stopping' : ` is ${String(event.lastStatus).toLowerCase()}`];
     }
     const [tone, text] = NAMED[eventName] ?? ['idle', eventName];
@@ -62,7 +47,7 @@ function describe({ kind, cluster, service, id = '', worker, eventName = '', ...
 export const eventRow = (key, at, tone, text) =>
     h('li', { key }, h('time', { title: dateTime(at) }, clockTime(at)), h(`span.dot.${tone}`), h('span', text));
 
-/** @param {StateChange[]} events */
+/** @param {Entry[]} events */
 export const eventList = events => events.length === 0 ? empty('No events.')
     : h('ol.events', events.map(event => {
         const [tone, ...text] = describe(event);

@@ -34,6 +34,10 @@ export async function readRollouts(cluster, service) {
     return serviceDeployments.map(each => ({ ...each, taskDefinition: definitions.get(each.targetServiceRevision.arn) ?? '' }));
 }
 
+/** @param {Rollout[]} rollouts Return their starts and rollbacks, as marks for a chart. */
+export const marksOf = rollouts => rollouts.flatMap(({ createdAt, taskDefinition, rollback }) =>
+    [{ at: createdAt, label: taskDefinition }, ...rollback ? [{ at: rollback.startedAt, label: 'rollback' }] : []]).sort((a, b) => b.at - a.at);
+
 /**
  * The hook at which a deployment has paused, if it has.
  * @param {Rollout} [rollout]
@@ -71,10 +75,11 @@ export function deploymentTable(service, rollout) {
     });
 }
 
-/** @param {Rollout[]} rollouts */
-export const rolloutTable = rollouts => rollouts.length === 0 ? empty('No deployments are recorded.')
+/** @type {(rollouts: Rollout[], changesHref: string) => Child} */
+export const rolloutTable = (rollouts, changesHref) => rollouts.length === 0 ? empty('No deployments are recorded.')
     : table('History', rollouts, each => each.serviceDeploymentArn, {
-        'Task definition': each => [h('span.name', each.taskDefinition), each.statusReason && h('p.reason', each.statusReason)],
+        'Task definition': each => [h('a.name', { href: `${changesHref}/${nameIn(each.serviceDeploymentArn)}` }, each.taskDefinition),
+                                    each.statusReason && h('p.reason', each.statusReason)],
         'Outcome': each => statusBadge(each.status),
         'Started.number': each => age(each.createdAt),
     });

@@ -24,7 +24,7 @@ async function requestsOf(groupArn) {
     return Metrics[0] ?? null;
 }
 
-/** @type {(page: Page, cluster: string, name: string) => (service: Service) => Child} */
+/** @type {(page: Page, cluster: string, name: string) => (service: Service, guides: import('../ui/chart.js').Guides) => Child} */
 export function serviceMetrics(page, cluster, name) {
     const dimensions = { ClusterName: cluster, ServiceName: name };
     /** @type {Metric | null | undefined} */
@@ -35,7 +35,7 @@ export function serviceMetrics(page, cluster, name) {
         ({ label: statistic, statistic, metric: metricOf('AWS/ECS', metric, dimensions) }));
     /** @type {(...rows: [string, string, string][]) => Series[]} */
     const traffic = (...rows) => rows.flatMap(([label, MetricName, statistic]) =>
-        requests ? { label, statistic, metric: { ...requests, MetricName } } : []);
+        requests ? { label, statistic, isCount: statistic === 'Sum', metric: { ...requests, MetricName } } : []);
 
     const cpu = metricChart(page, () => usage('CPUUtilization'), percent);
     const memory = metricChart(page, () => usage('MemoryUtilization'), percent);
@@ -43,7 +43,7 @@ export function serviceMetrics(page, cluster, name) {
     const latency = metricChart(page, () => traffic(['Median', 'TargetResponseTime', 'p50'], ['p99', 'TargetResponseTime', 'p99']),
         seconds => `${number(seconds * 1000)} ms`);
 
-    return service => {
+    return (service, guides) => {
         const group = service.loadBalancers?.[0]?.targetGroupArn;
 
         if (group && requests === undefined) {
@@ -55,9 +55,9 @@ export function serviceMetrics(page, cluster, name) {
         }
         return [
             h('div.section-head', note('Each point appears when its minute ends.'), spanChoice([cpu, memory, count, latency])),
-            h('div.columns.even', card('CPU, in percent of the reservation', cpu.view()),
-                card('Memory, in percent of the reservation', memory.view()),
-                requests && [card('Requests', count.view()), card('Response time, in seconds', latency.view())]),
+            h('div.columns.even', card('CPU, in percent of the reservation', cpu.view(guides)),
+                card('Memory, in percent of the reservation', memory.view(guides)),
+                requests && [card('Requests', count.view(guides)), card('Response time, in seconds', latency.view(guides))]),
         ];
     };
 }

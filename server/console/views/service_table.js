@@ -1,6 +1,6 @@
 // Services, each with its condition and tasks.
 import { h } from '../ui/dom.js';
-import { eventText, number } from '../ui/format.js';
+import { number, problemText } from '../ui/format.js';
 import { badge, empty, meter, serviceHref, table } from '../ui/parts.js';
 import { CONDITIONS } from '../ui/states.js';
 
@@ -14,11 +14,11 @@ export function serviceTable(services) {
     if (services.length === 0)
         return empty('There are no services. ', h('code', 'cais run IMAGE'), ' creates one.');
     return table('Services', services, service => `${service.cluster}/${service.name}`, {
-        'Service': ({ cluster, name, reason }) => [
-            h('a.name', { href: serviceHref(cluster, name) }, name), reason && h('p.reason', eventText(reason))],
+        'Service': ({ cluster, name, problem }) => [
+            h('a.name', { href: serviceHref(cluster, name) }, name), problem && h('p.reason', problemText(problem))],
         'Condition': service => badge(...CONDITIONS[service.condition]),
         'Running': taskCounts,
-        'Task definition.wide': service => h('span.muted', service.taskDefinition),
+        'Task definition.wide': services.some(service => service.taskDefinition) && (service => h('span.muted', service.taskDefinition)),
         'Cluster.wide': services.some(service => service.cluster !== 'default') && (service => service.cluster),
     });
 }

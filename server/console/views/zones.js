@@ -5,7 +5,7 @@ import { COLOURS } from '../ui/chart.js';
 import { h } from '../ui/dom.js';
 import { counted, number } from '../ui/format.js';
 import { badge, empty } from '../ui/parts.js';
-import { managerState, workerState, zoneState } from '../ui/states.js';
+import { CONDITIONS, managerState, workerState, zoneState } from '../ui/states.js';
 
 /** @typedef {Map<string, string>} Palette The CSS class of each task group that has a colour. */
 
@@ -14,10 +14,12 @@ const groupName = group => group.replace(/^service:/, '');
 
 /**
  * The largest groups get a colour, in name order, so that colours are stable while counts change.
+ * Services in trouble get the tone of their condition instead, and another shape.
  * @param {ZoneSummary[]} zones
+ * @param {ServiceSummary[]} services
  * @returns {Palette}
  */
-function paletteOf(zones) {
+function paletteOf(zones, services) {
     /** @type {Map<string, number>} */
     const counts = new Map();
 
@@ -25,7 +27,11 @@ function paletteOf(zones) {
         counts.set(name, (counts.get(name) ?? 0) + count);
     const names = [...counts].sort((a, b) => b[1] - a[1] || a[0].localeCompare(b[0]))
         .slice(0, COLOURS).map(([name]) => name).sort();
-    return new Map(names.map((name, i) => [name, `series-${i}`]));
+    const palette = new Map(names.map((name, i) => [name, `series-${i}`]));
+    for (const { name, condition, problem } of services)
+        if (problem && counts.has(`service:${name}`))
+            palette.set(`service:${name}`, `troubled.${CONDITIONS[condition][0]}`);
+    return palette;
 }
 
 /** @type {(worker: WorkerSummary, palette: Palette) => VNode} */
@@ -82,10 +88,10 @@ function zoneCard(name, zone, managers, palette) {
             zoneButton(zone)));
 }
 
-/** @type {(zones: ZoneSummary[], managers: Manager[]) => VNode} */
-export function zoneBoard(zones, managers) {
+/** @type {(zones: ZoneSummary[], managers: Manager[], services: ServiceSummary[]) => VNode} */
+export function zoneBoard(zones, managers, services) {
     const names = [...new Set([...zones.map(zone => zone.name), ...managers.map(manager => manager.zone)])].sort();
-    const palette = paletteOf(zones);
+    const palette = paletteOf(zones, services);
 
     return h('section',
         h('div.section-head', h('h2', 'Zones'),
