@@ -3,12 +3,15 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "server/base/directory_lock.h"
+#include "server/base/settings.h"
 #include "server/cli/find_manager.h"
 #include "server/manager/manager_options.h"
+#include "server/net/local.h"
 #include "server/net/tls/identity.h"
 #include "server/setup/defaults.h"
 #include "server/setup/files.h"
@@ -122,6 +125,51 @@ static char *check_cluster(const char *dir, const struct setup_request *request)
         dir, request->role_name, request->file);
 }
 
+/* ---- a manager that was started without `cais setup`, as in 0.1.0 */
+
+/* Return its directory, which the caller frees, or NULL. */
+static char *find_manual_manager(void)
+{
+    scope(text_free) char *configured = settings_value(SETTINGS_FILE, "dir");
+
+    if (configured && setup_holds_manager(configured))
+        return steal(configured);
+    return find_manager(MANAGERS_DIR, OPERATOR_SOCKET);
+}
+
+/* Refuse to start a second process in its directory, or a second cluster without an explicit
+ * --dir. */
+static char *check_manual_manager(const struct setup_plan *plan,
+                                  const struct setup_request *request, const char *dir)
+{
+    scope(text_free) char *found = NULL;
+
+    if (!plan->is_new)
+        found = find_manager(dir, OPERATOR_SOCKET);
+    else if (!request->join && !config_file_get(plan->file, "dir"))
+        found = find_manual_manager();
+    if (!found)
+        return NULL;
+    return mem_format("this machine already has a manager in %s, which was not started by `cais "
+                      "setup`. Nothing was changed. You can keep it as it is. To convert it, stop "
+                      "it, remove its unit, and run `cais setup manager --dir %s` with its other "
+                      "flags, or with --config and its settings file",
+                      found, found);
+}
+
+/* Its addresses are unknown, so a worker cannot use them as defaults. */
+static char *check_worker_beside_manual_manager(const struct setup_plan *plan)
+{
+    scope(text_free) char *found =
+        config_file_get(plan->file, "managers") ? NULL : find_manual_manager();
+
+    if (!found)
+        return NULL;
+    return mem_format("the manager in %s was not started by `cais setup`: specify --join with its "
+                      "address, and a --token from `cais token create worker --dir %s`",
+                      found, found);
+}
+
 /* ---- joining */
 
 /* A settings file that names an empty directory may belong to a member that has lost its disk, so
@@ -225,6 +273,11 @@ static char *plan_settings(struct setup_plan *plan, const struct setup_request *
         return mem_format("the %s has its state in %s: stop it (`cais setup stop`) and move that "
                           "directory to %s first",
                           request->role_name, plan->old_dir, dir);
+    if (!plan->old_dir && access(SETTINGS_MANAGER_FILE, F_OK) != 0)
+        problem = request->role == TOKEN_MANAGER ? check_manual_manager(plan, request, dir)
+                                                 : check_worker_beside_manual_manager(plan);
+    if (problem)
+        return problem;
     /* Add no defaults to an existing member's file: the operator may have removed those settings on
      * purpose. */
     problem = plan->is_new || !plan->old_dir ? setup_add_defaults(request, plan->file) : NULL;

@@ -160,6 +160,26 @@ def test_an_interrupted_setup_is_taken_back_and_a_killed_one_is_finished_by_the_
     shell(site.machines["a"], "cais workers remove d-late")
 
 
+@pytest.mark.parametrize("folder", ["/var/lib/cais/manager", "/var/lib/cais/far/m1"])
+def test_the_advice_beside_a_manager_of_the_old_layout_keeps_its_cluster(site, folder):
+    d = site.machines["d"]
+    shell(d, f"rm -rf /etc/cais/* /var/lib/cais/* && mkdir -p /etc/cais {folder}")
+    d.file("/etc/cais/cais.conf").write_text(f"dir = {folder}\nname = m1\nzone = old\nbind = {d.address}\n")
+    old = d.daemon("old", *clean_environment(), "/usr/local/bin/cais", "manager", "--bootstrap")
+    wait_until("it serves", lambda: shell(d, "cais keys create ann", check=False).returncode == 0)
+    before = traces(d)
+    for_manager, for_worker = (refusal(d, f"cais setup {role}") for role in ("manager", "worker"))
+    assert f"already has a manager in {folder}" in for_manager and traces(d) == before
+
+    create_token = re.search("`(cais token .*?)`", for_worker)[1]
+    shell(d, f"cais setup worker --runtime process --no-balancer --join {d.address} --token $({create_token})")
+    old.stop()
+    convert = re.search("`(cais setup manager .*?)`", for_manager)[1]
+    assert "m1 is a member: zone old" in shell(d, f"{convert} --config /etc/cais/cais.conf").stdout
+    assert "ann" in shell(d, "cais keys list").stdout
+    shell(d, "cais setup stop worker && cais setup stop manager && rm -r /etc/cais/* /var/lib/cais/*")
+
+
 def test_another_cluster_is_not_overwritten(site):
     d = site.machines["d"]
     shell(d, "cais setup manager --dir /var/lib/cais/far/away && cais setup worker --runtime process")
