@@ -3,6 +3,9 @@
 
 #include "proto/base/text.h"
 #include "server/api/operator/addresses/api.h"
+#include "server/api/sns/names.h"
+#include "server/api/sns/tables.h"
+#include "server/api/state/tables.h"
 #include "server/base/clock.h"
 #include "server/inspect/inspect.h"
 #include "server/manager/consensus/core/visibility.h"
@@ -10,6 +13,7 @@
 #include "server/manager/manager_internal.h"
 #include "server/manager/services/doctor/port_plan.h"
 #include "server/manager/services/doctor/survival.h"
+#include "server/manager/settings/sync.h"
 #include "server/net/address.h"
 
 enum { SIMULATION_MS = INQUIRY_MS / 2, DELEGATED_DNS_PORT = 53 };
@@ -39,6 +43,37 @@ static int inspect_api_address(const struct manager *manager, struct txn *txn,
     return err_up(scan.error);
 }
 
+/* Endpoints are not shown, because a webhook's URL is often its secret. */
+static int inspect_subscriptions(const struct manager_options *options, struct txn *txn,
+                                 Operator__Inspection *inspection)
+{
+    static const struct finding_kind pending = {
+        SEVERITY_RISK, "notification",
+        "Subscribe again for a new link, or unsubscribe. The receiver must reach notify-url and "
+        "trust its certificate (docs/reference/notifications.md)."};
+    static const struct finding_kind untrusted = {
+        SEVERITY_RISK, "notification",
+        "Have the receiver trust that authority, or set --api-certificate and notify-url. Then "
+        "subscribe again (docs/reference/notifications.md)."};
+    const bool is_private = options->https_only && !options->notify_url && !options->certificate;
+    scope(scan_fini) struct scan scan = scan_all(txn, &subscription_table);
+    scope(settings_record_free) State__Settings *settings = NULL;
+    const State__Subscription *record;
+    int r = table_settings(txn, &settings);
+
+    while (r == 0 && scan_next(&scan, &record)) {
+        if (record->confirmed_ms != 0)
+            continue;
+        scope(text_free) char *arn = subscription_arn(settings, record);
+
+        inspection_add(inspection, is_private ? &untrusted : &pending, arn,
+                       "it is not confirmed, and gets no messages%s",
+                       is_private ? ": with https-only, links need the cluster's own authority"
+                                  : "");
+    }
+    return err_up(r < 0 ? r : scan.error);
+}
+
 /* Only the leader responds. */
 static int inspect_state(const struct manager *manager, struct buffer *out)
 {
@@ -53,6 +88,8 @@ static int inspect_state(const struct manager *manager, struct buffer *out)
     r = read_stale(manager->store.env, &txn);
     if (r == 0)
         r = inspect_api_address(manager, txn, inspection);
+    if (r == 0)
+        r = inspect_subscriptions(settings_sync_options(manager->settings), txn, inspection);
     if (r == 0)
         r = survival_inspect(txn, clock_steady_ms() + SIMULATION_MS, inspection);
     if (r == 0)

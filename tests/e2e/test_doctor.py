@@ -3,11 +3,13 @@
 Machines a, b and c each have a manager and a node. The worker d is behind the router.
 """
 import contextlib
+import http.server
 import json
 import re
 import shutil
 import socket
 
+import boto3
 import pytest
 
 import container_images
@@ -126,6 +128,37 @@ def test_a_node_behind_a_closed_input_chain_leaves_dns_and_the_printed_commands_
             c.run(*command.split())
         cluster.await_dns(a, b, c)
         assert cluster.is_healthy()
+
+
+def test_a_subscription_whose_link_the_receiver_does_not_trust(cluster):
+    site, links = cluster.site, []
+    authority = site.path / "m1" / "identity" / "ca.pem"
+
+    class Receiver(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            links.append(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["SubscribeURL"])
+            self.send_response(204)
+            self.end_headers()
+
+    def subscribe():
+        sns = boto3.client("sns", "us-east-1", endpoint_url=f"https://{cluster.a.address}:{machines.API_PORT}", verify=str(authority),
+                           aws_access_key_id="any", aws_secret_access_key="any")
+        return sns.subscribe(TopicArn=sns.create_topic(Name="alarms")["TopicArn"], Protocol="http",
+                             Endpoint="http://192.168.1.1:8000/secret", ReturnSubscriptionArn=True)["SubscriptionArn"]
+
+    def on_a(*words):
+        return cluster.a.run(harness.CAIS, *words, "--dir", site.path / "m1", check=False, timeout=harness.HANG_S).stdout
+
+    with http.server.HTTPServer(("192.168.1.1", 8000), Receiver) as server:
+        on_a("settings", "set", "notify=192.168.1.1:8000", "https-only=on")
+        arn, server.timeout = wait_until("the receiver is allowed", subscribe), harness.HANG_S
+        server.handle_request()
+    assert machines.run("curl", links[0], check=False).returncode == 60, "the certificate is not trusted"
+    wait_until("the cause is named", lambda: re.search(rf"risk \[notification\] {arn}: .* https-only.*\n.*--api-certificate", on_a("doctor")))
+    on_a("settings", "set", "https-only=off")
+    assert "secret" not in cluster.reports(rf"{arn}: it is not confirmed, and gets no messages$").stdout
+    machines.run("curl", "--fail", "--cacert", authority, links[0])
+    assert cluster.is_healthy()
 
 
 def test_faults_between_machines_and_in_a_forward_chain(cluster):

@@ -273,6 +273,13 @@ struct controller *settings_sync_controller(struct settings_sync *sync)
     return &sync->controller;
 }
 
+const struct manager_options *settings_sync_options(const struct settings_sync *sync)
+{
+    const struct version *newest = sync->newest;
+
+    return &newest->options;
+}
+
 void settings_sync_core(struct settings_sync *sync)
 {
     const struct version *version = sync->newest;

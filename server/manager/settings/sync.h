@@ -9,6 +9,7 @@
 #include "server/manager/services/controller.h"
 
 struct manager;
+struct manager_options;
 struct settings_sync;
 
 /* Add the stored settings to manager->options. Call after startup_run(), and before anything else
@@ -19,6 +20,10 @@ void settings_sync_free(struct settings_sync *sync);
 
 /* Return the controller for the runner, which must not start before the API is open. */
 struct controller *settings_sync_controller(struct settings_sync *sync);
+
+/* Return the options with the newest settings. They last until settings_sync_free().
+ * Thread-safe. */
+const struct manager_options *settings_sync_options(const struct settings_sync *sync);
 
 /* Pass changed settings to the core. Call on its thread, between turns. */
 void settings_sync_core(struct settings_sync *sync);
