@@ -4,10 +4,15 @@
  */
 #pragma once
 
+#include "proto/base/bytes.h"
 #include "proto/doctor/ports.h"
 
 /* Check whether the machine's input chains accept the `inbound` ports. */
 void inspect_firewall(Operator__Inspection *inspection);
+
+/* Append the machine's rules, for input_rules_parse(). Return NULL, or an error message that the
+ * caller frees. */
+char *inspect_list_rules(struct buffer *out);
 
 /* Connect to the `outbound` ports, and test the MTU of the paths to their hosts. */
 void inspect_paths(Operator__Inspection *inspection);

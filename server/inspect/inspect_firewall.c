@@ -136,14 +136,23 @@ static bool has_legacy_filter(void)
     return strstr(tables, "filter") != NULL;
 }
 
+char *inspect_list_rules(struct buffer *out)
+{
+    const char *argv[] = {"/usr/sbin/nft", "--terse", "list", "ruleset", NULL};
+    const struct program list = {.argv = argv, .timeout_ms = LIST_TIMEOUT_MS, .is_foreign = true};
+    char *problem = NULL;
+
+    if (program_run(&list, out, &problem) == 0)
+        return NULL;
+    return problem ? problem : mem_string("nft cannot be started");
+}
+
 void inspect_firewall(Operator__Inspection *inspection)
 {
     static const struct finding_kind unreadable = {
         SEVERITY_UNCHECKED, "firewall",
         "Compare them with the ports in docs/guides/requirements.md. Cais reads only nftables, as "
         "root."};
-    const char *argv[] = {"/usr/sbin/nft", "--terse", "list", "ruleset", NULL};
-    const struct program list = {.argv = argv, .timeout_ms = LIST_TIMEOUT_MS, .is_foreign = true};
     scope(freeifaddrs) struct ifaddrs *own = own_addresses_read();
     scope(buffer_fini) struct buffer text = {0};
     scope(text_free) char *problem = NULL;
@@ -156,9 +165,9 @@ void inspect_firewall(Operator__Inspection *inspection)
         return;
     if (has_legacy_filter())
         inspection_add(inspection, &unreadable, NULL, "the rules of iptables-legacy are not read");
-    if (program_run(&list, &text, &problem) != 0) {
-        inspection_add(inspection, &unreadable, NULL, "its rules cannot be read: %s",
-                       problem ? problem : "nft cannot be started");
+    problem = inspect_list_rules(&text);
+    if (problem) {
+        inspection_add(inspection, &unreadable, NULL, "its rules cannot be read: %s", problem);
         return;
     }
     firewall.ruleset = input_rules_parse(buffer_text(&text));

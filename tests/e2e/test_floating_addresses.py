@@ -15,6 +15,7 @@ import pytest
 import harness
 import machines
 from harness import wait_until
+from test_doctor import firewall
 
 MISSING = machines.missing() or next((f"{name} is not installed" for name in ("keepalived", "haproxy", "dig") if not shutil.which(name)), None)
 pytestmark = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
@@ -173,6 +174,20 @@ def test_the_api_and_dns_are_served_at_it(cluster):
     assert cluster.dig("NS", "elb.internal") == ["ns.elb.internal."]
     for transport in ("+notcp", "+tcp"):
         wait_until("all managers are listed", lambda: cluster.dig(transport, "managers.elb.internal") == [node.address for node in cluster.nodes])
+
+
+def test_a_node_does_not_hold_what_its_firewall_blocks(cluster):
+    a, b, c = cluster.nodes
+    with firewall(a, input="tcp dport 80 drop"), firewall(c, input="meta l4proto 112 drop; tcp dport 80 drop"):
+        wait_until("only b holds it", lambda: cluster.holders() == [b] and cluster.states() == {
+            "a": 'the chain "inet office input" blocks 80/tcp', "b": "holding", "c": 'the chain "inet office input" blocks VRRP'})
+        wait_until("it is served", lambda: cluster.site.fetch(cluster.office, ADDRESS))
+    with contextlib.ExitStack() as firewalls:
+        for node in cluster.nodes:
+            firewalls.enter_context(firewall(node, input="meta l4proto 112 drop"))
+        wait_until("without any VRRP, the preferred node holds it",
+                   lambda: ["VRRP" in state for state in cluster.states().values()] == [True] * 3 and cluster.holders() == [a])
+    cluster.settled(a)
 
 
 def test_udp_listeners_are_served_at_it(cluster):

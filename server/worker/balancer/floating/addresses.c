@@ -12,6 +12,7 @@
 #include "server/base/clock.h"
 #include "server/base/log.h"
 #include "server/net/floating.h"
+#include "server/worker/balancer/floating/firewall_watch.h"
 #include "server/worker/balancer/floating/keepalived.h"
 #include "server/worker/balancer/floating/priority.h"
 #include "server/worker/network/nft.h"
@@ -32,6 +33,7 @@ struct address {
     bool is_loaded; /* The node has applied a configuration that has this address. */
     bool is_offered;
     uint64_t offer_due_ms; /* When `is_offered` is checked again. */
+    struct blocked blocked;
 
     uint32_t rival_priority; /* As the leader last reported it; 0: there is no rival. */
     /* That report came while this node held the address, and has not caused a handover yet. So the
@@ -49,6 +51,7 @@ struct addresses {
     struct addresses_config config;
     char *dir;
     uv_timer_t timer;
+    struct firewall_watch *firewall;
     struct list list;
     bool is_refused, is_closing;
 };
@@ -80,6 +83,7 @@ static void address_free(struct address *address)
 {
     list_remove(&address->link);
     keepalived_free(address->keepalived);
+    blocked_fini(&address->blocked);
     free(address->problem);
     free(address);
 }
@@ -174,7 +178,7 @@ static uint32_t assess(const struct addresses *addresses, const struct node_fitn
                        const char **out_problem)
 {
     const struct merits merits = {
-        .has_all_listeners = !fitness->missing_listener,
+        .has_all_listeners = !fitness->missing_listener && !address->blocked.listener,
         .has_api = wanted->has_api && is_offered(address),
         .is_staying = !fitness->configuration->is_leaving,
         .rank = wanted->rank,
@@ -186,8 +190,19 @@ static uint32_t assess(const struct addresses *addresses, const struct node_fitn
     }
     if (fitness->missing_listener)
         *out_problem = fitness->missing_listener;
+    else if (address->blocked.listener)
+        *out_problem = address->blocked.listener;
     else if (wanted->has_api && !merits.has_api)
         *out_problem = "no manager of this machine serves the API at it";
+    /* Without VRRP this node takes the address whoever holds it. That is harmless only if all
+     * others yield to it. */
+    if (address->blocked.vrrp) {
+        bool is_best = !*out_problem && merits.is_staying && merits.rank == 0;
+
+        *out_problem = address->blocked.vrrp;
+        if (!is_best || addresses->is_refused)
+            return 0;
+    }
     return addresses->is_refused ? PRIORITY_LAST_RESORT : priority_of(merits);
 }
 
@@ -242,6 +257,10 @@ static void poll_address(const struct addresses *addresses, const struct node_fi
         set_fitness(addresses, address, 0, problem);
         return;
     }
+    firewall_watch_poll(addresses->firewall, fitness->configuration, address->text, site.interface,
+                        &address->blocked);
+    if (address->blocked.read_count == 0)
+        return;
     address->is_loaded |= fitness->is_applied;
     priority = assess(addresses, fitness, address, wanted, &problem);
     advance_handover(addresses, address);
@@ -340,6 +359,7 @@ struct addresses *addresses_open(uv_loop_t *loop, const struct addresses_config 
 
     addresses->config = *config;
     addresses->dir = mem_string(config->dir);
+    addresses->firewall = firewall_watch_open(loop);
     list_init(&addresses->list);
     keepalived_each(addresses->dir, add, addresses);
     must_succeed(uv_timer_init(loop, &addresses->timer));
@@ -369,6 +389,7 @@ void addresses_close(struct addresses *addresses)
             keepalived_stop(address->keepalived);
         address_free(address);
     }
+    firewall_watch_close(addresses->firewall);
     uv_close((uv_handle_t *)&addresses->timer, on_closed);
 }
 
