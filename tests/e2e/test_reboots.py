@@ -151,6 +151,7 @@ class TestReboot:
         # A request that this machine stalls may outlast an address's grace period.
         assert (failed, set(calls)) == ([], {"ok"}) or stall_s > GRACE_S / 2
         assert [shop.worker(name)["status"] for name in "abc"] == ["ACTIVE"] * 3
+        assert not [node.name for node in shop.nodes if "task.orphan" in node.agent.log()]
         wait_until("the database was stopped in good order, once", lambda: shop.journal() == ["started", "stopped", "started"])
 
     def test_an_unhealthy_service_prevents_a_reboot(self, shop):

@@ -196,8 +196,9 @@ static void sweep_task(void *context, const char *task_id)
 
     if (process_find(sweep->process, task_id))
         return;
-    log_warning("task.orphan task=%s", task_id);
     task = adopt_task(sweep->process, task_id, 0, true);
+    if (!task->is_stopped) /* Otherwise the last agent only did not get to remove it. */
+        log_warning("task.orphan task=%s", task_id);
     if (task->spec && task->spec->definition && !task->is_stopped)
         report_found(sweep, task->spec);
     supervised_stop(task);
