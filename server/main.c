@@ -48,6 +48,7 @@ static const struct cli_command commands[] = {
     {"worker", "--dir DIR --name NAME …", "run a worker", worker_main},
     {"lab", "COMMAND …", "run a test cluster on this machine and inject faults", lab_main},
     {"run", "IMAGE", "run an image as a web service, at one address", run_image_main},
+    {"compose", "COMMAND …", "run an application from compose files", compose_main},
     {"services", "[COMMAND …]", "list services; show, scale, restart, rollback, remove",
      services_main},
     {"status", "[--endpoint URL]", "show the leader and each manager's progress", status_main},

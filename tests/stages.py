@@ -161,6 +161,7 @@ def download_tools(run, tests):
         "CAIS_JAVASCRIPT": ("javascript", "CAIS_JAVASCRIPT", [ROOT / "tests/interop/javascript/install"], []),
         "E2E_SESSION_PLUGIN": ("session-plugin", "E2E_SESSION_PLUGIN", [ROOT / "deploy/from-conda-forge"],
                                ["session-manager-plugin", "aws-session-manager-plugin"]),
+        "E2E_DOCKER_COMPOSE": ("docker-compose", "E2E_DOCKER_COMPOSE", [ROOT / "deploy/from-conda-forge"], ["docker-compose", "docker-compose=5.5"]),
         "E2E_DATABASES": ("databases", "import databases", [E2E / "databases.py"], []),
         "CAIS_BROWSER_TOOLS": ("browser", "CAIS_BROWSER_TOOLS", [ROOT / "tests/console/install"], []),
     }

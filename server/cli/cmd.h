@@ -63,6 +63,9 @@ int prices_main(int argc, char **argv);
 /* `cais version`: the versions of this program and of the cluster's members. */
 int version_main(int argc, char **argv);
 
+/* `cais compose COMMAND`: up, down, ps, logs, config. */
+int compose_main(int argc, char **argv);
+
 /* `cais top`: the tasks that use the most resources. */
 int top_main(int argc, char **argv);
 

@@ -1,0 +1,157 @@
+/* Load balancers, target groups, and the listeners of published ports. */
+#include "proto/base/text.h"
+#include "proto/task/task_network.h"
+#include "server/cli/compose/deploy/resources.h"
+#include "server/cli/reply.h"
+
+#define DRAIN_ATTRIBUTE "deregistration_delay.timeout_seconds"
+#define DRAIN_S         "10"
+
+/* ---- load balancers */
+
+static void found_balancer(struct deploy *deploy, json_t *balancer)
+{
+    const char *name = text_at(balancer, "LoadBalancerName");
+
+    resource_found(deploy, KIND_BALANCER, name, balancer, "LoadBalancerArn",
+                   text_equals(name, plan_balancer_name(deploy->project)));
+    set_text(balancer, "mark", name);
+}
+
+static void list_balancers(struct deploy *deploy)
+{
+    each_item (balancer, call_list(deploy, ELB "DescribeLoadBalancers", "LoadBalancers", "{}"))
+        found_balancer(deploy, balancer);
+}
+
+static void create_balancer(struct deploy *deploy, const char *name, json_t *wanted)
+{
+    const json_t *response =
+        call(deploy, ELB "CreateLoadBalancer", "{s:s, s:s, s:O*}", "Name", name, "Type",
+             text_at(wanted, "Type"), "Tags",
+             value_at(wanted, "shared") ? NULL : plan_tags(deploy->project, false));
+
+    found_balancer(deploy, value_at(response, "LoadBalancers.0"));
+}
+
+static bool remove_balancer(struct deploy *deploy, json_t *record)
+{
+    return call(deploy, ELB "DeleteLoadBalancer", "{s:s}", "LoadBalancerArn",
+                text_at(record, "id"));
+}
+
+const struct resource_type balancer_type = {
+    .noun = "load balancer",
+    .list = list_balancers,
+    .create = create_balancer,
+    .remove = remove_balancer,
+};
+
+/* ---- target groups */
+
+static void found_target_group(struct deploy *deploy, json_t *group)
+{
+    const char *name = text_at(group, "TargetGroupName");
+
+    if (name && text_starts_with(name, plan_balancer_name(deploy->project)))
+        resource_found(deploy, KIND_TARGET_GROUP, name, group, "TargetGroupArn", true);
+}
+
+static void list_target_groups(struct deploy *deploy)
+{
+    each_item (group, call_list(deploy, ELB "DescribeTargetGroups", "TargetGroups", "{}"))
+        found_target_group(deploy, group);
+}
+
+static void create_target_group(struct deploy *deploy, const char *name, json_t *wanted)
+{
+    json_object_update_new(
+        wanted, json_pack("{s:s, s:s, s:s, s:O, s:i, s:i, s:i, s:i}", "Name", name, "VpcId", VPC_ID,
+                          "TargetType", "ip", "Tags", plan_tags(deploy->project, false),
+                          "HealthCheckIntervalSeconds", 5, "HealthCheckTimeoutSeconds", 4,
+                          "HealthyThresholdCount", 2, "UnhealthyThresholdCount", 3));
+    if (text_starts_with(text_at(wanted, "Protocol"), "HTTP")) {
+        set_text(wanted, "HealthCheckProtocol", text_at(wanted, "Protocol"));
+        set_text(ensure_object(wanted, "Matcher"), "HttpCode", "200-499");
+    }
+    found_target_group(
+        deploy, value_at(call(deploy, ELB "CreateTargetGroup", "O", wanted), "TargetGroups.0"));
+}
+
+/* Each task is registered with its own port, so the group's port need not change. */
+static bool update_target_group(struct deploy *deploy, json_t *record, json_t *wanted)
+{
+    const char *arn = text_at(record, "id"), *port = text_at(wanted, "HealthCheckPort");
+    const json_t *response =
+        call(deploy, ELB "DescribeTargetGroupAttributes", "{s:s}", "TargetGroupArn", arn);
+
+    if (!text_equals(tag_value(value_at(response, "Attributes"), DRAIN_ATTRIBUTE), DRAIN_S))
+        call(deploy, ELB "ModifyTargetGroupAttributes", "{s:s, s:[{s:s, s:s}, {s:s, s:s}]}",
+             "TargetGroupArn", arn, "Attributes", "Key", DRAIN_ATTRIBUTE, "Value", DRAIN_S, "Key",
+             "load_balancing.cross_zone.enabled", "Value", "true");
+    return !text_equals(text_at(record, "HealthCheckPort"), port) &&
+           call(deploy, ELB "ModifyTargetGroup", "{s:s, s:s}", "TargetGroupArn", arn,
+                "HealthCheckPort", port);
+}
+
+static bool remove_target_group(struct deploy *deploy, json_t *record)
+{
+    return call_unless(deploy, "*ResourceInUse*", ELB "DeleteTargetGroup", "{s:s}",
+                       "TargetGroupArn", text_at(record, "id"));
+}
+
+const struct resource_type target_group_type = {
+    .list = list_target_groups,
+    .create = create_target_group,
+    .update = update_target_group,
+    .remove = remove_target_group,
+};
+
+/* ---- listeners */
+
+json_t *balancer_listeners(struct deploy *deploy, const char *arn)
+{
+    return arn ? call_list(deploy, ELB "DescribeListeners", "Listeners", "{s:s}", "LoadBalancerArn",
+                           arn)
+               : NULL;
+}
+
+static void list_listeners(struct deploy *deploy)
+{
+    each_item (listener,
+               balancer_listeners(deploy, resource_id(deploy, KIND_BALANCER,
+                                                      plan_balancer_name(deploy->project)))) {
+        resource_found(deploy, KIND_LISTENER,
+                       pool_format(deploy->project, "%lld", reply_number(listener, "Port")),
+                       listener, "ListenerArn", true);
+        set_text(listener, "mark", text_at(listener, "DefaultActions.0.TargetGroupArn"));
+    }
+}
+
+static void create_listener(struct deploy *deploy, const char *name, json_t *wanted)
+{
+    json_object_set(wanted, "Tags", plan_tags(deploy->project, false));
+    resource_found(deploy, KIND_LISTENER, name,
+                   value_at(call(deploy, ELB "CreateListener", "O", wanted), "Listeners.0"),
+                   "ListenerArn", true);
+}
+
+static bool update_listener(struct deploy *deploy, json_t *record, json_t *wanted)
+{
+    json_object_del(wanted, "LoadBalancerArn");
+    set_text(wanted, "ListenerArn", text_at(record, "id"));
+    return !value_covers(record, wanted) && call(deploy, ELB "ModifyListener", "O", wanted);
+}
+
+static bool remove_listener(struct deploy *deploy, json_t *record)
+{
+    return call(deploy, ELB "DeleteListener", "{s:s}", "ListenerArn", text_at(record, "id"));
+}
+
+const struct resource_type listener_type = {
+    .noun = "port",
+    .list = list_listeners,
+    .create = create_listener,
+    .update = update_listener,
+    .remove = remove_listener,
+};

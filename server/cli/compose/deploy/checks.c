@@ -1,0 +1,170 @@
+#include <arpa/inet.h>
+#include <errno.h>
+
+#include "proto/balancing/node_addresses.h"
+#include "proto/base/text.h"
+#include "proto/task/task_network.h"
+#include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/resources.h"
+#include "server/cli/compose/deploy/steps.h"
+#include "server/cli/reply.h"
+#include "storage/files/file.h"
+
+static void require_attribute(struct deploy *deploy, const char *name, const char *message)
+{
+    if (json_array_size(call_attributes(deploy, name)) == 0 && !project_failed(deploy->project))
+        project_error(deploy->project, NULL, "%s", message);
+}
+
+static void check_workers(struct deploy *deploy)
+{
+    require_attribute(
+        deploy, SECURITY_GROUPS_ATTRIBUTE,
+        deploy->plan->is_lab
+            ? "this lab runs no containers: start it as root, or inside /usr/share/cais/rootless"
+            : "no worker of the default cluster runs containers with security groups: see `cais "
+              "worker --check`");
+    if (json_object_size(deploy->plan->resources[KIND_BALANCER]) > 0)
+        require_attribute(
+            deploy, BALANCER_ATTRIBUTE,
+            "no worker can publish ports: install haproxy, and start one with --balancer");
+}
+
+static void check_data(struct deploy *deploy)
+{
+    struct project *project = deploy->project;
+    json_t *volumes = volumes_list(deploy);
+
+    each_member (volume, project_failed(project) ? NULL : deploy->plan->external_volumes)
+        if (!array_find(volumes, "name", volume.key))
+            project_error(project, json_string_value(volume.value),
+                          "the volume %s does not exist: remove `external` to create it",
+                          volume.key);
+    each_member (volume, deploy->plan->hidden_volumes)
+        if (array_find(volumes, "name", volume.key))
+            project_error(project, json_string_value(volume.value),
+                          "this path now has files, which would hide the data in the volume %s: "
+                          "move them away, or remove it with `cais volumes remove`",
+                          volume.key);
+    each_member (secret, deploy->plan->external_secrets)
+        if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",
+                         "SecretId", secret.key) &&
+            !project_failed(project))
+            project_error(
+                project, json_string_value(secret.value),
+                "the secret %s does not exist: create it with `aws secretsmanager create-secret`",
+                secret.key);
+}
+
+static void check_owners(struct deploy *deploy, enum kind kind, const char *advice)
+{
+    each_member (planned, deploy->plan->resources[kind]) {
+        const json_t *record = json_object_get(deploy->found[kind], planned.key);
+
+        if (record && !value_at(record, "owned") && !value_at(planned.value, "shared"))
+            project_error(deploy->project, project_origin(deploy->project, planned.value, NULL),
+                          "%s exists outside this project: %s", planned.key, advice);
+    }
+}
+
+/* Return what cannot change in a service, from its request or its description. */
+static json_t *fixed_part(struct project *project, const json_t *service)
+{
+    return pool_pack(project, "[s?, s?, b]", text_at(service, "schedulingStrategy"),
+                     tag_value(value_at(service, "tags"), "cais:virtual-address"),
+                     value_at(service, "networkConfiguration") != NULL);
+}
+
+static void check_services(struct deploy *deploy)
+{
+    struct project *project = deploy->project;
+
+    each_service (service, deploy->plan) {
+        const json_t *actual = json_object_get(deploy->services, service->ecs_name);
+
+        if (text_equals(text_at(actual, "status"), "ACTIVE") && !service->is_job &&
+            !json_equal(fixed_part(project, actual), fixed_part(project, service->request)))
+            project_error(project, project_origin(project, service->model, NULL),
+                          "mode, endpoint_mode and network_mode cannot change: first run `cais "
+                          "services remove %s`",
+                          service->ecs_name);
+    }
+}
+
+/* ---- ports */
+
+/* Return 0 if a load balancer on this machine could listen there, or an errno. */
+static int try_port(const char *host, uint16_t port, int type)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
+    scope(file_close) int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+
+    inet_pton(AF_INET, host, &address.sin_addr);
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+    return bind(fd, (struct sockaddr *)&address, sizeof address) < 0 ? errno : 0;
+}
+
+/* After `down`, the nodes need a moment to close their listeners. */
+static void check_local_port(struct deploy *deploy, const char *origin, json_int_t port, int type)
+{
+    enum { TRIES = 60, PAUSE_US = 50000 };
+    const char *host = call_shared_address(deploy);
+    int error = 0;
+
+    for (int i = 0;
+         host && i < TRIES && (error = try_port(host, (uint16_t)port, type)) == EADDRINUSE; i++)
+        usleep(PAUSE_US);
+    if (error != 0)
+        project_error(deploy->project, origin, "cannot listen at %s:%lld: %s", host, port,
+                      strerror(error));
+}
+
+/* `users` maps each port to the name of its load balancer. */
+static void check_port(struct deploy *deploy, json_t *users, const char *balancer,
+                       const json_t *planned, json_int_t port)
+{
+    const char *key = pool_format(deploy->project, "%lld", port), *user = text_at(users, key);
+    const char *origin = project_origin(deploy->project, planned, NULL);
+
+    if (user && strcmp(user, balancer) != 0)
+        project_error(deploy->project, origin, "port %s is already used by the load balancer %s",
+                      key, user);
+    else if (!user && deploy->plan->is_lab)
+        check_local_port(deploy, origin, port,
+                         text_equals(text_at(planned, "Protocol"), "UDP") ? SOCK_DGRAM
+                                                                          : SOCK_STREAM);
+    set_text(users, key, balancer);
+}
+
+static void check_ports(struct deploy *deploy)
+{
+    json_t *users = pool_pack(deploy->project, "{}");
+
+    each_member (balancer, deploy->found[KIND_BALANCER])
+        each_item (listener, balancer_listeners(deploy, text_at(balancer.value, "id"))) {
+            const char *key = pool_format(deploy->project, "%lld", reply_number(listener, "Port"));
+
+            if (!text_at(users, key))
+                set_text(users, key, balancer.key);
+        }
+    each_member (listener, deploy->plan->resources[KIND_LISTENER])
+        check_port(deploy, users, plan_balancer_name(deploy->project), listener.value,
+                   reply_number(listener.value, "Port"));
+    each_member (rule, deploy->plan->resources[KIND_RULE]) {
+        check_port(deploy, users, INGRESS_NAME, rule.value, INGRESS_HTTP_PORT);
+        check_port(deploy, users, INGRESS_NAME, rule.value, reply_number(rule.value, "port"));
+    }
+}
+
+void deploy_check(struct deploy *deploy)
+{
+    check_workers(deploy);
+    check_data(deploy);
+    check_ports(deploy);
+    images_check(deploy);
+    check_owners(deploy, KIND_SECURITY_GROUP, "add `external: true` to join it");
+    check_owners(deploy, KIND_NAMESPACE, "choose another name with -p");
+    check_owners(deploy, KIND_NAME, "delete that Cloud Map service");
+    check_owners(deploy, KIND_RULE, "choose another host or path");
+    check_services(deploy);
+}

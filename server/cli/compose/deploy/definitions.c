@@ -1,0 +1,188 @@
+#include "server/cli/compose/deploy/definitions.h"
+
+#include "proto/base/hex.h"
+#include "proto/base/text.h"
+#include "server/base/random_bytes.h"
+
+#define DIGEST_TAG "compose:digest"
+
+enum { REVISIONS_KEPT = 3, SALT_BYTES = 16, DIGEST_DIGITS = 20 };
+
+/* ---- secrets */
+
+static const char *secret_name(struct project *project, const char *last)
+{
+    return pool_format(project, "compose/%s/%s", project->name, last);
+}
+
+static json_t *list_secrets(struct deploy *deploy)
+{
+    return call_list(deploy, SECRETS "ListSecrets", "SecretList", "{s:[{s:s, s:[s]}]}", "Filters",
+                     "Key", "name", "Values", secret_name(deploy->project, ""));
+}
+
+/* Return the secret's ARN. */
+static const char *ensure_secret(struct deploy *deploy, json_t *existing, const char *name,
+                                 json_t *content)
+{
+    json_t *request = pool_pack(deploy->project, "{s:s, s:O}", "Name", name, "Tags",
+                                plan_tags(deploy->project, false));
+
+    json_object_update(request, content);
+    if (!array_find(existing, "Name", name))
+        json_array_append(existing, call(deploy, SECRETS "CreateSecret", "O", request));
+    return text_at(array_find(existing, "Name", name), "ARN");
+}
+
+/* Names are hashes of the contents. The salt keeps those who see a name from guessing a password.
+ */
+static const char *ensure_salt(struct deploy *deploy, json_t *existing)
+{
+    uint8_t bytes[SALT_BYTES];
+    char text[2 * SALT_BYTES + 1];
+    const char *arn;
+
+    if (random_bytes(bytes, sizeof bytes) < 0)
+        return project_error(deploy->project, NULL, "the kernel provides no random bytes");
+    arn = ensure_secret(
+        deploy, existing, secret_name(deploy->project, "salt"),
+        pool_pack(deploy->project, "{s:s}", "SecretString", hex_put(bytes, sizeof bytes, text)));
+    return text_at(call(deploy, SECRETS "GetSecretValue", "{s:s}", "SecretId", arn),
+                   "SecretString");
+}
+
+void secrets_apply(struct deploy *deploy)
+{
+    struct project *project = deploy->project;
+    json_t *planned = deploy->plan->resources[KIND_SECRET], *existing;
+    const char *salt;
+
+    if (json_object_size(planned) == 0)
+        return;
+    existing = list_secrets(deploy);
+    salt = ensure_salt(deploy, existing);
+    each_member (secret, planned) {
+        const char *digest =
+            pool_digest(project, pool_pack(project, "[s?, O]", salt, secret.value), DIGEST_DIGITS);
+
+        set_text(deploy->ids, plan_key(project, KIND_SECRET, secret.key),
+                 ensure_secret(deploy, existing, secret_name(project, digest), secret.value));
+    }
+}
+
+static void prune_secrets(struct deploy *deploy, const json_t *used)
+{
+    const char *salt = secret_name(deploy->project, "salt");
+
+    each_item (secret, list_secrets(deploy)) {
+        const bool is_used = text_equals(text_at(secret, "Name"), salt)
+                                 ? json_object_size(used) > 0
+                                 : json_object_get(used, text_at(secret, "ARN")) != NULL;
+
+        if (!is_used &&
+            text_equals(tag_value(value_at(secret, "Tags"), PROJECT_TAG), deploy->project->name))
+            call(deploy, SECRETS "DeleteSecret", "{s:s, s:b}", "SecretId", text_at(secret, "ARN"),
+                 "ForceDeleteWithoutRecovery", true);
+    }
+}
+
+/* ---- definitions */
+
+static json_t *describe(struct deploy *deploy, const char *name)
+{
+    return call_unless(deploy, "*ClientException", ECS "DescribeTaskDefinition", "{s:s, s:[s]}",
+                       "taskDefinition", name, "include", "TAGS");
+}
+
+static bool is_own(const struct deploy *deploy, const json_t *described)
+{
+    return text_equals(tag_value(value_at(described, "tags"), PROJECT_TAG), deploy->project->name);
+}
+
+json_t *definition_find(struct deploy *deploy, const char *name)
+{
+    json_t *described = name ? describe(deploy, name) : NULL;
+
+    return is_own(deploy, described) &&
+                   text_equals(text_at(described, "taskDefinition.status"), "ACTIVE")
+               ? described
+               : NULL;
+}
+
+json_t *definition_ensure(struct deploy *deploy, const struct plan_service *service)
+{
+    struct project *project = deploy->project;
+    const char *candidates[] = {
+        text_at(json_object_get(deploy->services, service->ecs_name), "taskDefinition"),
+        service->ecs_name};
+    json_t *request = plan_resolve(project, service->definition, deploy->ids),
+           *tags = plan_tags(project, true);
+    const char *digest;
+
+    if (service->build)
+        json_array_append_new(tags,
+                              json_pack("{s:s, s:s}", "key", BUILD_TAG, "value", service->build));
+    json_object_set(request, "tags", tags);
+    digest = pool_digest(project, request, DIGEST_DIGITS);
+    for (size_t i = 0; i < sizeof candidates / sizeof *candidates; i++) {
+        json_t *described = definition_find(deploy, candidates[i]);
+
+        if (text_equals(tag_value(value_at(described, "tags"), DIGEST_TAG), digest))
+            return described;
+    }
+    json_array_append_new(tags, json_pack("{s:s, s:s}", "key", DIGEST_TAG, "value", digest));
+    return call(deploy, ECS "RegisterTaskDefinition", "O", request);
+}
+
+/* Add the images and secrets of a definition to a set. */
+static void add_uses(struct project *project, const json_t *described, json_t *used)
+{
+    each_item (container, value_at(described, "taskDefinition.containerDefinitions")) {
+        set_add(used, text_at(container, "image"));
+        each_item (secret, value_at(container, "secrets")) {
+            const char *from = text_at(secret, "valueFrom"),
+                       *name = from ? strstr(from, "compose/") : NULL;
+
+            if (name)
+                set_add(used,
+                        pool_format(project, "%.*s", (int)(strchrnul(name, ':') - from), from));
+        }
+    }
+}
+
+static void prune_family(struct deploy *deploy, const char *family, const char *status,
+                         json_t *used)
+{
+    const json_t *service = json_object_get(deploy->services, family);
+    const bool is_active = strcmp(status, "ACTIVE") == 0;
+    const size_t kept =
+        is_active && (service || plan_find_ecs(deploy->plan, family)) ? REVISIONS_KEPT : 0;
+
+    each_item (arn,
+               call_list(deploy, ECS "ListTaskDefinitions", "taskDefinitionArns", "{s:s, s:s, s:s}",
+                         "familyPrefix", family, "status", status, "sort", "DESC")) {
+        const json_t *described = describe(deploy, json_string_value(arn));
+
+        if (arn_index < kept || array_find(value_at(service, "deployments"), "taskDefinition",
+                                           json_string_value(arn))) {
+            add_uses(deploy->project, described, used);
+        } else if (is_own(deploy, described)) {
+            call(deploy, ECS "DeregisterTaskDefinition", "{s:O}", "taskDefinition", arn);
+            call(deploy, ECS "DeleteTaskDefinitions", "{s:[O]}", "taskDefinitions", arn);
+        }
+    }
+}
+
+void definitions_prune(struct deploy *deploy)
+{
+    json_t *used = pool_pack(deploy->project, "{}");
+
+    each_item (family, call_list(deploy, ECS "ListTaskDefinitionFamilies", "families", "{s:s}",
+                                 "familyPrefix", plan_ecs_name(deploy->project, ""))) {
+        prune_family(deploy, json_string_value(family), "ACTIVE", used);
+        prune_family(deploy, json_string_value(family), "INACTIVE", used);
+    }
+    prune_secrets(deploy, used);
+    if (!project_failed(deploy->project))
+        images_prune(deploy, used);
+}

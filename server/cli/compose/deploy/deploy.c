@@ -1,0 +1,103 @@
+#include <unistd.h>
+
+#include "proto/base/text.h"
+#include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/resources.h"
+#include "server/cli/compose/deploy/steps.h"
+
+enum { ATTEMPTS_MAX = 5 };
+
+void deploy_init(struct deploy *deploy, const struct compose_plan *plan, struct contact *contact,
+                 const struct deploy_options *options)
+{
+    struct project *project = plan->project;
+
+    *deploy = (struct deploy){.project = project,
+                              .contact = contact,
+                              .plan = plan,
+                              .options = *options,
+                              .ids = pool_pack(project, "{}"),
+                              .changes = pool_pack(project, "[]"),
+                              .conditions = pool_pack(project, "[]")};
+    services_list(deploy);
+}
+
+/* Remove the services that the plan cannot use. Return the orphans that stay: as in Docker, they
+ * may belong to a profile or a file that was not given this time. */
+static json_t *remove_obsolete(struct deploy *deploy, bool with_orphans)
+{
+    json_t *obsolete = pool_pack(deploy->project, "[]"),
+           *orphans = pool_pack(deploy->project, "[]");
+
+    each_member (actual, deploy->services) {
+        const struct plan_service *planned = plan_find_ecs(deploy->plan, actual.key);
+
+        if (!text_equals(text_at(actual.value, "status"), "ACTIVE") ||
+            (planned ? planned->is_job : with_orphans)) {
+            json_array_append(obsolete, actual.value);
+        } else if (!planned) {
+            json_array_append(orphans, actual.value);
+            project_note(deploy->project, actual.key,
+                         "is not in the file or its enabled profiles, and keeps running; "
+                         "--remove-orphans removes it");
+        }
+    }
+    services_remove(deploy, obsolete);
+    return orphans;
+}
+
+/* Return whether to start over after a manager's failure. A call is not simply repeated, since it
+ * may have been executed. Forced changes would happen twice. */
+static bool start_over(struct deploy *deploy, unsigned *attempts)
+{
+    json_t *errors = deploy->project->errors;
+
+    if (!project_failed(deploy->project) || !deploy->may_retry || deploy->options.recreates ||
+        ++*attempts == ATTEMPTS_MAX)
+        return false;
+    deploy_report("retrying", json_object_iter_key(json_object_iter(errors)));
+    sleep(*attempts);
+    json_object_clear(errors);
+    services_list(deploy);
+    return true;
+}
+
+static void attempt_up(struct deploy *deploy)
+{
+    const json_t *orphans;
+
+    resources_list(deploy);
+    deploy_check(deploy);
+    if (deploy->options.is_dry_run || project_failed(deploy->project))
+        return;
+    images_apply(deploy);
+    orphans = remove_obsolete(deploy, deploy->options.removes_orphans);
+    secrets_apply(deploy);
+    resources_apply(deploy);
+    deploy_roll_out(deploy);
+    resources_prune(deploy, orphans);
+    definitions_prune(deploy);
+}
+
+void deploy_up(struct deploy *deploy)
+{
+    unsigned attempts = 0;
+
+    do
+        attempt_up(deploy);
+    while (start_over(deploy, &attempts));
+}
+
+void deploy_down(struct deploy *deploy, json_t *volumes)
+{
+    unsigned attempts = 0;
+
+    do {
+        jobs_stop(deploy);
+        remove_obsolete(deploy, true);
+        resources_list(deploy);
+        resources_prune(deploy, NULL);
+        definitions_prune(deploy);
+        volumes_remove(deploy, volumes);
+    } while (start_over(deploy, &attempts));
+}

@@ -1,0 +1,47 @@
+/*
+ * Brings a cluster in line with a plan, through its public APIs.
+ *
+ * The client stores nothing. Each run lists what the project has and sends only what differs, so it
+ * also finishes a run that was killed. Errors are added to the project.
+ */
+#pragma once
+
+#include "server/cli/compose/plan/plan.h"
+#include "server/cli/contact/contact.h"
+
+#define CLUSTER "default"
+
+struct deploy_options {
+    bool rebuilds, recreates, removes_orphans, is_dry_run;
+    uint32_t timeout_s;
+};
+
+struct deploy {
+    struct project *project;
+    struct contact *contact;
+    const struct compose_plan *plan;
+    struct deploy_options options;
+    json_t *services;          /* ECS name -> the description of each of the project's services. */
+    json_t *found[KIND_COUNT]; /* Name -> record (resources.h). */
+    json_t *ids;               /* For plan_resolve(). */
+    json_t *changes;           /* What was changed, for the user. */
+    json_t *conditions;        /* The last result of services_read(). */
+    bool was_answered;
+    bool may_retry; /* The error is a manager's failure, as in a change of leader. */
+};
+
+/* Borrows the plan and the contact for its lifetime. Lists the project's services. */
+void deploy_init(struct deploy *deploy, const struct compose_plan *plan, struct contact *contact,
+                 const struct deploy_options *options);
+
+/* Deploy the plan, and wait until all services run. */
+void deploy_up(struct deploy *deploy);
+
+/* Remove everything, given an empty plan. Of the volumes, remove only this set, which may be NULL.
+ */
+void deploy_down(struct deploy *deploy, json_t *volumes);
+
+/* After deploy_up(): return the `services` with their addresses, and the `risks` of losing a zone.
+ */
+json_t *deploy_summary(struct deploy *deploy);
+void deploy_print_summary(struct project *project, json_t *summary);

@@ -1,0 +1,133 @@
+/* A job runs once for each revision of its definition, which is tagged when it has succeeded. */
+#include "proto/base/text.h"
+#include "server/base/clock.h"
+#include "server/cli/compose/deploy/steps.h"
+
+#define COMPLETED_TAG "compose:completed"
+
+static const char *starter_of(struct project *project)
+{
+    return pool_format(project, "compose/%s", project->name);
+}
+
+/* The caller frees the result. */
+static json_t *describe_task(struct deploy *deploy, const char *arn)
+{
+    json_auto_t *response =
+        call_send(deploy, ECS "DescribeTasks", NULL, json_pack("{s:[s]}", "tasks", arn));
+
+    return json_incref(value_at(response, "tasks.0"));
+}
+
+static bool has_ended(const json_t *task)
+{
+    return !task || text_equals(text_at(task, "lastStatus"), "STOPPED");
+}
+
+/* A program may also exit with 0 when it is told to stop. */
+static bool has_succeeded(const json_t *task)
+{
+    const json_t *code = value_at(task, "containers.0.exitCode");
+
+    return code && json_integer_value(code) == 0 &&
+           text_equals(text_at(task, "stopCode"), "EssentialContainerExited");
+}
+
+static void await_end(struct deploy *deploy, const char *arn)
+{
+    const char *awaited = pool_format(deploy->project, "the task %s to end", arn);
+
+    for (const uint64_t start_ms = clock_steady_ms();;) {
+        json_auto_t *task = describe_task(deploy, arn);
+
+        if (has_ended(task) || !deploy_pause(deploy, start_ms, awaited))
+            return;
+    }
+}
+
+/* Find the task of an `up` that was killed. One of an older revision must end first. */
+static const char *find_task(struct deploy *deploy, const struct plan_service *service,
+                             const char *definition, const char *status)
+{
+    each_item (arn, call_list(deploy, ECS "ListTasks", "taskArns", "{s:s, s:s}", "family",
+                              service->ecs_name, "desiredStatus", status)) {
+        json_auto_t *task = describe_task(deploy, json_string_value(arn));
+
+        if (text_equals(text_at(task, "taskDefinitionArn"), definition) &&
+            (!has_ended(task) || has_succeeded(task)))
+            return json_string_value(arn);
+        if (!has_ended(task) &&
+            text_equals(text_at(task, "startedBy"), starter_of(deploy->project)))
+            await_end(deploy, json_string_value(arn));
+    }
+    return NULL;
+}
+
+static const char *run_task(struct deploy *deploy, const struct plan_service *service,
+                            const char *definition)
+{
+    struct project *project = deploy->project;
+    const json_t *planned = plan_resolve(project, service->request, deploy->ids), *response;
+    const char *home = text_at(volumes_home(volumes_list(deploy), service), "worker");
+    json_t *constraints = value_at(planned, "placementConstraints");
+
+    if (home) /* Volumes hold only services. */
+        json_array_append_new(constraints, json_pack("{s:s, s:s+}", "type", "memberOf",
+                                                     "expression", "ec2InstanceId == ", home));
+    response = call(deploy, ECS "RunTask", "{s:s, s:s, s:O, s:O, s:O*}", "taskDefinition",
+                    definition, "startedBy", starter_of(project), "tags", plan_tags(project, true),
+                    "placementConstraints", constraints, "networkConfiguration",
+                    value_at(planned, "networkConfiguration"));
+    if (text_at(response, "failures.0.reason"))
+        project_error(project, service->name, "no worker can run it: %s",
+                      text_at(response, "failures.0.reason"));
+    deploy_changed(deploy, service->name, "running once");
+    return text_at(response, "tasks.0.taskArn");
+}
+
+const char *job_start(struct deploy *deploy, const struct plan_service *service,
+                      const json_t *definition)
+{
+    const char *arn = text_at(definition, "taskDefinition.taskDefinitionArn"), *task;
+    const bool repeats = deploy->options.recreates;
+
+    if (json_integer_value(value_at(service->request, "desiredCount")) == 0 ||
+        (!repeats && tag_value(value_at(definition, "tags"), COMPLETED_TAG)))
+        return NULL;
+    task = find_task(deploy, service, arn, "RUNNING");
+    if (!task && !repeats)
+        task = find_task(deploy, service, arn, "STOPPED");
+    return task ? task : run_task(deploy, service, arn);
+}
+
+bool job_poll(struct deploy *deploy, const struct plan_service *service, const char *task)
+{
+    json_auto_t *described = describe_task(deploy, task);
+    const json_t *code = value_at(described, "containers.0.exitCode");
+    const char *reason = text_at(described, "stoppedReason");
+
+    if (!has_ended(described) || project_failed(deploy->project))
+        return false;
+    if (has_succeeded(described))
+        return call(deploy, ECS "TagResource", "{s:s, s:[{s:s, s:s}]}", "resourceArn",
+                    text_at(described, "taskDefinitionArn"), "tags", "key", COMPLETED_TAG, "value",
+                    "true");
+    if (json_integer_value(code) != 0)
+        reason = pool_format(deploy->project, "exit code %lld", json_integer_value(code));
+    project_error(deploy->project, NULL,
+                  "%s failed: %s. `cais logs --both %.8s%s` shows its output", service->name,
+                  reason ? reason : "its task is gone", basename(task),
+                  contact_flags_text(deploy->contact));
+    return false;
+}
+
+void jobs_stop(struct deploy *deploy)
+{
+    json_t *arns = call_list(deploy, ECS "ListTasks", "taskArns", "{s:s}", "startedBy",
+                             starter_of(deploy->project));
+
+    each_item (arn, arns)
+        call(deploy, ECS "StopTask", "{s:O, s:s}", "task", arn, "reason", "cais compose down");
+    each_item (arn, arns)
+        await_end(deploy, json_string_value(arn));
+}

@@ -1,0 +1,256 @@
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/base/clock.h"
+#include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/steps.h"
+#include "server/cli/reply.h"
+#include "server/cli/services/listing.h"
+
+enum {
+    FAILING_MS =
+        30000,       /* Programs may exit for this long while the services that they need start. */
+    PROOF_MS = 5000, /* Nothing else shows that a task without checks is not about to exit. */
+};
+
+enum phase { PHASE_WAITING, PHASE_STARTED, PHASE_RUNNING, PHASE_READY };
+
+struct progress {
+    const struct plan_service *service;
+    const json_t *definition;
+    enum phase phase; /* A service that fails falls back to an earlier one. */
+    const char *id;   /* Its deployment, or a job's task. */
+    double since;     /* When the deployment was created, by the managers' clock. */
+    uint64_t started_ms;
+    uint64_t doubted_ms; /* When it was last seen not to run, or 0. */
+    const char *status;  /* As last reported. */
+};
+
+static const char *arn_of(const struct progress *progress)
+{
+    return text_at(progress->definition, "taskDefinition.taskDefinitionArn");
+}
+
+static void set_status(struct deploy *deploy, struct progress *progress, const char *status)
+{
+    if (text_equals(progress->status, status))
+        return;
+    if (progress->status || progress->phase != PHASE_READY)
+        deploy_report(progress->service->name, status);
+    progress->status = pool_format(deploy->project, "%s", status);
+}
+
+/* ---- starting */
+
+static bool may_start(const struct compose_plan *plan, const struct progress *all,
+                      const struct plan_service *service)
+{
+    each_member (dependency, value_at(service->model, "depends_on")) {
+        const struct plan_service *other = plan_find(plan, dependency.key);
+        const bool needs_only_start =
+            text_equals(text_at(dependency.value, "condition"), "service_started");
+
+        if (other &&
+            all[other - plan->services].phase < (needs_only_start ? PHASE_RUNNING : PHASE_READY))
+            return false;
+    }
+    return true;
+}
+
+static void start(struct deploy *deploy, struct progress *progress)
+{
+    const json_t *primary;
+
+    progress->started_ms = clock_steady_ms();
+    if (progress->service->is_job) {
+        progress->id = job_start(deploy, progress->service, progress->definition);
+        progress->phase = progress->id ? PHASE_STARTED : PHASE_READY;
+        return;
+    }
+    primary = service_apply(deploy, progress->service, arn_of(progress));
+    progress->id = text_at(primary, "id");
+    progress->since = json_number_value(value_at(primary, "createdAt"));
+    progress->phase = PHASE_STARTED;
+}
+
+/* ---- watching */
+
+static const char *problem_text(const json_t *condition, const char *kind)
+{
+    return text_at(array_find(value_at(condition, "problems"), "kind", kind), "text");
+}
+
+/* Return a problem with which the service does not count as running, or NULL. */
+static const char *obstacle_of(const json_t *condition)
+{
+    static const char *const kinds[] = {"DEPLOYMENT_FAILED", "TASKS_FAILING", "WAITING",
+                                        "UNHEALTHY", NULL};
+
+    for (const char *const *kind = kinds; *kind; kind++)
+        if (problem_text(condition, *kind))
+            return problem_text(condition, *kind);
+    return NULL;
+}
+
+static json_int_t new_task_count(const json_t *condition)
+{
+    each_item (deployment, value_at(condition, "deployments"))
+        if (json_is_true(value_at(deployment, "primary")))
+            return reply_number(deployment, "runningCount");
+    return 0;
+}
+
+static void give_up(struct deploy *deploy, const struct progress *progress, const char *what,
+                    const char *reason)
+{
+    project_error(deploy->project, NULL, "%s %s: %s", progress->service->name, what,
+                  reason ? reason : "no task has failed");
+    project_error(deploy->project, NULL, "`cais logs %s%s` shows its output",
+                  progress->service->ecs_name, contact_flags_text(deploy->contact));
+}
+
+/* Docker would not repeat a program that has finished its work. */
+static bool has_finished(const struct plan_service *service, const char *error)
+{
+    const char *code = error ? strstr(error, ", exit code ") : NULL,
+               *policy = text_at(service->model, "restart");
+
+    return code && text_starts_with(code, ", exit code 0") && !service->is_daemon &&
+           !text_equals(policy, "always") && !text_equals(policy, "unless-stopped");
+}
+
+static void check_failure(struct deploy *deploy, const struct progress *progress,
+                          const json_t *condition)
+{
+    const bool is_recent = json_number_value(value_at(condition, "lastErrorAt")) >= progress->since;
+    const char *error = is_recent ? text_at(condition, "lastError") : NULL;
+    const char *failing = problem_text(condition, "TASKS_FAILING");
+
+    if (!failing && new_task_count(condition) < reply_number(condition, "desiredCount"))
+        failing = problem_text(condition, "CRASHES");
+    if (!text_equals(text_at(condition, "deploymentId"), progress->id))
+        give_up(deploy, progress,
+                error ? "failed, and is rolled back to its previous version"
+                      : "was changed by someone else",
+                error);
+    else if (problem_text(condition, "DEPLOYMENT_FAILED"))
+        give_up(deploy, progress, "failed", error);
+    else if (failing && has_finished(progress->service, error))
+        give_up(deploy, progress, "exits with code 0, and is restarted each time",
+                "add `restart: \"no\"` to run it once");
+    else if (failing && clock_steady_ms() - progress->started_ms > FAILING_MS)
+        give_up(deploy, progress, "keeps failing, and is restarted each time", failing);
+}
+
+static bool is_proven(struct progress *progress, const json_t *condition)
+{
+    const struct plan_service *service = progress->service;
+    const json_int_t desired = reply_number(condition, "desiredCount");
+    const bool is_checked =
+        value_at(service->container, "healthCheck") || json_array_size(service->addresses) > 0;
+
+    if ((!is_checked && new_task_count(condition) < desired) ||
+        (problem_text(condition, "CRASHES") &&
+         (!progress->doubted_ms || new_task_count(condition) < desired)))
+        progress->doubted_ms = clock_steady_ms();
+    return !progress->doubted_ms || clock_steady_ms() - progress->doubted_ms >= PROOF_MS;
+}
+
+static void watch_service(struct deploy *deploy, struct progress *progress)
+{
+    const json_t *condition = array_find(deploy->conditions, "name", progress->service->ecs_name);
+    const json_int_t running = new_task_count(condition),
+                     desired = reply_number(condition, "desiredCount");
+    const char *obstacle = obstacle_of(condition);
+    scope(text_free) char *counts = mem_format("%lld of %lld running", running, desired);
+
+    check_failure(deploy, progress, condition);
+    if (project_failed(deploy->project))
+        return;
+    if (progress->service->is_daemon && desired == 0)
+        obstacle = "waiting for a worker that matches";
+    if (is_proven(progress, condition) && !obstacle && running == desired &&
+        json_is_true(value_at(condition, "settled")))
+        progress->phase = PHASE_READY;
+    else
+        progress->phase = running > 0 ? PHASE_RUNNING : PHASE_STARTED;
+    set_status(deploy, progress,
+               obstacle                         ? obstacle
+               : progress->phase == PHASE_READY ? "ready"
+                                                : counts);
+}
+
+static void watch_job(struct deploy *deploy, struct progress *progress)
+{
+    if (progress->phase == PHASE_READY)
+        return;
+    if (job_poll(deploy, progress->service, progress->id))
+        progress->phase = PHASE_READY;
+    if (!project_failed(deploy->project))
+        set_status(deploy, progress,
+                   progress->phase == PHASE_READY ? "completed" : "waiting for it to exit");
+}
+
+/* Return false if no manager responds, as during an election. */
+static bool read_conditions(struct deploy *deploy)
+{
+    const struct compose_plan *plan = deploy->plan;
+    const char **names = mem_new_array(const char *, plan->service_count);
+    json_auto_t *conditions = NULL;
+
+    for (size_t i = 0; i < plan->service_count; i++)
+        names[i] = plan->services[i].ecs_name;
+    conditions = services_read(NULL, deploy->contact, CLUSTER, names, plan->service_count);
+    free(names);
+    json_array_clear(deploy->conditions);
+    json_array_extend(deploy->conditions, conditions);
+    return conditions != NULL;
+}
+
+/* Return what is not ready yet, or NULL. It is "" if only services that can start now are left. */
+static const char *watch_all(struct deploy *deploy, struct progress *all)
+{
+    const char *awaited = NULL;
+
+    if (!read_conditions(deploy))
+        return pool_format(deploy->project, "the managers (%s)", contact_problem(deploy->contact));
+    for (struct progress *one = all; one->service && !project_failed(deploy->project); one++) {
+        if (one->phase == PHASE_WAITING) {
+            awaited = awaited ? awaited : "";
+            continue;
+        }
+        (one->service->is_job ? watch_job : watch_service)(deploy, one);
+        if (one->phase != PHASE_READY && one->status)
+            awaited = pool_format(deploy->project, "%s (%s)", one->service->name, one->status);
+    }
+    return awaited;
+}
+
+void deploy_roll_out(struct deploy *deploy)
+{
+    const struct compose_plan *plan = deploy->plan;
+    struct progress *all = mem_new_array(struct progress, plan->service_count + 1);
+    uint64_t start_ms = 0;
+
+    for (size_t i = 0; i < plan->service_count; i++) {
+        all[i] = (struct progress){.service = &plan->services[i],
+                                   .definition = definition_ensure(deploy, &plan->services[i])};
+        if (!all[i].service->is_job)
+            service_prepare(deploy, all[i].service, arn_of(&all[i]));
+    }
+    for (const char *awaited = ""; awaited && !project_failed(deploy->project);) {
+        for (struct progress *one = all; one->service; one++)
+            if (one->phase == PHASE_WAITING && may_start(plan, all, one->service)) {
+                start(deploy, one);
+                start_ms = one->started_ms;
+            }
+        if (*awaited)
+            deploy_pause(deploy, start_ms, awaited);
+        awaited = watch_all(deploy, all);
+    }
+    for (const struct progress *one = all; one->service && start_ms > 0; one++)
+        if (one->phase == PHASE_WAITING)
+            project_error(deploy->project, NULL,
+                          "%s was not deployed: it was waiting for its dependencies",
+                          one->service->name);
+    free(all);
+}

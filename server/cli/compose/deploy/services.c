@@ -1,0 +1,174 @@
+/* Lists, creates, updates and deletes the project's ECS services. */
+#include "proto/base/text.h"
+#include "proto/limits/ecs.h"
+#include "server/base/clock.h"
+#include "server/cli/compose/deploy/steps.h"
+#include "server/cli/reply.h"
+
+#define BREAKER "deploymentCircuitBreaker"
+
+static void describe_batch(struct deploy *deploy, json_t *arns)
+{
+    const json_t *response =
+        call(deploy, ECS "DescribeServices", "{s:O, s:[s]}", "services", arns, "include", "TAGS");
+
+    json_array_clear(arns);
+    each_item (found, value_at(response, "services")) {
+        const char *name = text_at(found, "serviceName");
+
+        if (text_equals(tag_value(value_at(found, "tags"), PROJECT_TAG), deploy->project->name))
+            json_object_set(deploy->services, name, found);
+        else if (plan_find_ecs(deploy->plan, name))
+            project_error(deploy->project, NULL,
+                          "the service %s exists outside this project: choose another name with -p",
+                          name);
+    }
+}
+
+void services_list(struct deploy *deploy)
+{
+    const char *prefix = pool_format(deploy->project, "/%s", plan_ecs_name(deploy->project, ""));
+    json_t *batch = pool_pack(deploy->project, "[]");
+
+    deploy->services = pool_pack(deploy->project, "{}");
+    each_item (arn,
+               call_list(deploy, ECS "ListServices", "serviceArns", "{s:i}", "maxResults", 100)) {
+        if (json_is_string(arn) && strstr(json_string_value(arn), prefix))
+            json_array_append(batch, arn);
+        if (json_array_size(batch) == LIMIT_DESCRIBE_SERVICES)
+            describe_batch(deploy, batch);
+    }
+    if (json_array_size(batch) > 0)
+        describe_batch(deploy, batch);
+}
+
+/* ---- changes */
+
+/* Without a version to return to, tasks keep trying: many programs exit until their database is up.
+ */
+static void disable_breaker(json_t *request)
+{
+    json_object_set_new(value_at(request, "deploymentConfiguration"), BREAKER,
+                        json_pack("{s:b, s:b}", "enable", false, "rollback", false));
+}
+
+static json_t *request_of(struct deploy *deploy, const struct plan_service *service,
+                          const char *definition)
+{
+    json_t *request = plan_resolve(deploy->project, service->request, deploy->ids);
+
+    set_text(request, "taskDefinition", definition);
+    return request;
+}
+
+static const json_t *primary_of(const json_t *described)
+{
+    return array_find(value_at(described, "deployments"), "status", "PRIMARY");
+}
+
+static const json_t *send_change(struct deploy *deploy, const char *target, json_t *request)
+{
+    json_t *described = value_at(call(deploy, target, "O", request), "service");
+
+    json_object_set(deploy->services, text_at(described, "serviceName"), described);
+    return primary_of(described);
+}
+
+void service_prepare(struct deploy *deploy, const struct plan_service *service,
+                     const char *definition)
+{
+    json_t *request = request_of(deploy, service, definition);
+
+    if (json_object_get(deploy->services, service->ecs_name))
+        return;
+    if (service->is_daemon)
+        json_object_set_new(request, "placementConstraints",
+                            json_pack("[{s:s, s:s}]", "type", "memberOf", "expression",
+                                      "attribute:compose.nowhere exists"));
+    else
+        json_object_set_new(request, "desiredCount", json_integer(0));
+    disable_breaker(request);
+    send_change(deploy, ECS "CreateService", request);
+}
+
+static void add_tags(struct deploy *deploy, const json_t *actual, json_t *tags)
+{
+    each_item (tag, tags)
+        if (!array_contains(value_at(actual, "tags"), tag))
+            call(deploy, ECS "TagResource", "{s:s, s:[O]}", "resourceArn",
+                 text_at(actual, "serviceArn"), "tags", tag);
+}
+
+/* The circuit breaker is set with each change, and so does not count as one. */
+static bool differs(const json_t *actual, const json_t *request, const char *ignored)
+{
+    json_auto_t *compared = json_deep_copy(request);
+
+    json_object_del(value_at(compared, "deploymentConfiguration"), BREAKER);
+    json_object_del(compared, ignored);
+    return !value_covers(actual, compared);
+}
+
+/* ECS applies new placement rules only to new tasks. */
+static bool needs_new_tasks(const json_t *actual, const json_t *request)
+{
+    return !value_covers(value_at(actual, "placementConstraints"),
+                         value_at(request, "placementConstraints")) ||
+           text_equals(text_at(primary_of(actual), "rolloutState"), "FAILED");
+}
+
+const json_t *service_apply(struct deploy *deploy, const struct plan_service *service,
+                            const char *definition)
+{
+    const json_t *actual = json_object_get(deploy->services, service->ecs_name), *primary;
+    const bool was_running = reply_number(actual, "runningCount") > 0;
+    json_t *request = request_of(deploy, service, definition);
+    const bool is_forced = deploy->options.recreates || needs_new_tasks(actual, request);
+    const char *action;
+
+    add_tags(deploy, actual, value_at(request, "tags"));
+    json_object_del(request, "tags");
+    json_object_del(request, "serviceName");
+    json_object_del(request, "schedulingStrategy");
+    if (!is_forced && !differs(actual, request, NULL))
+        return primary_of(actual);
+    action = !was_running                                            ? "starting"
+             : is_forced || differs(actual, request, "desiredCount") ? "updating"
+                                                                     : "scaling";
+    if (!was_running || !array_find(value_at(actual, "deployments"), "rolloutState", "COMPLETED"))
+        disable_breaker(request);
+    set_text(request, "service", service->ecs_name);
+    json_object_set(request, "forceNewDeployment", json_boolean(is_forced || !was_running));
+    primary = send_change(deploy, ECS "UpdateService", request);
+    deploy_changed(deploy, service->name, action);
+    return primary;
+}
+
+/* ---- removal */
+
+static bool is_draining(struct deploy *deploy, const char *name)
+{
+    json_auto_t *response =
+        call_send(deploy, ECS "DescribeServices", NULL, json_pack("{s:[s]}", "services", name));
+
+    return text_equals(text_at(response, "services.0.status"), "DRAINING");
+}
+
+void services_remove(struct deploy *deploy, json_t *services)
+{
+    const uint64_t start_ms = clock_steady_ms();
+
+    each_item (service, services)
+        if (call(deploy, ECS "DeleteService", "{s:s, s:b}", "service",
+                 text_at(service, "serviceName"), "force", true))
+            deploy_report(text_at(service, "serviceName"), "stopping");
+    each_item (service, services) {
+        const char *name = text_at(service, "serviceName");
+        const char *awaited = pool_format(deploy->project, "the tasks of %s to stop", name);
+
+        while (is_draining(deploy, name) && deploy_pause(deploy, start_ms, awaited))
+            continue;
+        deploy_changed(deploy, name, "removed");
+        json_object_del(deploy->services, name);
+    }
+}

@@ -1,0 +1,48 @@
+/*
+ * The steps of deploy_up() and deploy_down() that concern services.
+ */
+#pragma once
+
+#include "server/cli/compose/deploy/calls.h"
+
+/* checks.c: refuse a plan that this cluster cannot run, before anything is changed. */
+void deploy_check(struct deploy *deploy);
+
+/* rollout.c: start the services in the order of their dependencies, and wait for all. */
+void deploy_roll_out(struct deploy *deploy);
+
+/* ---- services.c. `definition` is an ARN. */
+
+void services_list(struct deploy *deploy);
+
+/* Create a missing service without tasks, so that its name resolves before any task starts. */
+void service_prepare(struct deploy *deploy, const struct plan_service *service,
+                     const char *definition);
+
+/* Change the service if it differs from the plan. Return its primary deployment. */
+const json_t *service_apply(struct deploy *deploy, const struct plan_service *service,
+                            const char *definition);
+
+/* Delete a list of described services, and wait until their tasks have stopped. */
+void services_remove(struct deploy *deploy, json_t *services);
+
+/* ---- jobs.c: services that run once. `definition` is a result of definition_ensure(). */
+
+/* Return the ARN of the job's task, after starting one if needed, or NULL if it has completed. */
+const char *job_start(struct deploy *deploy, const struct plan_service *service,
+                      const json_t *definition);
+
+/* Return whether the task has succeeded, and record that. Its failure is an error. */
+bool job_poll(struct deploy *deploy, const struct plan_service *service, const char *task);
+
+/* Stop the project's running jobs, and wait for them. */
+void jobs_stop(struct deploy *deploy);
+
+/* ---- volumes.c */
+
+json_t *volumes_list(struct deploy *deploy);
+
+/* Return the copy of a volume that holds the service, or NULL if there is none yet. */
+const json_t *volumes_home(json_t *volumes, const struct plan_service *service);
+
+void volumes_remove(struct deploy *deploy, json_t *names);

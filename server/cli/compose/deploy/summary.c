@@ -1,0 +1,165 @@
+/* What `up` ends with: the addresses, and what would not survive the loss of a zone. */
+#include "proto/balancing/node_addresses.h"
+#include "proto/base/text.h"
+#include "server/cli/compose/deploy/steps.h"
+#include "server/cli/reply.h"
+#include "server/cli/services/listing.h"
+#include "server/cli/table.h"
+
+/* Return where clients reach a load balancer. */
+static const char *host_of(struct deploy *deploy, const char *balancer)
+{
+    const char *name = text_at(json_object_get(deploy->found[KIND_BALANCER], balancer), "DNSName");
+    const char *host = name ? call_shared_address(deploy) : NULL;
+
+    if (name && !host)
+        host = text_at(call_unless(deploy, "*", CAIS "ListAddresses", "{}"), "addresses.0.address");
+    return host ? host : name;
+}
+
+static json_t *addresses_of(struct deploy *deploy, const struct plan_service *service)
+{
+    json_t *addresses = pool_pack(deploy->project, "[]");
+
+    each_item (address, service->addresses) {
+        const char *name = text_at(address, "host"), *scheme = text_at(address, "scheme");
+        const char *host =
+            host_of(deploy, name ? INGRESS_NAME : plan_balancer_name(deploy->project));
+
+        json_array_append_new(
+            addresses,
+            name ? json_sprintf("%s://%s%s (at %s)", scheme, name, text_at(address, "prefix"), host)
+                 : json_sprintf("%s:%lld%s", host, reply_number(address, "port"),
+                                strcmp(scheme, "udp") == 0 ? "/udp" : ""));
+    }
+    return addresses;
+}
+
+static const char *joined(struct project *project, json_t *list)
+{
+    const char *text = "";
+
+    each_item (item, list)
+        text = pool_format(project, "%s%s%s", text, *text ? ", " : "", json_string_value(item));
+    return text;
+}
+
+/* ---- risks */
+
+/* Return the zone of all running tasks of a service, or NULL if they are in several. */
+static const char *only_zone(struct deploy *deploy, const struct plan_service *service)
+{
+    json_t *arns = value_at(
+        call(deploy, ECS "ListTasks", "{s:s}", "serviceName", service->ecs_name), "taskArns");
+    json_t *tasks =
+        json_array_size(arns) > 0
+            ? value_at(call(deploy, ECS "DescribeTasks", "{s:O}", "tasks", arns), "tasks")
+            : NULL;
+
+    each_item (task, tasks)
+        if (!json_equal(value_at(task, "availabilityZone"), value_at(tasks, "0.availabilityZone")))
+            return NULL;
+    return text_at(tasks, "0.availabilityZone");
+}
+
+static void add_service_risks(struct deploy *deploy, const struct plan_service *service,
+                              json_t *volumes, json_t *risks)
+{
+    const json_t *home = volumes_home(volumes, service);
+    const char *zone = only_zone(deploy, service);
+
+    if (text_at(home, "zone"))
+        json_array_append_new(
+            risks, json_sprintf("%s is down until %s returns: its data is only on %s",
+                                service->name, text_at(home, "zone"), text_at(home, "worker")));
+    else if (zone &&
+             (service->is_daemon ||
+              array_find(value_at(service->request, "placementConstraints"), "type", "memberOf")))
+        json_array_append_new(
+            risks, json_sprintf("%s runs only in %s, and its constraints may keep it there",
+                                service->name, zone));
+    else if (zone)
+        json_array_append_new(
+            risks, json_sprintf("%s runs only in %s, and is down until it has restarted elsewhere",
+                                service->name, zone));
+    if (service->is_daemon && service->writes_data)
+        json_array_append_new(risks,
+                              json_sprintf("%s has separate data on each worker", service->name));
+    if (json_object_size(service->scratch_paths) > 0)
+        json_array_append_new(
+            risks,
+            json_sprintf(
+                "%s loses what it wrote to %s, also at each deployment", service->name,
+                joined(deploy->project, sorted_keys(deploy->project, service->scratch_paths))));
+}
+
+static void add_cluster_risks(struct deploy *deploy, json_t *risks)
+{
+    json_t *nodes = call_attributes(deploy, BALANCER_ATTRIBUTE);
+    json_t *zones = pool_pack(deploy->project, "{}"),
+           *node_zones = pool_pack(deploy->project, "{}");
+
+    each_item (worker, call_attributes(deploy, "ecs.availability-zone")) {
+        set_add(zones, text_at(worker, "value"));
+        if (array_find(nodes, "targetId", text_at(worker, "targetId")))
+            set_add(node_zones, text_at(worker, "value"));
+    }
+    if (json_object_size(zones) == 1)
+        json_array_append_new(risks,
+                              json_string("everything is down: all workers are in one zone"));
+    else if (json_object_size(node_zones) == 1 &&
+             json_object_size(deploy->plan->resources[KIND_BALANCER]) > 0)
+        json_array_append_new(
+            risks,
+            json_string("the addresses may be down: all load balancer nodes are in one zone"));
+}
+
+json_t *deploy_summary(struct deploy *deploy)
+{
+    json_t *summary = pool_pack(deploy->project, "{s:[], s:[]}", "services", "risks"),
+           *volumes = volumes_list(deploy);
+
+    add_cluster_risks(deploy, value_at(summary, "risks"));
+    each_service (service, deploy->plan) {
+        const json_t *condition = array_find(deploy->conditions, "name", service->ecs_name);
+
+        if (service->is_job)
+            continue;
+        json_array_append_new(value_at(summary, "services"),
+                              json_pack("{s:s, s:I, s:O, s:s*}", "name", service->name, "tasks",
+                                        reply_number(condition, "runningCount"), "addresses",
+                                        addresses_of(deploy, service), "problem",
+                                        service_problem(condition)));
+        add_service_risks(deploy, service, volumes, value_at(summary, "risks"));
+    }
+    return summary;
+}
+
+static void print_line(const char *prefix, const char *text)
+{
+    fputs(prefix, stdout);
+    reply_print_text(text);
+    putchar('\n');
+}
+
+void deploy_print_summary(struct project *project, json_t *summary)
+{
+    scope(table_free) struct table *table = table_new("SERVICE", "TASKS", "ADDRESS", NULL);
+
+    each_item (service, value_at(summary, "services")) {
+        table_add(table, text_at(service, "name"));
+        table_add_number(table, reply_number(service, "tasks"));
+        table_add(table, joined(project, value_at(service, "addresses")));
+    }
+    table_print(table, stdout);
+    each_item (service, value_at(summary, "services"))
+        if (text_at(service, "problem"))
+            print_line(pool_format(project, "%s has a problem: ", text_at(service, "name")),
+                       text_at(service, "problem"));
+    puts("If a zone is lost:");
+    each_item (risk, value_at(summary, "risks"))
+        print_line("  ", json_string_value(risk));
+    if (!value_at(summary, "risks.0"))
+        puts("  each running service has tasks in another zone; `cais doctor` checks the cluster "
+             "itself");
+}

@@ -1,0 +1,305 @@
+/*
+ * Volumes, bind mounts and tmpfs.
+ *
+ * A shared volume holds its services on one worker. Where that is not enough, as for host paths,
+ * the services also mount the project's *anchor*, an empty shared volume.
+ */
+#include "proto/base/text.h"
+#include "server/cli/compose/plan/translate.h"
+#include "server/cli/compose/read/scalars.h"
+#include "storage/files/directory.h"
+#include "storage/files/file.h"
+
+enum { DEFAULT_TMPFS_MIB = 1024 };
+
+static void add_mount(struct plan_service *service, json_t *volume, const json_t *mount)
+{
+    const char *name = text_at(volume, "name");
+
+    if (!array_find(value_at(service->definition, "volumes"), "name", name))
+        append_packed(service->definition, "volumes", "O", volume);
+    append_packed(service->container, "mountPoints", "{s:s, s:s, s:b}", "sourceVolume", name,
+                  "containerPath", text_at(mount, "target"), "readOnly",
+                  value_at(mount, "read_only") != NULL);
+}
+
+/* Create a volume whose name matters only within the task. */
+static json_t *task_volume(struct compose_plan *plan, const struct plan_service *service)
+{
+    return pool_pack(
+        plan->project, "{s:o}", "name",
+        json_sprintf("mount-%zu", json_array_size(value_at(service->container, "mountPoints"))));
+}
+
+static void add_shared(struct compose_plan *plan, struct plan_service *service, const char *name,
+                       const json_t *mount)
+{
+    add_mount(service,
+              pool_pack(plan->project, "{s:s, s:{s:s, s:b}}", "name", name,
+                        "dockerVolumeConfiguration", "scope", "shared", "autoprovision", true),
+              mount);
+    service->writes_data |= !value_at(mount, "read_only");
+    if (!json_object_get(plan->external_volumes, name))
+        set_add(plan->volumes, name);
+    if (!service->is_daemon)
+        set_add(service->volumes, name);
+}
+
+static void add_host_path(struct compose_plan *plan, struct plan_service *service, const char *path,
+                          json_t *mount)
+{
+    json_t *volume = task_volume(plan, service);
+
+    set_text(ensure_object(volume, "host"), "sourcePath", path_clean(plan->project, path));
+    add_mount(service, volume, mount);
+    service->writes_data |= !value_at(mount, "read_only");
+    if (!plan->is_lab)
+        note(plan, mount, NULL, "%s is a path on the worker, not on this machine", path);
+}
+
+/* ---- bind mounts */
+
+static bool is_within(const char *path, const char *dir)
+{
+    return text_starts_with(path, dir) && strchr("/", path[strlen(dir)]);
+}
+
+/* Return whether the path is missing, or is a directory with at most placeholders for git. */
+static bool has_no_content(const char *path)
+{
+    static const char *const placeholders[] = {".gitkeep", ".gitignore", ".keep", NULL};
+    scope(directory_close) DIR *dir = NULL;
+    int r = directory_open(path, &dir);
+
+    for (const char *name; (name = directory_read(dir, &r));)
+        if (!text_in_list(name, placeholders))
+            return false;
+    return r == 0;
+}
+
+/* The name depends only on the way from the project's directory, so that the project can move. */
+static const char *volume_for_path(struct project *project, const char *path)
+{
+    const char *dir = project->dir, *up = "";
+
+    while (*dir && !is_within(path, dir)) {
+        dir = pool_format(project, "%.*s", (int)(strrchr(dir, '/') - dir), dir);
+        up = pool_format(project, "%s/..", up);
+    }
+    path += strlen(dir);
+    return pool_format(project, "%s%.60s-%s", project->name, plan_safe_name(project, path),
+                       pool_digest(project, pool_pack(project, "s+", up, path), 6));
+}
+
+/* Two volumes cannot stand for a directory and one inside it. */
+static void check_overlap(struct compose_plan *plan, const char *path, json_t *mount)
+{
+    each_member (other, plan->project->local)
+        if (strcmp(other.key, path) != 0 && is_within(other.key, path) && has_no_content(other.key))
+            refuse(plan, mount, NULL, "%s and %s would be separate volumes: mount only one of them",
+                   path, other.key);
+}
+
+static void plan_bind(struct compose_plan *plan, struct plan_service *service, json_t *mount)
+{
+    struct project *project = plan->project;
+    const char *path = path_clean(project, take_text(plan, mount, "source"));
+    const char *volume = volume_for_path(project, path);
+    const bool must_exist = json_is_false(take(plan, mount, "bind.create_host_path"));
+
+    take_with_note(plan, mount, "bind.selinux",
+                   "containers have no SELinux labels, so nothing is relabelled");
+    if (text_equals(text_at(mount, "bind.propagation"), "rprivate"))
+        take(plan, mount, "bind.propagation");
+    if (text_ends_with(path, "/docker.sock")) {
+        refuse(plan, mount, NULL,
+               "%s needs Docker's API, which workers do not have: remove the service",
+               service->name);
+    } else if (!is_within(path, project->dir) && !json_object_get(project->local, path)) {
+        take_with_note(plan, mount, "bind.create_host_path",
+                       "the worker creates a missing directory");
+        add_host_path(plan, service, path, mount);
+    } else if (has_no_content(path) && (!must_exist || access(path, F_OK) == 0)) {
+        note(plan, mount, NULL, "%s has no files, so the volume %s is mounted instead", path,
+             volume);
+        check_overlap(plan, path, mount);
+        add_shared(plan, service, volume, mount);
+    } else {
+        if (!value_at(mount, "read_only"))
+            set_text(plan->hidden_volumes, volume, origin_at(plan, mount, NULL));
+        set_add(plan->volumes, volume);
+        plan_travelling_mount(plan, service, mount);
+    }
+}
+
+/* ---- volumes and tmpfs */
+
+static void plan_volume(struct compose_plan *plan, struct plan_service *service, json_t *mount)
+{
+    json_t *volume = plan_definition(plan, "volumes", take_text(plan, mount, "source"));
+    json_t *options = take_all(plan, volume, "driver_opts");
+    const char *driver = take_text(plan, volume, "driver"), *device = text_at(options, "device");
+    const char *name =
+        volume ? plan_safe_name(plan->project, take_text(plan, volume, "name")) : NULL;
+
+    take_with_note(plan, mount, "volume.nocopy", "a new volume is filled from the image");
+    take_with_note(plan, volume, "labels", "these labels are not stored");
+    if (take_flag(plan, volume, "external"))
+        set_text(plan->external_volumes, name, origin_at(plan, volume, NULL));
+    if (!volume) {
+        note(plan, mount, NULL, "%s has no name, so its data ends with each task",
+             text_at(mount, "target"));
+        set_add(service->scratch_paths, text_at(mount, "target"));
+        add_mount(service, task_volume(plan, service), mount);
+    } else if (driver && strcmp(driver, "local") != 0) {
+        refuse(plan, volume, "driver", "Cais has no volume plugins: use local");
+    } else if (!options) {
+        add_shared(plan, service, name, mount);
+    } else if (text_equals(text_at(options, "o"), "bind") && device && *device == '/') {
+        add_host_path(plan, service, device, mount);
+    } else {
+        refuse(plan, volume, "driver_opts",
+               "only `o: bind` with an absolute device is supported: mount "
+               "the file system on the workers, and bind it");
+    }
+}
+
+static void add_tmpfs(struct compose_plan *plan, struct plan_service *service, json_t *mount,
+                      const char *target, json_t *size_mib, json_t *options)
+{
+    if (!size_mib)
+        note(plan, mount, NULL, "%s may hold %d MiB, unless you give a size", target,
+             DEFAULT_TMPFS_MIB);
+    append_packed(ensure_object(service->container, "linuxParameters"), "tmpfs", "{s:s, s:I, s:O}",
+                  "containerPath", target, "size",
+                  size_mib ? json_integer_value(size_mib) : DEFAULT_TMPFS_MIB, "mountOptions",
+                  options);
+}
+
+/* `item` is PATH[:OPTION,...]. */
+static void plan_short_tmpfs(struct compose_plan *plan, struct plan_service *service, json_t *item)
+{
+    struct project *project = plan->project;
+    const char *text = json_string_value(item), *colon = strchrnul(text, ':');
+    json_t *options = pool_pack(project, "[]"), *sized = pool_pack(project, "{}");
+
+    each_item (option, *colon ? pool_split(project, colon + 1, ',') : NULL) {
+        if (text_starts_with(json_string_value(option), "size="))
+            json_object_set(sized, "size",
+                            parse_bytes(project, origin_at(plan, item, NULL),
+                                        json_string_value(option) + strlen("size=")));
+        else
+            json_array_append(options, option);
+    }
+    add_tmpfs(plan, service, item, pool_format(project, "%.*s", (int)(colon - text), text),
+              take_mib(plan, sized, "size"), options);
+}
+
+static void plan_mount(struct compose_plan *plan, struct plan_service *service, json_t *mount)
+{
+    const char *type = take_text(plan, mount, "type"), *target = take_text(plan, mount, "target");
+    const bool is_read_only = take_flag(plan, mount, "read_only");
+
+    take_with_note(plan, mount, "consistency", "has no effect, as in Docker on Linux");
+    if (strcmp(type, "bind") == 0) {
+        plan_bind(plan, service, mount);
+    } else if (strcmp(type, "volume") == 0) {
+        plan_volume(plan, service, mount);
+    } else if (strcmp(type, "tmpfs") == 0) {
+        const json_t *mode = take(plan, mount, "tmpfs.mode");
+
+        add_tmpfs(
+            plan, service, mount, target, take_mib(plan, mount, "tmpfs.size"),
+            pool_pack(plan->project, "[s*, o*]", is_read_only ? "ro" : NULL,
+                      mode ? json_sprintf("mode=%o", (unsigned)json_integer_value(mode)) : NULL));
+    } else {
+        refuse(plan, take_all(plan, mount, NULL), "type", "must be volume, bind or tmpfs");
+    }
+}
+
+void plan_mounts(struct compose_plan *plan, struct plan_service *service)
+{
+    each_item (item, take(plan, service->model, "tmpfs"))
+        plan_short_tmpfs(plan, service, item);
+    plan_validate(plan, service, "tmpfs");
+    if (take(plan, service->model, "volumes_from"))
+        refuse(plan, service->model, "volumes_from",
+               "is not supported: list the named volumes in both services");
+    if (json_array_size(value_at(service->model, "volumes")) > ITEMS_MAX)
+        refuse(plan, take_all(plan, service->model, NULL), "volumes", "may have %d items",
+               ITEMS_MAX);
+    else
+        each_item (mount, take(plan, service->model, "volumes"))
+            plan_mount(plan, service, mount);
+}
+
+/* ---- the anchor */
+
+/* Return the host path of a mount point, or NULL. */
+static const char *host_path_of(const struct plan_service *service, const json_t *point)
+{
+    return text_at(array_find(value_at(service->definition, "volumes"), "name",
+                              text_at(point, "sourceVolume")),
+                   "host.sourcePath");
+}
+
+static bool uses_any_path(const struct plan_service *service, json_t *paths)
+{
+    each_item (volume, value_at(service->definition, "volumes")) {
+        const char *own = text_at(volume, "host.sourcePath");
+
+        each_member (path, own ? paths : NULL)
+            if (is_within(own, path.key) || is_within(path.key, own))
+                return true;
+    }
+    return false;
+}
+
+static bool share_volume(const struct plan_service *a, const struct plan_service *b)
+{
+    each_member (volume, a->volumes)
+        if (json_object_get(b->volumes, volume.key))
+            return true;
+    return false;
+}
+
+/* Return whether two others could create this service's volumes on different workers. */
+static bool links_others(const struct compose_plan *plan, const struct plan_service *service)
+{
+    each_service (a, plan)
+        if (share_volume(a, service))
+            each_service (b, plan)
+                if (share_volume(b, service) && !share_volume(a, b))
+                    return true;
+    return false;
+}
+
+static void add_anchor(struct compose_plan *plan, struct plan_service *service, const char *anchor)
+{
+    if (service->is_daemon || json_object_get(service->volumes, anchor))
+        return;
+    add_shared(
+        plan, service, anchor,
+        pool_pack(plan->project, "{s:s, s:b}", "target", "/.cais-anchor", "read_only", true));
+    each_service (other, plan)
+        if (share_volume(service, other))
+            add_anchor(plan, other, anchor);
+}
+
+void plan_anchor(struct compose_plan *plan)
+{
+    const char *anchor = pool_format(plan->project, "%s_cais-anchor", plan->project->name);
+    json_t *written = pool_pack(plan->project, "{}");
+
+    each_service (service, plan)
+        each_item (point, value_at(service->container, "mountPoints"))
+            if (json_is_false(value_at(point, "readOnly")))
+                set_add(written, host_path_of(service, point));
+    each_service (service, plan)
+        if (uses_any_path(service, written) || links_others(plan, service))
+            add_anchor(plan, service, anchor);
+    each_service (service, plan)
+        if (json_object_size(service->volumes) > 0)
+            append_packed(service->request, "tags", "{s:s, s:s}", "key", "cais:volumes", "value",
+                          "hold");
+}

@@ -1,0 +1,85 @@
+/*
+ * Translates a project's model into the resources that it needs. It reads the files that travel,
+ * and makes no calls. Errors and notes are added to the project.
+ *
+ * A resource is mostly the request that creates it. In place of another one's id, which is not
+ * known yet, it has a reference: {"$ref": "KIND/NAME"}, with an optional "suffix".
+ */
+#pragma once
+
+#include "server/cli/compose/project.h"
+
+#define PROJECT_TAG  "compose:project"
+#define INGRESS_NAME "compose-ingress" /* The load balancer for all projects' Traefik rules. */
+
+enum { INGRESS_HTTP_PORT = 80, INGRESS_HTTPS_PORT = 443 };
+
+enum kind {
+    KIND_IMAGE,
+    KIND_SECRET,
+    KIND_SECURITY_GROUP,
+    KIND_NAMESPACE,
+    KIND_NAME,
+    KIND_CERTIFICATE,
+    KIND_BALANCER,
+    KIND_TARGET_GROUP,
+    KIND_LISTENER,
+    KIND_RULE,
+    KIND_COUNT,
+};
+
+struct plan_service {
+    const char *name;     /* In the file. */
+    const char *ecs_name; /* Of the ECS service and the task definition's family. */
+    json_t *model;
+    json_t *definition, *container; /* RegisterTaskDefinition, and its only container. */
+    json_t *request;                /* CreateService, without the definition. */
+    json_t *volumes;                /* The set of volumes that hold it on a worker. */
+    json_t *addresses;              /* Each has scheme and port, and host for a Traefik rule. */
+    json_t *scratch_paths;          /* The set of travelling directories that it may write. */
+    const char *build;              /* The name of its KIND_IMAGE, or NULL. */
+    bool is_job;                    /* It runs once, as a task. */
+    bool is_daemon, writes_data;
+    size_t file_bytes;
+};
+
+struct compose_plan {
+    struct project *project;
+    bool is_lab;
+    struct plan_service *services;
+    size_t service_count;
+    json_t *resources[KIND_COUNT]; /* Name -> resource. */
+    json_t *volumes;               /* The set that `down --volumes` removes. */
+    /* Name -> origin, of what must exist already, and of volumes that must not. */
+    json_t *external_volumes, *external_secrets, *hidden_volumes;
+    json_t *taken;
+};
+
+#define each_service(service, plan)                                                                \
+    for (struct plan_service *service = (plan)->services;                                          \
+         (service) < (plan)->services + (plan)->service_count; (service)++)
+
+/* Create an empty plan, and fill it. `scales` maps services to counts from --scale. */
+void plan_init(struct compose_plan *plan, struct project *project, bool is_lab);
+void plan_build(struct compose_plan *plan, json_t *scales);
+
+static inline void plan_fini_scoped(struct compose_plan *plan)
+{
+    free(plan->services);
+}
+
+struct plan_service *plan_find(const struct compose_plan *plan, const char *name);
+struct plan_service *plan_find_ecs(const struct compose_plan *plan, const char *ecs_name);
+
+const char *plan_ecs_name(struct project *project, const char *service);
+const char *plan_domain(struct project *project);
+/* Return the name of the project's load balancer, with which those of its target groups start. */
+const char *plan_balancer_name(struct project *project);
+/* Return the project's tag as a list, in ECS's spelling or in that of the other APIs. */
+json_t *plan_tags(struct project *project, bool for_ecs);
+
+const char *plan_key(struct project *project, enum kind kind, const char *name);
+
+/* Return a copy with references replaced from `ids`, which maps plan_key() to ids. If `ids` is
+ * NULL, they become placeholders. */
+json_t *plan_resolve(struct project *project, json_t *value, const json_t *ids);

@@ -1,0 +1,191 @@
+/* Published ports: listeners of the project's network load balancer. */
+#include "proto/base/crc32c.h"
+#include "proto/base/number.h"
+#include "proto/base/text.h"
+#include "proto/limits/ecs.h"
+#include "proto/task/task_network.h"
+#include "server/cli/compose/plan/translate.h"
+#include "server/cli/reply.h"
+
+enum {
+    FIRST_CHOSEN_PORT = 20000,
+    CHOSEN_PORTS = 10000,
+    LISTENERS_MAX = 50,
+    START_S = 300, /* How long a program may take to open its port. */
+};
+
+static void append_once(json_t *object, const char *key, json_t *item)
+{
+    if (!array_contains(ensure_array(object, key), item))
+        append_packed(object, key, "O", item);
+}
+
+/* Load balancer nodes are in the default security group. */
+static void admit_nodes(struct compose_plan *plan, struct plan_service *service,
+                        const char *protocol, int port)
+{
+    struct project *project = plan->project;
+    json_t *group =
+        plan_join_group(plan, service, pool_format(project, "compose-ports:%s", service->ecs_name));
+
+    append_once(service->container, "portMappings",
+                pool_pack(project, "{s:i, s:s}", "containerPort", port, "protocol", protocol));
+    append_once(group, "Ingress",
+                pool_pack(project, "{s:s, s:i, s:i, s:[{s:s}]}", "IpProtocol", protocol, "FromPort",
+                          port, "ToPort", port, "Groups", "GroupId", DEFAULT_GROUP_ID));
+}
+
+json_t *plan_target_group(struct compose_plan *plan, struct plan_service *service,
+                          const char *purpose, const char *protocol, int port, int check_port)
+{
+    struct project *project = plan->project;
+    const char *name = pool_format(
+        project, "%s-%s", plan_balancer_name(project),
+        pool_digest(project, pool_pack(project, "[s, s, s]", service->name, purpose, protocol), 8));
+    json_t *group = plan_resource(
+        plan, KIND_TARGET_GROUP, name,
+        pool_pack(project, "{s:s, s:i, s:s}", "Protocol", protocol, "Port", port, "HealthCheckPort",
+                  check_port == port ? "traffic-port" : pool_format(project, "%d", check_port)));
+
+    admit_nodes(plan, service, "tcp", check_port);
+    if (strcmp(protocol, "UDP") != 0)
+        admit_nodes(plan, service, "tcp", port);
+    if (strstr(protocol, "UDP"))
+        admit_nodes(plan, service, "udp", port);
+    append_once(service->request, "loadBalancers",
+                pool_pack(project, "{s:O, s:s, s:i}", "targetGroupArn", group, "containerName",
+                          text_at(service->container, "name"), "containerPort", port));
+    if (json_array_size(value_at(service->request, "loadBalancers")) > LIMIT_LOAD_BALANCERS)
+        refuse(plan, service->model, "ports",
+               "a service may publish %u ports, as in ECS; use network_mode: host for more",
+               LIMIT_LOAD_BALANCERS);
+    json_object_set_new(service->request, "healthCheckGracePeriodSeconds", json_integer(START_S));
+    return pool_pack(project, "[{s:s, s:O}]", "Type", "forward", "TargetGroupArn", group);
+}
+
+/* Listeners open at all of the nodes' addresses, which only in a lab are loopback addresses. */
+static bool may_publish(struct compose_plan *plan, json_t *port)
+{
+    const char *address = take_text(plan, port, "host_ip");
+
+    if (!address || strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0)
+        return true;
+    if (!text_starts_with(address, "127.") && strcmp(address, "::1") != 0)
+        refuse(plan, port, "host_ip",
+               "ports are published at the load balancer's addresses: remove %s", address);
+    else if (plan->is_lab)
+        return true;
+    else
+        note(plan, port, "host_ip",
+             "port %lld is not published, because other machines could reach it; remove %s to "
+             "allow that",
+             reply_number(port, "target"), address);
+    return false;
+}
+
+/* Return the number at which a port is published, or 0 after an error. */
+static int published_of(struct compose_plan *plan, const struct plan_service *service, json_t *port)
+{
+    const char *text = text_at(port, "published"), *rest;
+    const json_int_t target = reply_number(port, "target");
+    uint64_t number = 0;
+
+    rest = text ? number_scan(text, 0, UINT16_MAX, &number) : "";
+    if (!rest || (*rest && *rest != '-') || target < 1 || target > UINT16_MAX) {
+        refuse(plan, port, NULL, "a port must be a number from 1 to 65535");
+        return 0;
+    }
+    if (number > 0)
+        return (int)number;
+    text = pool_format(plan->project, "%s %lld", service->ecs_name, target);
+    return FIRST_CHOSEN_PORT + (int)(crc32c(0, text, strlen(text)) % CHOSEN_PORTS);
+}
+
+/* Add a port to a map from published numbers to listeners. TCP and UDP share one. */
+static void collect_port(struct compose_plan *plan, const struct plan_service *service,
+                         json_t *port, json_t *listeners)
+{
+    const char *given = text_at(port, "protocol"),
+               *protocol = strcmp(given, "udp") == 0 ? "UDP" : "TCP";
+    const int published = may_publish(plan, port) ? published_of(plan, service, port) : 0;
+    const char *name = pool_format(plan->project, "%d", published);
+    json_t *listener = json_object_get(listeners, name);
+
+    if (strcasecmp(given, protocol) != 0)
+        refuse(plan, port, "protocol", "must be tcp or udp");
+    if (!text_equals(text_at(port, "mode"), "ingress"))
+        note(plan, port, "mode",
+             "the port is published by the load balancer, which hides the clients' addresses");
+    if (json_object_get(plan->resources[KIND_LISTENER], name) ||
+        (listener && !json_equal(value_at(listener, "port.target"), value_at(port, "target"))))
+        refuse(plan, port, NULL, "port %d is published twice", published);
+    else if (listener && !text_equals(text_at(listener, "protocol"), protocol))
+        set_text(listener, "protocol", "TCP_UDP");
+    else if (published > 0)
+        json_object_set_new(listeners, name,
+                            json_pack("{s:s, s:O}", "protocol", protocol, "port", port));
+}
+
+int plan_main_port(const struct plan_service *service)
+{
+    const json_t *first = array_find(value_at(service->model, "ports"), "protocol", "tcp");
+    uint64_t number = 0;
+
+    if (first)
+        return (int)reply_number(first, "target");
+    each_item (item, value_at(service->model, "expose"))
+        if (!strstr(json_string_value(item), "udp") &&
+            number_scan(json_string_value(item), 1, UINT16_MAX, &number))
+            break;
+    return (int)number;
+}
+
+static void add_listener(struct compose_plan *plan, struct plan_service *service, const char *name,
+                         const json_t *found, int check_port)
+{
+    struct project *project = plan->project;
+    const char *protocol = text_at(found, "protocol");
+    json_t *port = value_at(found, "port");
+    const int published = (int)number_prefix(name), target = (int)reply_number(port, "target");
+    json_t *listener =
+        pool_pack(project, "{s:O, s:s, s:i, s:O}", "LoadBalancerArn",
+                  plan_resource(plan, KIND_BALANCER, plan_balancer_name(project),
+                                pool_pack(project, "{s:s}", "Type", "network")),
+                  "Protocol", protocol, "Port", published, "DefaultActions",
+                  plan_target_group(plan, service, name, protocol, target, check_port));
+
+    if (check_port == 0)
+        refuse(plan, port, NULL,
+               "the load balancer checks tasks by TCP: name an open TCP port in expose");
+    else if (check_port != target)
+        note(plan, service->model, "ports",
+             "all ports count as healthy while port %d accepts connections", check_port);
+    project_set_origin(project, listener, NULL, origin_at(plan, port, NULL));
+    plan_resource(plan, KIND_LISTENER, name, listener);
+    if (json_object_size(plan->resources[KIND_LISTENER]) > LISTENERS_MAX)
+        refuse(plan, service->model, "ports", "a project may publish %d ports", LISTENERS_MAX);
+    json_array_append_new(service->addresses,
+                          json_pack("{s:s, s:i}", "scheme",
+                                    strcmp(protocol, "UDP") == 0 ? "udp" : "tcp", "port",
+                                    published));
+}
+
+void plan_ports(struct compose_plan *plan, struct plan_service *service)
+{
+    json_t *ports = take_all(plan, service->model, "ports"),
+           *listeners = pool_pack(plan->project, "{}");
+    const int check_port = plan_main_port(service);
+
+    take(plan, service->model, "expose"); /* As in Docker, all ports are open within a network. */
+    if (service->is_job || !value_at(service->request, "networkConfiguration")) {
+        take_with_note(plan, service->model, "ports",
+                       service->is_job ? "a service that runs once publishes no ports"
+                                       : "has no effect with this network_mode, as in Docker");
+        return;
+    }
+    each_item (port, ports)
+        if (json_object_size(listeners) <= LIMIT_LOAD_BALANCERS)
+            collect_port(plan, service, port, listeners);
+    each_member (listener, listeners)
+        add_listener(plan, service, listener.key, listener.value, check_port);
+}

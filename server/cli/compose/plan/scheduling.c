@@ -1,0 +1,229 @@
+/* How many tasks run, where, and how they are replaced. */
+#include "proto/base/text.h"
+#include "server/cli/compose/plan/translate.h"
+
+#define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"
+#define COMPLETED  "service_completed_successfully"
+
+/* Take a key that must be one of `choices`. Return its value, or else `fallback`. */
+static const char *take_choice(struct compose_plan *plan, json_t *object, const char *path,
+                               const char *choices, const char *fallback)
+{
+    json_t *value = take(plan, object, path);
+
+    if (value && !array_contains(pool_split(plan->project, choices, '|'), value))
+        refuse(plan, object, path, "must be one of %s", choices);
+    return value ? json_string_value(value) : fallback;
+}
+
+/* ---- services and jobs */
+
+static bool is_awaited(const struct compose_plan *plan, const struct plan_service *service,
+                       bool to_complete)
+{
+    each_service (other, plan) {
+        const json_t *dependency =
+            json_object_get(value_at(other->model, "depends_on"), service->name);
+
+        if (dependency && text_equals(text_at(dependency, "condition"), COMPLETED) == to_complete)
+            return true;
+    }
+    return false;
+}
+
+static bool looks_like_server(const struct compose_plan *plan, const struct plan_service *service)
+{
+    return value_at(service->model, "ports") || value_at(service->model, "expose") ||
+           value_at(service->model, "healthcheck.test") || is_awaited(plan, service, false);
+}
+
+static void plan_restarts(struct compose_plan *plan, struct plan_service *service)
+{
+    static const char *const endless[] = {"always", "unless-stopped", "any", NULL};
+    json_t *model = service->model, *swarm = take_all(plan, model, "deploy.restart_policy");
+    const char *key = value_at(swarm, "condition") ? "deploy.restart_policy.condition" : "restart";
+    const char *policy = text_at(model, key);
+    const bool is_never = text_equals(policy, "no") || text_equals(policy, "none");
+
+    take(plan, model, "restart");
+    service->is_job |=
+        is_awaited(plan, service, true) || (is_never && !looks_like_server(plan, service));
+    if (policy && !is_never && !text_in_list(policy, endless) &&
+        !text_starts_with(policy, "on-failure"))
+        refuse(plan, model, key, "must be no, always, unless-stopped or on-failure");
+    else if (service->is_job && policy && !is_never)
+        note(plan, model, key, "%s runs once; if it fails, the next `up` runs it again",
+             service->name);
+    else if (!service->is_job && policy && !text_in_list(policy, endless))
+        note(plan, model, key, "%s is restarted whenever it ends, even with exit code 0",
+             service->name);
+    each_member (setting, swarm)
+        if (strcmp(setting.key, "condition") != 0)
+            note(plan, swarm, setting.key,
+                 "a service's tasks are restarted within seconds, without limit");
+}
+
+static void plan_dependencies(struct compose_plan *plan, struct plan_service *service)
+{
+    each_member (dependency, take_all(plan, service->model, "depends_on")) {
+        const struct plan_service *other = plan_find(plan, dependency.key);
+        const char *condition = take_choice(plan, dependency.value, "condition",
+                                            "service_started|service_healthy|" COMPLETED, NULL);
+
+        if (other && text_equals(condition, "service_healthy") &&
+            !value_at(other->model, "healthcheck.test"))
+            note(plan, dependency.value, "condition",
+                 "%s has no healthcheck.test, and its image's is not run: this waits until its "
+                 "deployment is complete",
+                 other->name);
+        if (value_at(dependency.value, "restart"))
+            note(plan, dependency.value, "restart",
+                 "%s keeps running when %s is replaced, whose address stays the same",
+                 service->name, dependency.key);
+    }
+}
+
+void plan_lifecycle(struct compose_plan *plan, struct plan_service *service)
+{
+    json_t *model = service->model, *scale = take(plan, model, "scale");
+    const char *mode =
+        take_choice(plan, model, "deploy.mode", "replicated|global|replicated-job", NULL);
+    json_t *replicas = take(plan, model, "deploy.replicas"), *count = replicas ? replicas : scale;
+
+    take(plan, model, "profiles");
+    take_choice(plan, model, "deploy.endpoint_mode", "vip|dnsrr", NULL);
+    service->is_daemon = text_equals(mode, "global");
+    service->is_job = text_equals(mode, "replicated-job");
+    plan_restarts(plan, service);
+    plan_dependencies(plan, service);
+    if (service->is_daemon && (count || service->is_job))
+        refuse(plan, model, "deploy.mode",
+               "a global service cannot be scaled, and does not complete");
+    if (service->is_job && json_integer_value(count) > 1)
+        refuse(plan, model, "deploy.replicas", "%s runs once, so it cannot be scaled",
+               service->name);
+    set_text(service->request, "schedulingStrategy", service->is_daemon ? "DAEMON" : "REPLICA");
+    if (!service->is_daemon)
+        json_object_set(service->request, "desiredCount",
+                        count ? count : pool_pack(plan->project, "i", 1));
+}
+
+/* ---- deployments */
+
+void plan_rollout(struct compose_plan *plan, struct plan_service *service)
+{
+    json_t *update = take(plan, service->model, "deploy.update_config");
+    const bool is_alone =
+        service->writes_data || text_equals(text_at(service->model, "network_mode"), "host") ||
+        array_find(value_at(service->request, "placementConstraints"), "type", "distinctInstance");
+    const char *order = take_choice(plan, update, "order", "start-first|stop-first",
+                                    is_alone ? "stop-first" : NULL);
+    const char *action =
+        take_choice(plan, update, "failure_action", "rollback|pause|continue", "rollback");
+    const bool stops_first = service->is_daemon || text_equals(order, "stop-first");
+    const bool has_several = json_integer_value(value_at(service->request, "desiredCount")) > 1;
+
+    if (service->is_daemon && text_equals(order, "start-first"))
+        note(plan, update, "order", "a global service stops its old tasks first");
+    take_with_note(
+        plan, update, "parallelism",
+        !stops_first
+            ? "all new tasks start at once, and each replaces an old one when it is healthy"
+        : has_several ? "half of the tasks are replaced at a time"
+                      : "all tasks are replaced at once");
+    take_with_note(plan, update, "delay",
+                   "the deployment continues as soon as new tasks are healthy");
+    take_with_note(plan, update, "monitor", "new tasks are monitored until they are healthy");
+    take_with_note(plan, update, "max_failure_ratio",
+                   "the deployment fails after half of its tasks, and at least 3, have failed");
+    take_with_note(plan, service->model, "deploy.rollback_config",
+                   "a rollback follows update_config");
+    json_object_set_new(
+        service->request, "deploymentConfiguration",
+        json_pack("{s:i, s:i, s:{s:b, s:b}}", "minimumHealthyPercent",
+                  !stops_first  ? 100
+                  : has_several ? 50
+                                : 0,
+                  "maximumPercent", stops_first ? 100 : 200, "deploymentCircuitBreaker", "enable",
+                  !text_equals(action, "continue"), "rollback", text_equals(action, "rollback")));
+    /* It changes by itself with other settings, unless it is given. */
+    if (!service->is_daemon)
+        set_text(service->request, "availabilityZoneRebalancing",
+                 stops_first || json_object_size(value_at(service->model, "deploy.placement")) > 0
+                     ? "DISABLED"
+                     : "ENABLED");
+}
+
+/* ---- placement */
+
+/* Translate one of Swarm's node attributes, or return NULL. */
+static const char *subject_of(struct project *project, const char *name)
+{
+    static const char *const names[][2] = {
+        {"node.hostname", "ec2InstanceId"},
+        {"node.platform.os", "attribute:ecs.os-type"},
+        {"node.platform.arch", "attribute:ecs.cpu-architecture"}};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(name, names[i][0]) == 0)
+            return names[i][1];
+    if (!text_starts_with(name, "node.labels."))
+        return NULL;
+    return pool_format(project, "attribute:%s", name + strlen("node.labels."));
+}
+
+static const char *next_token(struct project *project, const char **at, const char *chars)
+{
+    const char *start = *at + strspn(*at, " ");
+
+    *at = start + strspn(start, chars);
+    return pool_format(project, "%.*s", (int)(*at - start), start);
+}
+
+static void plan_constraint(struct compose_plan *plan, struct plan_service *service,
+                            json_t *constraint)
+{
+    struct project *project = plan->project;
+    const char *at = json_string_value(constraint);
+    const char *name = next_token(project, &at, WORD_CHARS);
+    const char *sign = next_token(project, &at, "!=");
+    const char *value = next_token(project, &at, WORD_CHARS);
+    const char *subject = subject_of(project, name);
+
+    if (strcmp(name, "node.platform.arch") == 0 && strcmp(value, "aarch64") == 0)
+        value = "arm64";
+    if (strcmp(name, "node.role") == 0)
+        note(plan, constraint, NULL, "managers run no tasks, so node.role allows any worker");
+    else if (!subject || !*value || at[strspn(at, " ")] ||
+             (strcmp(sign, "==") != 0 && strcmp(sign, "!=") != 0))
+        refuse(plan, constraint, NULL,
+               "must compare node.hostname, node.platform.* or node.labels.* with == or !=");
+    else
+        append_packed(service->request, "placementConstraints", "{s:s, s:s}", "type", "memberOf",
+                      "expression", pool_format(project, "%s %s %s", subject, sign, value));
+}
+
+void plan_placement(struct compose_plan *plan, struct plan_service *service)
+{
+    json_t *placement = take(plan, service->model, "deploy.placement");
+    const json_t *per_node = take(plan, placement, "max_replicas_per_node");
+
+    each_item (constraint, take(plan, placement, "constraints"))
+        plan_constraint(plan, service, constraint);
+    each_item (preference, take_all(plan, placement, "preferences")) {
+        const char *subject = subject_of(plan->project, text_at(preference, "spread"));
+
+        if (subject)
+            append_packed(service->request, "placementStrategy", "{s:s, s:s}", "type", "spread",
+                          "field", subject);
+        else
+            refuse(plan, preference, "spread", "must be node.labels.NAME");
+    }
+    if (service->is_daemon && !value_at(placement, "preferences"))
+        json_object_del(service->request, "placementStrategy");
+    if (per_node && json_integer_value(per_node) != 1)
+        refuse(plan, placement, "max_replicas_per_node", "must be 1");
+    else if (per_node && !service->is_daemon)
+        append_packed(service->request, "placementConstraints", "{s:s}", "type",
+                      "distinctInstance");
+}

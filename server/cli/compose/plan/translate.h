@@ -1,0 +1,75 @@
+/*
+ * Shared by the files that build a plan.
+ *
+ * No key is dropped: a step *takes* each key that it acts on, explains or refuses, and in the end
+ * every key that nobody took is refused.
+ */
+#pragma once
+
+#include "server/cli/compose/plan/plan.h"
+
+enum { MIB = 1 << 20, SECRET_BYTES_MAX = 65536, ITEMS_MAX = 100 };
+
+/* Like value_at(), but take the keys on the way. The value's own keys remain to be taken. */
+json_t *take(struct compose_plan *plan, json_t *object, const char *path);
+const char *take_text(struct compose_plan *plan, json_t *object, const char *path);
+bool take_flag(struct compose_plan *plan, json_t *object, const char *path);
+/* Take the value with everything in it. `path` may be NULL for the object itself. */
+json_t *take_all(struct compose_plan *plan, json_t *object, const char *path);
+/* If the key is present, take it and note what happens instead. */
+void take_with_note(struct compose_plan *plan, json_t *object, const char *path,
+                    const char *instead);
+
+void refuse_untaken(struct compose_plan *plan, json_t *value);
+
+/* Take a size, and return it in MiB, rounded up, or NULL. */
+json_t *take_mib(struct compose_plan *plan, json_t *object, const char *path);
+
+/* Return a service's network, volume, secret or config from the top-level section. */
+json_t *plan_definition(struct compose_plan *plan, const char *section, const char *name);
+
+const char *origin_at(struct compose_plan *plan, json_t *object, const char *path);
+#define refuse(plan, object, path, ...)                                                            \
+    project_error((plan)->project, origin_at(plan, object, path), __VA_ARGS__)
+#define note(plan, object, path, ...)                                                              \
+    project_note((plan)->project, origin_at(plan, object, path), __VA_ARGS__)
+
+/* Add a resource unless it is NULL, and return a reference to it. */
+json_t *plan_resource(struct compose_plan *plan, enum kind kind, const char *name,
+                      json_t *resource);
+
+/* Run the API's own validation on the definition so far. A failure is blamed on this key. */
+void plan_validate(struct compose_plan *plan, const struct plan_service *service, const char *path);
+
+/* Replace what ECS does not allow in a name with _. */
+const char *plan_safe_name(struct project *project, const char *name);
+
+#define append_packed(object, key, ...)                                                            \
+    json_array_append_new(ensure_array(object, key), json_pack(__VA_ARGS__))
+
+typedef void plan_step(struct compose_plan *plan, struct plan_service *service);
+plan_step plan_lifecycle, plan_rollout, plan_placement; /* scheduling.c */
+plan_step plan_image;                                   /* image.c */
+plan_step plan_container;                               /* container.c */
+plan_step plan_files;                                   /* files.c */
+plan_step plan_mounts;                                  /* mounts.c */
+plan_step plan_networks, plan_names;                    /* networks.c */
+plan_step plan_ports;                                   /* ports.c */
+plan_step plan_routes;                                  /* traefik.c */
+
+/* After plan_mounts() of all services: keep those that share data on one worker. */
+void plan_anchor(struct compose_plan *plan);
+
+/* Let the source of a bind mount travel with the task. */
+void plan_travelling_mount(struct compose_plan *plan, struct plan_service *service, json_t *mount);
+
+/* Put the service in a target group, whose checks use `check_port`. Return a list of actions that
+ * forward to it. `purpose` identifies the group within the service. */
+json_t *plan_target_group(struct compose_plan *plan, struct plan_service *service,
+                          const char *purpose, const char *protocol, int port, int check_port);
+
+/* Put the service in a security group, and return that group's resource. */
+json_t *plan_join_group(struct compose_plan *plan, struct plan_service *service, const char *name);
+
+/* Return the first TCP port of `ports`, or else of `expose`, or 0. */
+int plan_main_port(const struct plan_service *service);

@@ -1,0 +1,29 @@
+/*
+ * Reads compose files into the model that `docker compose config` prints. Errors are added to the
+ * project.
+ */
+#pragma once
+
+#include "server/cli/compose/project.h"
+
+enum { READ_REPEATS_MAX = 32 };
+
+struct read_options {
+    const char *name, *dir;
+    const char *files[READ_REPEATS_MAX]; /* "-" is standard input. */
+    const char *env_files[READ_REPEATS_MAX], *profiles[READ_REPEATS_MAX];
+    size_t file_count, env_file_count, profile_count;
+};
+
+/* Find the files, and set the project's name, directory, variables and model. */
+void project_read(struct project *project, const struct read_options *options);
+
+/* Set only the name, so that a project can be removed although its files are invalid. */
+void project_read_name(struct project *project, const struct read_options *options);
+
+/* The last step of project_read(): select services by this list of profiles, add defaults, check
+ * references and drop what is unused. */
+void model_complete(struct project *project, json_t *profiles);
+
+/* Append the model as YAML or JSON. Each $ is doubled, so that the output can be read again. */
+void model_print(struct project *project, bool as_json, struct buffer *out);
