@@ -38,3 +38,18 @@ bool cleared_fields_is(size_t count, const ProtobufCMessage *first)
 {
     return count == 1 && protobuf_c_message_get_packed_size(first) == 0;
 }
+
+#define UNMARK(request, list)                                                                      \
+    if ((request).n_##list > 0 && cleared_fields_is((request).n_##list, &(request).list[0]->base)) \
+    (request).n_##list = 0
+
+Ecs__UpdateServiceRequest cleared_fields_unmarked(const Ecs__UpdateServiceRequest *request)
+{
+    Ecs__UpdateServiceRequest copy = *request;
+
+    UNMARK(copy, placement_constraints);
+    UNMARK(copy, placement_strategy);
+    UNMARK(copy, capacity_provider_strategy);
+    UNMARK(copy, load_balancers);
+    return copy;
+}

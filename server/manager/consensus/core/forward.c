@@ -1,4 +1,5 @@
 #include "server/manager/consensus/core/forward.h"
+#include "server/api/ecs/service/cleared_fields.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -148,11 +149,14 @@ static void remote_call_done(struct call *call)
 
 static bool is_valid(const ProtobufCMessage *request)
 {
-    Command__Problem *problem = NULL;
-    bool valid = validate_request(request, &problem) == 0;
+    scope(problem_free) Command__Problem *problem = NULL;
+    Ecs__UpdateServiceRequest update;
 
-    problem_free(problem);
-    return valid;
+    if (request->descriptor == &ecs__update_service_request__descriptor) {
+        update = cleared_fields_unmarked((const Ecs__UpdateServiceRequest *)request);
+        request = &update.base;
+    }
+    return validate_request(request, &problem) == 0;
 }
 
 /* Returns NULL if this manager does not know the operation, or the core does not execute it. */
