@@ -98,7 +98,8 @@ def test_keys_act_in_the_container(lab, project, request):
         "a": box(entrypoint="/run.sh", user="www", working_dir="/etc", hostname="box", read_only=True, init=True, tmpfs="/scratch:size=2m",
                  shm_size="3m", ulimits={"nofile": 77}, cap_drop=["all"], extra_hosts=["far:192.0.2.7"], mem_limit="64m", cpus=0.5,
                  security_opt=["no-new-privileges:true"], stop_signal="SIGINT", links=["B.b:linked"], environment={"A": "$$x {{.Service.Name}}"},
-                 volumes=["./run:/run.sh:ro", "./site:/site:ro", "./empty:/empty"], secrets=[{"source": "outside", "uid": "1000", "mode": "0400"}]),
+                 volumes=["./run:/run.sh:ro", "./site:/site:ro", "./empty:/empty", "./none:/srv:ro"],
+                 secrets=[{"source": "outside", "uid": "1000", "mode": "0400"}]),
         "B.b": page("b", networks={"default": {"aliases": ["alias"]}}, deploy={"mode": "global"}),
         "c": box(network_mode="none", sysctls={"kernel.msgmax": 9999}, deploy={"placement": {"constraints": ["node.hostname==w2"]}}),
     }, secrets={"outside": {"external": True}})
@@ -111,13 +112,13 @@ def test_keys_act_in_the_container(lab, project, request):
         "for name in alias linked b.b.my_app.local; do wget -qO- $name; done": "b b b",
     }.items():
         assert project.shell("a", command).split() == expected.split(), command
-    assert len(project.tasks("B_b")) == 3
+    assert len(project.tasks("B_b")) == 3 and compose.volumes(lab) == []
     assert (project.shell("c", "cat /proc/sys/kernel/msgmax"), project.tasks("c")[0].zone) == ("9999", harness.ZONES[1])
     assert project.up()["changes"] == []
 
 
 def test_services_that_share_data_share_a_worker(lab, project, tmp_path):
-    project.write({"a": box(volumes=["one:/1"]), "b": box(volumes=["./two:/2"]), "host": box(volumes=[f"{tmp_path}/host:/h"]),
+    project.write({"a": box(volumes=["one:/1:Z"]), "b": box(volumes=["./two:/2"]), "host": box(volumes=[f"{tmp_path}/host:/h"]),
                    "both": box(volumes=["one:/1:ro", "./two:/2:ro"], depends_on=["a", "b"]), "reader": box(volumes=[f"{tmp_path}/host/in:/h:ro"])},
                   volumes={"one": None})
     assert sum("its data is only on" in risk for risk in project.up()["risks"]) == 5
@@ -189,6 +190,14 @@ def test_a_broken_service_fails_up_and_holds_back_its_dependents(project, servic
     assert project.tasks("next") == []
 
 
+def test_a_job_that_failed_when_it_was_repeated_no_longer_counts_as_completed(project):
+    project.write({"job": box(command="mkdir /d/once", restart="no", volumes=["./d:/d"])})
+    project.up()
+    assert project.up()["changes"] == []
+    assert "exit code 1" in project.fails("--force-recreate") and "exit code 1" in project.fails()
+    project.run("down", "-v")
+
+
 def routed(project, host, path="/", context=None):
     connection = http.client.HTTPConnection(host)
     connection.sock = socket.create_connection((project.host, 443 if context else 80), timeout=harness.HANG_S)
@@ -230,6 +239,5 @@ def test_a_built_image_reaches_the_workers_as_a_file_or_through_the_registry(lab
     assert "registry" in project.fails("--build", "--endpoint", lab.endpoint)
     with container_images.Registry(tmp_path / "registry") as registry:
         assert lab.verb("settings", "set", "--dir", lab.directory, f"registry=http://{registry.address}").returncode == 0
-        wait_until("the registry", lab.client(service="ecr").get_authorization_token)
         project.up("--build", "--endpoint", lab.endpoint)
     assert project.get() == project.shell("b", "cat /srv/index.html") == "two"

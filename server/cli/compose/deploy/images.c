@@ -160,7 +160,9 @@ static bool is_built(struct deploy *deploy, const char *name)
 /* As in Docker, an image is built again only on request, or here if its settings change. */
 static void find_earlier_build(struct deploy *deploy, const struct plan_service *service)
 {
-    const json_t *described = definition_find(deploy, service->ecs_name);
+    const char *current =
+        text_at(json_object_get(deploy->services, service->ecs_name), "taskDefinition");
+    const json_t *described = definition_find(deploy, current ? current : service->ecs_name);
 
     if (!text_equals(tag_value(value_at(described, "tags"), BUILD_TAG), service->build))
         return;
@@ -168,6 +170,15 @@ static void find_earlier_build(struct deploy *deploy, const struct plan_service 
              text_at(described, "taskDefinition.containerDefinitions.0.image"));
     project_note(deploy->project, service->name,
                  "uses the image that was built earlier; --build builds it again");
+}
+
+/* A caller who may not read the settings learns this only from the push. */
+static bool lacks_registry(struct deploy *deploy)
+{
+    const json_t *response = call_unless(deploy, "*", CAIS "ListSettings", "{}");
+
+    return response &&
+           !value_at(array_find(value_at(response, "settings"), "name", "registry"), "value");
 }
 
 void images_check(struct deploy *deploy)
@@ -182,14 +193,15 @@ void images_check(struct deploy *deploy)
 
         if (is_built(deploy, image.key) || project_failed(project))
             continue;
-        if (!find_builder(project))
+        if (!deploy->plan->is_lab && contact_is_local(deploy->contact))
+            project_error(project, origin, "pushing the image needs an access key: use --endpoint");
+        else if (!find_builder(project))
             project_error(project, origin,
                           "needs podman, buildah or docker in PATH (COMPOSE_BUILDER chooses one)");
-        else if (!archive_dir(deploy) &&
-                 !call_unless(deploy, "*", ECR "GetAuthorizationToken", "{}"))
-            project_error(project, origin,
-                          "workers get built images from the cluster's registry: %s",
-                          contact_problem(deploy->contact));
+        else if (!archive_dir(deploy) && lacks_registry(deploy))
+            project_error(
+                project, origin,
+                "workers pull built images from a registry: run `cais settings set registry=URL`");
     }
 }
 

@@ -1,5 +1,6 @@
 /* A job runs once for each revision of its definition, which is tagged when it has succeeded. */
 #include "proto/base/text.h"
+#include "proto/task/short_id.h"
 #include "server/base/clock.h"
 #include "server/cli/compose/deploy/steps.h"
 
@@ -85,17 +86,26 @@ static const char *run_task(struct deploy *deploy, const struct plan_service *se
     return text_at(response, "tasks.0.taskArn");
 }
 
+static bool set_completed(struct deploy *deploy, const char *definition, const char *value)
+{
+    return call(deploy, ECS "TagResource", "{s:s, s:[{s:s, s:s}]}", "resourceArn", definition,
+                "tags", "key", COMPLETED_TAG, "value", value);
+}
+
 const char *job_start(struct deploy *deploy, const struct plan_service *service,
                       const json_t *definition)
 {
     const char *arn = text_at(definition, "taskDefinition.taskDefinitionArn"), *task;
+    const char *completed = tag_value(value_at(definition, "tags"), COMPLETED_TAG);
     const bool repeats = deploy->options.recreates;
 
     if (json_integer_value(value_at(service->request, "desiredCount")) == 0 ||
-        (!repeats && tag_value(value_at(definition, "tags"), COMPLETED_TAG)))
+        (!repeats && text_equals(completed, "true")))
         return NULL;
+    if (repeats)
+        set_completed(deploy, arn, "false");
     task = find_task(deploy, service, arn, "RUNNING");
-    if (!task && !repeats)
+    if (!task && !repeats && !completed)
         task = find_task(deploy, service, arn, "STOPPED");
     return task ? task : run_task(deploy, service, arn);
 }
@@ -109,14 +119,11 @@ bool job_poll(struct deploy *deploy, const struct plan_service *service, const c
     if (!has_ended(described) || project_failed(deploy->project))
         return false;
     if (has_succeeded(described))
-        return call(deploy, ECS "TagResource", "{s:s, s:[{s:s, s:s}]}", "resourceArn",
-                    text_at(described, "taskDefinitionArn"), "tags", "key", COMPLETED_TAG, "value",
-                    "true");
+        return set_completed(deploy, text_at(described, "taskDefinitionArn"), "true");
     if (json_integer_value(code) != 0)
         reason = pool_format(deploy->project, "exit code %lld", json_integer_value(code));
-    project_error(deploy->project, NULL,
-                  "%s failed: %s. `cais logs --both %.8s%s` shows its output", service->name,
-                  reason ? reason : "its task is gone", basename(task),
+    project_error(deploy->project, NULL, "%s failed: %s. `cais logs --both %s%s` shows its output",
+                  service->name, reason ? reason : "its task is gone", short_id(task),
                   contact_flags_text(deploy->contact));
     return false;
 }

@@ -57,6 +57,18 @@ static void add_host_path(struct compose_plan *plan, struct plan_service *servic
         note(plan, mount, NULL, "%s is a path on the worker, not on this machine", path);
 }
 
+static void add_tmpfs(struct compose_plan *plan, struct plan_service *service, json_t *mount,
+                      const char *target, json_t *size_mib, json_t *options)
+{
+    if (!size_mib)
+        note(plan, mount, NULL, "%s may hold %d MiB, unless you give a size", target,
+             DEFAULT_TMPFS_MIB);
+    append_packed(ensure_object(service->container, "linuxParameters"), "tmpfs", "{s:s, s:I, s:O}",
+                  "containerPath", target, "size",
+                  size_mib ? json_integer_value(size_mib) : DEFAULT_TMPFS_MIB, "mountOptions",
+                  options);
+}
+
 /* ---- bind mounts */
 
 static bool is_within(const char *path, const char *dir)
@@ -100,6 +112,35 @@ static void check_overlap(struct compose_plan *plan, const char *path, json_t *m
                    path, other.key);
 }
 
+/* Return whether any service may write to this path or below it. */
+static bool is_written(const struct compose_plan *plan, const char *path)
+{
+    each_service (service, plan)
+        each_item (mount, value_at(service->model, "volumes"))
+            if (text_at(mount, "source") && !value_at(mount, "read_only") &&
+                is_within(text_at(mount, "source"), path))
+                return true;
+    return false;
+}
+
+/* Docker would create a directory, which usually is for data. */
+static void plan_empty_bind(struct compose_plan *plan, struct plan_service *service,
+                            const char *path, json_t *mount)
+{
+    const char *volume = volume_for_path(plan->project, path);
+
+    if (value_at(mount, "read_only") && !is_written(plan, path)) {
+        note(plan, mount, NULL, "%s is missing or empty, so an empty directory is mounted", path);
+        add_tmpfs(plan, service, mount, text_at(mount, "target"), pool_pack(plan->project, "i", 1),
+                  pool_pack(plan->project, "[s]", "ro"));
+        return;
+    }
+    note(plan, mount, NULL, "%s is missing or empty, so the volume %s is mounted instead", path,
+         volume);
+    check_overlap(plan, path, mount);
+    add_shared(plan, service, volume, mount);
+}
+
 static void plan_bind(struct compose_plan *plan, struct plan_service *service, json_t *mount)
 {
     struct project *project = plan->project;
@@ -107,8 +148,6 @@ static void plan_bind(struct compose_plan *plan, struct plan_service *service, j
     const char *volume = volume_for_path(project, path);
     const bool must_exist = json_is_false(take(plan, mount, "bind.create_host_path"));
 
-    take_with_note(plan, mount, "bind.selinux",
-                   "containers have no SELinux labels, so nothing is relabelled");
     if (text_equals(text_at(mount, "bind.propagation"), "rprivate"))
         take(plan, mount, "bind.propagation");
     if (text_ends_with(path, "/docker.sock")) {
@@ -120,10 +159,7 @@ static void plan_bind(struct compose_plan *plan, struct plan_service *service, j
                        "the worker creates a missing directory");
         add_host_path(plan, service, path, mount);
     } else if (has_no_content(path) && (!must_exist || access(path, F_OK) == 0)) {
-        note(plan, mount, NULL, "%s has no files, so the volume %s is mounted instead", path,
-             volume);
-        check_overlap(plan, path, mount);
-        add_shared(plan, service, volume, mount);
+        plan_empty_bind(plan, service, path, mount);
     } else {
         if (!value_at(mount, "read_only"))
             set_text(plan->hidden_volumes, volume, origin_at(plan, mount, NULL));
@@ -164,18 +200,6 @@ static void plan_volume(struct compose_plan *plan, struct plan_service *service,
     }
 }
 
-static void add_tmpfs(struct compose_plan *plan, struct plan_service *service, json_t *mount,
-                      const char *target, json_t *size_mib, json_t *options)
-{
-    if (!size_mib)
-        note(plan, mount, NULL, "%s may hold %d MiB, unless you give a size", target,
-             DEFAULT_TMPFS_MIB);
-    append_packed(ensure_object(service->container, "linuxParameters"), "tmpfs", "{s:s, s:I, s:O}",
-                  "containerPath", target, "size",
-                  size_mib ? json_integer_value(size_mib) : DEFAULT_TMPFS_MIB, "mountOptions",
-                  options);
-}
-
 /* `item` is PATH[:OPTION,...]. */
 static void plan_short_tmpfs(struct compose_plan *plan, struct plan_service *service, json_t *item)
 {
@@ -201,6 +225,8 @@ static void plan_mount(struct compose_plan *plan, struct plan_service *service, 
     const bool is_read_only = take_flag(plan, mount, "read_only");
 
     take_with_note(plan, mount, "consistency", "has no effect, as in Docker on Linux");
+    take_with_note(plan, mount, "bind.selinux",
+                   "containers have no SELinux labels, so nothing is relabelled");
     if (strcmp(type, "bind") == 0) {
         plan_bind(plan, service, mount);
     } else if (strcmp(type, "volume") == 0) {

@@ -20,6 +20,13 @@ static void append_once(json_t *object, const char *key, json_t *item)
         append_packed(object, key, "O", item);
 }
 
+static void add_mapping(struct project *project, struct plan_service *service, const char *protocol,
+                        int port)
+{
+    append_once(service->container, "portMappings",
+                pool_pack(project, "{s:i, s:s}", "containerPort", port, "protocol", protocol));
+}
+
 /* Load balancer nodes are in the default security group. */
 static void admit_nodes(struct compose_plan *plan, struct plan_service *service,
                         const char *protocol, int port)
@@ -28,8 +35,7 @@ static void admit_nodes(struct compose_plan *plan, struct plan_service *service,
     json_t *group =
         plan_join_group(plan, service, pool_format(project, "compose-ports:%s", service->ecs_name));
 
-    append_once(service->container, "portMappings",
-                pool_pack(project, "{s:i, s:s}", "containerPort", port, "protocol", protocol));
+    add_mapping(project, service, protocol, port);
     append_once(group, "Ingress",
                 pool_pack(project, "{s:s, s:i, s:i, s:[{s:s}]}", "IpProtocol", protocol, "FromPort",
                           port, "ToPort", port, "Groups", "GroupId", DEFAULT_GROUP_ID));
@@ -183,6 +189,8 @@ void plan_ports(struct compose_plan *plan, struct plan_service *service)
                                        : "has no effect with this network_mode, as in Docker");
         return;
     }
+    if (check_port != 0) /* The virtual address waits for it. */
+        add_mapping(plan->project, service, "tcp", check_port);
     each_item (port, ports)
         if (json_object_size(listeners) <= LIMIT_LOAD_BALANCERS)
             collect_port(plan, service, port, listeners);

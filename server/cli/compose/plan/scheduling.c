@@ -54,6 +54,10 @@ static void plan_restarts(struct compose_plan *plan, struct plan_service *servic
     else if (service->is_job && policy && !is_never)
         note(plan, model, key, "%s runs once; if it fails, the next `up` runs it again",
              service->name);
+    else if (service->is_job && policy && !is_awaited(plan, service, true))
+        note(plan, model, key,
+             "%s runs once, and `up` waits for its end; remove this key if it is a server",
+             service->name);
     else if (!service->is_job && policy && !text_in_list(policy, endless))
         note(plan, model, key, "%s is restarted whenever it ends, even with exit code 0",
              service->name);
@@ -125,6 +129,10 @@ void plan_rollout(struct compose_plan *plan, struct plan_service *service)
 
     if (service->is_daemon && text_equals(order, "start-first"))
         note(plan, update, "order", "a global service stops its old tasks first");
+    else if (service->writes_data && (!stops_first || has_several))
+        note(plan, service->model, "volumes",
+             "several tasks write to the same data at once%s, which would corrupt a database",
+             has_several ? "" : " during an update");
     take_with_note(
         plan, update, "parallelism",
         !stops_first
