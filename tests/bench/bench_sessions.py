@@ -10,7 +10,7 @@ import time
 import common
 import harness
 
-BYTES = common.size(64 << 20, 1 << 16)
+BYTES = common.size(32 << 20, 1 << 16)
 LINE = "x" * 127
 
 

@@ -295,12 +295,16 @@ def test_a_question_writes_no_lines_into_the_log(lab, admin_key, tasks):
     assert 'container="?forged"' in log and "\nforged" not in log
 
 
-def test_a_task_is_no_operator_whatever_its_role_allows(laptop, admin, tasks):
+def test_a_task_is_no_operator_whatever_its_role_allows(lab, laptop, admin, tasks):
     where = admin.out("logs", "--stderr", tasks["bank"]).decode().strip()
     given = json.loads(subprocess.run(["curl", "-fsS", "--noproxy", "*", where], capture_output=True, check=True, timeout=HANG_S).stdout)
     task = laptop.having({**given, "SessionToken": given["Token"]})
     assert "credentials of a task may not call it" in task.refusal("workers", "list")
     assert "credentials of a task may not call it" in task.refusal("exec", "web", "true")
+    ecs = harness.session().client("ecs", endpoint_url=lab.endpoint, aws_access_key_id=given["AccessKeyId"],
+                                   aws_secret_access_key=given["SecretAccessKey"], aws_session_token=given["Token"])
+    with pytest.raises(ecs.exceptions.AccessDeniedException, match="credentials of a task"):
+        ecs.execute_command(task=tasks["web"], command="true", interactive=True)
 
 
 def test_keys_are_found_where_the_aws_command_has_them(lab, laptop, authority, admin_key, tmp_path):

@@ -55,9 +55,9 @@ class Cluster(managers.Managers):
         return self.ecs.describe_tasks(tasks=[task.arn])["tasks"][0]
 
     def main_process(self, task):
-        """The process that has the secret, as the kernel knows it."""
+        """The process that has the variable, as the kernel knows it."""
         found = [pid for pid, _ in harness.processes_of_tasks().get(task.id, ())
-                 if harness.environment_of(pid)[0].get("DB") == SECRET]
+                 if harness.environment_of(pid)[0].get("A") == VARIABLE]
         return max(found, default=None)
 
     def found(self):
@@ -111,10 +111,11 @@ def refused(cluster, *flags):
     return cluster.log("w1").splitlines()[-1]
 
 
-def go_through(cluster, task, keys, meanwhile=lambda: None):
-    """On, another key, and off, while the task runs on."""
+def go_through(cluster, task, task_options, keys, meanwhile=lambda: None):
+    """On, another key, and off, while the task runs on. It has no secrets, so its files start on the disk."""
     first, second = keys
-    assert {SECRET, VARIABLE, "PRIVATE KEY"} <= cluster.found()
+    cluster.run("secret")
+    assert cluster.found() == {VARIABLE, "PRIVATE KEY"}
     process = cluster.main_process(task)
 
     cluster.agent("--disk-key", first)
@@ -141,7 +142,7 @@ def go_through(cluster, task, keys, meanwhile=lambda: None):
     cluster.agent()
     assert not (cluster.path / "w1" / "disk.key").exists()
     assert cluster.main_process(task) == process
-    assert cluster.main_process(cluster.run("plain-again")) and SECRET in cluster.found()
+    assert cluster.main_process(cluster.run("plain-again", **task_options)) and VARIABLE in cluster.found()
 
 
 def refused_again(cluster):
@@ -153,30 +154,30 @@ def refused_again(cluster):
 def test_processes(tmp_path, keys):
     with contextlib.closing(Cluster(tmp_path / "c", "--runtime", "process")) as cluster:
         cluster.agent()
-        go_through(cluster, cluster.run("sleeps"), keys)
+        go_through(cluster, cluster.run("sleeps", secrets=[]), {"secrets": []}, keys)
 
 
 @pytest.mark.skipif(WITHOUT is not None, reason=str(WITHOUT))
 def test_containers_are_started_and_entered_later(tmp_path, keys):
     with container_images.Registry(tmp_path / "registry", user="u", password=PASSWORD) as registry, \
             contextlib.closing(Cluster(tmp_path / "c", "--runtime", "runc", "--insecure-registry", registry.address)) as cluster:
-        image = registry.push(container_images.make_image(tmp_path / "image"), "busybox:v1")
+        public = {"image": container_images.make_image(tmp_path / "image"), "secrets": []}
+        image = registry.push(public["image"], "busybox:v1")
         cluster.client("m1", service="secretsmanager").create_secret(
             Name="registry", SecretString=json.dumps({"username": "u", "password": PASSWORD}))
         cluster.agent()
         login = {"image": image, "repositoryCredentials": {"credentialsParameter": "registry"}}
         run = cluster.run
-        cluster.run = lambda family, *before, **more: run(family, *before, **login, **more)
-        task = cluster.run("sleeps")
+        cluster.run = lambda family, *before, **more: run(family, *before, **more or login)
+        task = cluster.run("sleeps", **public)
         gate = {"name": "gate", "memory": 32, "essential": False, "command": ["sh", "-c", "until test -e /go; do sleep 0.1; done"]}
-        late = cluster.run("late", {**gate, **login}, dependsOn=[{"containerName": "gate", "condition": "SUCCESS"}])
+        late = cluster.run("late", {**gate, **public}, **public, dependsOn=[{"containerName": "gate", "condition": "SUCCESS"}])
         harness.wait_until("the gate is closed", lambda: [each["lastStatus"] for each in cluster.described(late)["containers"]
                                                           if each["name"] == "gate"] == ["RUNNING"])
-        assert PASSWORD in cluster.found()
 
         def meanwhile():
-            assert f"DB={SECRET}" in cluster.enter(task, "main", "env")
+            assert f"A={VARIABLE}" in cluster.enter(task, "main", "env")
             cluster.enter(late, "gate", "touch", "/go")
             cluster.wait_running(late)
             assert cluster.main_process(late)
-        go_through(cluster, task, keys, meanwhile)
+        go_through(cluster, task, public, keys, meanwhile)

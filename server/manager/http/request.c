@@ -303,12 +303,6 @@ static Command__Problem *check_settings(const struct api_config *config,
                  : NULL;
 }
 
-/* Such calls are authorized once the tables are up to date, since policies depend on the task. */
-static bool opens_session(const struct operation *operation)
-{
-    return operation->upgrades || operation->request == &ecs__execute_command_request__descriptor;
-}
-
 static enum MHD_Result begin(struct http_exchange *exchange)
 {
     struct request_check request_check = {.exchange = exchange};
@@ -339,7 +333,8 @@ static enum MHD_Result begin(struct http_exchange *exchange)
         region_log_mismatch(exchange);
     if (request_check.problem && request_check.is_authenticated)
         record_refused(exchange, request_check.session);
-    else if (!request_check.problem && !opens_session(exchange->operation))
+    /* answer_upgrade() authorizes those. */
+    else if (!request_check.problem && !exchange->operation->upgrades)
         request_check.problem = authorize(exchange, request_check.session, request_check.request);
     if (!request_check.problem)
         request_check.problem = check_settings(&exchange->api->config, request_check.request);
@@ -511,6 +506,7 @@ static enum MHD_Result answer_rendered(struct http_exchange *exchange)
     return answer_printed(exchange, &response_output.body);
 }
 
+/* A policy may deny by the tags or container of a task that this manager did not know yet. */
 static enum MHD_Result authorize_and_render(struct http_exchange *exchange)
 {
     scope(problem_free) Command__Problem *refusal =
@@ -546,9 +542,10 @@ enum MHD_Result exchange_finish(struct http_exchange *exchange)
     }
     if (call->result && call->result->problem)
         return answer_problem(exchange, call->result->problem);
-    if (opens_session(exchange->operation))
-        return exchange->operation->upgrades ? answer_upgrade(exchange)
-                                             : authorize_and_render(exchange);
+    if (exchange->operation->upgrades)
+        return answer_upgrade(exchange);
+    if (exchange->operation->request == &ecs__execute_command_request__descriptor)
+        return authorize_and_render(exchange);
     if (exchange->operation->request == &operator__check_access_request__descriptor)
         return answer_verdicts(exchange);
     if (exchange->operation->request == &operator__get_task_output_request__descriptor)
