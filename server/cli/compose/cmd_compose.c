@@ -242,7 +242,7 @@ static int down_main(int argc, char **argv)
     return finish_change(&run, NULL,
                          json_array_size(run.deploy.changes) == 0 ? "has nothing to remove."
                          : with_volumes                           ? "is removed."
-                                        : "is removed. Its volumes stay.");
+                                        : "is removed. Any volumes stay.");
 }
 
 /* Replace services' names with those in ECS, or list all if there are none. Return their count. */

@@ -44,8 +44,8 @@ json_t *call_pages(struct deploy *deploy, const char *target, const char *list, 
     json_t *items = pool_pack(deploy->project, "[]");
 
     for (bool has_more = true; has_more;) {
-        json_auto_t *page =
-            call_send(deploy, target, "*ClusterNotFoundException", json_incref(request));
+        json_auto_t *page = call_send(deploy, target, "*@(Cluster|LoadBalancer|Listener)NotFound*",
+                                      json_incref(request));
 
         json_array_extend(items, json_object_get(page, list));
         has_more = false;

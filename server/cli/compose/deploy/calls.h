@@ -25,7 +25,8 @@ json_t *call_send(struct deploy *deploy, const char *target, const char *tolerat
     pool_keep((deploy)->project, call_send(deploy, target, tolerated, json_pack(__VA_ARGS__)))
 #define call(deploy, target, ...) call_unless(deploy, NULL, target, __VA_ARGS__)
 
-/* Return the items of the member `list` of all pages. Takes ownership of `request`. */
+/* Return the items of the member `list` of all pages; none if their owner is gone. Takes ownership
+ * of `request`. */
 json_t *call_pages(struct deploy *deploy, const char *target, const char *list, json_t *request);
 #define call_list(deploy, target, list, ...)                                                       \
     call_pages(deploy, target, list, json_pack(__VA_ARGS__))

@@ -141,14 +141,17 @@ static void check_failure(struct deploy *deploy, const struct progress *progress
         give_up(deploy, progress, "keeps failing, and is restarted each time", failing);
 }
 
+static bool is_checked(const struct plan_service *service)
+{
+    return value_at(service->container, "healthCheck") || json_array_size(service->addresses) > 0;
+}
+
 static bool is_proven(struct progress *progress, const json_t *condition)
 {
-    const struct plan_service *service = progress->service;
-    const json_int_t desired = reply_number(condition, "desiredCount");
-    const bool is_checked =
-        value_at(service->container, "healthCheck") || json_array_size(service->addresses) > 0;
 
-    if ((!is_checked && new_task_count(condition) < desired) ||
+    const json_int_t desired = reply_number(condition, "desiredCount");
+
+    if ((!is_checked(progress->service) && new_task_count(condition) < desired) ||
         (problem_text(condition, "CRASHES") &&
          (!progress->doubted_ms || new_task_count(condition) < desired)))
         progress->doubted_ms = clock_steady_ms();
@@ -161,6 +164,9 @@ static void watch_service(struct deploy *deploy, struct progress *progress)
     const json_int_t running = new_task_count(condition),
                      desired = reply_number(condition, "desiredCount");
     const char *obstacle = obstacle_of(condition);
+    const char *ready = is_checked(progress->service)
+                            ? "ready"
+                            : "running; without a healthcheck, nothing shows that it works";
     scope(text_free) char *counts = mem_format("%lld of %lld running", running, desired);
 
     check_failure(deploy, progress, condition);
@@ -175,7 +181,7 @@ static void watch_service(struct deploy *deploy, struct progress *progress)
         progress->phase = running > 0 ? PHASE_RUNNING : PHASE_STARTED;
     set_status(deploy, progress,
                obstacle                         ? obstacle
-               : progress->phase == PHASE_READY ? "ready"
+               : progress->phase == PHASE_READY ? ready
                                                 : counts);
 }
 

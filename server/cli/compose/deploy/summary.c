@@ -146,6 +146,10 @@ void deploy_print_summary(struct project *project, json_t *summary)
 {
     scope(table_free) struct table *table = table_new("SERVICE", "TASKS", "ADDRESS", NULL);
 
+    if (!value_at(summary, "services.0")) {
+        printf("%s has completed.\n", project->name);
+        return;
+    }
     each_item (service, value_at(summary, "services")) {
         table_add(table, text_at(service, "name"));
         table_add_number(table, reply_number(service, "tasks"));

@@ -135,8 +135,10 @@ static void plan_empty_bind(struct compose_plan *plan, struct plan_service *serv
                   pool_pack(plan->project, "[s]", "ro"));
         return;
     }
-    note(plan, mount, NULL, "%s is missing or empty, so the volume %s is mounted instead", path,
-         volume);
+    note(plan, mount, NULL,
+         "%s is missing or empty, so the volume %s is mounted instead, with the owner and files "
+         "that the image has there",
+         path, volume);
     check_overlap(plan, path, mount);
     add_shared(plan, service, volume, mount);
 }

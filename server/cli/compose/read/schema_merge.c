@@ -133,6 +133,9 @@ static json_t *read_mapping(const struct node *node, const struct field *fields,
 
     if (driver && was && strcmp(driver, was) != 0)
         json_object_del(object, "options"); /* They were meant for another log driver. */
+    for (const struct field *field = fields; node->scalar && field && field->name; field++)
+        if (field->fallback) /* A short form restores the defaults. */
+            json_object_del(object, field->name);
     if (node->scalar && !json_is_null(node->scalar))
         read_member(node, fields, object, fields->name);
     each_member (member, node->content) {
