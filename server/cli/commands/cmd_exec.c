@@ -23,8 +23,7 @@
 
 enum {
     ARGS_MAX = 1000,
-    INPUT_CHUNK_BYTES = 16 << 10,
-    UNREAD_INPUT_BYTES = 48 << 10, /* Maximum input that has been sent but not yet read. */
+    UNREAD_INPUT_BYTES = 60 << 10, /* Maximum input that has been sent but not yet read. */
     RETRY_MS = 300,
     RECONNECT_TIMEOUT_MS =
         25000, /* Slightly less than the time the remote command waits for a reconnect. */
@@ -69,8 +68,8 @@ static void send_bytes(struct session *session, const uint8_t *base, size_t len)
 
 static void send_input(struct session *session)
 {
-    uint8_t chunk[INPUT_CHUNK_BYTES];
-    ssize_t n = read(STDIN_FILENO, chunk, sizeof chunk);
+    uint8_t chunk[UNREAD_INPUT_BYTES];
+    ssize_t n = read(STDIN_FILENO, chunk, sizeof chunk - session->sent.len);
 
     if (n < 0 && (errno == EINTR || errno == EAGAIN))
         return;

@@ -7,7 +7,8 @@
 #include "storage/files/file.h"
 
 enum {
-    READ_BYTES = 128 << 10, /* More than a TLS record. */
+    READ_BYTES = 128 << 10,
+    TLS_RECORD_BYTES = 16 << 10,
 };
 
 static bool may_retry(const struct session_end *end, ssize_t n)
@@ -20,10 +21,17 @@ static bool may_retry(const struct session_end *end, ssize_t n)
 bool session_end_receive(struct session_end *end, struct buffer *out)
 {
     uint8_t *space = buffer_extend(out, READ_BYTES);
-    ssize_t n = end->tls ? gnutls_record_recv(end->tls, space, READ_BYTES)
-                         : recv(end->fd, space, READ_BYTES, MSG_DONTWAIT);
+    size_t left = READ_BYTES;
+    ssize_t n;
 
-    out->len -= READ_BYTES - (n > 0 ? (size_t)n : 0);
+    do { /* Forwarding single records would cost a round trip to the worker for each. */
+        uint8_t *at = space + READ_BYTES - left;
+
+        n = end->tls ? gnutls_record_recv(end->tls, at, left)
+                     : recv(end->fd, at, left, MSG_DONTWAIT);
+        left -= n > 0 ? (size_t)n : 0;
+    } while (end->tls && n > 0 && left >= TLS_RECORD_BYTES);
+    out->len -= left;
     return n > 0 || may_retry(end, n);
 }
 
