@@ -18,7 +18,7 @@ ROUNDS = common.size(7, 1)
 PAIRS = common.size(6, 1)  # Of transfers, in each round.
 CLIENTS = common.size(50, 2)
 OTHER_SERVICES = common.size(50, 1)
-TRANSFER = common.size("2G", "1M")
+TRANSFER = common.size("500M", "1M")
 
 
 def gbit_per_s(shop: Shop, client: dict, address: str) -> float:
