@@ -7,6 +7,7 @@
 #include "proto/codec/message.h"
 #include "server/base/clock.h"
 #include "server/lab/machine.h"
+#include "server/worker/balancer/haproxy/master_request.h"
 #include "server/worker/balancer/node.h"
 #include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/node_internal.h"
@@ -275,6 +276,23 @@ TEST(a_killed_haproxy_comes_back)
     kill(first, SIGKILL);
     find_master(first);
     until_answers(PORT, ONE);
+}
+
+static void copy_response(void *out, int r, const char *text)
+{
+    ck_assert_int_eq(r, 0);
+    *(char **)out = mem_string(text);
+}
+
+TEST(haproxy_does_not_load_the_certificate_authorities_of_the_system)
+{
+    scope(text_free) char *files = NULL;
+
+    node_use(node, 1, config_with_targets(ONE, 0, false));
+    until_answers(PORT, ONE);
+    master_request_worker(&loop, scratch, "show ssl ca-file", copy_response, &files);
+    loop_until(files != NULL);
+    ck_assert_str_eq(files, "\n");
 }
 
 /* On its first start, HAProxy only warns about a listener and is then killed. */

@@ -47,6 +47,9 @@ static void append_global(struct buffer *out, const struct proxy_file *file)
                          "    tune.ssl.default-dh-param 2048\n" PROXY_HEADER_LIMITS
                          "    expose-experimental-directives\n", /* For normalize-uri. */
                          PROXY_CLOSE_S, DESCRIPTORS);
+    /* HAProxy's own HTTP client is not used, but would parse all of the system's certificate
+     * authorities at every start and reload. */
+    buffer_append_text(out, "    httpclient.ssl.verify none\n");
     if (file->user)
         buffer_append_format(out, "    user %s\n    group %s\n", file->user, file->user);
     buffer_append_text(out, "\ndefaults\n"
