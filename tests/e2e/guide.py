@@ -110,11 +110,12 @@ def make_nginx(path):
 
 @contextlib.contextmanager
 def site(path, names):
-    """New machines without systemd. Their docker.io is a registry on the router, and apt-get only installs the binary."""
+    """New machines without systemd. Their docker.io is `registry`, on the router, and apt-get only installs the binary."""
     with machines.Machines(path) as made:
         for name in names:
             made.machine(name).make_private()
         with container_images.Registry(path / "registry", host="192.168.1.1") as registry:
+            made.registry = registry
             registry.push(make_nginx(path / "nginx"), "library/nginx:latest")
             for machine in made.machines.values():
                 machine.file("/etc/containers/registries.conf").write_text(MIRROR.format(registry.address))

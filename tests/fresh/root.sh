@@ -46,7 +46,7 @@ make_root() {
 }
 
 copy_source() {
-    mkdir "$root/cais"
+    mkdir -p "$root/cais"
     git -C "$project" ls-files -z --cached --others --exclude-standard |
         tar -C "$project" --null --files-from=- -c | tar -x -C "$root/cais"
 }

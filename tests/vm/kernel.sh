@@ -2,18 +2,18 @@
 # $version.
 # shellcheck shell=bash disable=SC2154
 
-# Unpack Debian's newest kernel. Installing it would make this machine boot it.
-fetch_kernel() {
-    local package
-    package=$(apt-cache depends linux-image-cloud-amd64 | awk '$1 == "Depends:" && !found { print $2; found = 1 }')
-    [[ -n $package ]] || die "no apt source of this machine has linux-image-cloud-amd64"
+# Unpack the newest kernel that a root's apt knows. Installing it would make this machine boot it.
+fetch_kernel() { # root
+    local package apt=(-o "Dir=$1")
+    package=$(apt-cache "${apt[@]}" depends linux-image-cloud-amd64 | awk '$1 == "Depends:" && !found { print $2; found = 1 }')
+    [[ -n $package ]] || die "no apt source of $1 has linux-image-cloud-amd64"
     version=${package#linux-image-}
     kernel=$kept/$version
     [[ -e $kernel/usr/lib/modules/$version/modules.dep ]] && return
-    rm -rf "$kept"
+    rm -rf "$kernel"
     mkdir -p "$kernel/usr"
-    (cd "$kept" && apt-get -q -o APT::Sandbox::User=root download "$package" && dpkg-deb -x "$package"_*.deb "$kernel" && rm "$package"_*.deb)
-    mv "$kernel/lib" "$kernel/usr/lib"
+    (cd "$kernel" && apt-get "${apt[@]}" -qq -o APT::Sandbox::User=root download "$package" && dpkg-deb -x ./*.deb . && rm ./*.deb)
+    [[ ! -e $kernel/lib ]] || mv "$kernel/lib" "$kernel/usr/lib"
     depmod -b "$kernel/usr" "$version"
 }
 
@@ -28,7 +28,7 @@ make_initrd() { # type device module...
     {
         printf '#!%s sh\n' "$(command -v busybox)"
         modprobe -d "$kernel/usr" -S "$version" --show-depends -a virtio_pci "$@" |
-            awk -v from="$kernel" '$1 == "insmod" && !seen[$2]++ { sub(from, "", $2); print "busybox insmod", $2 }'
+            awk -v from="$kernel" '$1 == "insmod" && !seen[$2]++ { print "busybox insmod", substr($2, length(from) + 1) }'
         printf 'busybox mount -t devtmpfs dev /dev\nbusybox mount -t %s %s /root\n' "$type" "$device"
         printf 'exec busybox switch_root /root /sbin/init\n'
     } >"$tree/init"
