@@ -158,6 +158,17 @@ static bool is_proven(struct progress *progress, const json_t *condition)
     return !progress->doubted_ms || clock_steady_ms() - progress->doubted_ms >= PROOF_MS;
 }
 
+/* The caller frees the result. */
+static char *counts_text(const struct plan_service *service, json_int_t running, json_int_t desired)
+{
+    const json_t *port = value_at(service->container, "portMappings.0.containerPort");
+
+    if (running == 0 || json_array_size(service->addresses) == 0)
+        return mem_format("%lld of %lld running", running, desired);
+    return mem_format("%lld of %lld running; the load balancer checks port %lld", running, desired,
+                      json_integer_value(port));
+}
+
 static void watch_service(struct deploy *deploy, struct progress *progress)
 {
     const json_t *condition = array_find(deploy->conditions, "name", progress->service->ecs_name);
@@ -167,7 +178,7 @@ static void watch_service(struct deploy *deploy, struct progress *progress)
     const char *ready = is_checked(progress->service)
                             ? "ready"
                             : "running; without a healthcheck, nothing shows that it works";
-    scope(text_free) char *counts = mem_format("%lld of %lld running", running, desired);
+    scope(text_free) char *counts = counts_text(progress->service, running, desired);
 
     check_failure(deploy, progress, condition);
     if (project_failed(deploy->project))

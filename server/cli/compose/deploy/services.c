@@ -143,8 +143,9 @@ const json_t *service_apply(struct deploy *deploy, const struct plan_service *se
     deploy_changed(deploy, service->name, action);
     if (primary && strcmp(action, "updating") == 0 &&
         json_integer_value(value_at(request, "deploymentConfiguration.minimumHealthyPercent")) == 0)
-        deploy_report(service->name, "down until its new task runs; unless it is a database, "
-                                     "deploy.update_config.order: start-first avoids that");
+        deploy_report(service->name,
+                      "down until its new task runs; unless it is a database, "
+                      "deploy.update_config.order: start-first and a healthcheck avoid that");
     return primary;
 }
 

@@ -80,7 +80,8 @@ static void add_service_risks(struct deploy *deploy, const struct plan_service *
                                 service->name, zone));
     else if (zone)
         json_array_append_new(
-            risks, json_sprintf("%s runs only in %s, and is down until it has restarted elsewhere",
+            risks, json_sprintf("%s runs only in %s, and is down until it has restarted elsewhere; "
+                                "as at each update, it loses the files that it wrote",
                                 service->name, zone));
     if (service->is_daemon && service->writes_data)
         json_array_append_new(risks,
