@@ -33,9 +33,9 @@ static bool is_utf8(const char *text)
     return *text && text[utf8_length(text)] == '\0';
 }
 
-/* Exits if the arguments are invalid. The caller frees the result, which `out` borrows. */
-static struct contact *parse(int argc, char **argv, unsigned accepts, const char *doc,
-                             struct command_line *out)
+/* Exits if the arguments are invalid. The caller calls finish(). */
+static void parse(int argc, char **argv, unsigned accepts, const char *doc,
+                  struct command_line *out)
 {
     static const char *const missing[] = {"missing the service's name",
                                           "missing the number of tasks"};
@@ -85,7 +85,12 @@ static struct contact *parse(int argc, char **argv, unsigned accepts, const char
     require(!revision || number_parse_u32(revision, 1, INT32_MAX, &out->revision), program,
             "--to must be a revision's number, such as 2");
     named->contact = contact_find(program, &contact);
-    return named->contact;
+}
+
+static int finish(const struct command_line *line, int exit_code)
+{
+    contact_free(line->named.contact);
+    return exit_code;
 }
 
 static int list_main(int argc, char **argv)
@@ -114,57 +119,53 @@ static int list_main(int argc, char **argv)
 static int show_main(int argc, char **argv)
 {
     struct command_line line;
-    scope(contact_free) struct contact *contact = parse(
-        argc, argv, 0,
-        "Show what is wrong with a service, and its addresses, alarms, tasks and targets.", &line);
 
-    return service_show(&line.named);
+    parse(argc, argv, 0,
+          "Show what is wrong with a service, and its addresses, alarms, tasks and targets.",
+          &line);
+    return finish(&line, service_show(&line.named));
 }
 
 static int scale_main(int argc, char **argv)
 {
     struct command_line line;
-    scope(contact_free) struct contact *contact = parse(
-        argc, argv, WAITS | COUNT,
-        "Set a service's number of tasks, and wait until that many run and are healthy.", &line);
 
-    return service_scale(&line.named, line.count);
+    parse(argc, argv, WAITS | COUNT,
+          "Set a service's number of tasks, and wait until that many run and are healthy.", &line);
+    return finish(&line, service_scale(&line.named, line.count));
 }
 
 static int restart_main(int argc, char **argv)
 {
     struct command_line line;
-    scope(contact_free) struct contact *contact =
-        parse(argc, argv, WAITS,
-              "Replace all tasks of a service by deploying its task definition again, and wait "
-              "until the new ones are healthy.",
-              &line);
 
-    return service_restart(&line.named);
+    parse(argc, argv, WAITS,
+          "Replace all tasks of a service by deploying its task definition again, and wait "
+          "until the new ones are healthy.",
+          &line);
+    return finish(&line, service_restart(&line.named));
 }
 
 static int rollback_main(int argc, char **argv)
 {
     struct command_line line;
-    scope(contact_free) struct contact *contact =
-        parse(argc, argv, WAITS | REVISION,
-              "Undo the deployment in progress, or else deploy the previous successful task "
-              "definition. Wait until its tasks are healthy.",
-              &line);
 
-    return service_roll_back(&line.named, line.revision);
+    parse(argc, argv, WAITS | REVISION,
+          "Undo the deployment in progress, or else deploy the previous successful task "
+          "definition. Wait until its tasks are healthy.",
+          &line);
+    return finish(&line, service_roll_back(&line.named, line.revision));
 }
 
 static int remove_main(int argc, char **argv)
 {
     struct command_line line;
-    scope(contact_free) struct contact *contact =
-        parse(argc, argv, 0,
-              "Stop and delete a service, with what `cais run` or `cais lab serve` created for it. "
-              "Volumes stay, and so does whatever you created or another service uses.",
-              &line);
 
-    return service_remove(&line.named);
+    parse(argc, argv, 0,
+          "Stop and delete a service, with what `cais run` or `cais lab serve` created for it. "
+          "Volumes stay, and so does whatever you created or another service uses.",
+          &line);
+    return finish(&line, service_remove(&line.named));
 }
 
 int services_main(int argc, char **argv)

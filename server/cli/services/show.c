@@ -3,13 +3,12 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "proto/task/short_id.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
 #include "server/cli/services/named.h"
 #include "server/cli/table.h"
-
-enum { SHORT_ID_CHARS = 8 };
 
 /* ---- reading */
 
@@ -111,7 +110,7 @@ static void print_tasks(const json_t *tasks)
     {
         const char *id = reply_text(task, "id");
 
-        table_add(table, id && strlen(id) > SHORT_ID_CHARS ? id + strlen(id) - SHORT_ID_CHARS : id);
+        table_add(table, id ? short_id(id) : NULL);
         table_add(table, reply_text(task, "taskDefinition"));
         table_add(table, status_of(task));
         table_add(table, reply_text(task, "worker"));

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/elbv2/task_targets.h"
