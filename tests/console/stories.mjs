@@ -66,6 +66,7 @@ const stories = {
         await assertAccessible(page);
         await page.getByRole('link', { name: 'See what changed' }).first().click();
         await see(page, 'taskDefinition: search:2', 'tr:has-text("UpdateService"):has-text("root")');
+        assert.equal(await page.getByText('placementStrategy').count(), 0, 'a member that no call had');
         await see(page, 'BAD', '.differences');
         assert.deepEqual(await page.locator('.differences li > *').allTextContents(), ['main: environment[BAD]', '+ 1']);
         await assertAccessible(page);
@@ -160,6 +161,11 @@ const stories = {
         writeFileSync(go, '');
         await see(page, 'said later', '.log');
         assert.equal(await page.getByText('said first').count(), 1);
+        writeFileSync(`${go}-on`, '');
+        await see(page, 'said last', '.log');
+        await page.reload(); // Both streams are now read at once.
+        await see(page, 'said last', '.log');
+        assert.match((await page.locator('.log p').allTextContents()).join(), /:\d\dsaid first.*:\d\dsaid later.*:\d\dsaid last/);
     },
 
     async download_cost(page, { console: url, columns }) {

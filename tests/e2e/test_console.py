@@ -86,7 +86,8 @@ def cluster(lab):
     define(ecs, "shop", "sleep", "999")
     define(ecs, "huge", "sleep", "999", memory=100000)
     define(ecs, "talker", "sh", "-c", f"echo 'said first {MARKUP}'; until [ -e {lab.directory}/go ]; do sleep 0.1; done; "
-                                      "echo said later >&2; exec sleep 999", volumes=["diary"])
+                                      f"echo said later >&2; until [ -e {lab.directory}/go-on ]; do sleep 0.1; done; "
+                                      "echo said last; exec sleep 999", volumes=["diary"])
     for name, count in (("shop", 2), ("huge", 1), ("talker", 1)):
         ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=count)
     cloudwatch.put_metric_data(Namespace="shop", MetricData=[
@@ -124,7 +125,7 @@ def test_every_page_is_accessible_and_users_text_stays_text(browse, cluster, dar
         ("tasks", "talker"), (f"tasks/default/{stopped}", MARKUP), ("machines", "Leader"), (f"machines/{worker}", "Memory reserved"),
         ("events", "has reached a steady state"), ("alarms", MARKUP), ("cost", "All tasks"), ("backups", "No schedule"),
         (f"alarms/{urllib.parse.quote(MARKUP, safe='')}", "Sum of none > 1"), ("services/default/talker", "diary"),
-        ("queues", "1 dead letter"), ("queues/orders", "1 dead letter in dead"), ("inventory", "db.shop.test"),
+        ("queues", "1 dead letter"), ("queues/orders", "1 dead letter in dead"), ("inventory", "db.shop.test"), ("inventory", "Running"),
         ("volumes", "diary"), ("certificates", "89 days"), ("lab", "always answered"), ("nowhere", "no such page")])
 
 

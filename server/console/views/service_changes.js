@@ -52,7 +52,8 @@ function requestText({ requestParameters, responseElements }) {
     const { cluster, service, serviceName, clientToken, ...changes } = requestParameters ?? {};
 
     changes.taskDefinition &&= responseElements?.service?.taskDefinition ?? changes.taskDefinition;
-    return Object.entries(changes).map(([key, value]) => typeof value === 'object' ? key : `${key}: ${nameIn(String(value))}`).join(', ');
+    return Object.entries(changes).filter(([, value]) => value.length !== 0) // The record has all lists, even absent ones.
+        .map(([key, value]) => typeof value === 'object' ? key : `${key}: ${nameIn(String(value))}`).join(', ');
 }
 
 /** @param {AuditEvent[]} events */
