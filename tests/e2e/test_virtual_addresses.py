@@ -84,7 +84,7 @@ def test_names(shop):
     for name in ("web.shop.local", "www.shop.local"):  # Outside of tasks the address would not work.
         wait_until(f"{name} has the tasks", lambda name=name: harness.resolve(name, f"{shop.site.machines['a'].address}:{machines.API_PORT}") == tasks)
     (registry,) = (each["Id"] for each in shop.names.list_services()["Services"] if each["Name"] == "web")
-    assert {each["Attributes"]["CAIS_VIRTUAL_ADDRESS"] for each in shop.names.list_instances(ServiceId=registry)["Instances"]} == {shop.web}
+    assert {each["Attributes"]["VIRTUAL_ADDRESS"] for each in shop.names.list_instances(ServiceId=registry)["Instances"]} == {shop.web}
 
 
 def test_clients_and_the_tasks_themselves_reach_all_tasks(shop):

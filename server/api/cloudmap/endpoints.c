@@ -195,7 +195,7 @@ static void add_virtual_address(struct endpoints *endpoints, uint32_t address)
 
     ipv4_print(address, text);
     for (size_t i = 0; i < endpoints->count; i++)
-        set_attribute(endpoints->items[i].instance, "CAIS_VIRTUAL_ADDRESS", mem_string(text));
+        set_attribute(endpoints->items[i].instance, "VIRTUAL_ADDRESS", mem_string(text));
 }
 
 int endpoints_read(struct txn *txn, const State__Settings *settings,
