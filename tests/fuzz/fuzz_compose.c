@@ -1,5 +1,5 @@
-/* Any bytes as a compose file or an environment file must be refused with a message, or give a model
- * that can be printed and planned. */
+/* Any bytes as a compose file or an environment file must be refused with a message, or give a
+ * model that can be printed and planned. */
 #include "proto/base/must.h"
 #include "proto/codec/yaml_json.h"
 #include "server/cli/compose/plan/plan.h"
@@ -12,7 +12,7 @@ static void drop_paths(json_t *value)
 {
     json_object_del(value, "env_file");
     json_object_del(value, "file");
-    each_member (member, value)
+    foreach_member (member, value)
         drop_paths(member.value);
 }
 
@@ -49,6 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     project.dir = "/nonexistent/fuzz";
     if (tree)
         read_and_plan(&project, tree);
-    variables_parse(&project, ".env", pool_format(&project, "%.*s", (int)len, text), len % 7 == 0, project.variables);
+    variables_parse(&project, ".env", pool_format(&project, "%.*s", (int)len, text), len % 7 == 0,
+                    project.variables);
     return 0;
 }

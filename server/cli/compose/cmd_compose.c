@@ -98,7 +98,7 @@ static void print_notes(struct run *run)
 {
     size_t index = 0;
 
-    each_member (note, run->project.notes)
+    foreach_member (note, run->project.notes)
         if (index++ >= run->notes_printed)
             fprintf(stderr, "note: %s\n", note.key);
     run->notes_printed = index;
@@ -108,7 +108,7 @@ static void print_notes(struct run *run)
 static int finish(struct run *run)
 {
     print_notes(run);
-    each_member (error, run->project.errors)
+    foreach_member (error, run->project.errors)
         cli_failed(run->program, "%s", error.key);
     return project_failed(&run->project) ? EXIT_FAILED : EXIT_DONE;
 }
@@ -117,7 +117,7 @@ static json_t *object_keys(struct project *project, json_t *object)
 {
     json_t *keys = pool_pack(project, "[]");
 
-    each_member (member, object)
+    foreach_member (member, object)
         json_array_append_new(keys, json_string(member.key));
     return keys;
 }
@@ -260,7 +260,7 @@ static size_t find_services(struct run *run, const char *names[NAMES_MAX], size_
                           run->project.name, names[i]);
         names[i] = name;
     }
-    each_member (service, count == 0 ? run->deploy.services : NULL)
+    foreach_member (service, count == 0 ? run->deploy.services : NULL)
         if (count < NAMES_MAX)
             names[count++] = service.key;
     if (count == 0 && !project_failed(&run->project))

@@ -195,7 +195,7 @@ void set_add(json_t *set, const char *key)
 
 bool array_contains(json_t *array, const json_t *value)
 {
-    each_item (item, array)
+    foreach_item (item, array)
         if (json_equal(item, value))
             return true;
     return false;
@@ -203,7 +203,7 @@ bool array_contains(json_t *array, const json_t *value)
 
 json_t *array_find(json_t *array, const char *path, const char *text)
 {
-    each_item (item, array)
+    foreach_item (item, array)
         if (text && text_equals(text_at(item, path), text))
             return item;
     return NULL;
@@ -215,7 +215,7 @@ json_t *sorted_keys(struct project *project, json_t *object)
     json_t *sorted = pool_pack(project, "[]");
     size_t count = 0;
 
-    each_member (member, object)
+    foreach_member (member, object)
         keys[count++] = member.key;
     qsort(keys, count, sizeof *keys, text_compare_indirect);
     for (size_t i = 0; i < count; i++)

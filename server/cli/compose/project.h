@@ -75,12 +75,12 @@ bool project_expand(struct project *project, const char *origin, size_t bytes);
 /* ---- JSON. All of these accept NULL for a container. */
 
 /* Loops that declare their variables. Only the current member may be deleted meanwhile. */
-#define each_item(item, array)                                                                     \
+#define foreach_item(item, array)                                                                  \
     for (json_t * item, *item##_of = (array); item##_of; item##_of = NULL)                         \
         for (size_t item##_index = 0; ((item) = json_array_get(item##_of, item##_index));          \
              item##_index++)
 
-#define each_member(member, object)                                                                \
+#define foreach_member(member, object)                                                             \
     for (struct member_cursor member = member_first(object); member_next(&(member));)
 
 struct member_cursor {

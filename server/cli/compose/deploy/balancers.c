@@ -20,7 +20,7 @@ static void found_balancer(struct deploy *deploy, json_t *balancer)
 
 static void list_balancers(struct deploy *deploy)
 {
-    each_item (balancer, call_list(deploy, ELB "DescribeLoadBalancers", "LoadBalancers", "{}"))
+    foreach_item (balancer, call_list(deploy, ELB "DescribeLoadBalancers", "LoadBalancers", "{}"))
         found_balancer(deploy, balancer);
 }
 
@@ -59,7 +59,7 @@ static void found_target_group(struct deploy *deploy, json_t *group)
 
 static void list_target_groups(struct deploy *deploy)
 {
-    each_item (group, call_list(deploy, ELB "DescribeTargetGroups", "TargetGroups", "{}"))
+    foreach_item (group, call_list(deploy, ELB "DescribeTargetGroups", "TargetGroups", "{}"))
         found_target_group(deploy, group);
 }
 
@@ -118,9 +118,9 @@ json_t *balancer_listeners(struct deploy *deploy, const char *arn)
 
 static void list_listeners(struct deploy *deploy)
 {
-    each_item (listener,
-               balancer_listeners(deploy, resource_id(deploy, KIND_BALANCER,
-                                                      plan_balancer_name(deploy->project)))) {
+    foreach_item (listener,
+                  balancer_listeners(deploy, resource_id(deploy, KIND_BALANCER,
+                                                         plan_balancer_name(deploy->project)))) {
         resource_found(deploy, KIND_LISTENER,
                        pool_format(deploy->project, "%lld", reply_number(listener, "Port")),
                        listener, "ListenerArn", true);

@@ -82,10 +82,10 @@ const char *tag_value(json_t *tags, const char *key)
 
 bool value_covers(const json_t *actual, json_t *wanted)
 {
-    each_member (member, wanted)
+    foreach_member (member, wanted)
         if (!value_covers(json_object_get(actual, member.key), member.value))
             return false;
-    each_item (item, wanted)
+    foreach_item (item, wanted)
         if (!value_covers(json_array_get(actual, item_index), item))
             return false;
     if (json_is_array(wanted))

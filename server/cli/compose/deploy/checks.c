@@ -35,18 +35,18 @@ static void check_data(struct deploy *deploy)
     struct project *project = deploy->project;
     json_t *volumes = volumes_list(deploy);
 
-    each_member (volume, project_failed(project) ? NULL : deploy->plan->external_volumes)
+    foreach_member (volume, project_failed(project) ? NULL : deploy->plan->external_volumes)
         if (!array_find(volumes, "name", volume.key))
             project_error(project, json_string_value(volume.value),
                           "the volume %s does not exist: remove `external` to create it",
                           volume.key);
-    each_member (volume, deploy->plan->hidden_volumes)
+    foreach_member (volume, deploy->plan->hidden_volumes)
         if (array_find(volumes, "name", volume.key))
             project_error(project, json_string_value(volume.value),
                           "this path now has files, which would hide the data in the volume %s: "
                           "move them away, or remove it with `cais volumes remove`",
                           volume.key);
-    each_member (secret, deploy->plan->external_secrets)
+    foreach_member (secret, deploy->plan->external_secrets)
         if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",
                          "SecretId", secret.key) &&
             !project_failed(project))
@@ -58,7 +58,7 @@ static void check_data(struct deploy *deploy)
 
 static void check_owners(struct deploy *deploy, enum kind kind, const char *advice)
 {
-    each_member (planned, deploy->plan->resources[kind]) {
+    foreach_member (planned, deploy->plan->resources[kind]) {
         const json_t *record = json_object_get(deploy->found[kind], planned.key);
 
         if (record && !value_at(record, "owned") && !value_at(planned.value, "shared"))
@@ -79,7 +79,7 @@ static void check_services(struct deploy *deploy)
 {
     struct project *project = deploy->project;
 
-    each_service (service, deploy->plan) {
+    foreach_service (service, deploy->plan) {
         const json_t *actual = json_object_get(deploy->services, service->ecs_name);
 
         if (text_equals(text_at(actual, "status"), "ACTIVE") && !service->is_job &&
@@ -140,17 +140,17 @@ static void check_ports(struct deploy *deploy)
 {
     json_t *users = pool_pack(deploy->project, "{}");
 
-    each_member (balancer, deploy->found[KIND_BALANCER])
-        each_item (listener, balancer_listeners(deploy, text_at(balancer.value, "id"))) {
+    foreach_member (balancer, deploy->found[KIND_BALANCER])
+        foreach_item (listener, balancer_listeners(deploy, text_at(balancer.value, "id"))) {
             const char *key = pool_format(deploy->project, "%lld", reply_number(listener, "Port"));
 
             if (!text_at(users, key))
                 set_text(users, key, balancer.key);
         }
-    each_member (listener, deploy->plan->resources[KIND_LISTENER])
+    foreach_member (listener, deploy->plan->resources[KIND_LISTENER])
         check_port(deploy, users, plan_balancer_name(deploy->project), listener.value,
                    reply_number(listener.value, "Port"));
-    each_member (rule, deploy->plan->resources[KIND_RULE]) {
+    foreach_member (rule, deploy->plan->resources[KIND_RULE]) {
         check_port(deploy, users, INGRESS_NAME, rule.value, INGRESS_HTTP_PORT);
         check_port(deploy, users, INGRESS_NAME, rule.value, reply_number(rule.value, "port"));
     }

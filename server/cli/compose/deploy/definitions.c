@@ -61,7 +61,7 @@ void secrets_apply(struct deploy *deploy)
         return;
     existing = list_secrets(deploy);
     salt = ensure_salt(deploy, existing);
-    each_member (secret, planned) {
+    foreach_member (secret, planned) {
         const char *digest =
             pool_digest(project, pool_pack(project, "[s?, O]", salt, secret.value), DIGEST_DIGITS);
 
@@ -74,7 +74,7 @@ static void prune_secrets(struct deploy *deploy, const json_t *used)
 {
     const char *salt = secret_name(deploy->project, "salt");
 
-    each_item (secret, list_secrets(deploy)) {
+    foreach_item (secret, list_secrets(deploy)) {
         const bool is_used = text_equals(text_at(secret, "Name"), salt)
                                  ? json_object_size(used) > 0
                                  : json_object_get(used, text_at(secret, "ARN")) != NULL;
@@ -137,9 +137,9 @@ json_t *definition_ensure(struct deploy *deploy, const struct plan_service *serv
 /* Add the images and secrets of a definition to a set. */
 static void add_uses(struct project *project, const json_t *described, json_t *used)
 {
-    each_item (container, value_at(described, "taskDefinition.containerDefinitions")) {
+    foreach_item (container, value_at(described, "taskDefinition.containerDefinitions")) {
         set_add(used, text_at(container, "image"));
-        each_item (secret, value_at(container, "secrets")) {
+        foreach_item (secret, value_at(container, "secrets")) {
             const char *from = text_at(secret, "valueFrom"),
                        *name = from ? strstr(from, "compose/") : NULL;
 
@@ -158,9 +158,9 @@ static void prune_family(struct deploy *deploy, const char *family, const char *
     const size_t kept =
         is_active && (service || plan_find_ecs(deploy->plan, family)) ? REVISIONS_KEPT : 0;
 
-    each_item (arn,
-               call_list(deploy, ECS "ListTaskDefinitions", "taskDefinitionArns", "{s:s, s:s, s:s}",
-                         "familyPrefix", family, "status", status, "sort", "DESC")) {
+    foreach_item (arn, call_list(deploy, ECS "ListTaskDefinitions", "taskDefinitionArns",
+                                 "{s:s, s:s, s:s}", "familyPrefix", family, "status", status,
+                                 "sort", "DESC")) {
         const json_t *described = describe(deploy, json_string_value(arn));
 
         if (arn_index < kept || array_find(value_at(service, "deployments"), "taskDefinition",
@@ -177,8 +177,8 @@ void definitions_prune(struct deploy *deploy)
 {
     json_t *used = pool_pack(deploy->project, "{}");
 
-    each_item (family, call_list(deploy, ECS "ListTaskDefinitionFamilies", "families", "{s:s}",
-                                 "familyPrefix", plan_ecs_name(deploy->project, ""))) {
+    foreach_item (family, call_list(deploy, ECS "ListTaskDefinitionFamilies", "families", "{s:s}",
+                                    "familyPrefix", plan_ecs_name(deploy->project, ""))) {
         prune_family(deploy, json_string_value(family), "ACTIVE", used);
         prune_family(deploy, json_string_value(family), "INACTIVE", used);
     }

@@ -29,7 +29,7 @@ static json_t *remove_obsolete(struct deploy *deploy, bool with_orphans)
     json_t *obsolete = pool_pack(deploy->project, "[]"),
            *orphans = pool_pack(deploy->project, "[]");
 
-    each_member (actual, deploy->services) {
+    foreach_member (actual, deploy->services) {
         const struct plan_service *planned = plan_find_ecs(deploy->plan, actual.key);
 
         if (!text_equals(text_at(actual.value, "status"), "ACTIVE") ||

@@ -23,9 +23,9 @@ static const char *find_builder(struct project *project)
     const char *chosen = variable_get(project, NULL, "COMPOSE_BUILDER"), *path = getenv("PATH");
 
     for (const char *const *name = builders; *name; name++)
-        each_item (dir, path && (!chosen || strcmp(chosen, *name) == 0)
-                            ? pool_split(project, path, ':')
-                            : NULL)
+        foreach_item (dir, path && (!chosen || strcmp(chosen, *name) == 0)
+                               ? pool_split(project, path, ':')
+                               : NULL)
             if (access(pool_format(project, "%s/%s", json_string_value(dir), *name), X_OK) == 0)
                 return *name;
     return NULL;
@@ -44,7 +44,7 @@ static void run_builder(struct project *project, json_t *arguments, const char *
         return;
     argv = mem_new_array(const char *, json_array_size(arguments) + 2);
     argv[0] = find_builder(project);
-    each_item (argument, arguments)
+    foreach_item (argument, arguments)
         argv[argument_index + 1] = json_string_value(argument);
     r = file_write_all(fd, text_bytes(input ? input : ""));
     lseek(fd, 0, SEEK_SET);
@@ -185,10 +185,10 @@ void images_check(struct deploy *deploy)
 {
     struct project *project = deploy->project;
 
-    each_service (service, deploy->plan)
+    foreach_service (service, deploy->plan)
         if (service->build && !deploy->options.rebuilds)
             find_earlier_build(deploy, service);
-    each_member (image, deploy->plan->resources[KIND_IMAGE]) {
+    foreach_member (image, deploy->plan->resources[KIND_IMAGE]) {
         const char *origin = project_origin(project, image.value, NULL);
 
         if (is_built(deploy, image.key) || project_failed(project))
@@ -207,7 +207,7 @@ void images_check(struct deploy *deploy)
 
 void images_apply(struct deploy *deploy)
 {
-    each_member (image, deploy->plan->resources[KIND_IMAGE]) {
+    foreach_member (image, deploy->plan->resources[KIND_IMAGE]) {
         const char *dir = archive_dir(deploy), *id;
 
         if (is_built(deploy, image.key) || project_failed(deploy->project))

@@ -23,10 +23,10 @@ static void list_certificates(struct deploy *deploy)
 {
     if (json_object_size(deploy->plan->resources[KIND_CERTIFICATE]) == 0)
         return;
-    each_item (one, call_list(deploy, ACM "ListCertificates", "CertificateSummaryList",
-                              "{s:[s, s], s:{s:[s, s, s, s]}}", "CertificateStatuses", "ISSUED",
-                              "PENDING_VALIDATION", "Includes", "keyTypes", "RSA_2048", "RSA_4096",
-                              "EC_prime256v1", "EC_secp384r1"))
+    foreach_item (one, call_list(deploy, ACM "ListCertificates", "CertificateSummaryList",
+                                 "{s:[s, s], s:{s:[s, s, s, s]}}", "CertificateStatuses", "ISSUED",
+                                 "PENDING_VALIDATION", "Includes", "keyTypes", "RSA_2048",
+                                 "RSA_4096", "EC_prime256v1", "EC_secp384r1"))
         resource_found(deploy, KIND_CERTIFICATE, text_at(one, "DomainName"), one, "CertificateArn",
                        false);
 }
@@ -58,7 +58,7 @@ static void await_certificate(struct deploy *deploy, const char *arn)
 
 static const json_t *ensure_listener(struct deploy *deploy, json_int_t port, json_t *certificates)
 {
-    each_item (listener, balancer_listeners(deploy, ingress_arn(deploy)))
+    foreach_item (listener, balancer_listeners(deploy, ingress_arn(deploy)))
         if (reply_number(listener, "Port") == port)
             return listener;
     return value_at(
@@ -105,8 +105,8 @@ static void found_rule(struct deploy *deploy, const json_t *listener, json_t *ru
 
 static void list_rules(struct deploy *deploy)
 {
-    each_item (listener, balancer_listeners(deploy, ingress_arn(deploy)))
-        each_item (rule, rules_of(deploy, listener))
+    foreach_item (listener, balancer_listeners(deploy, ingress_arn(deploy)))
+        foreach_item (rule, rules_of(deploy, listener))
             found_rule(deploy, listener, rule);
 }
 
@@ -151,7 +151,7 @@ const struct resource_type rule_type = {
 
 void ingress_prune(struct deploy *deploy)
 {
-    each_item (listener, balancer_listeners(deploy, ingress_arn(deploy)))
+    foreach_item (listener, balancer_listeners(deploy, ingress_arn(deploy)))
         if (json_array_size(rules_of(deploy, listener)) > 1 ||
             !text_equals(text_at(listener, "DefaultActions.0.Type"), "fixed-response"))
             return;

@@ -50,8 +50,8 @@ static void await_end(struct deploy *deploy, const char *arn)
 static const char *find_task(struct deploy *deploy, const struct plan_service *service,
                              const char *definition, const char *status)
 {
-    each_item (arn, call_list(deploy, ECS "ListTasks", "taskArns", "{s:s, s:s}", "family",
-                              service->ecs_name, "desiredStatus", status)) {
+    foreach_item (arn, call_list(deploy, ECS "ListTasks", "taskArns", "{s:s, s:s}", "family",
+                                 service->ecs_name, "desiredStatus", status)) {
         json_auto_t *task = describe_task(deploy, json_string_value(arn));
 
         if (text_equals(text_at(task, "taskDefinitionArn"), definition) &&
@@ -133,8 +133,8 @@ void jobs_stop(struct deploy *deploy)
     json_t *arns = call_list(deploy, ECS "ListTasks", "taskArns", "{s:s}", "startedBy",
                              starter_of(deploy->project));
 
-    each_item (arn, arns)
+    foreach_item (arn, arns)
         call(deploy, ECS "StopTask", "{s:O, s:s}", "task", arn, "reason", "cais compose down");
-    each_item (arn, arns)
+    foreach_item (arn, arns)
         await_end(deploy, json_string_value(arn));
 }

@@ -20,7 +20,7 @@ static void find_groups(struct deploy *deploy, const char *pattern)
                                "{s:[{s:s, s:[s]}, {s:s, s:[s]}]}", "Filter", "Name", "group-name",
                                "Value", pattern, "Name", "vpc-id", "Value", VPC_ID);
 
-    each_item (group, groups)
+    foreach_item (group, groups)
         resource_found(
             deploy, KIND_SECURITY_GROUP, text_at(group, "GroupName"), group, "GroupId",
             text_equals(tag_value(value_at(group, "TagSet"), PROJECT_TAG), deploy->project->name));
@@ -47,10 +47,11 @@ static json_t *rules_of(struct project *project, const json_t *record, const cha
         {"Groups", "GroupId"}, {"IpRanges", "CidrIp"}, {"Ipv6Ranges", "CidrIpv6"}};
     json_t *rules = pool_pack(project, "[]");
 
-    each_item (permission, value_at(record, strcmp(direction, "Egress") == 0 ? "IpPermissionsEgress"
-                                                                             : "IpPermissions"))
+    foreach_item (permission,
+                  value_at(record, strcmp(direction, "Egress") == 0 ? "IpPermissionsEgress"
+                                                                    : "IpPermissions"))
         for (size_t i = 0; i < sizeof peers / sizeof *peers; i++)
-            each_item (peer, value_at(permission, peers[i][0]))
+            foreach_item (peer, value_at(permission, peers[i][0]))
                 json_array_append_new(rules,
                                       json_pack("{s:O, s:O*, s:O*, s:[{s:O}]}", "IpProtocol",
                                                 value_at(permission, "IpProtocol"), "FromPort",
@@ -70,7 +71,7 @@ static bool change_rules(struct deploy *deploy, const json_t *record, const json
     const char *target = pool_format(deploy->project, EC2 "%sSecurityGroup%s",
                                      revokes ? "Revoke" : "Authorize", direction);
 
-    each_item (rule, revokes ? actual : planned)
+    foreach_item (rule, revokes ? actual : planned)
         if (!array_contains(revokes ? planned : actual, rule))
             json_array_append(rules, rule);
     return json_array_size(rules) > 0 && call(deploy, target, "{s:s, s:O}", "GroupId",
@@ -164,8 +165,9 @@ static void list_names(struct deploy *deploy)
 {
     if (!namespace_id(deploy))
         return;
-    each_item (name, call_list(deploy, CLOUD_MAP "ListServices", "Services", "{s:[{s:s, s:[s]}]}",
-                               "Filters", "Name", "NAMESPACE_ID", "Values", namespace_id(deploy))) {
+    foreach_item (name,
+                  call_list(deploy, CLOUD_MAP "ListServices", "Services", "{s:[{s:s, s:[s]}]}",
+                            "Filters", "Name", "NAMESPACE_ID", "Values", namespace_id(deploy))) {
         resource_found(deploy, KIND_NAME, text_at(name, "Name"), name, "Arn", is_own(deploy, name));
         if (is_alias(name))
             set_text(name, "mark", "registryArn");

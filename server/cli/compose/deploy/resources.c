@@ -70,7 +70,7 @@ static void apply_resource(struct deploy *deploy, enum kind kind, const char *na
 void resources_apply(struct deploy *deploy)
 {
     for (enum kind kind = KIND_SECURITY_GROUP; kind < KIND_COUNT; kind++)
-        each_member (planned, deploy->plan->resources[kind])
+        foreach_member (planned, deploy->plan->resources[kind])
             apply_resource(deploy, kind, planned.key, planned.value);
 }
 
@@ -96,7 +96,7 @@ void resources_prune(struct deploy *deploy, const json_t *orphans)
     scope(text_free) char *needed = json_array_size(orphans) > 0 ? json_dumps(orphans, 0) : NULL;
 
     for (enum kind kind = KIND_COUNT - 1; kind >= KIND_SECURITY_GROUP; kind--)
-        each_member (record, deploy->found[kind])
+        foreach_member (record, deploy->found[kind])
             if (value_at(record.value, "owned") &&
                 (json_object_get(deploy->plan->resources[kind], record.key) || !needed ||
                  !strstr(needed, text_at(record.value, "mark"))))

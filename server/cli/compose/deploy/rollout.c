@@ -44,7 +44,7 @@ static void set_status(struct deploy *deploy, struct progress *progress, const c
 static bool may_start(const struct compose_plan *plan, const struct progress *all,
                       const struct plan_service *service)
 {
-    each_member (dependency, value_at(service->model, "depends_on")) {
+    foreach_member (dependency, value_at(service->model, "depends_on")) {
         const struct plan_service *other = plan_find(plan, dependency.key);
         const bool needs_only_start =
             text_equals(text_at(dependency.value, "condition"), "service_started");
@@ -93,7 +93,7 @@ static const char *obstacle_of(const json_t *condition)
 
 static json_int_t new_task_count(const json_t *condition)
 {
-    each_item (deployment, value_at(condition, "deployments"))
+    foreach_item (deployment, value_at(condition, "deployments"))
         if (json_is_true(value_at(deployment, "primary")))
             return reply_number(deployment, "runningCount");
     return 0;

@@ -13,7 +13,7 @@ static void describe_batch(struct deploy *deploy, json_t *arns)
         call(deploy, ECS "DescribeServices", "{s:O, s:[s]}", "services", arns, "include", "TAGS");
 
     json_array_clear(arns);
-    each_item (found, value_at(response, "services")) {
+    foreach_item (found, value_at(response, "services")) {
         const char *name = text_at(found, "serviceName");
 
         if (text_equals(tag_value(value_at(found, "tags"), PROJECT_TAG), deploy->project->name))
@@ -31,8 +31,8 @@ void services_list(struct deploy *deploy)
     json_t *batch = pool_pack(deploy->project, "[]");
 
     deploy->services = pool_pack(deploy->project, "{}");
-    each_item (arn,
-               call_list(deploy, ECS "ListServices", "serviceArns", "{s:i}", "maxResults", 100)) {
+    foreach_item (
+        arn, call_list(deploy, ECS "ListServices", "serviceArns", "{s:i}", "maxResults", 100)) {
         if (json_is_string(arn) && strstr(json_string_value(arn), prefix))
             json_array_append(batch, arn);
         if (json_array_size(batch) == LIMIT_DESCRIBE_SERVICES)
@@ -93,7 +93,7 @@ void service_prepare(struct deploy *deploy, const struct plan_service *service,
 
 static void add_tags(struct deploy *deploy, const json_t *actual, json_t *tags)
 {
-    each_item (tag, tags)
+    foreach_item (tag, tags)
         if (!array_contains(value_at(actual, "tags"), tag))
             call(deploy, ECS "TagResource", "{s:s, s:[O]}", "resourceArn",
                  text_at(actual, "serviceArn"), "tags", tag);
@@ -163,11 +163,11 @@ void services_remove(struct deploy *deploy, json_t *services)
 {
     const uint64_t start_ms = clock_steady_ms();
 
-    each_item (service, services)
+    foreach_item (service, services)
         if (call(deploy, ECS "DeleteService", "{s:s, s:b}", "service",
                  text_at(service, "serviceName"), "force", true))
             deploy_report(text_at(service, "serviceName"), "stopping");
-    each_item (service, services) {
+    foreach_item (service, services) {
         const char *name = text_at(service, "serviceName");
         const char *awaited = pool_format(deploy->project, "the tasks of %s to stop", name);
 

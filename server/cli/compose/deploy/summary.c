@@ -21,7 +21,7 @@ static json_t *addresses_of(struct deploy *deploy, const struct plan_service *se
 {
     json_t *addresses = pool_pack(deploy->project, "[]");
 
-    each_item (address, service->addresses) {
+    foreach_item (address, service->addresses) {
         const char *name = text_at(address, "host"), *scheme = text_at(address, "scheme");
         const char *host =
             host_of(deploy, name ? INGRESS_NAME : plan_balancer_name(deploy->project));
@@ -39,7 +39,7 @@ static const char *joined(struct project *project, json_t *list)
 {
     const char *text = "";
 
-    each_item (item, list)
+    foreach_item (item, list)
         text = pool_format(project, "%s%s%s", text, *text ? ", " : "", json_string_value(item));
     return text;
 }
@@ -56,7 +56,7 @@ static const char *only_zone(struct deploy *deploy, const struct plan_service *s
             ? value_at(call(deploy, ECS "DescribeTasks", "{s:O}", "tasks", arns), "tasks")
             : NULL;
 
-    each_item (task, tasks)
+    foreach_item (task, tasks)
         if (!json_equal(value_at(task, "availabilityZone"), value_at(tasks, "0.availabilityZone")))
             return NULL;
     return text_at(tasks, "0.availabilityZone");
@@ -100,7 +100,7 @@ static void add_cluster_risks(struct deploy *deploy, json_t *risks)
     json_t *zones = pool_pack(deploy->project, "{}"),
            *node_zones = pool_pack(deploy->project, "{}");
 
-    each_item (worker, call_attributes(deploy, "ecs.availability-zone")) {
+    foreach_item (worker, call_attributes(deploy, "ecs.availability-zone")) {
         set_add(zones, text_at(worker, "value"));
         if (array_find(nodes, "targetId", text_at(worker, "targetId")))
             set_add(node_zones, text_at(worker, "value"));
@@ -121,7 +121,7 @@ json_t *deploy_summary(struct deploy *deploy)
            *volumes = volumes_list(deploy);
 
     add_cluster_risks(deploy, value_at(summary, "risks"));
-    each_service (service, deploy->plan) {
+    foreach_service (service, deploy->plan) {
         const json_t *condition = array_find(deploy->conditions, "name", service->ecs_name);
 
         if (service->is_job)
@@ -151,18 +151,18 @@ void deploy_print_summary(struct project *project, json_t *summary)
         printf("%s has completed.\n", project->name);
         return;
     }
-    each_item (service, value_at(summary, "services")) {
+    foreach_item (service, value_at(summary, "services")) {
         table_add(table, text_at(service, "name"));
         table_add_number(table, reply_number(service, "tasks"));
         table_add(table, joined(project, value_at(service, "addresses")));
     }
     table_print(table, stdout);
-    each_item (service, value_at(summary, "services"))
+    foreach_item (service, value_at(summary, "services"))
         if (text_at(service, "problem"))
             print_line(pool_format(project, "%s has a problem: ", text_at(service, "name")),
                        text_at(service, "problem"));
     puts("If a zone is lost:");
-    each_item (risk, value_at(summary, "risks"))
+    foreach_item (risk, value_at(summary, "risks"))
         print_line("  ", json_string_value(risk));
     if (!value_at(summary, "risks.0"))
         puts("  each running service has tasks in another zone; `cais doctor` checks the cluster "

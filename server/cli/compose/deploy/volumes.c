@@ -10,8 +10,8 @@ json_t *volumes_list(struct deploy *deploy)
 
 const json_t *volumes_home(json_t *volumes, const struct plan_service *service)
 {
-    each_member (name, service->volumes)
-        each_item (copy, value_at(array_find(volumes, "name", name.key), "copies"))
+    foreach_member (name, service->volumes)
+        foreach_item (copy, value_at(array_find(volumes, "name", name.key), "copies"))
             if (!text_equals(text_at(copy, "state"), "superseded") &&
                 !text_equals(text_at(copy, "state"), "incoming"))
                 return copy;
@@ -23,7 +23,7 @@ void volumes_remove(struct deploy *deploy, json_t *names)
 {
     const uint64_t start_ms = clock_steady_ms();
 
-    each_member (name, names) {
+    foreach_member (name, names) {
         const char *subject = pool_format(deploy->project, "volume %s", name.key);
         const char *awaited = pool_format(deploy->project, "the deletion of the %s", subject);
         bool existed = false;
@@ -31,7 +31,7 @@ void volumes_remove(struct deploy *deploy, json_t *names)
         for (json_t *copies;
              json_array_size(copies = value_at(array_find(volumes_list(deploy), "name", name.key),
                                                "copies")) > 0;) {
-            each_item (copy, copies)
+            foreach_item (copy, copies)
                 if (!text_equals(text_at(copy, "state"), "removing"))
                     call(deploy, CAIS "RemoveVolume", "{s:s, s:s, s:s*}", "name", name.key,
                          "cluster", CLUSTER, "worker", text_at(copy, "workerId"));

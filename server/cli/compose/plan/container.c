@@ -68,7 +68,7 @@ static void plan_environment(struct compose_plan *plan, struct plan_service *ser
     const json_t *from_files = json_object_get(project->secret_variables, service->name);
     scope(text_free) char *text = NULL;
 
-    each_item (key, sorted_keys(project, environment)) {
+    foreach_item (key, sorted_keys(project, environment)) {
         const char *name = json_string_value(key);
         const char *value = json_string_value(json_object_get(environment, name));
 
@@ -84,7 +84,7 @@ static void plan_environment(struct compose_plan *plan, struct plan_service *ser
     else if (json_object_size(hidden) > 0)
         plan_resource(plan, KIND_SECRET, service->name,
                       pool_pack(project, "{s:s}", "SecretString", text));
-    each_member (variable, hidden) {
+    foreach_member (variable, hidden) {
         json_t *reference = plan_resource(plan, KIND_SECRET, service->name, NULL);
 
         set_text(reference, "suffix", pool_format(project, ":%s::", variable.key));
@@ -231,8 +231,8 @@ static void plan_gpus(struct compose_plan *plan, struct plan_service *service)
 {
     json_t *gpus = take(plan, service->model, "gpus");
 
-    each_item (device,
-               gpus ? gpus : take(plan, service->model, "deploy.resources.reservations.devices")) {
+    foreach_item (
+        device, gpus ? gpus : take(plan, service->model, "deploy.resources.reservations.devices")) {
         const json_int_t count = json_integer_value(take(plan, device, "count"));
 
         if (!array_contains(take(plan, device, "capabilities"),
@@ -251,7 +251,7 @@ static void plan_ulimits(struct compose_plan *plan, struct plan_service *service
 {
     json_t *limits = take_all(plan, service->model, "ulimits");
 
-    each_item (name, sorted_keys(plan->project, limits)) {
+    foreach_item (name, sorted_keys(plan->project, limits)) {
         const json_t *limit = json_object_get(limits, json_string_value(name));
         const bool is_pair = json_is_object(limit);
 
@@ -267,7 +267,7 @@ static void plan_sysctls(struct compose_plan *plan, struct plan_service *service
 {
     json_t *values = take_all(plan, service->model, "sysctls");
 
-    each_item (name, sorted_keys(plan->project, values))
+    foreach_item (name, sorted_keys(plan->project, values))
         append_packed(service->container, "systemControls", "{s:O, s:O}", "namespace", name,
                       "value", json_object_get(values, json_string_value(name)));
 }
@@ -275,7 +275,7 @@ static void plan_sysctls(struct compose_plan *plan, struct plan_service *service
 static void plan_capabilities(struct compose_plan *plan, struct plan_service *service)
 {
     for (const char *const *key = (const char *[]){"cap_add", "cap_drop", NULL}; *key; key++) {
-        each_item (item, take(plan, service->model, *key)) {
+        foreach_item (item, take(plan, service->model, *key)) {
             scope(text_free) char *name = mem_string(json_string_value(item));
 
             for (char *at = name; *at; at++)
@@ -289,7 +289,7 @@ static void plan_capabilities(struct compose_plan *plan, struct plan_service *se
 
 static void plan_devices(struct compose_plan *plan, struct plan_service *service)
 {
-    each_item (device, take_all(plan, service->model, "devices")) {
+    foreach_item (device, take_all(plan, service->model, "devices")) {
         const char *letters = text_at(device, "permissions");
         json_t *entry =
             pool_pack(plan->project, "{s:s, s:s*}", "hostPath", text_at(device, "source"),
@@ -305,7 +305,7 @@ static void plan_devices(struct compose_plan *plan, struct plan_service *service
 
 static void plan_security(struct compose_plan *plan, struct plan_service *service)
 {
-    each_item (item, take(plan, service->model, "security_opt")) {
+    foreach_item (item, take(plan, service->model, "security_opt")) {
         const char *option = json_string_value(item);
 
         if (text_starts_with(option, "no-new-privileges")) {
@@ -344,7 +344,7 @@ static void plan_logging(struct compose_plan *plan, struct plan_service *service
         note(plan, logging, "driver", "the output goes to rotating files on the worker");
         driver = "json-file";
     }
-    each_member (option, value_at(logging, "options"))
+    foreach_member (option, value_at(logging, "options"))
         if (!text_in_list(option.key, (const char *[]){"max-size", "max-file", NULL}) &&
             strcmp(driver, "awslogs") != 0)
             note(plan, option.object, option.key, "has no effect: only max-size and max-file do");

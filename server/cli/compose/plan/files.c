@@ -152,10 +152,10 @@ static void plan_reference(struct compose_plan *plan, struct plan_service *servi
 
 void plan_files(struct compose_plan *plan, struct plan_service *service)
 {
-    each_item (reference, take(plan, service->model, "secrets"))
+    foreach_item (reference, take(plan, service->model, "secrets"))
         plan_reference(plan, service, "secrets", "/run/secrets", reference);
     plan_validate(plan, service, "secrets");
-    each_item (reference, take(plan, service->model, "configs"))
+    foreach_item (reference, take(plan, service->model, "configs"))
         plan_reference(plan, service, "configs", "", reference);
     plan_validate(plan, service, "configs");
 }

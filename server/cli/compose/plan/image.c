@@ -31,9 +31,9 @@ static void add_build_options(struct compose_plan *plan, json_t *build, json_t *
         if (json_is_string(value) || json_is_true(value))
             add_option(image, options[i][1],
                        json_is_true(value) ? "true" : json_string_value(value));
-        each_item (item, value)
+        foreach_item (item, value)
             add_option(image, options[i][1], json_string_value(item));
-        each_item (key, sorted_keys(plan->project, value))
+        foreach_item (key, sorted_keys(plan->project, value))
             add_option(
                 image, options[i][1],
                 pool_format(plan->project, "%s=%s", json_string_value(key),
@@ -47,7 +47,7 @@ static void add_build_options(struct compose_plan *plan, json_t *build, json_t *
 
 static void add_build_secrets(struct compose_plan *plan, json_t *build, json_t *image)
 {
-    each_item (secret, take(plan, build, "secrets")) {
+    foreach_item (secret, take(plan, build, "secrets")) {
         const char *name = take_text(plan, secret, "source"),
                    *id = take_text(plan, secret, "target");
         json_t *source = plan_definition(plan, "secrets", name);
@@ -98,7 +98,7 @@ static const struct plan_service *builder_of(const struct compose_plan *plan,
 {
     if (value_at(service->model, "build"))
         return service;
-    each_service (other, plan)
+    foreach_service (other, plan)
         if (value_at(other->model, "build") &&
             json_equal(value_at(other->model, "image"), value_at(service->model, "image")))
             return other;

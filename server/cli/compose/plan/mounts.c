@@ -106,7 +106,7 @@ static const char *volume_for_path(struct project *project, const char *path)
 /* Two volumes cannot stand for a directory and one inside it. */
 static void check_overlap(struct compose_plan *plan, const char *path, json_t *mount)
 {
-    each_member (other, plan->project->local)
+    foreach_member (other, plan->project->local)
         if (strcmp(other.key, path) != 0 && is_within(other.key, path) && has_no_content(other.key))
             refuse(plan, mount, NULL, "%s and %s would be separate volumes: mount only one of them",
                    path, other.key);
@@ -115,8 +115,8 @@ static void check_overlap(struct compose_plan *plan, const char *path, json_t *m
 /* Return whether any service may write to this path or below it. */
 static bool is_written(const struct compose_plan *plan, const char *path)
 {
-    each_service (service, plan)
-        each_item (mount, value_at(service->model, "volumes"))
+    foreach_service (service, plan)
+        foreach_item (mount, value_at(service->model, "volumes"))
             if (text_at(mount, "source") && !value_at(mount, "read_only") &&
                 is_within(text_at(mount, "source"), path))
                 return true;
@@ -209,7 +209,7 @@ static void plan_short_tmpfs(struct compose_plan *plan, struct plan_service *ser
     const char *text = json_string_value(item), *colon = strchrnul(text, ':');
     json_t *options = pool_pack(project, "[]"), *sized = pool_pack(project, "{}");
 
-    each_item (option, *colon ? pool_split(project, colon + 1, ',') : NULL) {
+    foreach_item (option, *colon ? pool_split(project, colon + 1, ',') : NULL) {
         if (text_starts_with(json_string_value(option), "size="))
             json_object_set(sized, "size",
                             parse_bytes(project, origin_at(plan, item, NULL),
@@ -247,7 +247,7 @@ static void plan_mount(struct compose_plan *plan, struct plan_service *service, 
 
 void plan_mounts(struct compose_plan *plan, struct plan_service *service)
 {
-    each_item (item, take(plan, service->model, "tmpfs"))
+    foreach_item (item, take(plan, service->model, "tmpfs"))
         plan_short_tmpfs(plan, service, item);
     plan_validate(plan, service, "tmpfs");
     if (take(plan, service->model, "volumes_from"))
@@ -257,7 +257,7 @@ void plan_mounts(struct compose_plan *plan, struct plan_service *service)
         refuse(plan, take_all(plan, service->model, NULL), "volumes", "may have %d items",
                ITEMS_MAX);
     else
-        each_item (mount, take(plan, service->model, "volumes"))
+        foreach_item (mount, take(plan, service->model, "volumes"))
             plan_mount(plan, service, mount);
 }
 
@@ -273,10 +273,10 @@ static const char *host_path_of(const struct plan_service *service, const json_t
 
 static bool uses_any_path(const struct plan_service *service, json_t *paths)
 {
-    each_item (volume, value_at(service->definition, "volumes")) {
+    foreach_item (volume, value_at(service->definition, "volumes")) {
         const char *own = text_at(volume, "host.sourcePath");
 
-        each_member (path, own ? paths : NULL)
+        foreach_member (path, own ? paths : NULL)
             if (is_within(own, path.key) || is_within(path.key, own))
                 return true;
     }
@@ -285,7 +285,7 @@ static bool uses_any_path(const struct plan_service *service, json_t *paths)
 
 static bool share_volume(const struct plan_service *a, const struct plan_service *b)
 {
-    each_member (volume, a->volumes)
+    foreach_member (volume, a->volumes)
         if (json_object_get(b->volumes, volume.key))
             return true;
     return false;
@@ -294,9 +294,9 @@ static bool share_volume(const struct plan_service *a, const struct plan_service
 /* Return whether two others could create this service's volumes on different workers. */
 static bool links_others(const struct compose_plan *plan, const struct plan_service *service)
 {
-    each_service (a, plan)
+    foreach_service (a, plan)
         if (share_volume(a, service))
-            each_service (b, plan)
+            foreach_service (b, plan)
                 if (share_volume(b, service) && !share_volume(a, b))
                     return true;
     return false;
@@ -309,7 +309,7 @@ static void add_anchor(struct compose_plan *plan, struct plan_service *service, 
     add_shared(
         plan, service, anchor,
         pool_pack(plan->project, "{s:s, s:b}", "target", "/.cais-anchor", "read_only", true));
-    each_service (other, plan)
+    foreach_service (other, plan)
         if (share_volume(service, other))
             add_anchor(plan, other, anchor);
 }
@@ -319,14 +319,14 @@ void plan_anchor(struct compose_plan *plan)
     const char *anchor = pool_format(plan->project, "%s_cais-anchor", plan->project->name);
     json_t *written = pool_pack(plan->project, "{}");
 
-    each_service (service, plan)
-        each_item (point, value_at(service->container, "mountPoints"))
+    foreach_service (service, plan)
+        foreach_item (point, value_at(service->container, "mountPoints"))
             if (json_is_false(value_at(point, "readOnly")))
                 set_add(written, host_path_of(service, point));
-    each_service (service, plan)
+    foreach_service (service, plan)
         if (uses_any_path(service, written) || links_others(plan, service))
             add_anchor(plan, service, anchor);
-    each_service (service, plan)
+    foreach_service (service, plan)
         if (json_object_size(service->volumes) > 0)
             append_packed(service->request, "tags", "{s:s, s:s}", "key", "cais:volumes", "value",
                           "hold");

@@ -86,7 +86,7 @@ static void plan_resolver(struct compose_plan *plan, struct plan_service *servic
     else
         json_object_set(service->container, "dnsServers", take(plan, model, "dns"));
     plan_validate(plan, service, "dns");
-    each_item (host, take(plan, model, "extra_hosts")) {
+    foreach_item (host, take(plan, model, "extra_hosts")) {
         json_t *parts = pool_split(plan->project, json_string_value(host), '=');
 
         append_packed(service->container, "extraHosts", "{s:s, s:s}", "hostname",
@@ -109,7 +109,7 @@ void plan_networks(struct compose_plan *plan, struct plan_service *service)
     else if (mode)
         refuse(plan, service->model, "network_mode",
                "must be host, bridge or none: services run on different machines");
-    each_item (name, sorted_keys(plan->project, networks)) {
+    foreach_item (name, sorted_keys(plan->project, networks)) {
         json_t *attachment = json_object_get(networks, json_string_value(name));
 
         join_network(plan, service, plan_definition(plan, "networks", json_string_value(name)));
@@ -142,7 +142,7 @@ static bool add_alias(struct compose_plan *plan, const char *service, const char
     json_t *record = pool_pack(project, "{s:s, s:s++}", "type", "CNAME", "target",
                                lower_case(project, service), ".", plan_domain(project));
 
-    each_service (other, plan)
+    foreach_service (other, plan)
         if (strcasecmp(other->name, name) == 0)
             return strcmp(other->name, service) == 0;
     if (existing || !discovery_name_is_valid(name))
@@ -155,8 +155,8 @@ static void plan_aliases(struct compose_plan *plan, struct plan_service *service
 {
     json_t *model = service->model;
 
-    each_member (network, value_at(model, "networks"))
-        each_item (alias, value_at(network.value, "aliases"))
+    foreach_member (network, value_at(model, "networks"))
+        foreach_item (alias, value_at(network.value, "aliases"))
             if (!add_alias(plan, service->name, json_string_value(alias)))
                 refuse(plan, alias, NULL, "must be a DNS name that no other service has");
     for (const char *const *key = (const char *[]){"container_name", "hostname", NULL}; *key; key++)
@@ -173,7 +173,7 @@ void plan_names(struct compose_plan *plan, struct plan_service *service)
     json_t *model = service->model;
 
     plan_resource(plan, KIND_NAMESPACE, plan_domain(project), pool_pack(project, "{}"));
-    each_item (link, take(plan, model, "links")) {
+    foreach_item (link, take(plan, model, "links")) {
         json_t *parts = pool_split(project, json_string_value(link), ':');
 
         if (text_at(parts, "1") && !add_alias(plan, text_at(parts, "0"), text_at(parts, "1")))
@@ -181,7 +181,7 @@ void plan_names(struct compose_plan *plan, struct plan_service *service)
     }
     if (service->is_job || !value_at(model, "networks")) {
         take_with_note(plan, model, "container_name", "others cannot reach this service by name");
-        each_member (network, value_at(model, "networks"))
+        foreach_member (network, value_at(model, "networks"))
             take_with_note(plan, network.value, "aliases",
                            "others cannot reach this service by name");
         return;

@@ -68,9 +68,9 @@ static json_t *resolve(json_t *value, const json_t *ids)
     if (key)
         return json_pack("s+", ids ? id : placeholder, suffix ? suffix : "");
     copy = json_copy(value);
-    each_member (member, value)
+    foreach_member (member, value)
         json_object_set_new(copy, member.key, resolve(member.value, ids));
-    each_item (item, value)
+    foreach_item (item, value)
         json_array_set_new(copy, item_index, resolve(item, ids));
     return copy;
 }
@@ -82,7 +82,7 @@ json_t *plan_resolve(struct project *project, json_t *value, const json_t *ids)
 
 struct plan_service *plan_find(const struct compose_plan *plan, const char *name)
 {
-    each_service (service, plan)
+    foreach_service (service, plan)
         if (strcmp(service->name, name) == 0)
             return service;
     return NULL;
@@ -90,7 +90,7 @@ struct plan_service *plan_find(const struct compose_plan *plan, const char *name
 
 struct plan_service *plan_find_ecs(const struct compose_plan *plan, const char *ecs_name)
 {
-    each_service (service, plan)
+    foreach_service (service, plan)
         if (text_equals(ecs_name, service->ecs_name))
             return service;
     return NULL;
@@ -169,9 +169,9 @@ void refuse_untaken(struct compose_plan *plan, json_t *value)
 
     if (json_object_get(taken, "*"))
         return;
-    each_item (item, value)
+    foreach_item (item, value)
         refuse_untaken(plan, item);
-    each_member (member, value) {
+    foreach_member (member, value) {
         if (json_object_get(taken, member.key))
             refuse_untaken(plan, member.value);
         else if (!json_is_object(member.value) || json_object_size(member.value) > 0)
@@ -247,7 +247,7 @@ static void add_service(struct compose_plan *plan, const char *name, json_t *mod
     json_t *container = pool_pack(project, "{s:s, s:s, s:i}", "name", plan_safe_name(project, name),
                                   "image", "none", "memoryReservation", DEFAULT_RESERVATION_MIB);
 
-    each_service (other, plan)
+    foreach_service (other, plan)
         if (strcasecmp(other->ecs_name, ecs_name) == 0)
             refuse(plan, model, NULL, "would get the same name as %s: rename one", other->name);
     plan->services[plan->service_count++] = (struct plan_service){
@@ -269,7 +269,7 @@ static void add_service(struct compose_plan *plan, const char *name, json_t *mod
 
 static void apply_scales(struct compose_plan *plan, json_t *scales)
 {
-    each_member (scale, scales) {
+    foreach_member (scale, scales) {
         const struct plan_service *service = plan_find(plan, scale.key);
 
         if (service)
@@ -299,7 +299,7 @@ void plan_build(struct compose_plan *plan, json_t *scales)
     };
     struct project *project = plan->project;
 
-    each_member (service, value_at(project->model, "services"))
+    foreach_member (service, value_at(project->model, "services"))
         add_service(plan, service.key, service.value);
     if (plan->service_count == 0)
         project_error(project, NULL, "no service is defined or enabled: is --profile missing?");
@@ -307,16 +307,16 @@ void plan_build(struct compose_plan *plan, json_t *scales)
         project_error(project, NULL, "a project's name may have %d characters: set it with -p",
                       LABEL_CHARS);
     apply_scales(plan, scales);
-    each_service (service, plan)
+    foreach_service (service, plan)
         for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
             steps[i].run(plan, service);
             plan_validate(plan, service, steps[i].key);
         }
     plan_anchor(plan);
-    each_service (service, plan)
+    foreach_service (service, plan)
         plan_validate(plan, service, NULL);
-    each_member (section, project->model)
+    foreach_member (section, project->model)
         if (!text_starts_with(section.key, "x-"))
-            each_member (entry, section.value)
+            foreach_member (entry, section.value)
                 refuse_untaken(plan, entry.value);
 }

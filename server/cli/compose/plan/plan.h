@@ -55,7 +55,7 @@ struct compose_plan {
     json_t *taken;
 };
 
-#define each_service(service, plan)                                                                \
+#define foreach_service(service, plan)                                                             \
     for (struct plan_service *service = (plan)->services;                                          \
          (service) < (plan)->services + (plan)->service_count; (service)++)
 

@@ -139,7 +139,7 @@ int plan_main_port(const struct plan_service *service)
 
     if (first)
         return (int)reply_number(first, "target");
-    each_item (item, value_at(service->model, "expose"))
+    foreach_item (item, value_at(service->model, "expose"))
         if (!strstr(json_string_value(item), "udp") &&
             number_scan(json_string_value(item), 1, UINT16_MAX, &number))
             break;
@@ -191,9 +191,9 @@ void plan_ports(struct compose_plan *plan, struct plan_service *service)
     }
     if (check_port != 0) /* The virtual address waits for it. */
         add_mapping(plan->project, service, "tcp", check_port);
-    each_item (port, ports)
+    foreach_item (port, ports)
         if (json_object_size(listeners) <= LIMIT_LOAD_BALANCERS)
             collect_port(plan, service, port, listeners);
-    each_member (listener, listeners)
+    foreach_member (listener, listeners)
         add_listener(plan, service, listener.key, listener.value, check_port);
 }

@@ -21,7 +21,7 @@ static const char *take_choice(struct compose_plan *plan, json_t *object, const 
 static bool is_awaited(const struct compose_plan *plan, const struct plan_service *service,
                        bool to_complete)
 {
-    each_service (other, plan) {
+    foreach_service (other, plan) {
         const json_t *dependency =
             json_object_get(value_at(other->model, "depends_on"), service->name);
 
@@ -61,7 +61,7 @@ static void plan_restarts(struct compose_plan *plan, struct plan_service *servic
     else if (!service->is_job && policy && !text_in_list(policy, endless))
         note(plan, model, key, "%s is restarted whenever it ends, even with exit code 0",
              service->name);
-    each_member (setting, swarm)
+    foreach_member (setting, swarm)
         if (strcmp(setting.key, "condition") != 0)
             note(plan, swarm, setting.key,
                  "a service's tasks are restarted within seconds, without limit");
@@ -69,7 +69,7 @@ static void plan_restarts(struct compose_plan *plan, struct plan_service *servic
 
 static void plan_dependencies(struct compose_plan *plan, struct plan_service *service)
 {
-    each_member (dependency, take_all(plan, service->model, "depends_on")) {
+    foreach_member (dependency, take_all(plan, service->model, "depends_on")) {
         const struct plan_service *other = plan_find(plan, dependency.key);
         const char *condition = take_choice(plan, dependency.value, "condition",
                                             "service_started|service_healthy|" COMPLETED, NULL);
@@ -216,9 +216,9 @@ void plan_placement(struct compose_plan *plan, struct plan_service *service)
     json_t *placement = take(plan, service->model, "deploy.placement");
     const json_t *per_node = take(plan, placement, "max_replicas_per_node");
 
-    each_item (constraint, take(plan, placement, "constraints"))
+    foreach_item (constraint, take(plan, placement, "constraints"))
         plan_constraint(plan, service, constraint);
-    each_item (preference, take_all(plan, placement, "preferences")) {
+    foreach_item (preference, take_all(plan, placement, "preferences")) {
         const char *subject = subject_of(plan->project, text_at(preference, "spread"));
 
         if (subject)

@@ -21,7 +21,7 @@ static bool matches(const char *label, const char *pattern)
 
 static const char *find_label(json_t *labels, const char *pattern)
 {
-    each_member (label, labels)
+    foreach_member (label, labels)
         if (matches(label.key, pattern))
             return json_string_value(label.value);
     return NULL;
@@ -144,7 +144,7 @@ static void plan_router(struct compose_plan *plan, struct plan_service *service,
             "must be Host(`NAME`), several joined by ||, and at most one && PathPrefix(`/PATH`)");
         return;
     }
-    each_item (item, actions ? pool_split(project, entries ? entries : "web", ',') : NULL) {
+    foreach_item (item, actions ? pool_split(project, entries ? entries : "web", ',') : NULL) {
         const char *entry = json_string_value(item) + strspn(json_string_value(item), " ");
         const bool is_secure = text_in_list(entry, secure) || (tls && strcmp(tls, "false") != 0);
 
@@ -154,7 +154,7 @@ static void plan_router(struct compose_plan *plan, struct plan_service *service,
             project_note(project, origin,
                          "is served by HTTPS, with a certificate from the cluster's ACME server or "
                          "its own authority");
-        each_item (host, hosts)
+        foreach_item (host, hosts)
             add_rule(plan, service, origin,
                      pool_pack(project, "{s:O, s:s, s:O}", "host", host, "prefix",
                                text_at(prefixes, "0") ? text_at(prefixes, "0") : "/", "actions",
@@ -194,7 +194,7 @@ static void plan_labels(struct compose_plan *plan, struct plan_service *service,
     if (find_label(labels, "traefik.*") && !find_label(labels, ROUTERS "*.rule"))
         note(plan, labels, NULL,
              "no requests are routed here, because no label has a router's rule");
-    each_member (label, labels) {
+    foreach_member (label, labels) {
         const bool is_rule = matches(label.key, ROUTERS "*.rule");
 
         if (is_rule && (service->is_job || !value_at(service->request, "networkConfiguration")))

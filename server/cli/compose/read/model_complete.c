@@ -33,7 +33,7 @@ static void refuse_composition(struct project *project, const json_t *object, co
 
 static void inherit_variables(struct project *project, json_t *variables, bool keeps_unset)
 {
-    each_member (variable, variables) {
+    foreach_member (variable, variables) {
         const char *value;
 
         if (!json_is_null(variable.value))
@@ -51,11 +51,11 @@ static void complete_environment(struct project *project, const char *name, json
 
     inherit_variables(project, environment, true);
     found = pool_keep(project, json_copy(environment));
-    each_item (file, value_at(service, "env_file"))
+    foreach_item (file, value_at(service, "env_file"))
         if (json_is_true(value_at(file, "required")) || access(text_at(file, "path"), F_OK) == 0)
             variables_read(project, project_origin(project, file, NULL), text_at(file, "path"),
                            text_equals(text_at(file, "format"), "raw"), found);
-    each_member (variable, found)
+    foreach_member (variable, found)
         if (!json_object_get(environment, variable.key))
             set_add(ensure_object(project->secret_variables, name), variable.key);
     json_object_update_missing(environment, found);
@@ -82,7 +82,7 @@ static void sort_hosts(struct project *project, json_t *object)
 {
     json_t *hosts = pool_pack(project, "{}");
 
-    each_item (host, value_at(object, "extra_hosts"))
+    foreach_item (host, value_at(object, "extra_hosts"))
         set_add(hosts, json_string_value(host));
     if (json_object_size(hosts) > 0)
         json_object_set(object, "extra_hosts", sorted_keys(project, hosts));
@@ -99,12 +99,12 @@ static void complete_service(struct project *project, json_t *service)
     if (text_equals(text_at(service, "pull_policy"), "if_not_present"))
         set_text(service, "pull_policy", "missing");
     sort_hosts(project, service);
-    each_item (mount, value_at(service, "volumes"))
+    foreach_item (mount, value_at(service, "volumes"))
         complete_mount(project, mount);
-    each_item (secret, value_at(service, "secrets"))
+    foreach_item (secret, value_at(service, "secrets"))
         set_default(secret, "target",
                     pool_pack(project, "s+", "/run/secrets/", text_at(secret, "source")));
-    each_member (limit, value_at(service, "ulimits"))
+    foreach_member (limit, value_at(service, "ulimits"))
         if (json_is_integer(limit.value) && json_integer_value(limit.value) == 0)
             ensure_object(limit.object, limit.key);
 
@@ -117,7 +117,7 @@ static void complete_service(struct project *project, json_t *service)
     ensure_object(deploy, "resources");
     ensure_object(deploy, "placement");
     set_default(deploy, "replicas", value_at(service, "scale"));
-    each_item (device, value_at(deploy, "resources.reservations.devices"))
+    foreach_item (device, value_at(deploy, "resources.reservations.devices"))
         if (!value_at(device, "device_ids"))
             set_default(device, "count", pool_pack(project, "i", -1));
 }
@@ -166,13 +166,13 @@ static void imply_dependencies(struct project *project, json_t *service)
 {
     static const char *const namespaces[] = {"network_mode", "ipc", "pid", NULL};
 
-    each_item (link, value_at(service, "links"))
+    foreach_item (link, value_at(service, "links"))
         imply_dependency(project, service, "links", json_string_value(link), json_true());
     for (const char *const *key = namespaces; *key; key++)
         if (text_at(service, *key) && text_starts_with(text_at(service, *key), "service:"))
             imply_dependency(project, service, *key, strchr(text_at(service, *key), ':') + 1,
                              json_true());
-    each_item (from, value_at(service, "volumes_from"))
+    foreach_item (from, value_at(service, "volumes_from"))
         if (!text_starts_with(json_string_value(from), "container:"))
             imply_dependency(project, service, "volumes_from", json_string_value(from), NULL);
 }
@@ -185,7 +185,7 @@ static void check_dependencies(struct project *project, const char *name, json_t
     if (json_object_get(visits, name))
         return;
     json_object_set(visits, name, json_false());
-    each_member (other, value_at(json_object_get(services, name), "depends_on")) {
+    foreach_member (other, value_at(json_object_get(services, name), "depends_on")) {
         const char *origin = project_origin(project, other.value, NULL);
 
         if (json_is_false(json_object_get(visits, other.key)))
@@ -226,18 +226,18 @@ static void complete_section(struct project *project, const char *section)
 {
     json_t *used = pool_pack(project, "{}");
 
-    each_member (service, value_at(project->model, "services")) {
+    foreach_member (service, value_at(project->model, "services")) {
         json_t *references = value_at(service.value, section);
 
-        each_member (network, references)
+        foreach_member (network, references)
             use(project, project_origin(project, references, network.key), section, network.key,
                 used);
-        each_item (item, references)
+        foreach_item (item, references)
             if (text_at(item, "source") &&
                 (!text_at(item, "type") || text_equals(text_at(item, "type"), "volume")))
                 use(project, project_origin(project, item, NULL), section, text_at(item, "source"),
                     used);
-        each_item (item, value_at(value_at(service.value, "build"), section))
+        foreach_item (item, value_at(value_at(service.value, "build"), section))
             use(project, project_origin(project, item, NULL), section, text_at(item, "source"),
                 used);
     }
@@ -249,7 +249,7 @@ static bool is_enabled(const json_t *service, json_t *profiles)
 {
     json_t *own = value_at(service, "profiles");
 
-    each_item (profile, profiles)
+    foreach_item (profile, profiles)
         if (text_equals(json_string_value(profile), "*") || array_contains(own, profile))
             return true;
     return !own;
@@ -269,7 +269,7 @@ void model_complete(struct project *project, json_t *profiles)
                       "a project may have %d services", SERVICES_MAX);
     if (project_failed(project))
         return;
-    each_member (service, services) {
+    foreach_member (service, services) {
         if (!is_enabled(service.value, profiles)) {
             json_object_del(services, service.key);
             continue;
@@ -279,7 +279,7 @@ void model_complete(struct project *project, json_t *profiles)
         complete_service(project, service.value);
         imply_dependencies(project, service.value);
     }
-    each_member (service, services)
+    foreach_member (service, services)
         check_dependencies(project, service.key, visits);
     for (const char *const *section = sections; *section; section++)
         complete_section(project, *section);

@@ -50,7 +50,7 @@ static void print_yaml(struct project *project, json_t *value, int indent, struc
         buffer_append_text(out, json_string_value(value));
     else if (!is_block(value))
         print_json(value, out);
-    each_item (item, json_is_object(value) ? sorted_keys(project, value) : value) {
+    foreach_item (item, json_is_object(value) ? sorted_keys(project, value) : value) {
         json_t *member = json_object_get(value, json_string_value(item));
 
         if (item_index > 0)

@@ -48,7 +48,7 @@ static void read_variables(struct project *project, const struct read_options *o
                                  json_string_nocheck(strchr(*entry, '=') + 1));
     files =
         list_option(project, options->env_files, options->env_file_count, "COMPOSE_ENV_FILES", ',');
-    each_item (file, files)
+    foreach_item (file, files)
         variables_read(project, "--env-file", json_string_value(file), false, found);
     /* A directory of that name is a Python environment. */
     if (json_array_size(files) == 0 && access(path, F_OK) == 0 &&
@@ -135,7 +135,7 @@ static void choose_name(struct project *project, const char *option, json_t *tre
     const char *given = option ? option : variable_get(project, NULL, "COMPOSE_PROJECT_NAME");
     const char *name = "";
 
-    each_item (tree, trees)
+    foreach_item (tree, trees)
         if (text_at(tree, "value.name.value"))
             name = variables_interpolate(project, "name", NULL, text_at(tree, "value.name.value"));
     if (option || (given && *given))
@@ -158,7 +158,7 @@ static json_t *read_trees(struct project *project, const struct read_options *op
         project->dir = parent_of(project, text_at(files, "0"));
         read_variables(project, options);
     }
-    each_item (file, files)
+    foreach_item (file, files)
         json_array_append(trees, read_tree(project, json_string_value(file)));
     if (!project_failed(project))
         choose_name(project, options->name, trees);
@@ -175,7 +175,7 @@ void project_read_name(struct project *project, const struct read_options *optio
 
 void project_read(struct project *project, const struct read_options *options)
 {
-    each_item (tree, read_trees(project, options))
+    foreach_item (tree, read_trees(project, options))
         schema_merge(project, text_at(tree, "file"), tree);
     if (!project_failed(project))
         model_complete(project, list_option(project, options->profiles, options->profile_count,

@@ -210,7 +210,7 @@ const char *path_clean(struct project *project, const char *path)
 {
     scope(buffer_fini) struct buffer out = {0};
 
-    each_item (part, pool_split(project, path, '/')) {
+    foreach_item (part, pool_split(project, path, '/')) {
         const char *name = json_string_value(part);
 
         if (strcmp(name, "..") == 0)

@@ -138,7 +138,7 @@ static json_t *read_mapping(const struct node *node, const struct field *fields,
             json_object_del(object, field->name);
     if (node->scalar && !json_is_null(node->scalar))
         read_member(node, fields, object, fields->name);
-    each_member (member, node->content) {
+    foreach_member (member, node->content) {
         const struct node child = node_enter(node, member.key, member.value);
         const struct field *field = find_field(&child, fields, member.key);
 
@@ -158,12 +158,12 @@ static json_t *read_map(const struct node *node, const struct field *field, json
 
     if (node->scalar)
         return wrong_type(node, "a mapping or a list");
-    each_member (member, node->content) {
+    foreach_member (member, node->content) {
         const struct node child = node_enter(node, member.key, member.value);
 
         read_member(&child, &entry, map, member.key);
     }
-    each_item (item, node->content) {
+    foreach_item (item, node->content) {
         struct node child = node_enter(node, NULL, item);
         const char *text = scalar_text(project, child.scalar), *sign = strchrnul(text, '=');
 
@@ -181,7 +181,7 @@ static json_t *read_items(const struct node *node, const struct field *field)
 {
     json_t *items = pool_pack(node->project, "[]");
 
-    each_item (item, node->content) {
+    foreach_item (item, node->content) {
         const struct node child = node_enter(node, NULL, item);
 
         json_array_append(items, read_field(&child, field, NULL));
@@ -233,9 +233,9 @@ static void read_list_item(const struct node *node, const struct field *field, j
 {
     json_t *value = text_equals(node->tag, "!reset") ? NULL : read_value(node, field, NULL);
 
-    each_item (item, json_is_array(value) ? value : pool_pack(node->project, "[O*]", value)) {
+    foreach_item (item, json_is_array(value) ? value : pool_pack(node->project, "[O*]", value)) {
         project_set_origin(node->project, item, NULL, node->origin);
-        each_member (member, item)
+        foreach_member (member, item)
             if (node->scalar && json_is_object(member.value))
                 project_set_origin(node->project, member.value, NULL, node->origin);
         if (add_defaults(node, field->fields, item))
@@ -248,10 +248,10 @@ static void read_hosts(const struct node *node, const struct field *field, json_
 {
     static const struct field addresses = {.parse = parse_text, .flags = FIELD_LIST};
 
-    each_member (member, node->content) {
+    foreach_member (member, node->content) {
         struct node child = node_enter(node, member.key, member.value);
 
-        each_item (address, read_field(&child, &addresses, NULL)) {
+        foreach_item (address, read_field(&child, &addresses, NULL)) {
             child.scalar =
                 pool_pack(node->project, "s++", member.key, "=", json_string_value(address));
             if (project_expand(node->project, child.origin, strlen(member.key)))
@@ -264,7 +264,7 @@ static json_t *read_list(const struct node *node, const struct field *field, jso
 {
     json_t *items = pool_pack(node->project, "{}"), *list = pool_pack(node->project, "[]");
 
-    each_item (item, old)
+    foreach_item (item, old)
         put_item(node->project, items, field, item);
     if (node->scalar)
         read_list_item(node, field, items);
@@ -272,12 +272,12 @@ static json_t *read_list(const struct node *node, const struct field *field, jso
         read_hosts(node, field, items);
     else if (json_is_object(node->content))
         return wrong_type(node, "a list");
-    each_item (item, node->content) {
+    foreach_item (item, node->content) {
         const struct node child = node_enter(node, NULL, item);
 
         read_list_item(&child, field, items);
     }
-    each_member (item, items)
+    foreach_member (item, items)
         json_array_append(list, item.value);
     return list;
 }

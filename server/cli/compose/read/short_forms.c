@@ -123,7 +123,7 @@ json_t *parse_mount(struct project *project, const char *origin, const char *tex
     if (strlen(text) <= 2) /* Docker does not parse these. */
         json_object_del(mount, "volume");
     if (count == 3)
-        each_item (option, pool_split(project, text_at(parts, "2"), ','))
+        foreach_item (option, pool_split(project, text_at(parts, "2"), ','))
             set_mount_option(project, origin, mount, json_string_value(option));
     return mount;
 }
