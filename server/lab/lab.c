@@ -10,6 +10,7 @@
 #include "server/lab/daemon.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/load/sample.h"
+#include "server/lab/rehearsal/tool.h"
 
 enum { LOCK_FD = 3, READY_FD = 4 }; /* Set by server/lab/ready.c. */
 
@@ -77,6 +78,7 @@ int lab_main(int argc, char **argv)
         {"sample", NULL, NULL, sample_main},
         {"container", NULL, NULL, container_main},
         {"tap", NULL, NULL, tap_main},
+        {"tool", NULL, NULL, tool_main},
     };
 
     return cli_dispatch("cais lab", summary, commands, sizeof commands / sizeof *commands, argc,

@@ -70,7 +70,7 @@ static struct load_stats_summary measure(struct endpoints *endpoints, int listen
     struct load *load;
 
     ck_assert_int_eq(load_open(&options, &load), 0);
-    load_set_plan(load, &(struct load_plan){200, answer ? HANG_MS : 100, "/x"});
+    load_set_plan(load, &(struct load_plan){200, answer ? HANG_MS : 100, "/x", NULL});
     while (span.until_us == UINT64_MAX || !load_is_done_until(load, span.until_us)) {
         if (poll(&ready, 1, 5) > 0)
             answer_one(listener, answer);
@@ -158,7 +158,7 @@ TEST(a_request_keeps_its_path_when_the_plan_ends)
     struct load_stats tally;
 
     ck_assert_int_eq(load_open(&options, &ending.load), 0);
-    load_set_plan(ending.load, &(struct load_plan){1, HANG_MS, "/x"});
+    load_set_plan(ending.load, &(struct load_plan){1, HANG_MS, "/x", NULL});
     answer_one(listener, OK "\r\n");
     load_close(ending.load, &tally);
     load_stats_fini(&tally);
@@ -196,7 +196,7 @@ TEST(a_plan_has_the_requests_from_its_beginning_to_its_end, .rows = 2)
     struct load_stats tally;
     uint64_t ended_us;
 
-    load_set_plan(load, &(struct load_plan){200, HANG_MS, "/x"});
+    load_set_plan(load, &(struct load_plan){200, HANG_MS, "/x", NULL});
     if (_i > 0) /* Otherwise the plan stops before the load thread has seen it. */
         uv_sleep(33);
     tally = finish_load(load, &ended_us);
@@ -222,7 +222,7 @@ TEST(a_request_that_was_held_up_has_its_whole_timeout)
     struct load_stats tally;
     uint64_t ended_us;
 
-    load_set_plan(load, &(struct load_plan){1, SHORT_MS, "/x"});
+    load_set_plan(load, &(struct load_plan){1, SHORT_MS, "/x", NULL});
     ck_assert_int_eq(poll(&listener, 1, HANG_MS), 1);
     tally = finish_load(load, &ended_us);
     ck_assert_uint_ge(tally.requests[0].late_ms, HELD_MS);
@@ -249,7 +249,7 @@ TEST(an_answer_may_have_any_length, .rows = ROWS(bodies))
     uint64_t ended_us;
 
     _Static_assert(48 << 20 > RESPONSE_PARSER_BODY_MAX, "no such body is kept");
-    load_set_plan(load, &(struct load_plan){1, HANG_MS, "/x"});
+    load_set_plan(load, &(struct load_plan){1, HANG_MS, "/x", NULL});
     fd = accept(listener, NULL, NULL);
     close(listener);
     ck_assert_int_gt(read(fd, block, 1 << 20), 0);

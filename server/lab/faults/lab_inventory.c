@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
+#include "proto/base/text.h"
 #include "server/cli/logs/task_files.h"
 #include "server/lab/launch.h"
 #include "server/worker/runtime/task_dir.h"
@@ -128,4 +130,17 @@ const struct lab_task *lab_inventory_find(const struct lab_inventory *inventory,
         if (strcmp(inventory->tasks[i].id, id) == 0)
             return &inventory->tasks[i];
     return NULL;
+}
+
+int lab_task_member(const struct lab_task *task)
+{
+    static const char prefix[] = "CAIS_MEMBER=";
+    const Supervise__Container *first = task->spec->n_containers ? task->spec->containers[0] : NULL;
+    unsigned number;
+
+    for (size_t i = 0; first && i < first->n_environment; i++)
+        if (text_starts_with(first->environment[i], prefix) &&
+            number_parse_u32(first->environment[i] + strlen(prefix), 0, INT32_MAX, &number))
+            return (int)number;
+    return -1;
 }

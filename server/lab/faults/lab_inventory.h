@@ -44,5 +44,8 @@ void lab_inventory_fini(struct lab_inventory *inventory);
 /* Update the list. A task's spec is read only once. */
 void lab_inventory_refresh(struct lab_inventory *inventory);
 
+/* Return the task's member number (cais:members), or -1 if it has none. */
+int lab_task_member(const struct lab_task *task);
+
 /* Return NULL if the task is not running. */
 const struct lab_task *lab_inventory_find(const struct lab_inventory *inventory, const char *id);

@@ -38,6 +38,8 @@ struct pending_request {
     struct sockaddr_in to;
     /* Copied, because the plan may change before the connection is established. */
     char path[LOAD_PATH_SIZE];
+    const struct load_request *request; /* As in the plan. */
+    size_t matched_len;                 /* How much of the expected TCP response has arrived. */
     bool is_sent;
     struct response_parser answer;
 };
@@ -140,19 +142,33 @@ static void attempt(struct load *load, struct pending_request *pending_request)
     finish(load, pending_request, LOAD_STATS_UNSENT);
 }
 
-static char *format_request(const struct load *load, const struct pending_request *pending_request)
+static void format_head(const struct load *load, const struct pending_request *pending_request,
+                        struct buffer *out)
 {
-    static const char rest[] = "Connection: close\r\n" PROXY_RETRIES ": ?\r\n\r\n";
+    static const struct load_request plain;
+    const struct load_request *request =
+        pending_request->request ? pending_request->request : &plain;
+    const char *method = *request->method ? request->method : request->body.len ? "POST" : "GET";
     uint64_t first_key = load->options.first_key;
-    unsigned port = ntohs(pending_request->to.sin_port);
     char host[INET_ADDRSTRLEN];
 
     inet_ntop(AF_INET, &pending_request->to.sin_addr, host, sizeof host);
     if (first_key > 0)
-        return mem_format("PUT /%" PRIu64 " HTTP/1.1\r\nHost: %s:%u\r\nContent-Length: 0\r\n%s",
-                          first_key + pending_request->due_us, host, port, rest);
-    return mem_format("GET %s HTTP/1.1\r\nHost: %s:%u\r\n%s", pending_request->path, host, port,
-                      rest);
+        buffer_append_format(out, "PUT /%" PRIu64 " HTTP/1.1\r\n",
+                             first_key + pending_request->due_us);
+    else
+        buffer_append_format(out, "%s %s HTTP/1.1\r\n", method, pending_request->path);
+    if (!request->has_host)
+        buffer_append_format(out, "Host: %s:%u\r\n", host, ntohs(pending_request->to.sin_port));
+    if (first_key > 0 || request->body.len > 0 || strcmp(method, "GET") != 0)
+        buffer_append_format(out, "Content-Length: %zu\r\n", request->body.len);
+    buffer_append(out, request->headers.base, request->headers.len);
+    buffer_append_text(out, "Connection: close\r\n" PROXY_RETRIES ": ?\r\n\r\n");
+}
+
+static enum load_stats_outcome success_of(const struct pending_request *pending_request)
+{
+    return pending_request->attempts > 1 ? LOAD_STATS_RETRIED : LOAD_STATS_FIRST_TRY;
 }
 
 /* If this thread was stalled since the last iteration, count the request as sent only now. */
@@ -168,17 +184,25 @@ static void note_lateness(const struct load *load, struct pending_request *pendi
     pending_request->deadline_us += stalled_us;
 }
 
-/* Send the request. A new socket's buffer has space for all of it. */
+/* Send the request. A new socket's buffer has space for all of it. Sending no bytes also reports a
+ * failed connection. */
 static void send_request(struct load *load, struct pending_request *pending_request)
 {
-    scope(text_free) char *request = format_request(load, pending_request);
+    const struct load_request *request = pending_request->request;
+    scope(buffer_fini) struct buffer bytes = {0};
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = pending_request};
-    size_t len = strlen(request);
 
+    if (!load_is_tcp(request))
+        format_head(load, pending_request, &bytes);
+    if (request)
+        buffer_append(&bytes, request->body.base, request->body.len);
     pending_request->is_sent = true;
     pending_request->answer.accepts_chunks = pending_request->answer.drops_body = true;
-    if (send(pending_request->fd, request, len, MSG_NOSIGNAL) != (ssize_t)len)
+    if (send(pending_request->fd, buffer_text(&bytes), bytes.len, MSG_NOSIGNAL) !=
+        (ssize_t)bytes.len)
         attempt(load, pending_request);
+    else if (load_is_tcp(request) && bytes.len + request->expected.len == 0)
+        finish(load, pending_request, success_of(pending_request));
     else if (epoll_ctl(load->epoll_fd, EPOLL_CTL_MOD, pending_request->fd, &event) < 0)
         finish(load, pending_request, LOAD_STATS_UNSENT);
     else
@@ -191,25 +215,47 @@ static enum load_stats_outcome outcome_of(const struct pending_request *pending_
 
     if (pending_request->answer.status >= 400)
         return LOAD_STATS_ERROR;
-    return pending_request->attempts > 1 || (retries && *retries == '+') ? LOAD_STATS_RETRIED
-                                                                         : LOAD_STATS_FIRST_TRY;
+    return retries && *retries == '+' ? LOAD_STATS_RETRIED : success_of(pending_request);
+}
+
+static void match_response(struct load *load, struct pending_request *pending_request,
+                           const char *bytes, size_t len)
+{
+    const struct buffer *expected = &pending_request->request->expected;
+    size_t left = expected->len - pending_request->matched_len;
+
+    if (left > 0 &&
+        memcmp(bytes, expected->base + pending_request->matched_len, len < left ? len : left) != 0)
+        finish(load, pending_request, LOAD_STATS_ERROR);
+    else if (len >= left)
+        finish(load, pending_request, success_of(pending_request));
+    else
+        pending_request->matched_len += len;
 }
 
 static void read_response(struct load *load, struct pending_request *pending_request)
 {
+    const struct load_request *request = pending_request->request;
     char bytes[READ_BYTES];
     ssize_t n = recv(pending_request->fd, bytes, sizeof bytes, 0);
     int r = -ECONNRESET;
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
-    if (n <= 0 && pending_request->answer.bytes.len + pending_request->answer.interim_len == 0) {
+    if (n > 0 && load_is_tcp(request)) {
+        match_response(load, pending_request, bytes, (size_t)n);
+        return;
+    }
+    if (n <= 0 && !request &&
+        pending_request->answer.bytes.len + pending_request->answer.interim_len == 0) {
         attempt(load, pending_request);
         return;
     }
     if (n >= 0)
         r = n > 0 ? response_parser_feed(&pending_request->answer, bytes, (size_t)n)
                   : response_parser_end(&pending_request->answer);
+    if (request && strcmp(request->method, "HEAD") == 0 && pending_request->answer.head_len > 0)
+        r = 0;
     if (r != RESPONSE_PARTIAL)
         finish(load, pending_request, r == 0 ? outcome_of(pending_request) : LOAD_STATS_REFUSED);
 }
@@ -240,6 +286,7 @@ static void start_due_requests(struct load *load, uint64_t until_us)
             pending_request->sent_us + load->plan.timeout_ms * UINT64_C(1000);
         pending_request->turn = load->turn++;
         pending_request->fd = -1;
+        pending_request->request = load->plan.request;
         memcpy(pending_request->path, load->plan.path, sizeof pending_request->path);
         list_append(&load->in_flight, &pending_request->link);
         load->started_count++;
@@ -334,6 +381,16 @@ static void run(void *context)
 }
 
 /* ---- public interface */
+
+void load_request_free(struct load_request *request)
+{
+    if (!request)
+        return;
+    buffer_fini(&request->headers);
+    buffer_fini(&request->body);
+    buffer_fini(&request->expected);
+    free(request);
+}
 
 static void free_load(struct load *load)
 {

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/base/bytes.h"
 #include "server/lab/load/load_stats.h"
 
 enum {
@@ -20,6 +21,8 @@ enum {
     LOAD_IN_FLIGHT_MAX =
         8192, /* Requests in flight; any further ones count as LOAD_STATS_UNSENT. */
     LOAD_PATH_SIZE = 256,
+    LOAD_METHOD_SIZE = 24,
+    LOAD_REQUEST_BYTES_MAX = 8 << 10, /* Of headers and body; a new socket accepts them at once. */
 };
 
 struct load;
@@ -34,10 +37,28 @@ struct load_options {
     uint64_t first_key;
 };
 
+/* What to send instead of a plain GET. It may change data, so it is never sent twice. */
+struct load_request {
+    bool is_tcp;                   /* Only `body` is sent. */
+    char method[LOAD_METHOD_SIZE]; /* "" means POST with a body, and GET without. */
+    struct buffer headers;         /* Lines that end with CRLF. */
+    bool has_host;                 /* One of them is Host. */
+    struct buffer body;
+    struct buffer expected; /* How a TCP response must start. */
+};
+
+void load_request_free(struct load_request *request);
+
+static inline bool load_is_tcp(const struct load_request *request)
+{
+    return request && request->is_tcp;
+}
+
 struct load_plan {
     unsigned rate; /* Requests per second; 0 sends nothing. */
     unsigned timeout_ms;
     char path[LOAD_PATH_SIZE];
+    struct load_request *request; /* NULL for a plain GET. Borrowed until load_close(). */
 };
 
 /* Create a load generator that sends nothing yet. Borrows the owner until load_close(). The caller

@@ -378,8 +378,11 @@ char *definition_read_all(struct scenario *scenario, const char *scenario_path)
 {
     char *problem = NULL;
 
-    for (size_t i = 0; i < scenario->step_count && !problem; i++)
+    for (size_t i = 0; i < scenario->step_count && !problem; i++) {
         if (scenario->steps[i].program.text)
             problem = read_one(scenario, &scenario->steps[i], scenario_path);
+        else if (scenario->steps[i].tool.command && !scenario->dir)
+            scenario->dir = directory_of(scenario_path, &problem);
+    }
     return problem;
 }

@@ -73,12 +73,15 @@ static bool receive(int fd, struct head *head)
     return n > 0 || (n < 0 && errno == EAGAIN);
 }
 
-static bool send_request(struct pollfd *connection)
+/* Returns whether a response is expected. Sending no bytes also reports a failed connection. */
+static bool send_request(struct pollfd *connection, struct http_check_target *target)
 {
     static const char request[] = "GET / HTTP/1.1\r\nHost: service\r\nConnection: close\r\n\r\n";
+    size_t len = target->only_connects ? 0 : strlen(request);
 
     connection->events = POLLIN;
-    return send(connection->fd, request, sizeof request - 1, MSG_NOSIGNAL) == sizeof request - 1;
+    target->is_connected = send(connection->fd, request, len, MSG_NOSIGNAL) == (ssize_t)len;
+    return target->is_connected && !target->only_connects;
 }
 
 void http_check(struct http_check_target *targets, size_t count, unsigned timeout_ms)
@@ -91,6 +94,7 @@ void http_check(struct http_check_target *targets, size_t count, unsigned timeou
     must(count <= HTTP_CHECK_MAX);
     for (size_t i = 0; i < count; i++) {
         connections[i] = (struct pollfd){.fd = dial(targets[i].address), .events = POLLOUT};
+        targets[i].is_connected = false;
         open_count += connections[i].fd >= 0;
     }
     while (open_count > 0 && left_ms > 0) {
@@ -101,7 +105,7 @@ void http_check(struct http_check_target *targets, size_t count, unsigned timeou
             struct pollfd *connection = &connections[i];
 
             if (!connection->revents ||
-                (connection->events == POLLOUT ? send_request(connection)
+                (connection->events == POLLOUT ? send_request(connection, &targets[i])
                                                : receive(connection->fd, &heads[i])))
                 continue;
             close(connection->fd);
@@ -112,7 +116,9 @@ void http_check(struct http_check_target *targets, size_t count, unsigned timeou
         left_ms -= MIN(now_ms - start_ms, ROUND_MAX_MS);
     }
     for (size_t i = 0; i < count; i++) {
-        targets[i].is_answered = status_class(&heads[i]) == 2 || status_class(&heads[i]) == 3;
+        targets[i].is_answered = targets[i].only_connects
+                                     ? targets[i].is_connected
+                                     : status_class(&heads[i]) == 2 || status_class(&heads[i]) == 3;
         if (connections[i].fd >= 0)
             close(connections[i].fd);
     }

@@ -12,6 +12,8 @@ enum { HTTP_CHECK_MAX = 64 };
 struct http_check_target {
     const char *address; /* HOST:PORT */
     bool is_answered;    /* Set by http_check(): a status below 400 arrived in time. */
+    bool only_connects;  /* Nothing is sent, and a TCP connection counts as the response. */
+    bool is_connected;   /* Set by http_check(). */
 };
 
 /* `count` must be at most HTTP_CHECK_MAX. */

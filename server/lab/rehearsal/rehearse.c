@@ -29,6 +29,15 @@ static void run_step(struct rehearsal *rehearsal, const struct scenario_step *st
     case SCENARIO_RESET_STATS:
         play_reset_stats(rehearsal, step);
         return;
+    case SCENARIO_LOAD_COMMAND:
+        play_load_command(rehearsal, step);
+        return;
+    case SCENARIO_EXEC:
+        play_exec(rehearsal, step);
+        return;
+    case SCENARIO_COMPOSE:
+        play_compose(rehearsal, step);
+        return;
     case SCENARIO_CHAOS:
         play_chaos(rehearsal, step);
         return;
@@ -42,7 +51,10 @@ static void run_step(struct rehearsal *rehearsal, const struct scenario_step *st
         return;
     case SCENARIO_WAIT:
     case SCENARIO_EXPECT:
-        play_expect(rehearsal, step);
+        if (step->condition == SCENARIO_SUCCEEDS)
+            play_check_command(rehearsal, step);
+        else
+            play_expect(rehearsal, step);
         return;
     }
 }
@@ -66,6 +78,7 @@ bool rehearse(const struct scenario *scenario, const struct rehearsal_options *o
         run_step(&rehearsal, &scenario->steps[i]);
     }
     play_end_loads(&rehearsal);
+    json_decref(rehearsal.variables);
     history_free(rehearsal.history);
     for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++)
         service_tasks_fini(&rehearsal.services[i].seen);

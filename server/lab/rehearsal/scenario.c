@@ -303,6 +303,8 @@ static const struct {
     {"deploy", reading_deploy},
     {"load", reading_load},
     {"chaos", reading_chaos},
+    {"exec", reading_exec},
+    {"compose", reading_compose},
     /* Alias used by the simulator's scenarios. */
     {"wait", reading_wait},
     {"run", reading_wait},
@@ -334,6 +336,7 @@ static void add_step(struct reading *reading, const char *keyword)
         .service = SCENARIO_ALL_SERVICES,
         .service_count = scenario->service_count,
         .zone = -1,
+        .member = -1,
     };
 }
 
@@ -395,14 +398,20 @@ static size_t read_statement(struct reading *reading, const char *from)
 {
     size_t command_len = 0;
     const char *command_at = reading_find_command(from, &command_len);
-    size_t len = command_at ? (size_t)(command_at - from) : strcspn(from, "#;\n");
+    size_t len = command_at ? (size_t)(command_at - from) : reading_statement_length(from);
     scope(text_free) char *text = mem_format("%.*s", (int)len, from);
     scope(text_free) char *command = mem_format("%.*s", (int)command_len, from + len);
+    char *within = reading_cut_within(text, command);
 
     check_visible(&reading->words, text);
-    words_split(&reading->words, text);
+    reading_split(&reading->words, text);
+    reading->has_command = command_at != NULL;
     if (command_at)
         words_add(&reading->words, command);
+    if (within) {
+        words_add(&reading->words, "within");
+        words_add(&reading->words, within);
+    }
     if (reading->words.count > 0 && !reading->words.problem && !read_setup(reading))
         read_step(reading);
     if (reading->words.next < reading->words.count)
@@ -481,6 +490,8 @@ char *scenario_check_services(const struct scenario *scenario)
     for (size_t i = 0; i < scenario->step_count; i++) {
         const struct scenario_step *step = &scenario->steps[i];
 
+        if (step->kind == SCENARIO_COMPOSE) /* Its services are known only when it runs. */
+            break;
         if (step->service == SCENARIO_ALL_SERVICES)
             continue;
         exists[step->service] |= step->kind == SCENARIO_SERVICE;
@@ -498,10 +509,13 @@ void scenario_free(struct scenario *scenario)
         return;
     for (size_t i = 0; i < scenario->step_count; i++) {
         free(scenario->steps[i].text);
+        free(scenario->steps[i].tool.command);
+        load_request_free(scenario->steps[i].load.request);
         free(scenario->steps[i].program.text);
         json_decref(scenario->steps[i].program.definition);
     }
     free(scenario->steps);
+    free(scenario->dir);
     layout_free(scenario->layout);
     free(scenario);
 }

@@ -42,14 +42,17 @@ enum scenario_kind {
     SCENARIO_DEPLOY,
     /* Send requests according to `load`; a nonzero rate also restarts the counting. */
     SCENARIO_LOAD,
-    SCENARIO_RESET_STATS, /* Restart counting a service's requests. */
-    SCENARIO_CHAOS,       /* Inject `count` faults within `ms`. */
-    SCENARIO_ORDER,       /* Run a lab command. */
-    SCENARIO_FAULT,       /* Start the fault described by `text` (server/lab/faults/fault.h). */
-    SCENARIO_HEAL,        /* End the faults that match the words after `heal` in `text`. */
-    SCENARIO_PAUSE,       /* Wait for `ms`. */
-    SCENARIO_WAIT,        /* Wait up to `ms` for `condition`. */
-    SCENARIO_EXPECT,      /* Check that `condition` holds now, or within `ms`. */
+    SCENARIO_RESET_STATS,  /* Restart counting a service's requests. */
+    SCENARIO_LOAD_COMMAND, /* Run `tool` in the background. */
+    SCENARIO_EXEC,         /* Run `tool` in a task of `service`. */
+    SCENARIO_COMPOSE,      /* Run `cais compose up` with `tool` as its arguments. */
+    SCENARIO_CHAOS,        /* Inject `count` faults within `ms`. */
+    SCENARIO_ORDER,        /* Run a lab command. */
+    SCENARIO_FAULT,        /* Start the fault described by `text` (server/lab/faults/fault.h). */
+    SCENARIO_HEAL,         /* End the faults that match the words after `heal` in `text`. */
+    SCENARIO_PAUSE,        /* Wait for `ms`. */
+    SCENARIO_WAIT,         /* Wait up to `ms` for `condition`. */
+    SCENARIO_EXPECT,       /* Check that `condition` holds now, or within `ms`. */
 };
 
 enum scenario_condition {
@@ -70,6 +73,7 @@ enum scenario_condition {
     SCENARIO_LINEARIZABLE,
     /* The history's longest interval without a write meets the bound in `objective`. */
     SCENARIO_HISTORY_GAP,
+    SCENARIO_SUCCEEDS, /* `tool` exits with 0. */
 };
 
 enum scenario_source {
@@ -95,6 +99,7 @@ struct scenario_program {
     bool in_memory;                   /* A store keeps its keys in memory only. */
     bool is_local;                    /* A store keeps its keys on its worker's disk. */
     char worker[LAYOUT_NAME_SIZE];    /* "" means any worker. */
+    bool is_balanced;                 /* It gets a load balancer even without load or callers. */
     bool stays;                       /* Tasks on an unresponsive worker are not replaced. */
 };
 
@@ -102,12 +107,19 @@ struct scenario_program {
 struct scenario_use {
     bool is_created; /* A statement creates it, unless the lab already has it. */
     bool is_loaded, is_called, is_store;
+    bool has_tcp_load, has_load_command;
     bool calls;           /* It is a sample that calls another service. */
     bool is_user_defined; /* It runs the user's own command or task definition. */
     bool is_addressed;    /* Its address is passed to the user's program in another service. */
     /* One bit for each service whose address is passed to this service's programs. */
     unsigned callees;
     bool rolls_back;
+};
+
+/* A user's shell command. */
+struct scenario_tool {
+    char *command; /* NULL if there is none. */
+    unsigned timeout_ms;
 };
 
 struct scenario_step {
@@ -131,7 +143,9 @@ struct scenario_step {
     unsigned ms;
     size_t service_count; /* Number of services named by earlier statements. */
     struct scenario_program program;
-    struct load_plan load;
+    struct scenario_tool tool;
+    int member;            /* The member that `exec` runs in, or -1 for any task. */
+    struct load_plan load; /* Owns its `request`. */
     struct objective objective;
     struct chaos_choice chaos;
 };
@@ -142,6 +156,7 @@ struct scenario {
     size_t service_count;
     struct scenario_use uses[SCENARIO_SERVICES_MAX];
     bool has_history;
+    char *dir; /* Where tools run; set by definition_read_all(). */
     struct scenario_step *steps;
     size_t step_count;
 };

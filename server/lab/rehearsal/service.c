@@ -8,6 +8,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/text.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 
@@ -144,6 +145,32 @@ static const char *group_of(const json_t *service)
                       "targetGroupArn");
 }
 
+/* Return the listener that forwards to the group by default, or else the first one, or NULL. The
+ * caller frees the result. */
+static json_t *find_listener(const struct service_api *api, const char *balancer, const char *group)
+{
+    json_t *request = json_pack("{s:s}", "LoadBalancerArn", balancer), *listener, *found = NULL;
+    struct client_response response = {0};
+    size_t i;
+
+    (void)client_call(api->endpoint, ELB "DescribeListeners", true, request, api->timeout_ms,
+                      &response);
+    json_array_foreach(json_object_get(response.body, "Listeners"), i, listener)
+    {
+        const json_t *action = json_array_get(json_object_get(listener, "DefaultActions"), 0);
+        bool forwards = text_equals(reply_text(action, "TargetGroupArn"), group);
+
+        if (forwards || !found)
+            found = listener;
+        if (forwards)
+            break;
+    }
+    json_incref(found);
+    json_decref(response.body);
+    json_decref(request);
+    return found;
+}
+
 /* Return a listener of the load balancer that forwards to the service's target group, or NULL. The
  * caller frees the result. */
 static json_t *listener_of(const struct service_api *api, const char *name)
@@ -156,10 +183,7 @@ static json_t *listener_of(const struct service_api *api, const char *name)
                   : NULL;
     const char *balancer =
         json_string_value(json_array_get(json_object_get(group, "LoadBalancerArns"), 0));
-    json_t *listener = balancer
-                           ? first_of(api, ELB "DescribeListeners",
-                                      json_pack("{s:s}", "LoadBalancerArn", balancer), "Listeners")
-                           : NULL;
+    json_t *listener = balancer ? find_listener(api, balancer, group_arn) : NULL;
 
     json_decref(group);
     json_decref(service);

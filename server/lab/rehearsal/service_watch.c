@@ -161,7 +161,7 @@ static void note_tasks(struct service_watch *watch, const struct round *round)
 /* The nodes of a load balancer share its address, and each starts serving at a different time. */
 static bool do_all_nodes_answer(const struct service_watch *watch)
 {
-    struct http_check_target target = {watch->balancer, true};
+    struct http_check_target target = {.address = watch->balancer, .is_answered = true};
     int64_t until_ms = timeline_now_ms() + PROBING_MS;
 
     for (int i = 0; i < PROBES && target.is_answered && timeline_now_ms() < until_ms; i++)

@@ -38,7 +38,7 @@ static const char style[] =
     ".n{width:1%;white-space:nowrap;text-align:right;color:var(--faint);"
     "font-variant-numeric:tabular-nums}\n"
     ".good{color:var(--good)}.warn{color:var(--warn)}.bad{color:var(--bad);font-weight:600}"
-    "tr.bad{background:var(--wash)}"
+    "tr.said{white-space:pre-wrap}tr.bad{background:var(--wash)}"
     "p.bad{background:var(--wash);padding:.4em .7em;border-left:4px solid var(--red)}\n"
     "svg{display:block;margin-top:1em;font-size:12px}text,tspan{fill:var(--faint);font-weight:400}"
     "text.label,text.inner{fill:var(--ink)}text.label{font-weight:600}"

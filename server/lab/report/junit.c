@@ -36,6 +36,21 @@ static void append_problem(const json_t *result, const char *tag, const char *me
     buffer_append_format(out, "</%s>", tag);
 }
 
+static void append_output(const json_t *statement, struct buffer *out)
+{
+    scope(buffer_fini) struct buffer text = {0};
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(json_object_get(statement, "said"), i, entry)
+    {
+        if (report_is(entry, "kind", "said"))
+            buffer_append_format(&text, "%s\n", reply_text(entry, "text"));
+    }
+    if (text.len > 0)
+        markup_element(out, "system-out", buffer_text(&text));
+}
+
 static void append_statement(const json_t *result, const json_t *statement, struct counts *counts,
                              struct buffer *out)
 {
@@ -58,6 +73,7 @@ static void append_statement(const json_t *result, const json_t *statement, stru
         buffer_append_text(out, "<skipped message=\"the scenario ended early\"/>");
         counts->skipped++;
     }
+    append_output(statement, out);
     buffer_append_text(out, "</testcase>\n");
 }
 

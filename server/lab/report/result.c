@@ -65,11 +65,15 @@ static json_t *statements_of(const struct scenario_run *run)
 {
     const struct timeline *timeline = run->timeline;
     json_t *statements = unplayed_statements(run->scenario), *before = NULL;
+    size_t last_step = 0; /* A load command's lines may follow those of later steps. */
 
+    for (size_t i = 0; i < timeline->line_count; i++)
+        if (timeline->lines[i].step > last_step)
+            last_step = timeline->lines[i].step;
     for (size_t i = 0; i < timeline->line_count; i++) {
         const struct timeline_line *line = &timeline->lines[i];
         json_t *statement = json_array_get(statements, line->step);
-        bool is_last = line->step == timeline->lines[timeline->line_count - 1].step;
+        bool is_last = line->step == last_step;
 
         add_line(statement, line, is_last && run->outcome == RUN_INTERRUPTED);
         if (line->mark != TIMELINE_STEP)

@@ -20,6 +20,9 @@ struct played_service {
     struct service_tasks seen; /* The tasks at the time when all were running. */
     bool has_seen;
 
+    struct tool *load_tool; /* Its running `load NAME command`, or NULL. */
+    size_t load_tool_step;
+
     struct load *load;           /* NULL if the service has had no load. */
     struct sockaddr_in balancer; /* Destination of the load, unless `tasks` is set. */
     struct discovery *tasks;     /* If set, the load goes directly to these tasks. */
@@ -40,6 +43,7 @@ struct rehearsal {
     char old[TARGET_PLACE_SIZE]; /* The last chosen node or zone; "" if there is none. */
     json_int_t term;             /* Term of the last leader before the last order. */
     struct played_service services[SCENARIO_SERVICES_MAX];
+    json_t *variables;       /* The addresses that the last command got, or NULL. */
     struct history *history; /* NULL if the scenario does not need one. */
 };
 
@@ -87,6 +91,9 @@ void play_open_balancer(struct rehearsal *rehearsal, size_t service);
  * result. */
 char *play_url(struct rehearsal *rehearsal, size_t service, bool awaits, bool by_name);
 
+/* Wait up to 30 seconds for a service to become stable. */
+void play_await_stable(struct rehearsal *rehearsal, size_t service);
+
 void play_load(struct rehearsal *rehearsal, const struct scenario_step *step);
 void play_reset_stats(struct rehearsal *rehearsal, const struct scenario_step *step);
 
@@ -97,6 +104,25 @@ struct load_stats play_load_stats(struct rehearsal *rehearsal, size_t service,
 
 /* Stop all loads and move their statistics to the timeline. */
 void play_end_loads(struct rehearsal *rehearsal);
+
+/* ---- play_variables.c */
+
+/* Return MY_DB_URL for the service my-db and the suffix URL. The caller frees the result. */
+char *play_variable_name(const char *service, const char *suffix);
+
+/* Return the variables for a command, as an object that the caller frees, or NULL if the addresses
+ * are unknown. */
+json_t *play_variables(struct rehearsal *rehearsal);
+
+/* ---- play_tools.c */
+
+void play_check_command(struct rehearsal *rehearsal, const struct scenario_step *step);
+void play_exec(struct rehearsal *rehearsal, const struct scenario_step *step);
+void play_compose(struct rehearsal *rehearsal, const struct scenario_step *step);
+void play_load_command(struct rehearsal *rehearsal, const struct scenario_step *step);
+
+/* Stop a service's load command, if any, and log its result under the step that started it. */
+void play_end_load_command(struct rehearsal *rehearsal, size_t service);
 
 /* ---- play_conditions.c */
 

@@ -14,6 +14,7 @@
 #include "server/lab/load/discovery.h"
 #include "server/lab/load/sample.h"
 #include "server/lab/machine.h"
+#include "server/lab/rehearsal/http_check.h"
 #include "server/lab/rehearsal/play/play.h"
 
 enum {
@@ -83,7 +84,7 @@ void play_open_balancer(struct rehearsal *rehearsal, size_t service)
             mem_string(strstr(problem, "cais lab ") ? strstr(problem, "cais lab ") : problem);
 }
 
-static void await_stable(struct rehearsal *rehearsal, size_t service)
+void play_await_stable(struct rehearsal *rehearsal, size_t service)
 {
     int64_t until = timeline_now_ms() + SERVICE_READY_MS;
     scope(buffer_fini) struct buffer found = {0};
@@ -109,7 +110,7 @@ static char *find_balancer(struct rehearsal *rehearsal, size_t service)
             return NULL;
         play_log(rehearsal, "adding a load balancer to %s, which replaces its tasks", name);
         played->has_seen = false;
-        await_stable(rehearsal, service);
+        play_await_stable(rehearsal, service);
         address = service_address(&rehearsal->api, name);
     }
     if (!address)
@@ -119,12 +120,19 @@ static char *find_balancer(struct rehearsal *rehearsal, size_t service)
 
 /* ---- waiting for readiness */
 
-/* A hanging service counts as reachable, because a scenario may want to measure exactly that. */
+/* A hanging service counts as reachable, because a scenario may want to measure exactly that.
+ * Without a path, a TCP connection is enough. */
 static bool is_reachable(const char *address, const char *path)
 {
     scope(response_parser_fini) struct response_parser answer = {0};
-    int r = client_fetch(address, path, PROBE_MS, &answer);
+    struct http_check_target target = {.address = address, .only_connects = true};
+    int r;
 
+    if (!path) {
+        http_check(&target, 1, PROBE_MS);
+        return target.is_answered;
+    }
+    r = client_fetch(address, path, PROBE_MS, &answer);
     return r == -ETIMEDOUT || (r == 0 && answer.status != 503);
 }
 
@@ -242,9 +250,11 @@ static void choose_destination(struct rehearsal *rehearsal, const struct scenari
     struct played_service *played = &rehearsal->services[step->service];
     const char *name = rehearsal->scenario->services[step->service];
     bool is_store = rehearsal->scenario->uses[step->service].is_store;
-    scope(text_free) char *balancer = is_store ? NULL : find_balancer(rehearsal, step->service);
+    bool is_tcp = load_is_tcp(step->load.request);
+    scope(text_free) char *balancer =
+        is_store || is_tcp ? NULL : find_balancer(rehearsal, step->service);
 
-    await_ready(rehearsal, step->service, balancer, step->load.path);
+    await_ready(rehearsal, step->service, balancer, is_tcp ? NULL : step->load.path);
     if (balancer && discovery_parse_address(balancer, &played->balancer)) {
         play_log(rehearsal, "to its load balancer, http://%s%s", balancer, step->load.path);
         return;
@@ -253,6 +263,8 @@ static void choose_destination(struct rehearsal *rehearsal, const struct scenari
     played->tasks = discovery_new(rehearsal->options.endpoint, name);
     if (is_store)
         play_log(rehearsal, "a client writes %u keys a second to its task", step->load.rate);
+    else if (is_tcp)
+        play_log(rehearsal, "to its tasks in turn, by TCP");
     else
         play_log(rehearsal, "to its tasks in turn, without a load balancer: %s",
                  played->balancer_error ? played->balancer_error : "its address is not IPv4");
@@ -331,6 +343,8 @@ void play_load(struct rehearsal *rehearsal, const struct scenario_step *step)
     struct played_service *played = &rehearsal->services[step->service];
     uint64_t from_us;
 
+    if (step->load.rate == 0)
+        play_end_load_command(rehearsal, step->service);
     if (!played->load && (step->load.rate == 0 || !open_load(rehearsal, step)))
         return;
     from_us = load_set_plan(played->load, &step->load);
@@ -352,6 +366,7 @@ void play_end_loads(struct rehearsal *rehearsal)
     for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++) {
         struct played_service *played = &rehearsal->services[i];
 
+        play_end_load_command(rehearsal, i);
         if (played->load) {
             await_requests(rehearsal, played->load);
             load_close(played->load, &rehearsal->timeline->stats[i]);

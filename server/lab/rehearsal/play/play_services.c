@@ -1,7 +1,6 @@
 /*
  * Creates a scenario's services, scales them, and deploys new revisions.
  */
-#include <ctype.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -101,16 +100,6 @@ static bool add_definition(struct rehearsal *rehearsal, json_t *definition, cons
     return response != NULL;
 }
 
-/* Return MY_DB_URL for the service my-db. The caller frees the result. */
-static char *url_variable_of(const char *service)
-{
-    char *name = mem_format("%s_URL", service);
-
-    for (char *at = name; *at; at++)
-        *at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
-    return name;
-}
-
 /* Pass a user's program the addresses of the services that it calls. Logs a failure and returns
  * false on error. */
 static bool add_addresses(struct rehearsal *rehearsal, const struct scenario_step *step,
@@ -120,7 +109,7 @@ static bool add_addresses(struct rehearsal *rehearsal, const struct scenario_ste
     bool by_name = definition_has_own_loopback(definition, scenario->layout->options.runtime);
 
     for (size_t i = 0; i < scenario->service_count; i++) {
-        scope(text_free) char *name = url_variable_of(scenario->services[i]);
+        scope(text_free) char *name = play_variable_name(scenario->services[i], "URL");
         scope(text_free) char *url = NULL;
 
         if (!(scenario->uses[step->service].callees & 1U << i))
@@ -213,7 +202,8 @@ static bool scale(struct rehearsal *rehearsal, const struct scenario_step *step,
 static bool create(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
     const struct scenario_use *use = &rehearsal->scenario->uses[step->service];
-    bool needs_balancer = use->is_addressed || (use->is_loaded && !use->is_store);
+    bool needs_balancer =
+        use->is_addressed || (use->is_loaded && !use->is_store && !use->has_tcp_load);
     json_t *request = json_pack("{s:s, s:i, s:o, s:o}", "serviceName", name_of(rehearsal, step),
                                 "desiredCount", needs_balancer ? 0 : (int)step->count,
                                 "deploymentConfiguration", deployment_config(use), "clientToken",
@@ -262,6 +252,8 @@ void play_service(struct rehearsal *rehearsal, const struct scenario_step *step)
                  name_of(rehearsal, step));
     rehearsal->services[step->service].has_seen = false;
     json_decref(service);
+    if (is_done && step->program.is_balanced)
+        free(play_url(rehearsal, step->service, step->count > 0, false));
     if (is_done && step->program.source == SCENARIO_STORE)
         play_load(rehearsal, step);
 }

@@ -1,13 +1,17 @@
 /*
- * Parses the command after `runs`. It is a shell command line, so it is not split into words, and
+ * Parses the command after `runs`, `command` or `--`. It is a shell command line, so it is not
+ * split into words, and
  * `;` or `#` ends it only where the shell would end the command.
  */
+#include <ctype.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/base/utf8.h"
 #include "server/lab/rehearsal/read/reading.h"
+
+enum { COMPOSE_MS = 15 * 60 * 1000 };
 
 #define BLANKS " \t\r"
 
@@ -66,37 +70,160 @@ static bool is_word(const char *at, const char *word)
     return strcspn(at, BLANKS "#;\n") == strlen(word) && text_starts_with(at, word);
 }
 
+static bool is_statement_end(const char *at)
+{
+    return !*at || strchr("#;\n", *at);
+}
+
+/* Never moves beyond the end of the statement. */
+static const char *next_word(const char *at)
+{
+    at += strcspn(at, BLANKS "#;\n");
+    return at + strspn(at, BLANKS);
+}
+
+static const char *after_runs(const char *name)
+{
+    for (const char *at = next_word(name); !is_statement_end(at); at = next_word(at)) {
+        if (is_word(at, "runs"))
+            return next_word(at);
+        if (is_word(at, "calls") || is_word(at, "from"))
+            at = next_word(at); /* A name, which could itself be `runs`. */
+    }
+    return NULL;
+}
+
+static const char *after_dashes(const char *at)
+{
+    while (!is_statement_end(at) && !is_word(at, "--"))
+        at = next_word(at);
+    return next_word(at);
+}
+
+/* A service may be named `command`. */
+static bool is_service_condition(const char *at)
+{
+    static const char *const words[] = {"running", "stable", "rolled",  "kept",
+                                        "answers", "lost",   "longest", "gap"};
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (is_word(at, words[i]))
+            return true;
+    return *at == 'p' && isdigit((unsigned char)at[1]) &&
+           (is_word(next_word(at), "under") || is_word(next_word(at), "over"));
+}
+
+static const char *after_command(const char *at)
+{
+    if (!is_word(at, "command") || is_service_condition(next_word(at)))
+        return NULL;
+    at = next_word(at);
+    return is_word(at, "timeout") ? next_word(next_word(at)) : at;
+}
+
+static bool is_check(const char *at)
+{
+    return is_word(at, "expect") || is_word(at, "wait") || is_word(at, "run");
+}
+
 const char *reading_find_command(const char *statement, size_t *out_len)
 {
-    const char *at = statement + strspn(statement, BLANKS);
-    bool is_name = true; /* The next word is a name, which could itself be `runs`. */
+    const char *first = statement + strspn(statement, BLANKS), *second = next_word(first);
+    const char *at = NULL;
 
-    if (!is_word(at, "service") && !is_word(at, "deploy"))
+    if (is_word(first, "service") || is_word(first, "deploy"))
+        at = after_runs(second);
+    else if (is_word(first, "exec"))
+        at = after_dashes(second);
+    else if (is_word(first, "compose"))
+        at = second;
+    else if (is_word(first, "expect"))
+        at = after_command(second);
+    else if (is_check(first) || is_word(first, "load"))
+        at = after_command(next_word(second));
+    if (!at || is_statement_end(at))
         return NULL;
-    for (bool is_after_runs = false;;) {
-        at += strcspn(at, BLANKS "#;\n");
-        at += strspn(at, BLANKS);
-        if (!*at || strchr("#;\n", *at))
-            return NULL;
-        if (is_after_runs)
-            break;
-        is_after_runs = !is_name && is_word(at, "runs");
-        is_name = !is_name && (is_word(at, "calls") || is_word(at, "from"));
-    }
     *out_len = scan(at).len;
     return at;
 }
 
-void reading_command(struct words *words, struct scenario_program *out)
+char *reading_cut_within(const char *statement, char *command)
+{
+    if (!is_check(statement + strspn(statement, BLANKS)))
+        return NULL;
+    for (char *at = command; (at = strpbrk(at, BLANKS)); at++) {
+        const char *word = next_word(at), *time = next_word(word);
+
+        if (is_word(word, "within") && isdigit((unsigned char)*time) &&
+            !strpbrk(time, BLANKS "'\"")) {
+            *at = '\0';
+            return at + (time - at);
+        }
+    }
+    return NULL;
+}
+
+/* `keyword` starts error messages. The caller frees the result. */
+static char *read_shell_line(struct words *words, const char *keyword)
 {
     const char *command = words_next(words, "a command");
     const struct shell_line line = scan(command);
 
     if (line.problem)
-        words_refuse(words, "runs: %s", line.problem);
+        words_refuse(words, "%s: %s", keyword, line.problem);
     if (command[utf8_length(command)])
-        words_refuse(words, "runs: the command is not UTF-8");
+        words_refuse(words, "%s: the command is not UTF-8", keyword);
+    return mem_string(command);
+}
+
+void reading_command(struct words *words, struct scenario_program *out)
+{
     out->source = SCENARIO_COMMAND;
-    out->text = mem_string(command);
-    out->is_compound = line.is_compound;
+    out->text = read_shell_line(words, "runs");
+    out->is_compound = scan(out->text).is_compound;
+}
+
+void reading_tool(struct reading *reading, unsigned default_timeout_ms)
+{
+    struct scenario_step *step = last_step(reading);
+    struct words *words = &reading->words;
+
+    step->tool.timeout_ms = words_accept(words, "timeout") ? words_time(words, READING_TIME_MAX_MS)
+                                                           : default_timeout_ms;
+    if (step->tool.timeout_ms == 0)
+        words_refuse(words, "timeout: expected a time above 0");
+    if (step->kind == SCENARIO_EXEC)
+        words_expect(words, "--");
+    step->tool.command = read_shell_line(words, step->command);
+    if (text_ends_with(step->tool.command, "&"))
+        words_refuse(words, "&: background processes are killed when their command exits; use "
+                            "`load NAME command`, without &");
+}
+
+void reading_exec(struct reading *reading)
+{
+    struct scenario_step *step = last_step(reading);
+    struct words *words = &reading->words;
+
+    step->kind = SCENARIO_EXEC;
+    if (words->count > 4 && strcmp(words->all[3], "of") == 0 && words_accept(words, "member")) {
+        step->member = (int)words_number(words, SCENARIO_TASKS_MAX);
+        words_expect(words, "of");
+    }
+    step->service = reading_service_name(reading);
+    reading_tool(reading, READING_TOOL_MS);
+}
+
+void reading_compose(struct reading *reading)
+{
+    const char *runtime = reading->options.runtime;
+
+    last_step(reading)->kind = SCENARIO_COMPOSE;
+    reading->has_compose = true;
+    if (!reading->has_command)
+        words_refuse(&reading->words, "compose: expected a compose file");
+    if (strcmp(runtime, "process") == 0 || strcmp(runtime, "hollow") == 0)
+        words_refuse(&reading->words, "compose: needs `runtime runc` or `runtime mixed`, not %s",
+                     runtime);
+    reading_tool(reading, COMPOSE_MS);
 }

@@ -139,6 +139,13 @@ static void check_was_seen(struct reading *reading, size_t service)
                  scenario->services[service]);
 }
 
+static void check_services_are_known(struct reading *reading)
+{
+    if (reading->has_compose)
+        words_refuse(&reading->words, "%s: after `compose`, name the service, as PROJECT-SERVICE",
+                     reading->words.text);
+}
+
 /* Parse "task of web", or "task" alone for every service. */
 static void read_task_condition(struct reading *reading, enum scenario_condition condition)
 {
@@ -147,6 +154,8 @@ static void read_task_condition(struct reading *reading, enum scenario_condition
     words_expect(&reading->words, "task");
     if (words_accept(&reading->words, "of"))
         step->service = reading_service_name(reading);
+    else
+        check_services_are_known(reading);
     step->condition = condition;
     words_expect(&reading->words, condition == SCENARIO_ANSWERS ? "answers" : "restarted");
     for (size_t i = 0; condition != SCENARIO_ANSWERS && i < reading->scenario->service_count; i++)
@@ -163,6 +172,7 @@ static void read_every(struct reading *reading)
         last_step(reading)->condition = SCENARIO_CONNECTED;
     } else if (words_accept(words, "service")) {
         words_expect(words, "stable");
+        check_services_are_known(reading);
         last_step(reading)->condition = SCENARIO_STABLE;
     } else {
         read_task_condition(reading, SCENARIO_ANSWERS);
@@ -256,7 +266,10 @@ static void read_condition(struct reading *reading)
     struct scenario_step *step = last_step(reading);
     struct words *words = &reading->words;
 
-    if (words_accept(words, "leader")) {
+    if (reading->has_command && words_accept(words, "command")) {
+        step->condition = SCENARIO_SUCCEEDS;
+        reading_tool(reading, READING_TOOL_MS);
+    } else if (words_accept(words, "leader")) {
         step->condition = SCENARIO_LEADER;
     } else if (words_accept(words, "new")) {
         words_expect(words, "leader");

@@ -186,6 +186,7 @@ static void note_uses(struct reading *reading, const struct scenario_step *step,
     struct scenario *scenario = reading->scenario;
     struct scenario_use *use = &scenario->uses[step->service];
 
+    use->is_addressed |= step->program.is_balanced;
     use->is_user_defined |= step->program.text != NULL;
     if (!step->program.text) {
         use->calls |= step->program.calls > 0;
@@ -224,12 +225,14 @@ void reading_service(struct reading *reading)
     do {
         if (words_accept(words, "count"))
             step->count = words_number(words, SCENARIO_TASKS_MAX);
+        else if (words_accept(words, "balanced"))
+            step->program.is_balanced = true;
         else if (words_accept(words, "calls"))
             read_calls(reading, &step->program);
         else if (!read_source(reading, &step->program) && !read_option(reading, step))
             words_refuse(words,
-                         "%s: expected count, from, runs, calls, health-check, warm-up, in, on or "
-                         "stays",
+                         "%s: expected count, from, runs, calls, balanced, health-check, warm-up, "
+                         "in, on or stays",
                          words_next(words, "count N"));
     } while (has_more(words));
     check_program(reading, &step->program);
@@ -255,7 +258,7 @@ void reading_store(struct reading *reading)
     use->is_store = use->is_loaded = true;
     step->count = 1;
     step->program.source = SCENARIO_STORE;
-    step->load = (struct load_plan){WRITES_PER_SECOND, TIMEOUT_MS, "/"};
+    step->load = (struct load_plan){WRITES_PER_SECOND, TIMEOUT_MS, "/", NULL};
     while (has_more(words)) {
         if (words_accept(words, "forgets"))
             step->program.in_memory = true;
@@ -289,15 +292,17 @@ static unsigned read_rate(struct words *words)
 
 static void read_plan(struct words *words, bool is_store, struct load_plan *out)
 {
-    *out = (struct load_plan){read_rate(words), TIMEOUT_MS, "/"};
+    *out = (struct load_plan){read_rate(words), TIMEOUT_MS, "/", NULL};
     while (has_more(words)) {
         if (words_accept(words, "timeout"))
             out->timeout_ms = words_time(words, TIMEOUT_MAX_MS);
-        else if (!is_store && words_accept(words, "path"))
+        else if (!is_store && !load_is_tcp(out->request) && words_accept(words, "path"))
             read_path(words, out->path);
-        else
+        else if (is_store || !reading_request_option(words, out))
             words_refuse(words, "%s: expected %stimeout", words->all[words->next],
-                         is_store ? "" : "path or ");
+                         is_store                    ? ""
+                         : load_is_tcp(out->request) ? "send, expect or "
+                                                     : "path, method, header, body, tcp or ");
     }
     if (out->timeout_ms == 0)
         words_refuse(words, "timeout: expected a time above 0");
@@ -311,11 +316,23 @@ void reading_load(struct reading *reading)
 
     if (strcmp(reading->options.runtime, "hollow") == 0)
         words_refuse(words, "load: hollow tasks do not answer requests; choose another runtime");
+    if (words_accept(words, "command")) {
+        step->kind = SCENARIO_LOAD_COMMAND;
+        use->has_load_command = true;
+        reading_tool(reading, READING_TIME_MAX_MS);
+        return;
+    }
+    if (use->has_load_command && words_accept(words, "off"))
+        return;
     if (words_accept(words, "anew"))
         step->kind = SCENARIO_RESET_STATS;
     else if (!words_accept(words, "off"))
         read_plan(words, use->is_store, &step->load);
     if (step->load.rate == 0 && !use->is_loaded)
         words_refuse(words, "%s: no load has been started yet", words->text);
+    if (!use->is_loaded)
+        use->has_tcp_load = load_is_tcp(step->load.request);
+    else if (step->load.rate > 0 && use->has_tcp_load != load_is_tcp(step->load.request))
+        words_refuse(words, "load: a service's loads must be all tcp or all HTTP");
     use->is_loaded = true;
 }

@@ -7,13 +7,19 @@
 #include "server/lab/faults/tokenizer.h"
 #include "server/lab/rehearsal/scenario.h"
 
-enum { READING_DEFAULT_WITHIN_MS = 30 * 1000, READING_TIME_MAX_MS = 60 * 60 * 1000 };
+enum {
+    READING_DEFAULT_WITHIN_MS = 30 * 1000,
+    READING_TOOL_MS = 60 * 1000,
+    READING_TIME_MAX_MS = 60 * 60 * 1000
+};
 
 struct reading {
     struct scenario *scenario;
     struct layout_options options;
     bool lab_is_running; /* The lab already exists. */
     bool has_chosen;     /* A node has been chosen, so `old` refers to something. */
+    bool has_compose;    /* An earlier statement is `compose`. */
+    bool has_command;    /* One of the words is a shell command. */
     struct words words;  /* Words of the current statement. */
 };
 
@@ -38,12 +44,32 @@ void reading_load(struct reading *reading);
 
 /* ---- read_command.c */
 
-/* Find the command after `lab_is_running` in the statement that starts at `statement`. Returns a
+/* Find the shell command in the statement that starts at `statement`. Returns a
  * pointer into that string, or NULL. */
 const char *reading_find_command(const char *statement, size_t *out_len);
 
 /* Parse that command, which counts as one word. */
 void reading_command(struct words *words, struct scenario_program *out);
+
+/* If `statement` is a check and `command` ends with "within TIME", cut that off and return TIME.
+ * Otherwise return NULL. */
+char *reading_cut_within(const char *statement, char *command);
+
+/* Parse "[timeout TIME] COMMAND" into the last step's tool. */
+void reading_tool(struct reading *reading, unsigned default_timeout_ms);
+
+void reading_exec(struct reading *reading);
+void reading_compose(struct reading *reading);
+
+/* ---- read_request.c */
+
+/* Return the length of a statement without a command, and split one like words_split(). In `load`,
+ * a quoted string is one word. */
+size_t reading_statement_length(const char *statement);
+void reading_split(struct words *words, char *statement);
+
+/* Parse an option of a load's request. Returns false if the next word is not one. */
+bool reading_request_option(struct words *words, struct load_plan *plan);
 
 /* ---- read_conditions.c */
 

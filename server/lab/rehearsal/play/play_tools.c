@@ -1,0 +1,215 @@
+/*
+ * Runs the user's own commands: checkers, loads, `exec` and `compose`.
+ */
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/safe_text.h"
+#include "proto/base/utf8.h"
+#include "server/lab/ready.h"
+#include "server/lab/rehearsal/play/play.h"
+#include "server/lab/rehearsal/tool.h"
+
+enum { TAIL_BYTES = 16 << 10, TAIL_LINES = 100, QUOTED_BYTES = 200, RETRY_MS = 250 };
+
+/* This program, as the parent of a tool's shell. It need not be in PATH. */
+#define CAIS         "/proc/$PPID/exe"
+#define NO_ADDRESSES "not run, because no manager reports the addresses of the services"
+
+/* ---- output */
+
+static size_t tail_offset(const struct buffer *output)
+{
+    size_t at = output->len, lines = 0;
+
+    for (; at > 0 && output->len - at < TAIL_BYTES; at--)
+        if (output->base[at - 1] == '\n' && at < output->len && ++lines == TAIL_LINES)
+            break;
+    return at;
+}
+
+/* Append one line with its unsafe characters escaped, and return where the next one starts. */
+static const char *escape_line(const char *at, const char *end, struct buffer *out)
+{
+    while (at < end && *at != '\n') {
+        char escape[SAFE_TEXT_ESCAPE_BYTES] = "\\u0000";
+        size_t len = *at ? safe_text_next(at, escape) : 1;
+
+        if (!*escape || *at == '\t')
+            buffer_append(out, at, len);
+        else if (*at != '\r' || at[1] != '\n')
+            buffer_append_text(out, escape);
+        at += len;
+    }
+    return at + 1;
+}
+
+/* Log the end of a command's output and, unless `problem` is NULL, a failure that quotes the last
+ * line. */
+static void log_result(struct rehearsal *rehearsal, size_t step, struct buffer *output,
+                       const char *problem)
+{
+    const char *text = buffer_text(output), *end = text + output->len;
+    size_t omitted = tail_offset(output);
+    scope(text_free) char *quote = mem_string("");
+
+    if (omitted > 0)
+        timeline_log(rehearsal->timeline, TIMELINE_INFO, step,
+                     "the first %zu bytes of output are omitted", omitted);
+    for (const char *at = text + omitted; at < end;) {
+        scope(buffer_fini) struct buffer line = {0};
+
+        at = escape_line(at, end, &line);
+        timeline_log(rehearsal->timeline, TIMELINE_INFO, step, "| %s", buffer_text(&line));
+        if (line.len > QUOTED_BYTES)
+            line.len = utf8_cut(line.base, QUOTED_BYTES);
+        if (line.len > 0) {
+            free(quote);
+            quote = mem_format(": %s", buffer_text(&line));
+        }
+    }
+    if (problem)
+        timeline_log(rehearsal->timeline, TIMELINE_FAILED, step, "%s%s", problem, quote);
+}
+
+/* A checker that prints a page or raw data has usually fetched it without checking it, as curl does
+ * with an error page. Returns NULL, or a message that the caller frees. */
+static char *check_is_text(struct buffer *output)
+{
+    static const char *const tags[] = {"<!doctype html", "<html",  "<body", "<script", "<img ",
+                                       "</h1>",          "</div>", "</p>",  "</a>",    "</b>"};
+    const char *text = buffer_text(output);
+    const char *kind = utf8_length(text) < output->len ? "binary data" : NULL;
+
+    for (size_t i = 0; !kind && i < sizeof tags / sizeof *tags; i++)
+        if (strcasestr(text, tags[i]))
+            kind = "HTML";
+    return kind ? mem_format("printed %s (if that is intended, add >/dev/null)", kind) : NULL;
+}
+
+/* ---- running */
+
+/* Returns NULL if the addresses are unknown. The caller closes the result. */
+static struct tool *start(struct rehearsal *rehearsal, const struct scenario_step *step,
+                          const char *prefix)
+{
+    scope(text_free) char *command = mem_format("%s%s", prefix, step->tool.command);
+    const struct tool_options options = {command, rehearsal->scenario->dir,
+                                         play_variables(rehearsal), step->tool.timeout_ms};
+    struct tool *tool = options.variables ? tool_open(&options) : NULL;
+
+    json_decref(options.variables);
+    return tool;
+}
+
+/* Returns like tool_close(). */
+static char *run(struct rehearsal *rehearsal, const struct scenario_step *step, const char *prefix,
+                 struct buffer *output)
+{
+    struct tool *tool = start(rehearsal, step, prefix);
+
+    if (!tool)
+        return mem_string(NO_ADDRESSES);
+    while (tool_is_running(tool) && play_sleep(rehearsal, 1))
+        continue;
+    rehearsal->interrupted = ready_is_interrupted();
+    if (!rehearsal->interrupted)
+        return tool_close(tool, output);
+    tool_stop(tool);
+    free(tool_close(tool, output));
+    return mem_string("interrupted");
+}
+
+static void run_and_log(struct rehearsal *rehearsal, const struct scenario_step *step,
+                        const char *prefix)
+{
+    scope(buffer_fini) struct buffer output = {0};
+    scope(text_free) char *problem = run(rehearsal, step, prefix, &output);
+
+    log_result(rehearsal, rehearsal->step_index, &output, problem);
+}
+
+/* ---- statements */
+
+void play_check_command(struct rehearsal *rehearsal, const struct scenario_step *step)
+{
+    int64_t until_ms = timeline_now_ms() + step->ms;
+    scope(buffer_fini) struct buffer output = {0};
+    scope(text_free) char *problem = NULL;
+
+    do {
+        free(problem);
+        buffer_clear(&output);
+        problem = run(rehearsal, step, "", &output);
+        if (!problem)
+            problem = check_is_text(&output);
+    } while (problem && timeline_now_ms() < until_ms && play_sleep(rehearsal, RETRY_MS));
+    log_result(rehearsal, rehearsal->step_index, &output, problem);
+    if (!problem)
+        timeline_log(rehearsal->timeline, TIMELINE_PASSED, rehearsal->step_index,
+                     "exited with status 0");
+}
+
+/* The inventory, unlike the API, never lists a task that a fault has just killed. */
+void play_exec(struct rehearsal *rehearsal, const struct scenario_step *step)
+{
+    const char *name = rehearsal->scenario->services[step->service];
+    scope(text_free) char *prefix = NULL;
+    struct lab_inventory inventory;
+
+    lab_inventory_init(&inventory, rehearsal->scenario->layout, rehearsal->options.dir);
+    lab_inventory_refresh(&inventory);
+    for (size_t i = 0; i < inventory.count && !prefix; i++) {
+        const struct lab_task *task = &inventory.tasks[i];
+
+        if (task->is_running && task->program_count > 0 && strcmp(task->service, name) == 0 &&
+            (step->member < 0 || step->member == lab_task_member(task)))
+            prefix = mem_format(CAIS " exec --dir \"$CAIS_LAB_DIR\" -c '%s' %s -- ",
+                                task->container, task->id);
+    }
+    lab_inventory_fini(&inventory);
+    if (prefix)
+        run_and_log(rehearsal, step, prefix);
+    else
+        play_fail(rehearsal, "no %s of %s is running", step->member < 0 ? "task" : "such member",
+                  name);
+}
+
+void play_compose(struct rehearsal *rehearsal, const struct scenario_step *step)
+{
+    run_and_log(rehearsal, step, CAIS " compose up --dir \"$CAIS_LAB_DIR\" -f ");
+}
+
+void play_load_command(struct rehearsal *rehearsal, const struct scenario_step *step)
+{
+    struct played_service *played = &rehearsal->services[step->service];
+    json_t *service = play_find_service(rehearsal, step);
+
+    if (!service)
+        return;
+    json_decref(service);
+    play_end_load_command(rehearsal, step->service);
+    if (!played->has_seen)
+        play_await_stable(rehearsal, step->service);
+    played->load_tool = start(rehearsal, step, "");
+    played->load_tool_step = rehearsal->step_index;
+    if (!played->load_tool)
+        play_fail(rehearsal, NO_ADDRESSES);
+}
+
+void play_end_load_command(struct rehearsal *rehearsal, size_t service)
+{
+    struct played_service *played = &rehearsal->services[service];
+    scope(buffer_fini) struct buffer output = {0};
+    scope(text_free) char *problem = NULL;
+    size_t step = played->load_tool_step;
+
+    if (!played->load_tool)
+        return;
+    timeline_log(rehearsal->timeline, TIMELINE_INFO, step, "the command of line %u %s",
+                 rehearsal->scenario->steps[step].line,
+                 tool_is_running(played->load_tool) ? "gets SIGTERM" : "has already exited");
+    tool_stop(played->load_tool);
+    problem = tool_close(steal(played->load_tool), &output);
+    log_result(rehearsal, step, &output, problem);
+}
