@@ -80,7 +80,9 @@ bool rehearse(const struct scenario *scenario, const struct rehearsal_options *o
     play_end_loads(&rehearsal);
     json_decref(rehearsal.variables);
     history_free(rehearsal.history);
-    for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++)
+    for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++) {
         service_tasks_fini(&rehearsal.services[i].seen);
+        free(rehearsal.services[i].deployed_arn);
+    }
     return !rehearsal.interrupted;
 }

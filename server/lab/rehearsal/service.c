@@ -12,7 +12,7 @@
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 
-enum { PAGE = 100, RECENT_EVENTS = 10 };
+enum { PAGE = 100, RECENT_EVENTS = 20 };
 
 /* ---- calling the API */
 

@@ -19,6 +19,9 @@ enum { PLAY_API_TIMEOUT_MS = 5000 };
 struct played_service {
     struct service_tasks seen; /* The tasks at the time when all were running. */
     bool has_seen;
+    /* The task definition that the scenario deployed last; NULL if it expects a rollback. */
+    char *deployed_arn;
+    bool is_rolled_back; /* That deployment was seen to be rolled back. */
 
     struct tool *load_tool; /* Its running `load NAME command`, or NULL. */
     size_t load_tool_step;

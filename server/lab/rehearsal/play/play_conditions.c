@@ -252,6 +252,28 @@ bool play_is_stable(struct rehearsal *rehearsal, size_t service, struct buffer *
     return is_stable && !ended;
 }
 
+/* Return whether a stable service is so without a rollback of the scenario's last deployment. */
+static bool has_kept_deployment(struct rehearsal *rehearsal, size_t service, struct buffer *out)
+{
+    struct played_service *played = &rehearsal->services[service];
+    const char *name = rehearsal->scenario->services[service], *arn = played->deployed_arn;
+    json_t *described = arn ? service_describe(&rehearsal->api, name) : NULL;
+    bool is_current = !arn || is_text(described, "taskDefinition", arn);
+    scope(text_free) char *status =
+        described && !is_current ? service_deployment_status(&rehearsal->api, name) : NULL;
+
+    json_decref(described);
+    if (is_current)
+        return true;
+    played->is_rolled_back = status && text_starts_with(status, "ROLLBACK");
+    if (played->is_rolled_back)
+        buffer_append_format(out, ", but %s failed and was rolled back",
+                             strchr(arn, '/') ? strchr(arn, '/') + 1 : arn);
+    else if (!status)
+        buffer_append_text(out, ", but no manager reports its deployment");
+    return status && !played->is_rolled_back;
+}
+
 static bool is_rolled_back(struct rehearsal *rehearsal, const char *name, struct buffer *out)
 {
     scope(text_free) char *status = service_deployment_status(&rehearsal->api, name);
@@ -268,7 +290,8 @@ static bool holds_for_service(struct rehearsal *rehearsal, const struct scenario
     bool is_met;
 
     if (step->condition == SCENARIO_STABLE)
-        return play_is_stable(rehearsal, service, out);
+        return play_is_stable(rehearsal, service, out) &&
+               has_kept_deployment(rehearsal, service, out);
     if (step->condition == SCENARIO_ROLLED_BACK)
         return is_rolled_back(rehearsal, name, out);
     if (!service_tasks_list(&rehearsal->api, name, &tasks)) {
@@ -447,6 +470,15 @@ static char *missing_service_message(const struct rehearsal *rehearsal,
                      : NULL;
 }
 
+static bool can_still_hold(const struct rehearsal *rehearsal, const struct scenario_step *step)
+{
+    for (size_t i = 0; step->condition == SCENARIO_STABLE && i < SCENARIO_SERVICES_MAX; i++)
+        if (rehearsal->services[i].is_rolled_back &&
+            (step->service == i || step->service == SCENARIO_ALL_SERVICES))
+            return false;
+    return true;
+}
+
 /* Returns whether to check again. */
 static bool sleep_after_check(struct rehearsal *rehearsal, int64_t from_ms, int64_t until_ms)
 {
@@ -466,7 +498,8 @@ void play_expect(struct rehearsal *rehearsal, const struct scenario_step *step)
 
     if (absence) /* Keep waiting anyway, because someone else may create the service. */
         play_log(rehearsal, "%s", absence);
-    while (!is_met && sleep_after_check(rehearsal, from_ms, until)) {
+    while (!is_met && can_still_hold(rehearsal, step) &&
+           sleep_after_check(rehearsal, from_ms, until)) {
         from_ms = timeline_now_ms();
         is_met = holds(rehearsal, step, &found);
     }

@@ -223,6 +223,31 @@ static bool create(struct rehearsal *rehearsal, const struct scenario_step *step
     return scale(rehearsal, step, json_object());
 }
 
+/* Return whether `rolled back` is checked between this deployment and the service's next one. */
+static bool expects_rollback(const struct scenario *scenario, const struct scenario_step *step)
+{
+    for (const struct scenario_step *at = step + 1; at < scenario->steps + scenario->step_count;
+         at++) {
+        if (at->service != step->service)
+            continue;
+        if (at->kind == SCENARIO_DEPLOY || at->program.source != SCENARIO_UNCHANGED)
+            break;
+        if (at->condition == SCENARIO_ROLLED_BACK)
+            return true;
+    }
+    return false;
+}
+
+static void note_deployment(struct rehearsal *rehearsal, const struct scenario_step *step,
+                            const char *arn)
+{
+    struct played_service *played = &rehearsal->services[step->service];
+
+    free(played->deployed_arn);
+    played->deployed_arn = expects_rollback(rehearsal->scenario, step) ? NULL : mem_string(arn);
+    played->is_rolled_back = false;
+}
+
 static bool update(struct rehearsal *rehearsal, const struct scenario_step *step,
                    const json_t *service)
 {
@@ -237,6 +262,8 @@ static bool update(struct rehearsal *rehearsal, const struct scenario_step *step
                         json_pack("{s:s?, s:o}", "resourceArn", reply_text(service, "serviceArn"),
                                   "tags", never_lost_tags()));
     is_done = is_done && scale(rehearsal, step, json_incref(request));
+    if (is_done && step->program.source != SCENARIO_UNCHANGED)
+        note_deployment(rehearsal, step, reply_text(request, "taskDefinition"));
     json_decref(request);
     return is_done;
 }
@@ -268,8 +295,10 @@ void play_deploy(struct rehearsal *rehearsal, const struct scenario_step *step)
     const char *arn = reply_text(request, "taskDefinition");
 
     rehearsal->services[step->service].has_seen = false;
-    if (is_added && call_action(rehearsal, "UpdateService", json_incref(request)) && arn)
+    if (is_added && call_action(rehearsal, "UpdateService", json_incref(request)) && arn) {
+        note_deployment(rehearsal, step, arn);
         play_log(rehearsal, "rolling out %s", strchr(arn, '/') ? strchr(arn, '/') + 1 : arn);
+    }
     json_decref(request);
     json_decref(service);
 }
