@@ -36,7 +36,7 @@ def shop(fresh_lab, tmp_path_factory, monkeypatch):
 
 
 def test_a_front_finds_its_backs_also_after_deployments(shop):
-    shop.cais("serve", "stock-list", "--count", 1, "--port", shop.port + 5, "--", "shop-app")
+    shop.cais("serve", "stock-list", "--count", 1, "--port", shop.port + 5, "--health", "/ready", "--", "shop-app")
     (shop.home / "cart.json").write_text(json.dumps({"containerDefinitions": [{
         "name": "cart", "image": "cart:1", "memory": 256, "command": ["./shop-app", "PRICES_URL"], "portMappings": [{"containerPort": 80}],
         "environment": [{"name": "PRICES_URL", "value": "http://127.0.0.1:1"}]}]}))
@@ -54,6 +54,7 @@ def test_a_front_finds_its_backs_also_after_deployments(shop):
     said = shop.cais("run", shop.home / "shop.lab", timeout=2 * HANG_S).stdout
     assert len(re.findall(rf"STOCK_LIST_URL=http://[\d.]+:{shop.port + 5}\n", said)) == 2
     assert "rolling out stock-list:2" in said
+    assert "requests for /ready" in said
 
 
 @pytest.mark.parametrize("command, reason", [

@@ -8,9 +8,19 @@ from harness import CAIS, HANG_S, without_deadlines
 
 SMALL = "managers 1; zones 2; workers 2; runtime process"
 
+# Only /health works. Other paths get the status in its argument.
+APP = """import http.server, os, sys
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200 if self.path == "/health" else int(sys.argv[1]))
+        self.end_headers()
+http.server.ThreadingHTTPServer((os.environ["HOST"], int(os.environ["PORT"])), Handler).serve_forever()
+"""
+
 
 def play(directory, text, *words):
     """Exactly the lines that end with `# no` must fail. Returns the exit status, the output and the scenario's result."""
+    (directory / "app.py").write_text(APP)
     (directory / "a.lab").write_text(SMALL + without_deadlines(text))
     done = subprocess.run([CAIS, "lab", "run", "a.lab", "--json-file", "r.json", *words], cwd=directory, stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=4 * HANG_S, env={**os.environ, "TMPDIR": str(directory)})
@@ -34,3 +44,36 @@ def test_only_an_expected_rollback_is_stable(tmp_path):
         """)
     assert status == 1
     assert re.search(r"NO: .*web:2 failed and was rolled back; .*missing\.py", output), output
+
+
+def test_a_service_is_watched_in_its_own_way(tmp_path):
+    (tmp_path / "checked.json").write_text(json.dumps({"containerDefinitions": [{
+        "name": "app", "image": "none", "memory": 256, "command": ["python3", "app.py", "500"], "portMappings": [{"containerPort": 80}],
+        "healthCheck": {"command": ["CMD-SHELL", "busybox wget -qO- -Y off http://$HOST:$PORT/health"], "interval": 5, "retries": 10}}]}))
+    status, output, result = play(tmp_path, """
+        service checked count 1 from checked.json
+        service path count 1 watch /health runs python3 app.py 500
+        service port count 1 watch tcp runs python3 app.py 500
+        service own count 1 runs python3 app.py 500
+        watch own command timeout 30s busybox wget -qO- -Y off http://$HOST:$PORT/health
+        service quiet count 1 watch off runs sleep 600
+        wait until every service stable
+        wait until every task of path answers; wait until every task of port answers; wait until every task of own answers
+        """)
+    assert (status, result["verdict"]) == (0, "held")
+    for probes in ("probes of health status", "requests for /health", "TCP connections", "runs of the watch command"):
+        assert re.search(rf"its tasks answered [1-9]\d* of \d+ {probes}", output), output
+    assert "quiet was not watched" in output
+
+
+def test_dead_tasks_have_not_recovered(tmp_path):
+    _, output, _ = play(tmp_path, """
+        service quiet count 1 in b stays runs sleep 600; watch quiet off
+        service port count 1 watch tcp runs sleep 600
+        service own count 1; watch own command false
+        wait until every service stable
+        expect every task of port answers   # no
+        expect every task of own answers    # no
+        fail-zone b
+        """)
+    assert re.search(r"did not recover in .*: 0 of 1 tasks of quiet ran", output), output

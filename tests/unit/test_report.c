@@ -21,11 +21,11 @@ enum { END_MS = 10000, SAMPLES_MAX = 6 };
 #define SAMPLE(ms, wanted, running, failing)                                                       \
     {                                                                                              \
         ms, ms, (failing) ? WATCH_PARTIAL : WATCH_ANSWERED, WATCH_NO_BALANCER, wanted, running,    \
-            failing, 0                                                                             \
+            failing, 0, 0                                                                          \
     }
 #define BALANCED(ms, how)                                                                          \
     {                                                                                              \
-        ms, ms, WATCH_ANSWERED, WATCH_BALANCER_##how, 3, 3, 0, 0                                   \
+        ms, ms, WATCH_ANSWERED, WATCH_BALANCER_##how, 3, 3, 0, 0, 0                                \
     }
 
 static struct scenario *scenario;
@@ -114,6 +114,17 @@ static void check_recovery(enum recovery_outcome outcome, unsigned ms, const cha
     disturbances_fini(&found);
 }
 
+TEST(dead_tasks_that_the_api_still_lists_have_not_recovered)
+{
+    const struct service_observation samples[SAMPLES_MAX] = {
+        SAMPLE(1, 3, 3, 0),
+        {.at_ms = 2100, .done_ms = 2100, .desired = 3, .running = 3, .dead = 1}};
+
+    record_service(samples);
+    watched.services[0].requests.to_tasks = 0;
+    check_recovery(RECOVERY_UNRECOVERED, 8000, "2 of 3 tasks of web ran");
+}
+
 static const struct {
     struct service_observation looks[SAMPLES_MAX];
     enum recovery_outcome outcome;
@@ -133,7 +144,7 @@ static const struct {
     /* A request to a paused task is answered when the task resumes. */
     {{SAMPLE(1, 3, 3, 0),
       SAMPLE(2100, 3, 3, 1),
-      {3300, 4000, WATCH_ANSWERED, WATCH_NO_BALANCER, 3, 3, 0, 0}},
+      {3300, 4000, WATCH_ANSWERED, WATCH_NO_BALANCER, 3, 3, 0, 0, 0}},
      RECOVERY_RECOVERED,
      2000,
      "2 of 3 tasks of web answered"},

@@ -356,6 +356,8 @@ static const struct {
     {"expect command false &", "line 1: &: background processes are killed"},
     {"expect command running x", "line 1: x: expected a number"},
     {"expect command true within 5", "line 1: 5: expected a time"},
+    {"service web watch udp", "line 1: watch: expected a path, tcp or off"},
+    {"service web watch tcp; watch web /", "line 1: watch: applies to the whole scenario"},
     {"exec web ls", "line 1: ls: expected --"},
     {"runtime process; compose a.yaml", "line 1: compose: needs `runtime runc`"},
     {"runtime runc; compose a.yaml; expect every service stable",

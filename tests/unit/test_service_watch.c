@@ -104,7 +104,8 @@ TEST(what_comes_up_or_is_replaced_is_no_gap, .rows = ROWS(rows))
                                    [WATCH_SILENT] = 's',
                                    [WATCH_PARTIAL] = 'p',
                                    [WATCH_ANSWERED] = 'a'};
-    struct service_watch *watch = service_watch_new("", "web");
+    static const struct scenario scenario = {.services = {"web"}};
+    struct service_watch *watch = service_watch_new("", NULL, &scenario, 0);
     char seen[POLLS_MAX] = "";
 
     is_replaced = false;

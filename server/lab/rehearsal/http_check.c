@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/lab/rehearsal/timeline.h"
 #include "server/net/address.h"
@@ -76,7 +77,9 @@ static bool receive(int fd, struct head *head)
 /* Returns whether a response is expected. Sending no bytes also reports a failed connection. */
 static bool send_request(struct pollfd *connection, struct http_check_target *target)
 {
-    static const char request[] = "GET / HTTP/1.1\r\nHost: service\r\nConnection: close\r\n\r\n";
+    scope(text_free) char *request =
+        mem_format("GET %s HTTP/1.1\r\nHost: service\r\nConnection: close\r\n\r\n",
+                   target->path && *target->path ? target->path : "/");
     size_t len = target->only_connects ? 0 : strlen(request);
 
     connection->events = POLLIN;
@@ -119,6 +122,8 @@ void http_check(struct http_check_target *targets, size_t count, unsigned timeou
         targets[i].is_answered = targets[i].only_connects
                                      ? targets[i].is_connected
                                      : status_class(&heads[i]) == 2 || status_class(&heads[i]) == 3;
+        targets[i].is_server_error = status_class(&heads[i]) == 5 &&
+                                     memcmp(heads[i].bytes + strlen("HTTP/1.1 "), "501", 3) != 0;
         if (connections[i].fd >= 0)
             close(connections[i].fd);
     }

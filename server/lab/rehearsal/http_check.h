@@ -1,6 +1,6 @@
 /*
- * Sends `GET /` to several web servers concurrently, so that all hanging servers together cost one
- * timeout. Blocks.
+ * Sends a GET request to several web servers concurrently, so that all hanging servers together
+ * cost one timeout. Blocks.
  */
 #pragma once
 
@@ -10,10 +10,13 @@
 enum { HTTP_CHECK_MAX = 64 };
 
 struct http_check_target {
-    const char *address; /* HOST:PORT */
-    bool is_answered;    /* Set by http_check(): a status below 400 arrived in time. */
-    bool only_connects;  /* Nothing is sent, and a TCP connection counts as the response. */
-    bool is_connected;   /* Set by http_check(). */
+    const char *address;  /* HOST:PORT */
+    bool is_answered;     /* Set by http_check(): a status below 400 arrived in time. */
+    const char *path;     /* NULL or "" means "/". */
+    bool is_server_error; /* Set by http_check(): a status 5xx, except 501 (GET is not implemented).
+                           */
+    bool only_connects;   /* Nothing is sent, and a TCP connection counts as the response. */
+    bool is_connected;    /* Set by http_check(). */
 };
 
 /* `count` must be at most HTTP_CHECK_MAX. */

@@ -38,6 +38,8 @@ static void run_step(struct rehearsal *rehearsal, const struct scenario_step *st
     case SCENARIO_COMPOSE:
         play_compose(rehearsal, step);
         return;
+    case SCENARIO_WATCH:
+        return;
     case SCENARIO_CHAOS:
         play_chaos(rehearsal, step);
         return;

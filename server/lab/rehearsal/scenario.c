@@ -303,6 +303,7 @@ static const struct {
     {"deploy", reading_deploy},
     {"load", reading_load},
     {"chaos", reading_chaos},
+    {"watch", reading_watch},
     {"exec", reading_exec},
     {"compose", reading_compose},
     /* Alias used by the simulator's scenarios. */

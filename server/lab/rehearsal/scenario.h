@@ -46,6 +46,7 @@ enum scenario_kind {
     SCENARIO_LOAD_COMMAND, /* Run `tool` in the background. */
     SCENARIO_EXEC,         /* Run `tool` in a task of `service`. */
     SCENARIO_COMPOSE,      /* Run `cais compose up` with `tool` as its arguments. */
+    SCENARIO_WATCH,        /* Only sets the service's scenario_use.watch. */
     SCENARIO_CHAOS,        /* Inject `count` faults within `ms`. */
     SCENARIO_ORDER,        /* Run a lab command. */
     SCENARIO_FAULT,        /* Start the fault described by `text` (server/lab/faults/fault.h). */
@@ -103,6 +104,14 @@ struct scenario_program {
     bool stays;                       /* Tasks on an unresponsive worker are not replaced. */
 };
 
+/* How to find out whether a task responds. */
+struct scenario_watch {
+    enum { WATCH_DEFAULT, WATCH_PATH, WATCH_TCP, WATCH_COMMAND, WATCH_OFF } kind;
+    char path[LOAD_PATH_SIZE]; /* "" means "/". */
+    const char *command;       /* Borrowed from a step. */
+    unsigned timeout_ms;       /* Of the command. */
+};
+
 /* How the scenario as a whole uses a service; this determines how the service is created. */
 struct scenario_use {
     bool is_created; /* A statement creates it, unless the lab already has it. */
@@ -114,6 +123,7 @@ struct scenario_use {
     /* One bit for each service whose address is passed to this service's programs. */
     unsigned callees;
     bool rolls_back;
+    struct scenario_watch watch;
 };
 
 /* A user's shell command. */

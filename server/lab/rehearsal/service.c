@@ -223,6 +223,19 @@ char *service_named_address(const struct service_api *api, const char *name)
     return address;
 }
 
+char *service_health_path(const struct service_api *api, const json_t *service)
+{
+    json_t *request = json_pack("{s:[s]}", "TargetGroupArns", group_of(service));
+    json_t *group =
+        request ? first_of(api, ELB "DescribeTargetGroups", request, "TargetGroups") : NULL;
+    char *path = text_equals(reply_text(group, "HealthCheckPort"), "traffic-port")
+                     ? mem_string(reply_text(group, "HealthCheckPath"))
+                     : NULL;
+
+    json_decref(group);
+    return path;
+}
+
 long service_group_count(const struct service_api *api, const char *name)
 {
     json_t *service = service_describe(api, name);
@@ -332,7 +345,8 @@ static void add_task(const struct service_api *api, const json_t *task, struct d
                      struct service_tasks *tasks)
 {
     const char *arn = reply_text(task, "taskArn"), *status = reply_text(task, "lastStatus");
-    const char *zone = reply_text(task, "availabilityZone");
+    const char *zone = reply_text(task, "availabilityZone"),
+               *health = reply_text(task, "healthStatus");
     struct buffer runtime_ids = {0};
     char *address;
 
@@ -346,6 +360,8 @@ static void add_task(const struct service_api *api, const json_t *task, struct d
         .runtime_ids = mem_string(buffer_text(&runtime_ids)),
         .zone = mem_string(zone ? zone : ""),
         .address = address ? address : awsvpc_address_of(api, task, cache),
+        .has_health_check = health && strcmp(health, "UNKNOWN") != 0,
+        .is_healthy = text_equals(health, "HEALTHY"),
     };
     buffer_fini(&runtime_ids);
 }

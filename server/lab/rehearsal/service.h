@@ -19,10 +19,12 @@ struct service_api {
 
 /* A task that is RUNNING, according to the API. */
 struct service_task {
-    char *id;          /* From its ARN. */
-    char *runtime_ids; /* Changes whenever one of its containers is restarted. */
-    char *zone;        /* The full name. */
-    char *address;     /* HOST:PORT of its first port, or NULL. */
+    char *id;              /* From its ARN. */
+    char *runtime_ids;     /* Changes whenever one of its containers is restarted. */
+    char *zone;            /* The full name. */
+    char *address;         /* HOST:PORT of its first port, or NULL. */
+    bool has_health_check; /* Its container health check has a result. */
+    bool is_healthy;
 };
 
 struct service_tasks {
@@ -60,6 +62,10 @@ char *service_failure_event(const struct service_api *api, const char *name);
 /* Return the service's number of target groups, or -1 if there is no response or no such
  * service. */
 long service_group_count(const struct service_api *api, const char *name);
+
+/* Return the path that a described service's target group checks, or NULL. The caller frees the
+ * result. */
+char *service_health_path(const struct service_api *api, const json_t *service);
 
 /* Return whether the target group knows the health of as many targets as the service's desired
  * count. */

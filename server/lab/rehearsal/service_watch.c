@@ -1,9 +1,12 @@
 #include "server/lab/rehearsal/service_watch.h"
 
+#include <string.h>
+
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
-#include "server/lab/rehearsal/http_check.h"
+#include "server/lab/faults/lab_inventory.h"
 #include "server/lab/rehearsal/service.h"
+#include "server/lab/rehearsal/task_check.h"
 #include "server/lab/rehearsal/timeline.h"
 
 enum {
@@ -27,7 +30,11 @@ struct known_task {
 
 struct service_watch {
     struct service_api api;
+    const char *dir; /* The scenario's. */
     const char *name;
+    struct scenario_watch how;
+    bool has_passed_check;          /* A task has passed task_check(). */
+    struct lab_inventory inventory; /* All zeroes if tasks have no processes. */
     unsigned desired;
     struct service_tasks tasks;
     struct known_task *known; /* One entry per task. */
@@ -53,6 +60,14 @@ struct round {
 
 /* ---- API queries (without a response, the known state is kept) */
 
+static void adopt_health_path(struct service_watch *watch, const json_t *service)
+{
+    scope(text_free) char *path = service_health_path(&watch->api, service);
+
+    if (path && strlen(path) < sizeof watch->how.path)
+        memcpy(watch->how.path, path, strlen(path) + 1);
+}
+
 /* Return the desired count, or -1 if there is no response or no such service. */
 static long describe(struct service_watch *watch)
 {
@@ -61,6 +76,8 @@ static long describe(struct service_watch *watch)
 
     if (service)
         watch->has_group = json_array_size(json_object_get(service, "loadBalancers")) > 0;
+    if (watch->how.kind == WATCH_DEFAULT && !*watch->how.path && !watch->has_passed_check)
+        adopt_health_path(watch, service);
     if (service && !watch->has_group) {
         free(steal(watch->balancer));
         watch->found_ms = 0;
@@ -117,7 +134,8 @@ static void choose_tasks(const struct service_watch *watch, bool answering, size
         size_t task = (watch->next_task + i) % watch->tasks.count;
         const char *address = watch->tasks.all[task].address;
 
-        if (!address || (watch->known[task].state == TASK_ANSWERS) != answering)
+        if (!address || watch->how.kind == WATCH_OFF ||
+            (watch->known[task].state == TASK_ANSWERS) != answering)
             continue;
         round->targets[round->task_count].address = address;
         round->tasks[round->task_count++] = task;
@@ -161,7 +179,8 @@ static void note_tasks(struct service_watch *watch, const struct round *round)
 /* The nodes of a load balancer share its address, and each starts serving at a different time. */
 static bool do_all_nodes_answer(const struct service_watch *watch)
 {
-    struct http_check_target target = {.address = watch->balancer, .is_answered = true};
+    struct http_check_target target = {
+        .address = watch->balancer, .path = watch->how.path, .is_answered = true};
     int64_t until_ms = timeline_now_ms() + PROBING_MS;
 
     for (int i = 0; i < PROBES && target.is_answered && timeline_now_ms() < until_ms; i++)
@@ -187,16 +206,51 @@ static enum watch_balancer note_balancer(struct service_watch *watch, bool is_an
     return is_answered ? WATCH_BALANCER_ANSWERS : WATCH_BALANCER_FAILS;
 }
 
+/* A health status is seconds old, so the task must also accept connections. */
+static void apply_health_checks(struct service_watch *watch, struct round *round)
+{
+    for (size_t i = 0; i < round->task_count; i++) {
+        watch->has_passed_check |= round->targets[i].is_answered;
+        watch->requests.server_errors += round->targets[i].is_server_error;
+    }
+    if (watch->has_passed_check || watch->how.kind != WATCH_DEFAULT) {
+        watch->requests.uses_health_check = false;
+        return;
+    }
+    for (size_t i = 0; i < round->task_count; i++) {
+        const struct service_task *task = &watch->tasks.all[round->tasks[i]];
+
+        watch->requests.uses_health_check |= task->has_health_check;
+        round->targets[i].is_answered = task->is_healthy && round->targets[i].is_connected;
+    }
+}
+
+static unsigned count_dead(struct service_watch *watch)
+{
+    unsigned count = 0;
+
+    if (!watch->inventory.dir || watch->has_passed_check || watch->tasks.count == 0)
+        return 0;
+    lab_inventory_refresh(&watch->inventory);
+    for (size_t i = 0; i < watch->tasks.count; i++)
+        count += !lab_inventory_find(&watch->inventory, watch->tasks.all[i].id);
+    return count;
+}
+
 static enum watch_balancer probe_all(struct service_watch *watch)
 {
-    bool probes_balancer = watch->balancer && watch->desired > 0;
+    bool uses_http = watch->how.kind == WATCH_PATH ||
+                     (watch->how.kind == WATCH_DEFAULT && !watch->requests.uses_health_check);
+    bool probes_balancer = uses_http && watch->balancer && watch->desired > 0;
     struct round round = {0};
 
     choose_tasks(watch, true, TASKS_PER_POLL, &round);
     choose_tasks(watch, false, HTTP_CHECK_MAX - 1 - round.task_count, &round);
     watch->next_task += TASKS_PER_POLL;
     round.targets[round.task_count].address = watch->balancer;
-    http_check(round.targets, round.task_count + probes_balancer, PROBE_TIMEOUT_MS);
+    task_check(&watch->how, watch->dir, round.targets, round.task_count + probes_balancer,
+               PROBE_TIMEOUT_MS);
+    apply_health_checks(watch, &round);
     note_tasks(watch, &round);
     if (!probes_balancer)
         return WATCH_NO_BALANCER;
@@ -209,13 +263,15 @@ static void summarize(struct service_watch *watch, struct service_observation *o
     bool uses_tasks = observation->balancer == WATCH_NO_BALANCER ||
                       (observation->balancer == WATCH_BALANCER_STARTS && watch->has_answered);
 
+    observation->dead = count_dead(watch);
     observation->desired = watch->desired;
     observation->running = (unsigned)watch->tasks.count;
     for (size_t i = 0; i < watch->tasks.count; i++) {
         enum task_state state = watch->known[i].state;
 
         observation->failing += state == TASK_FAILS;
-        observation->starting += state == TASK_STARTING && watch->tasks.all[i].address;
+        observation->starting +=
+            state == TASK_STARTING && watch->tasks.all[i].address && watch->how.kind != WATCH_OFF;
         answers |= state == TASK_ANSWERS && uses_tasks;
     }
     watch->has_answered = answers || (watch->has_answered && watch->desired > 0);
@@ -228,13 +284,20 @@ static void summarize(struct service_watch *watch, struct service_observation *o
 
 /* ---- public interface */
 
-struct service_watch *service_watch_new(const char *endpoint, const char *name)
+struct service_watch *service_watch_new(const char *endpoint, const char *dir,
+                                        const struct scenario *scenario, size_t service)
 {
     struct service_watch *watch = mem_new(struct service_watch);
 
     watch->api =
         (struct service_api){.endpoint = endpoint, .timeout_ms = API_TIMEOUT_MS, .stale = true};
-    watch->name = name;
+    watch->dir = scenario->dir;
+    watch->name = scenario->services[service];
+    watch->how = scenario->uses[service].watch;
+    if (scenario->uses[service].calls && !*watch->how.path)
+        *watch->how.path = '/'; /* The health check of a sample omits its calls. */
+    if (dir)
+        lab_inventory_init(&watch->inventory, scenario->layout, dir);
     return watch;
 }
 
@@ -245,6 +308,7 @@ void service_watch_free(struct service_watch *watch)
     service_tasks_fini(&watch->tasks);
     free(watch->known);
     free(watch->balancer);
+    lab_inventory_fini(&watch->inventory);
     free(watch);
 }
 
@@ -267,6 +331,7 @@ struct watch_requests service_watch_requests(const struct service_watch *watch)
 {
     struct watch_requests requests = watch->requests;
 
+    memcpy(requests.path, watch->how.path, sizeof requests.path);
     requests.to_balancer += watch->startup_failures;
     requests.balancer_failed += watch->startup_failures;
     return requests;

@@ -1,6 +1,7 @@
 /*
  * Monitors one service: its desired and running task counts, and whether each task and the load
- * balancer answer `GET /` within a second.
+ * balancer respond (task_check.h). By default, a service that has never responded to HTTP is judged
+ * by its container health check, if it has one.
  *
  * Each poll probes the tasks that did not answer last time, plus twelve of the others, round-robin.
  * A task that is not probed keeps its previous state.
@@ -9,6 +10,8 @@
 
 #include <stddef.h>
 #include <stdint.h>
+
+#include "server/lab/rehearsal/scenario.h"
 
 enum watch_answer {
     WATCH_NO_TARGET, /* There is nothing to probe yet. */
@@ -31,6 +34,7 @@ struct service_observation {
     unsigned desired, running; /* As reported by the API. */
     unsigned failing;          /* Running tasks that do not answer, excluding starting ones. */
     unsigned starting;         /* New tasks, which have two seconds for their first answer. */
+    unsigned dead; /* Running tasks that have exited. Counted only until a task has responded. */
 };
 
 /* Request counts so far. Requests during the startup of a task or load balancer are omitted if it
@@ -38,12 +42,17 @@ struct service_observation {
 struct watch_requests {
     size_t to_tasks, tasks_failed;
     size_t to_balancer, balancer_failed;
+    size_t server_errors; /* Responses of tasks with a status 5xx, also during startup. */
+    bool uses_health_check;
+    char path[LOAD_PATH_SIZE]; /* As in struct scenario_watch. */
 };
 
 struct service_watch;
 
-/* Borrows the strings until service_watch_free(). The caller frees the result. */
-struct service_watch *service_watch_new(const char *endpoint, const char *name);
+/* Borrows the arguments until service_watch_free(). `dir` is the lab's, or NULL if tasks have no
+ * processes. The caller frees the result. */
+struct service_watch *service_watch_new(const char *endpoint, const char *dir,
+                                        const struct scenario *scenario, size_t service);
 void service_watch_free(struct service_watch *watch);
 
 /* Poll once, blocking. Times are relative to `start_ms`, a value of timeline_now_ms(). */

@@ -101,12 +101,14 @@ struct watch *watch_new_manual(const char *dir, const char *endpoint,
                                const struct scenario *scenario)
 {
     struct watch *watch = mem_new(struct watch);
+    bool is_hollow = strcmp(scenario->layout->options.runtime, "hollow") == 0;
 
     watch->dir = mem_string(dir);
     watch->endpoint = mem_string(endpoint);
     watch->scenario = scenario;
     for (size_t i = 0; i < scenario->service_count; i++)
-        watch->services[i] = service_watch_new(watch->endpoint, scenario->services[i]);
+        watch->services[i] =
+            service_watch_new(watch->endpoint, is_hollow ? NULL : watch->dir, scenario, i);
     return watch;
 }
 
@@ -168,7 +170,8 @@ static void watch_lab(void *context)
 static bool are_equal(const struct service_observation *a, const struct service_observation *b)
 {
     return a->answer == b->answer && a->balancer == b->balancer && a->desired == b->desired &&
-           a->running == b->running && a->failing == b->failing && a->starting == b->starting;
+           a->running == b->running && a->failing == b->failing && a->starting == b->starting &&
+           a->dead == b->dead;
 }
 
 /* Returns how long to sleep: at least as long as the listing took, which is slow for a large

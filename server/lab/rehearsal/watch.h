@@ -40,7 +40,7 @@ struct watched {
 struct watch;
 
 /* Create a watch without threads, for a caller that polls by itself. Copies the strings. Borrows
- * `scenario`, of which only the layout and services are used. The caller frees the result. */
+ * `scenario`, of which the steps are not used. The caller frees the result. */
 struct watch *watch_new_manual(const char *dir, const char *endpoint,
                                const struct scenario *scenario);
 /* Measure once. Blocks. */

@@ -58,7 +58,7 @@ static unsigned good_tasks(const struct service_history *service, size_t index)
 
     return service->speaks_http
                ? observation->running - observation->failing - observation->starting
-               : observation->running;
+               : observation->running - observation->dead;
 }
 
 static bool balancer_fails(const struct service_history *service, size_t index)

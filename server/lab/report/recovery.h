@@ -5,7 +5,7 @@
  *
  * A disturbance is attributed to the faults that started last before it, and to those that start
  * while it lasts. A service that is only scaling up is not disturbed. A service that never answers
- * HTTP is evaluated by its count of running tasks.
+ * HTTP is evaluated by its count of tasks that are alive.
  *
  * If a load is switched off while it is losing requests, the end of the loss is unknown. If the
  * watch saw the service unhealthy at that time, the watch's data decides. Otherwise the loss lasts

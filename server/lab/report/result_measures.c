@@ -109,12 +109,21 @@ static json_t *watch_summary(const struct watched *watched, size_t service, bool
                            : "had no task that could be asked");
 }
 
-static json_t *requests_summary(const struct watch_requests *requests)
+static json_t *requests_summary(const struct watch_requests *requests,
+                                const struct scenario_watch *how)
 {
     scope(buffer_fini) struct buffer text = {0};
 
-    buffer_append_format(&text, "its tasks answered %zu of %zu requests for /",
+    buffer_append_format(&text, "its tasks answered %zu of %zu ",
                          requests->to_tasks - requests->tasks_failed, requests->to_tasks);
+    if (how->kind == WATCH_TCP)
+        buffer_append_text(&text, "TCP connections");
+    else if (how->kind == WATCH_COMMAND)
+        buffer_append_text(&text, "runs of the watch command");
+    else if (requests->uses_health_check)
+        buffer_append_text(&text, "probes of health status and port");
+    else
+        buffer_append_format(&text, "requests for %s", *requests->path ? requests->path : "/");
     if (requests->to_balancer > 0)
         buffer_append_format(&text, ", its load balancer %zu of %zu",
                              requests->to_balancer - requests->balancer_failed,
@@ -124,17 +133,18 @@ static json_t *requests_summary(const struct watch_requests *requests)
     return json_string(buffer_text(&text));
 }
 
-static json_t *watch_json(const struct watched *watched, size_t service)
+static json_t *watch_json(const struct watched *watched, size_t service,
+                          const struct scenario_watch *how)
 {
     const struct watch_requests *requests = &watched->services[service].requests;
 
-    return json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:o}", "summary", requests_summary(requests),
-                     "taskRequests", (json_int_t)requests->to_tasks, "taskFailures",
-                     (json_int_t)requests->tasks_failed, "balancerRequests",
-                     (json_int_t)requests->to_balancer, "balancerFailures",
-                     (json_int_t)requests->balancer_failed, "silentMs",
-                     (json_int_t)watched_longest_ms(watched, service, WATCH_SILENT), "answers",
-                     answers_of(watched, service));
+    return json_pack(
+        "{s:o, s:I, s:I, s:I, s:I, s:I, s:o}", "summary", requests_summary(requests, how),
+        "taskRequests", (json_int_t)requests->to_tasks, "taskFailures",
+        (json_int_t)requests->tasks_failed, "balancerRequests", (json_int_t)requests->to_balancer,
+        "balancerFailures", (json_int_t)requests->balancer_failed, "silentMs",
+        (json_int_t)watched_longest_ms(watched, service, WATCH_SILENT), "answers",
+        answers_of(watched, service));
 }
 
 /* ---- the service's load */
@@ -199,11 +209,14 @@ static json_t *load_json(const struct load_stats *stats, unsigned end_ms)
 static json_t *service_json(const struct scenario_run *run, size_t service)
 {
     const struct load_stats *stats = &run->timeline->stats[service];
+    const struct scenario_watch *how = &run->scenario->uses[service].watch;
     json_t *load = stats->count > 0 ? load_json(stats, run->watched->end_ms) : NULL;
 
     return json_pack("{s:s, s:o, s:o, s:o?}", "name", run->scenario->services[service], "summary",
-                     watch_summary(run->watched, service, reply_number(load, "lost") > 0), "watch",
-                     watch_json(run->watched, service), "load", load);
+                     how->kind == WATCH_OFF
+                         ? json_string("was not watched")
+                         : watch_summary(run->watched, service, reply_number(load, "lost") > 0),
+                     "watch", watch_json(run->watched, service, how), "load", load);
 }
 
 void result_add_measures(const struct scenario_run *run, json_t *result)

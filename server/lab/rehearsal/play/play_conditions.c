@@ -14,6 +14,7 @@
 #include "server/lab/load/writes.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/play/play.h"
+#include "server/lab/rehearsal/task_check.h"
 
 enum {
     TASK_TIMEOUT_MS = 2000,
@@ -162,7 +163,19 @@ static bool has_running_count(struct rehearsal *rehearsal, const struct scenario
     return count == step->count;
 }
 
-static bool all_answer(const struct service_tasks *tasks, long desired, struct buffer *out)
+static bool responds(const struct scenario *scenario, size_t service, const char *address)
+{
+    struct http_check_target target = {.address = address};
+
+    if (scenario->uses[service].watch.kind == WATCH_DEFAULT ||
+        scenario->uses[service].watch.kind == WATCH_OFF)
+        return client_responds(address, TASK_TIMEOUT_MS);
+    task_check(&scenario->uses[service].watch, scenario->dir, &target, 1, TASK_TIMEOUT_MS);
+    return target.is_answered;
+}
+
+static bool all_answer(const struct scenario *scenario, size_t service,
+                       const struct service_tasks *tasks, long desired, struct buffer *out)
 {
     if (desired < 0) {
         buffer_append_text(out, "no manager reports the desired count");
@@ -175,7 +188,7 @@ static bool all_answer(const struct service_tasks *tasks, long desired, struct b
     for (size_t i = 0; i < tasks->count; i++) {
         const struct service_task *task = &tasks->all[i];
 
-        if (task->address && client_responds(task->address, TASK_TIMEOUT_MS))
+        if (task->address && responds(scenario, service, task->address))
             continue;
         buffer_append_format(out, "task %s does not answer at %s", task->id,
                              task->address ? task->address : "an unknown address");
@@ -301,7 +314,8 @@ static bool holds_for_service(struct rehearsal *rehearsal, const struct scenario
     if (step->condition == SCENARIO_RUNNING)
         is_met = has_running_count(rehearsal, step, &tasks, out);
     else if (step->condition == SCENARIO_ANSWERS)
-        is_met = all_answer(&tasks, service_desired_count(&rehearsal->api, name), out);
+        is_met = all_answer(rehearsal->scenario, service, &tasks,
+                            service_desired_count(&rehearsal->api, name), out);
     else if (step->condition == SCENARIO_SOME_RESTARTED)
         is_met = !are_still_running(rehearsal, service, &tasks, out) &&
                  rehearsal->services[service].has_seen;

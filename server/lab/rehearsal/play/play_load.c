@@ -55,6 +55,13 @@ static unsigned free_port(const struct rehearsal *rehearsal, size_t service)
     return FIRST_PORT + offset % PORTS;
 }
 
+static const char *health_path_of(const struct scenario_use *use)
+{
+    if (use->calls)
+        return SAMPLE_HEALTH_PATH;
+    return use->watch.kind == WATCH_PATH ? use->watch.path : "/";
+}
+
 void play_open_balancer(struct rehearsal *rehearsal, size_t service)
 {
     const struct scenario *scenario = rehearsal->scenario;
@@ -70,7 +77,7 @@ void play_open_balancer(struct rehearsal *rehearsal, size_t service)
                                 "--port",
                                 port,
                                 "--health",
-                                scenario->uses[service].calls ? SAMPLE_HEALTH_PATH : "/",
+                                health_path_of(&scenario->uses[service]),
                                 "--",
                                 scenario->services[service],
                                 NULL};

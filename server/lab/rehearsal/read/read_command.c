@@ -139,7 +139,7 @@ const char *reading_find_command(const char *statement, size_t *out_len)
         at = second;
     else if (is_word(first, "expect"))
         at = after_command(second);
-    else if (is_check(first) || is_word(first, "load"))
+    else if (is_check(first) || is_word(first, "load") || is_word(first, "watch"))
         at = after_command(next_word(second));
     if (!at || is_statement_end(at))
         return NULL;

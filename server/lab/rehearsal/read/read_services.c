@@ -11,7 +11,13 @@
 #include "server/lab/load/sample.h"
 #include "server/lab/rehearsal/read/reading.h"
 
-enum { DEFAULT_COUNT = 3, TIMEOUT_MS = 1000, TIMEOUT_MAX_MS = 60 * 1000, WRITES_PER_SECOND = 20 };
+enum {
+    DEFAULT_COUNT = 3,
+    TIMEOUT_MS = 1000,
+    TIMEOUT_MAX_MS = 60 * 1000,
+    WRITES_PER_SECOND = 20,
+    WATCH_COMMAND_MS = 5000
+};
 
 static bool is_name(const char *text)
 {
@@ -180,12 +186,41 @@ static void check_program(struct reading *reading, struct scenario_program *prog
         program->source = SCENARIO_SAMPLE;
 }
 
+static void read_watch(struct reading *reading, struct scenario_step *step)
+{
+    struct scenario_watch *watch = &reading->scenario->uses[step->service].watch;
+    struct words *words = &reading->words;
+
+    if (watch->kind != WATCH_DEFAULT)
+        words_refuse(
+            words, "watch: applies to the whole scenario, so it must appear only once per service");
+    if (words_accept(words, "tcp")) {
+        watch->kind = WATCH_TCP;
+    } else if (words_accept(words, "off")) {
+        watch->kind = WATCH_OFF;
+    } else if (step->kind == SCENARIO_WATCH && words_accept(words, "command")) {
+        reading_tool(reading, WATCH_COMMAND_MS);
+        watch->kind = WATCH_COMMAND;
+        watch->command = step->tool.command;
+        watch->timeout_ms = step->tool.timeout_ms;
+    } else if (has_more(words) && *words->all[words->next] == '/') {
+        watch->kind = WATCH_PATH;
+        read_path(words, watch->path);
+    } else {
+        words_refuse(
+            words,
+            "watch: expected a path, tcp or off, or the statement `watch NAME command COMMAND`");
+    }
+}
+
 /* `known` is the number of services named by earlier statements. */
 static void note_uses(struct reading *reading, const struct scenario_step *step, size_t known)
 {
     struct scenario *scenario = reading->scenario;
     struct scenario_use *use = &scenario->uses[step->service];
 
+    if (use->watch.kind == WATCH_DEFAULT && step->program.text && *step->program.health_path)
+        memcpy(use->watch.path, step->program.health_path, sizeof use->watch.path);
     use->is_addressed |= step->program.is_balanced;
     use->is_user_defined |= step->program.text != NULL;
     if (!step->program.text) {
@@ -227,16 +262,23 @@ void reading_service(struct reading *reading)
             step->count = words_number(words, SCENARIO_TASKS_MAX);
         else if (words_accept(words, "balanced"))
             step->program.is_balanced = true;
+        else if (words_accept(words, "watch"))
+            read_watch(reading, step);
         else if (words_accept(words, "calls"))
             read_calls(reading, &step->program);
         else if (!read_source(reading, &step->program) && !read_option(reading, step))
             words_refuse(words,
                          "%s: expected count, from, runs, calls, balanced, health-check, warm-up, "
-                         "in, on or stays",
+                         "watch, in, on or stays",
                          words_next(words, "count N"));
     } while (has_more(words));
     check_program(reading, &step->program);
     note_uses(reading, step, known);
+}
+
+void reading_watch(struct reading *reading)
+{
+    read_watch(reading, begin_step(reading, SCENARIO_WATCH));
 }
 
 void reading_scale(struct reading *reading)

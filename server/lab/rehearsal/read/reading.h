@@ -41,6 +41,7 @@ void reading_scale(struct reading *reading);
 void reading_store(struct reading *reading);
 void reading_deploy(struct reading *reading);
 void reading_load(struct reading *reading);
+void reading_watch(struct reading *reading);
 
 /* ---- read_command.c */
 
