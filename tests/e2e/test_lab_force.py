@@ -25,7 +25,7 @@ FAULTS = """
     dns-down boxed; registry-down; time-server-down w1; clock-ahead w2 1s; clock-behind w3 1s; clock-jump w2 1s; slow-disk w1
     steal-cpu w2; steal-memory boxed; brown-out zone:c; bad-version plain; reclaim-spot w3 notice 1s; stop plain; cont one of plain
     pause w1; pause boxed; out-of-memory one of plain; kill one of boxed; crash-loop plain every 300ms; expire-certificate w3
-    no-descriptors w3; full-disk w3; dead-disk w3; rolling-reboot w2 every 400ms; outage w3; two-zones but a
+    isolate w3; no-descriptors w3; full-disk w3; dead-disk w3; rolling-reboot w2 every 400ms; outage w3; two-zones but a
 """.replace("\n", ";").split(";")
 FAULTS = [line.split() for line in FAULTS if line.strip()]
 

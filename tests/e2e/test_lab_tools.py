@@ -101,6 +101,12 @@ def test_commands_reach_members_and_run_as_load(lab, tmp_path, hang):
         load my-db command {hang}
         load my-db command sh writer 4    # no
         wait until command test -f started4
+        kill member 2 of my-db            # no
+        fail-zone of my-db                # no
+        pause member 1 of my-db
+        expect command busybox wget -qO- -Y off $MY_DB_0_URL
+        expect command timeout 1s busybox wget -qO- -Y off $MY_DB_1_URL   # no
+        heal
         """)
     assert output["exec member 1 of my-db -- printenv CAIS_MEMBER"] == "| 1"
     assert re.search(r"\| wrote to 127\.[\d.]+:\d+", output["load my-db command sh writer 0"])

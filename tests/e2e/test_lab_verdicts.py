@@ -77,3 +77,21 @@ def test_dead_tasks_have_not_recovered(tmp_path):
         fail-zone b
         """)
     assert re.search(r"did not recover in .*: 0 of 1 tasks of quiet ran", output), output
+
+
+CALLERS = """
+    service back count 1 in b stays
+    service front count 1 calls back in a
+    wait until every task answers
+    """
+
+
+def test_isolate_cuts_tasks_off(tmp_path):
+    _, output, _ = play(tmp_path, CALLERS + """
+        isolate zone of back
+        expect every task of front answers   # no
+        heal isolate
+        wait until every task of front answers; wait until api leader
+        fail-zone of back
+        """)
+    assert "w2 lost 1 task" in output

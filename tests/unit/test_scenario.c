@@ -65,6 +65,9 @@ static const struct {
     {"delay m1 m2 one-way 1s", "delay m1 m2 1000", true, false},
     {"fail-zone b", "fail-zone b", false, false},
     {"fail-zone of leader", "fail-zone zone of leader", false, false},
+    {"fail-zone of db", "fail-zone zone of db", false, false},
+    {"fail-zone of b", "fail-zone b", false, false},
+    {"kill zone of member 1 of db", "kill zone of member 1 of db", false, false},
     {"fail-zone of w2", "fail-zone w2", false, false},
     {"fail-zone random zone", "fail-zone random zone", false, false},
     {"stop every manager", "stop every manager", false, false},
@@ -233,11 +236,12 @@ TEST(chaos_says_each_kind_of_fault_in_its_own_words)
     }
 }
 
-/* `cont` is not a fault: it undoes `stop`. */
+/* `cont` is not a fault: it undoes `stop`. `isolate` is a form of `cut`. */
 TEST(chaos_forgets_no_kind)
 {
     for (const struct fault_kind *const *kind = fault_kinds; *kind; kind++)
-        ck_assert_msg(chaos_menu_mask((*kind)->name) || strcmp((*kind)->name, "cont") == 0,
+        ck_assert_msg(chaos_menu_mask((*kind)->name) || strcmp((*kind)->name, "cont") == 0 ||
+                          strcmp((*kind)->name, "isolate") == 0,
                       "chaos_menu.c lacks %s", (*kind)->name);
 }
 
@@ -358,6 +362,8 @@ static const struct {
     {"expect command true within 5", "line 1: 5: expected a time"},
     {"service web watch udp", "line 1: watch: expected a path, tcp or off"},
     {"service web watch tcp; watch web /", "line 1: watch: applies to the whole scenario"},
+    {"isolate zone:a zone:b", "line 1: zone:b: unexpected here"},
+    {"expect api history gap 1s", "line 1: expect api history gap 1s: expected under"},
     {"exec web ls", "line 1: ls: expected --"},
     {"runtime process; compose a.yaml", "line 1: compose: needs `runtime runc`"},
     {"runtime runc; compose a.yaml; expect every service stable",

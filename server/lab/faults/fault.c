@@ -25,6 +25,7 @@ const struct fault_kind *const fault_kinds[] = {
     /* Traffic. */
     &fault_delay,
     &fault_cut,
+    &fault_isolate,
     &fault_reset,
     &fault_loss,
     &fault_bandwidth,

@@ -54,13 +54,42 @@ static enum target_choice read_random(struct words *words)
     return TARGET_RANDOM_ZONE;
 }
 
+static bool is_at_member(const struct words *words)
+{
+    return words_peek(words, "member") && words->next + 3 < words->count &&
+           strcmp(words->all[words->next + 2], "of") == 0;
+}
+
+/* Parse "[member N of] SERVICE". */
+static void read_member(struct words *words, struct target_member *out)
+{
+    const char *name;
+
+    out->number = -1;
+    if (is_at_member(words)) {
+        words_expect(words, "member");
+        out->number = (int)words_number(words, COUNT_MAX);
+        words_expect(words, "of");
+    }
+    name = words_next(words, "a service");
+    if (!name_is_valid(name) || (out->number < 0 && target_is_place(name)))
+        words_refuse(words, "%s: expected %sa service", name, out->number < 0 ? "leader or " : "");
+    snprintf(out->service, sizeof out->service, "%s", name);
+}
+
+void target_read_zone_of(struct words *words, struct target *out)
+{
+    out->choice = words_accept(words, "leader") ? TARGET_ZONE_OF_LEADER : TARGET_ZONE_OF_SERVICE;
+    if (out->choice == TARGET_ZONE_OF_SERVICE)
+        read_member(words, &out->member);
+}
+
 static void read_place(struct words *words, const struct layout *layout, const char *prefix,
                        struct target *out)
 {
     if (is_before_of(words) && words_accept(words, "zone")) {
         words_expect(words, "of");
-        words_expect(words, "leader");
-        out->choice = TARGET_ZONE_OF_LEADER;
+        target_read_zone_of(words, out);
     } else if (words_accept(words, "leader")) {
         out->choice = TARGET_LEADER;
     } else if (words_accept(words, "old")) {
@@ -99,6 +128,11 @@ static void read_tasks(struct words *words, const struct layout *layout, struct 
 {
     const char *name;
 
+    if (is_at_member(words)) {
+        read_member(words, &out->member);
+        memcpy(out->service, out->member.service, sizeof out->service);
+        return;
+    }
     if (is_before_of(words))
         read_count(words, out);
     if (out->count > 0 && target_is_at_place(words))
@@ -158,12 +192,56 @@ static int draw_node(enum target_choice choice, const struct target_context *con
     return drawn;
 }
 
+/* Return one of these tasks, which must all be in one zone, or NULL with a message in *out_problem
+ * that the caller frees. */
+static const struct lab_task *locate(const struct target_member *member,
+                                     const struct lab_inventory *inventory, char **out_problem)
+{
+    const struct layout_node *nodes = inventory->layout->nodes;
+    const struct lab_task *found = NULL;
+
+    for (size_t i = 0; i < inventory->count; i++) {
+        const struct lab_task *task = &inventory->tasks[i];
+
+        if (!task->is_running || strcmp(task->service, member->service) != 0 ||
+            (member->number >= 0 && lab_task_member(task) != member->number))
+            continue;
+        if (found && nodes[found->node].zone != nodes[task->node].zone) {
+            *out_problem =
+                mem_format("%s runs in several zones; name a zone or a member", member->service);
+            return NULL;
+        }
+        found = task;
+    }
+    if (!found)
+        *out_problem = member->number < 0 ? mem_format("no task of %s runs", member->service)
+                                          : mem_format("member %d of %s is not running",
+                                                       member->number, member->service);
+    return found;
+}
+
+static char *resolve_member(struct target *target, const struct lab_inventory *inventory)
+{
+    bool is_zone = target->choice == TARGET_ZONE_OF_SERVICE;
+    char *problem = NULL;
+    const struct lab_task *task = locate(&target->member, inventory, &problem);
+
+    if (task && is_zone)
+        snprintf(target->place, sizeof target->place, "zone:%s",
+                 layout_zone_of(inventory->layout, task->node));
+    else if (task)
+        snprintf(target->task, sizeof target->task, "%s", task->id);
+    return problem;
+}
+
 static char *resolve_place(struct target *target, const struct target_context *context)
 {
     const struct layout *layout = context->inventory->layout;
     bool of_leader = target->choice == TARGET_LEADER || target->choice == TARGET_ZONE_OF_LEADER;
     int node;
 
+    if (*target->member.service)
+        return resolve_member(target, context->inventory);
     if (target->choice == TARGET_NAMED)
         return NULL;
     if (target->choice == TARGET_OLD) {

@@ -3,9 +3,10 @@
  *
  *     m1   w3   zone:a   *                       nodes; for a task fault, all tasks on them
  *     leader   zone of leader   old
+ *     zone of db   zone of member 0 of db
  *     random worker   random manager   random zone
  *     web   web in b   web on w3   task:01a2      tasks; for a machine fault, their workers
- *     one of web   2 of web in b   30% of web
+ *     one of web   2 of web in b   30% of web   member 0 of db
  *
  * A target is parsed before anything runs, and resolved when its fault starts: `leader` and
  * `random` then become a node or zone, and `one of` becomes specific tasks. A whole service
@@ -26,10 +27,17 @@ enum target_choice {
     TARGET_NAMED,
     TARGET_LEADER,
     TARGET_ZONE_OF_LEADER,
+    TARGET_ZONE_OF_SERVICE,
     TARGET_OLD, /* Whatever the last `leader` or `random` resolved to. */
     TARGET_RANDOM_WORKER,
     TARGET_RANDOM_MANAGER,
     TARGET_RANDOM_ZONE,
+};
+
+/* A service or one of its members, which target_resolve() turns into a zone or a task. */
+struct target_member {
+    char service[LIMIT_NAME_CHARS + 1]; /* "" if unused. */
+    int number;                         /* -1 for all tasks. */
 };
 
 struct target {
@@ -39,6 +47,7 @@ struct target {
     char task[TARGET_ID_SIZE];          /* A task ID prefix; "" for any. */
     unsigned count;                     /* Number of tasks to choose; 0 for all. */
     bool is_percentage;                 /* `count` is a percentage, rounded up. */
+    struct target_member member;
     bool is_loose; /* Set by a kind: no task has to be running, and none is chosen. */
 
     /* The remaining fields are set by target_resolve(). */
@@ -60,6 +69,9 @@ void target_read(struct words *words, const struct layout *layout, struct target
 
 /* Parse a zone, with or without "zone:", or a choice of one. */
 void target_read_zone(struct words *words, const struct layout *layout, struct target *out);
+
+/* Parse what follows "zone of". */
+void target_read_zone_of(struct words *words, struct target *out);
 
 /* Return whether the target that starts at the next word is a node target. */
 bool target_is_at_place(const struct words *words);

@@ -132,6 +132,20 @@ static void read_random(struct reading *reading)
         words_refuse(&reading->words, "random: must be followed by worker, manager or zone");
 }
 
+static void read_zone_of(struct reading *reading)
+{
+    struct words *words = &reading->words;
+    scope(buffer_fini) struct buffer text = {0};
+    size_t first = words->next;
+
+    target_read_zone_of(words, &(struct target){0});
+    buffer_append_text(&text, "zone of");
+    for (size_t i = first; i < words->next; i++)
+        buffer_append_format(&text, " %s", words->all[i]);
+    add_argument(reading, buffer_text(&text));
+    reading->has_chosen = true;
+}
+
 /* Parse a node that is chosen at run time. Returns false if the next word is something else. */
 static bool read_chosen(struct reading *reading)
 {
@@ -139,8 +153,7 @@ static bool read_chosen(struct reading *reading)
         add_argument(reading, "leader");
     } else if (words_accept(&reading->words, "zone")) {
         words_expect(&reading->words, "of");
-        words_expect(&reading->words, "leader");
-        add_argument(reading, "zone of leader");
+        read_zone_of(reading);
     } else if (words_accept(&reading->words, "random")) {
         read_random(reading);
     } else if (words_accept(&reading->words, "old")) {
@@ -271,17 +284,19 @@ static void read_delay(struct reading *reading)
     add_argument(reading, text);
 }
 
-/* Parse a zone name, `of` and a node, or a zone that is chosen at run time. */
+/* Parse a zone name, `of` and a node or service, or a zone that is chosen at run time. */
 static void read_zone(struct reading *reading)
 {
     struct words *words = &reading->words;
+    const char *after_of =
+        words_accept(words, "of") && words->next < words->count ? words->all[words->next] : NULL;
+    unsigned zone;
+    bool is_service = after_of && !target_is_at_place(words) &&
+                      layout_find_zone(reading->scenario->layout, after_of, &zone) != 0;
 
     last_step(reading)->of_zone = true;
-    words_accept(words, "of");
-    if (words_peek(words, "leader")) {
-        words->next++;
-        add_argument(reading, "zone of leader");
-        reading->has_chosen = true;
+    if (is_service || words_peek(words, "leader")) {
+        read_zone_of(reading);
     } else if (words_peek(words, "zone") ||
                (words->next < words->count && target_is_place(words->all[words->next]))) {
         read_node(reading, false);

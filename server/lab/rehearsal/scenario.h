@@ -30,7 +30,7 @@ enum {
     SCENARIO_SERVICES_MAX = 8,
     SCENARIO_SERVICE_SIZE = 64,
     SCENARIO_ARGS_MAX = 4,
-    SCENARIO_ARG_SIZE = 64,
+    SCENARIO_ARG_SIZE = 96,
     SCENARIO_TASKS_MAX = 1000, /* Per service. */
     /* As a step's service, means all services or no specific one. */
     SCENARIO_ALL_SERVICES = SCENARIO_SERVICES_MAX,

@@ -15,6 +15,7 @@ extern const struct fault_kind fault_bad_version;
 /* Traffic. */
 extern const struct fault_kind fault_delay;
 extern const struct fault_kind fault_cut;
+extern const struct fault_kind fault_isolate;
 extern const struct fault_kind fault_reset;
 extern const struct fault_kind fault_loss;
 extern const struct fault_kind fault_bandwidth;

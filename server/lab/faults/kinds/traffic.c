@@ -140,6 +140,15 @@ static void read_cut(struct fault *fault, struct words *words, const struct layo
     read_endpoints(fault, words, layout, false)->impairment.cut = true;
 }
 
+static void read_isolate(struct fault *fault, struct words *words, const struct layout *layout)
+{
+    struct traffic_rule *rule = &((struct own *)fault->own)->rule;
+
+    rule->a = (struct rule_end){RULE_TARGET, fault_read_target(fault, words, layout)};
+    rule->affects_links = is_of_nodes(rule->a);
+    rule->affects_tasks = fault->needs_relay = rule->impairment.cut = true;
+}
+
 static void read_reset(struct fault *fault, struct words *words, const struct layout *layout)
 {
     if (read_endpoints(fault, words, layout, false)->one_way)
@@ -266,6 +275,18 @@ const struct fault_kind fault_cut = {
     .filters = FAULT_FILTERS_TOO,
     .limitations = fault_traffic_limitations,
     .read = read_cut,
+    .begin = begin_rule,
+    .end = end_rule,
+};
+
+const struct fault_kind fault_isolate = {
+    .name = "isolate",
+    .usage = "TARGET",
+    .summary = "the target is cut off from everything else, its tasks included",
+    .own_size = sizeof(struct own),
+    .filters = FAULT_FILTERS_TOO,
+    .limitations = fault_traffic_limitations,
+    .read = read_isolate,
     .begin = begin_rule,
     .end = end_rule,
 };

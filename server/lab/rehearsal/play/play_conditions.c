@@ -517,6 +517,8 @@ void play_expect(struct rehearsal *rehearsal, const struct scenario_step *step)
         from_ms = timeline_now_ms();
         is_met = holds(rehearsal, step, &found);
     }
+    if (step->condition == SCENARIO_LINEARIZABLE || step->condition == SCENARIO_HISTORY_GAP)
+        buffer_append_text(&found, " (Cais's API, not your application)");
     if (!is_met)
         append_failure_events(rehearsal, step, &found);
     if (rehearsal->interrupted) /* Requests in flight are not counted. */

@@ -69,12 +69,39 @@ static const char *zone_of(const struct layout *layout, const char *word)
     return text_starts_with(word, "zone:") ? word + strlen("zone:") : word;
 }
 
-/* Return the node or zone that `word` refers to, or "" if there is none. */
-static const char *resolve(struct rehearsal *rehearsal, const char *word, const json_t *status)
+/* Choose the zone of a service or member. Returns like target_resolve(). */
+static char *choose_zone_of(struct rehearsal *rehearsal, const char *argument)
+{
+    scope(text_free) char *text = mem_string(argument);
+    struct lab_inventory inventory;
+    struct words words = {0};
+    struct target target;
+    char *problem;
+
+    words_split(&words, text);
+    target_read(&words, rehearsal->scenario->layout, &target); /* The parser has validated it. */
+    lab_inventory_init(&inventory, rehearsal->scenario->layout, rehearsal->options.dir);
+    lab_inventory_refresh(&inventory);
+    problem = target_resolve(&target, &(struct target_context){.inventory = &inventory});
+    snprintf(rehearsal->old, sizeof rehearsal->old, "%s", problem ? "" : target.place);
+    lab_inventory_fini(&inventory);
+    target_fini(&target);
+    words_fini(&words);
+    return problem;
+}
+
+/* Return the node or zone that `word` refers to, or "" if there is none. *out_problem may then be
+ * set to a message, which the caller frees. */
+static const char *resolve(struct rehearsal *rehearsal, const char *word, const json_t *status,
+                           char **out_problem)
 {
     bool is_zone = strcmp(word, "zone of leader") == 0 || strcmp(word, "random zone") == 0;
     const char *name;
 
+    if (!is_zone && text_starts_with(word, "zone of ")) {
+        *out_problem = choose_zone_of(rehearsal, word);
+        return rehearsal->old;
+    }
     if (strcmp(word, "old") == 0)
         return rehearsal->old;
     if (strcmp(word, "leader") == 0 || strcmp(word, "zone of leader") == 0)
@@ -148,11 +175,12 @@ static char *send_plain(struct rehearsal *rehearsal, const struct scenario_step 
         return send_to_each(rehearsal, step, json_object_get(status, "managers"), output);
     args = json_array();
     for (size_t i = 0; i < step->arg_count; i++) {
-        const char *name = resolve(rehearsal, step->args[i], status);
+        scope(text_free) char *problem = NULL;
+        const char *name = resolve(rehearsal, step->args[i], status, &problem);
 
         if (!*name) {
             json_decref(args);
-            return mem_format("there is no %s now", step->args[i]);
+            return problem ? steal(problem) : mem_format("there is no %s now", step->args[i]);
         }
         json_array_append_new(
             args, json_string(step->of_zone ? zone_of(rehearsal->scenario->layout, name) : name));

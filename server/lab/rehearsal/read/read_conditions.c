@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "server/lab/rehearsal/read/reading.h"
 
 #define DIGITS "0123456789"
@@ -261,11 +262,21 @@ static bool accept_some(struct words *words)
            words_accept(words, "some");
 }
 
+/* Conditions about Cais itself may start with `api`, which is also a common name for a service. */
+static void skip_api(struct words *words)
+{
+    static const char *const subjects[] = {"leader", "new", "history", NULL};
+
+    if (words->next + 1 < words->count && text_in_list(words->all[words->next + 1], subjects))
+        words_accept(words, "api");
+}
+
 static void read_condition(struct reading *reading)
 {
     struct scenario_step *step = last_step(reading);
     struct words *words = &reading->words;
 
+    skip_api(words);
     if (reading->has_command && words_accept(words, "command")) {
         step->condition = SCENARIO_SUCCEEDS;
         reading_tool(reading, READING_TOOL_MS);
