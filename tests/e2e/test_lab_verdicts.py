@@ -3,6 +3,7 @@ import json
 import os
 import re
 import subprocess
+import xml.etree.ElementTree as ET
 
 from harness import CAIS, HANG_S, without_deadlines
 
@@ -95,3 +96,28 @@ def test_isolate_cuts_tasks_off(tmp_path):
         fail-zone of back
         """)
     assert "w2 lost 1 task" in output
+
+
+def test_a_cut_says_that_it_spared_the_tasks(tmp_path):
+    status, output, _ = play(tmp_path, CALLERS + """cut w2 m1
+        cut zone:b
+        wait until every task of front answers
+        """)
+    assert status == 0
+    assert "\n2 held, 0 did not; but the cut in line 6 spared the tasks" in output
+
+
+def test_a_program_that_only_gives_errors_is_inconclusive(tmp_path):
+    status, output, result = play(tmp_path, """
+        service broken count 1 in a runs python3 app.py 500
+        service rootless count 1 in a runs python3 app.py 404
+        wait until every service stable
+        wait until command busybox wget -qO- -Y off $BROKEN_URL/health $ROOTLESS_URL/health
+        fail-zone b
+        """, "--report", "r.html", "--junit", "r.xml")
+    doubt = "inconclusive: broken never gave a good answer"
+    assert (status, result["verdict"]) == (1, "inconclusive")
+    assert f"\n2 held, 0 did not; {doubt}" in output and "rootless never" not in output
+    assert result["faults"][0]["recovery"]["outcome"] == "unrecovered"
+    assert doubt in ET.parse(tmp_path / "r.html").findtext("body/header[@class='inconclusive']/p")
+    assert doubt in ET.parse(tmp_path / "r.xml").findtext(".//error")

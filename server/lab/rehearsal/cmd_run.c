@@ -104,7 +104,8 @@ static int read_arguments(int argc, char **argv, struct run *run)
         .doc = "Run each scenario on a lab and check its expectations. A directory stands for its "
                "*.lab files. See docs/guides/rehearsals.md for the syntax, "
                "docs/reference/reports.md for the reports and docs/samples for examples. Exits 0 "
-               "if all expectations held, 1 if not, 2 if a file is invalid.",
+               "if all expectations held, 1 if not or if the run is inconclusive, 2 if a file is "
+               "invalid.",
         .positional = run->paths,
         .min = 1,
         .max = PLAYLIST_MAX,
@@ -333,7 +334,10 @@ static int end_report(struct run *run, bool is_complete)
     else if (has_several(run))
         printf("to repeat all: %s\n%s\n", reply_text(run->report, "command"),
                reply_text(run->report, "summary"));
-    return report_is(run->report, "verdict", "failed") ? EXIT_FAILED : code;
+    return report_is(run->report, "verdict", "failed") ||
+                   report_is(run->report, "verdict", "inconclusive")
+               ? EXIT_FAILED
+               : code;
 }
 
 static int run_all(struct run *run)

@@ -206,6 +206,23 @@ static void read_endpoints(struct reading *reading)
     last_step(reading)->one_way = words_accept(&reading->words, "one-way");
 }
 
+static bool is_manager(const struct layout *layout, const char *name)
+{
+    size_t node;
+
+    return strcmp(name, "leader") == 0 || strcmp(name, "random manager") == 0 ||
+           (layout_find(layout, name, &node) == 0 && layout->nodes[node].manager);
+}
+
+static void read_links(struct reading *reading)
+{
+    const struct layout *layout = reading->scenario->layout;
+    struct scenario_step *step = last_step(reading);
+
+    read_endpoints(reading);
+    step->spares_tasks = !is_manager(layout, step->args[0]) && !is_manager(layout, step->args[1]);
+}
+
 static void read_target(struct reading *reading)
 {
     if (!words_accept(&reading->words, "every"))
@@ -260,6 +277,7 @@ static void read_fault(struct reading *reading)
     scope(fault_free) struct fault *fault = fault_read(&reading->words, reading->scenario->layout);
 
     last_step(reading)->kind = SCENARIO_FAULT;
+    last_step(reading)->spares_tasks = fault && fault->spares_tasks;
     if (fault && fault->needs_relay && !reading->lab_is_running)
         reading->scenario->layout->options.relay = true;
     if (fault && fault->kind->preloads && !reading->lab_is_running)
@@ -269,6 +287,10 @@ static void read_fault(struct reading *reading)
         check_direct(reading, fault->targets[1].service, fault->targets[0].service);
     }
     for (size_t i = 0; fault && i < fault->target_count; i++) {
+        if (fault->targets[i].choice == TARGET_LEADER ||
+            fault->targets[i].choice == TARGET_RANDOM_MANAGER ||
+            is_manager(reading->scenario->layout, fault->targets[i].place))
+            last_step(reading)->spares_tasks = false;
         if (fault->targets[i].choice == TARGET_OLD && !reading->has_chosen)
             refuse_old(reading);
         reading->has_chosen |= fault->targets[i].choice != TARGET_NAMED;
@@ -279,7 +301,7 @@ static void read_delay(struct reading *reading)
 {
     char text[SCENARIO_ARG_SIZE];
 
-    read_endpoints(reading);
+    read_links(reading);
     snprintf(text, sizeof text, "%u", words_time(&reading->words, DELAY_MAX_MS));
     add_argument(reading, text);
 }
@@ -330,10 +352,10 @@ static const struct {
     {"cont", read_target},
     {"start", read_target},
     {"fail-power", read_power},
-    {"cut", read_endpoints},
+    {"cut", read_links},
     {"heal", read_heal},
     {"delay", read_delay},
-    {"reset", read_endpoints},
+    {"reset", read_links},
     {"fail-zone", read_zone},
     {"restore-zone", read_zone},
 };

@@ -143,8 +143,9 @@ struct scenario_step {
     char args[SCENARIO_ARGS_MAX][SCENARIO_ARG_SIZE];
     size_t arg_count;
     bool one_way;
-    bool kills_tasks; /* The whole machine fails, not only the agent. */
-    bool of_zone;     /* A node argument stands for its zone. */
+    bool kills_tasks;  /* The whole machine fails, not only the agent. */
+    bool spares_tasks; /* It impairs the links of zones or workers, but not their tasks' traffic. */
+    bool of_zone;      /* A node argument stands for its zone. */
 
     enum scenario_condition condition;
     size_t service; /* Index into scenario.services. */

@@ -253,6 +253,12 @@ void watched_fini(struct watched *watched)
     *watched = (struct watched){0};
 }
 
+bool watched_should_respond(const struct watch_requests *requests, const struct scenario_watch *how)
+{
+    return requests->to_tasks > requests->tasks_failed || requests->server_errors > 0 ||
+           (how->kind != WATCH_DEFAULT && requests->to_tasks > 0);
+}
+
 unsigned watched_longest_ms(const struct watched *watched, size_t service, enum watch_answer answer)
 {
     const struct watched_service *seen = &watched->services[service];

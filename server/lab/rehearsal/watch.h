@@ -58,6 +58,11 @@ struct watch *watch_new(const char *dir, const char *endpoint, const struct scen
 void watch_end(struct watch *watch, struct watched *out);
 void watched_fini(struct watched *watched);
 
+/* Return whether a service's tasks should respond to the watch: one did, at least with a server
+ * error, or the scenario says how they do. */
+bool watched_should_respond(const struct watch_requests *requests,
+                            const struct scenario_watch *how);
+
 /* Return the longest time for which a service stayed in this state. */
 unsigned watched_longest_ms(const struct watched *watched, size_t service,
                             enum watch_answer answer);

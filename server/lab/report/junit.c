@@ -77,6 +77,18 @@ static void append_statement(const json_t *result, const json_t *statement, stru
     buffer_append_text(out, "</testcase>\n");
 }
 
+static void append_doubts(const json_t *result, struct counts *counts, struct buffer *out)
+{
+    bool has_held = report_is(result, "verdict", "held");
+
+    open_case(result, "the scenario is conclusive", 0, out);
+    append_problem(result, has_held ? "skipped" : "error", reply_text(result, "summary"), out);
+    buffer_append_text(out, "</testcase>\n");
+    counts->tests++;
+    counts->skipped += has_held;
+    counts->errors += !has_held;
+}
+
 static struct counts append_cases(const json_t *result, struct buffer *out)
 {
     struct counts counts = {.tests = 1, .ms = reply_number(result, "tookMs")};
@@ -91,6 +103,8 @@ static struct counts append_cases(const json_t *result, struct buffer *out)
         counts.errors++;
     }
     buffer_append_text(out, "</testcase>\n");
+    if (json_array_size(json_object_get(result, "doubts")) > 0)
+        append_doubts(result, &counts, out);
     return counts;
 }
 

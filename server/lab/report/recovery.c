@@ -107,11 +107,11 @@ static void add_service(const struct service_history *service, size_t first, siz
                  service->speaks_http ? "answered" : "ran");
 }
 
-static void find_shortages(const struct watched_service *seen, const char *name, unsigned end_ms,
+static void find_shortages(const struct watched_service *seen, const char *name,
+                           const struct scenario_watch *how, unsigned end_ms,
                            struct disturbances *found)
 {
-    struct service_history service = {seen, name,
-                                      seen->requests.to_tasks > seen->requests.tasks_failed, 0};
+    struct service_history service = {seen, name, watched_should_respond(&seen->requests, how), 0};
 
     while (service.balancer_up_index < seen->count &&
            seen->observations[service.balancer_up_index].balancer != WATCH_BALANCER_ANSWERS)
@@ -215,14 +215,17 @@ static void extend_loss(struct disturbance *loss, int64_t until_ms, unsigned end
 /* ---- combining the results */
 
 static void find_for_service(const struct watched *watched, const struct timeline *timeline,
-                             size_t service, const char *name, struct disturbances *found)
+                             const struct scenario *scenario, size_t service,
+                             struct disturbances *found)
 {
+    const char *name = scenario->services[service];
     const struct load_stats *stats = &timeline->stats[service];
     int64_t off_ms = timeline->start_ms + (int64_t)(stats->off_us / 1000);
     size_t first = found->count, shortages;
     struct disturbance *loss;
 
-    find_shortages(&watched->services[service], name, watched->end_ms, found);
+    find_shortages(&watched->services[service], name, &scenario->uses[service].watch,
+                   watched->end_ms, found);
     shortages = found->count - first;
     if (!find_losses(stats, name, watched->end_ms, found))
         return;
@@ -247,7 +250,7 @@ struct disturbances disturbances_find(const struct scenario *scenario,
 
     find_leaderless(watched, &found);
     for (size_t i = 0; i < scenario->service_count; i++)
-        find_for_service(watched, timeline, i, scenario->services[i], &found);
+        find_for_service(watched, timeline, scenario, i, &found);
     return found;
 }
 

@@ -16,10 +16,11 @@ static const struct verdict {
     int weight;
 } verdicts[] = {
     {"held", "Held", "held", 2},
-    {"failed", "Did not hold", "did not", 4},
+    {"failed", "Did not hold", "did not", 5},
+    {"inconclusive", "Inconclusive", "inconclusive", 3},
     {"unchecked", "Nothing was expected", "expected nothing", 1},
-    {"interrupted", "Interrupted", "interrupted", 3},
-    {"unplayed", "Not run", "not run", 3},
+    {"interrupted", "Interrupted", "interrupted", 4},
+    {"unplayed", "Not run", "not run", 4},
 };
 
 enum { VERDICTS = sizeof verdicts / sizeof *verdicts };
@@ -43,6 +44,16 @@ static const struct verdict *verdict_of(const json_t *object)
 const char *report_heading(const json_t *object)
 {
     return verdict_of(object)->heading;
+}
+
+void report_append_doubts(const json_t *result, struct buffer *out)
+{
+    const char *first = report_is(result, "verdict", "held") ? "but " : "inconclusive: ";
+    const json_t *doubt;
+    size_t i;
+
+    json_array_foreach(json_object_get(result, "doubts"), i, doubt)
+        buffer_append_format(out, "; %s%s", i == 0 ? first : "", json_string_value(doubt));
 }
 
 const char *report_failure(const json_t *statement)
@@ -102,6 +113,22 @@ static void append_locations(const json_t *results, struct buffer *out)
         buffer_append_text(out, count > LOCATIONS_MAX ? "; and others)" : ")");
 }
 
+static void append_all_doubts(const json_t *results, struct buffer *out)
+{
+    const json_t *result;
+    size_t count = 0, i;
+
+    json_array_foreach(results, i, result)
+    {
+        if (json_array_size(json_object_get(result, "doubts")) == 0 || count++ >= LOCATIONS_MAX)
+            continue;
+        report_append_doubts(result, out);
+        buffer_append_format(out, ", in %s", reply_text(result, "file"));
+    }
+    if (count > LOCATIONS_MAX)
+        buffer_append_text(out, "; and others");
+}
+
 static json_t *summary_of(const json_t *results)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -119,6 +146,7 @@ static json_t *summary_of(const json_t *results)
         if (is_failed)
             append_locations(results, &text);
     }
+    append_all_doubts(results, &text);
     return json_string(buffer_text(&text));
 }
 

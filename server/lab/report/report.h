@@ -45,6 +45,9 @@ bool report_is(const json_t *object, const char *key, const char *text);
 /* Return the verdict of a report or scenario as a heading, such as "Held" or "Did not hold". */
 const char *report_heading(const json_t *object);
 
+/* Append a scenario's doubts, if any, as "; but ..." or "; inconclusive: ...". */
+void report_append_doubts(const json_t *result, struct buffer *out);
+
 /* Return why a statement failed, or NULL if it did not. */
 const char *report_failure(const json_t *statement);
 

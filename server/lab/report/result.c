@@ -140,5 +140,6 @@ json_t *result_of(const struct scenario_run *run)
     mem_must_have(result);
     result_add_faults(run, result);
     result_add_measures(run, result);
+    result_add_doubts(run, result);
     return result;
 }

@@ -31,9 +31,11 @@ struct scenario_run {
 /* Build the result. Borrows everything in `run`. The caller frees the result. */
 json_t *result_of(const struct scenario_run *run);
 
-/* Helpers in result_faults.c and result_measures.c. Each sets some members of the result. */
+/* Helpers in result_faults.c, result_measures.c and result_doubts.c. Each sets some members of the
+ * result. */
 void result_add_faults(const struct scenario_run *run, json_t *result);
 void result_add_measures(const struct scenario_run *run, json_t *result);
+void result_add_doubts(const struct scenario_run *run, json_t *result);
 
 /* Return a name that is stable across runs and unique within a scenario: the text, followed by "
  * (2)" for its second occurrence. `counts` is an object that counts the texts seen so far. The

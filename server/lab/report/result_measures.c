@@ -128,7 +128,7 @@ static json_t *requests_summary(const struct watch_requests *requests,
         buffer_append_format(&text, ", its load balancer %zu of %zu",
                              requests->to_balancer - requests->balancer_failed,
                              requests->to_balancer);
-    if (requests->to_tasks == requests->tasks_failed)
+    if (!watched_should_respond(requests, how))
         buffer_append_text(&text, "; so recovery only counts its running tasks");
     return json_string(buffer_text(&text));
 }

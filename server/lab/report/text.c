@@ -65,8 +65,10 @@ void report_text(const json_t *report, const json_t *result, struct buffer *out)
     json_array_foreach(json_object_get(result, "notes"), i, one)
         buffer_append_format(out, "%s\n", json_string_value(one));
     append_changes(report, result, out);
-    buffer_append_format(out, "to repeat it: %s\n%lld held, %lld did not\n",
+    buffer_append_format(out, "to repeat it: %s\n%lld held, %lld did not",
                          reply_text(result, "command"), (long long)reply_number(result, "held"),
                          (long long)reply_number(result, "failed"));
+    report_append_doubts(result, out);
+    buffer_append_text(out, "\n");
     json_array_foreach(json_object_get(result, "statements"), i, one) append_failures(one, out);
 }

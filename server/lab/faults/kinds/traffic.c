@@ -97,6 +97,7 @@ static struct traffic_rule *read_endpoints(struct fault *fault, struct words *wo
     rule->affects_links = !tasks && is_of_nodes(rule->a) && is_of_nodes(rule->b);
     rule->affects_tasks = of_tasks || all || !rule->affects_links;
     fault->needs_relay = rule->affects_tasks;
+    fault->spares_tasks = !rule->affects_tasks;
     own->may_be_partial = rule->affects_links && !all;
     if (all && !rule->affects_links)
         words_refuse(words, "all: managers and workers have links only between nodes and zones");

@@ -1,0 +1,91 @@
+/*
+ * Finds what a scenario did not show although all its checks passed. Every doubt is added to the
+ * summary, and a serious one makes the verdict "inconclusive".
+ */
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "server/cli/reply.h"
+#include "server/lab/report/report.h"
+#include "server/lab/report/result.h"
+
+/* Return whether a check, which has passed, needed a good response of the service. */
+static bool is_checked(const struct scenario *scenario, size_t service)
+{
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        const struct scenario_step *step = &scenario->steps[i];
+        bool covers = step->service == service ||
+                      (step->service == SCENARIO_ALL_SERVICES && service < step->service_count);
+
+        if (covers && step->condition == SCENARIO_ANSWERS)
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether the doubt is serious. Silence or a 404 is not: the program may be no web server.
+ * Neither is an error at `/` of a service that another one calls, perhaps at other paths. */
+static bool add_silence(const struct scenario_run *run, size_t service, json_t *doubts)
+{
+    const struct watch_requests *requests = &run->watched->services[service].requests;
+    const struct scenario_use *use = &run->scenario->uses[service];
+    const struct load_stats_summary load =
+        load_stats_summary(&run->timeline->stats[service], LOAD_STATS_ALL);
+    const char *name = run->scenario->services[service];
+    bool is_default = use->watch.kind == WATCH_DEFAULT;
+    bool is_serious =
+        load.requests > 0 || (is_default ? requests->server_errors > 0 && !use->is_called
+                                         : use->watch.kind != WATCH_OFF);
+
+    if (is_default && use->is_created && !use->is_user_defined) /* One of the samples. */
+        return false;
+    if (load.answered > 0 || requests->to_tasks > requests->tasks_failed ||
+        requests->to_balancer > requests->balancer_failed || is_checked(run->scenario, service))
+        return false;
+    if (is_serious)
+        json_array_append_new(doubts, json_sprintf("%s never gave a good answer", name));
+    else if (requests->to_tasks + requests->server_errors > 0)
+        json_array_append_new(
+            doubts,
+            json_sprintf(
+                "%s was not seen to work (add `watch %s` with a path, tcp, a command or off)", name,
+                name));
+    return is_serious;
+}
+
+static void add_spared_tasks(const struct scenario *scenario, json_t *doubts)
+{
+    for (size_t i = 0; i < scenario->step_count && scenario->service_count > 0; i++) {
+        const struct scenario_step *step = &scenario->steps[i];
+        int len = (int)strcspn(step->text, " ");
+
+        if (!step->spares_tasks)
+            continue;
+        json_array_append_new(
+            doubts,
+            json_sprintf(
+                "the %.*s in line %u spared the tasks (`%.*s all` and `isolate` include them)", len,
+                step->text, step->line, len, step->text));
+        return;
+    }
+}
+
+void result_add_doubts(const struct scenario_run *run, json_t *result)
+{
+    scope(buffer_fini) struct buffer summary = {0};
+    json_t *doubts = json_array();
+    bool is_serious = false;
+
+    json_object_set_new(result, "doubts", doubts);
+    if (!report_is(result, "verdict", "held") ||
+        strcmp(run->scenario->layout->options.runtime, "hollow") == 0)
+        return;
+    for (size_t i = 0; i < run->scenario->service_count; i++)
+        is_serious |= add_silence(run, i, doubts);
+    add_spared_tasks(run->scenario, doubts);
+    if (is_serious)
+        json_object_set_new(result, "verdict", json_string("inconclusive"));
+    buffer_append_text(&summary, reply_text(result, "summary"));
+    report_append_doubts(result, &summary);
+    json_object_set_new(result, "summary", json_string(buffer_text(&summary)));
+}
