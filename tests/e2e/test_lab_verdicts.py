@@ -96,6 +96,7 @@ def test_isolate_cuts_tasks_off(tmp_path):
         fail-zone of back
         """)
     assert "w2 lost 1 task" in output
+    assert re.search(r"connections of tasks touched: [1-9]", output)
 
 
 def test_a_cut_says_that_it_spared_the_tasks(tmp_path):
@@ -121,3 +122,14 @@ def test_a_program_that_only_gives_errors_is_inconclusive(tmp_path):
     assert result["faults"][0]["recovery"]["outcome"] == "unrecovered"
     assert doubt in ET.parse(tmp_path / "r.html").findtext("body/header[@class='inconclusive']/p")
     assert doubt in ET.parse(tmp_path / "r.xml").findtext(".//error")
+
+
+def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):
+    status, output, result = play(tmp_path, CALLERS + """service idle count 1; wait until idle stable
+        delay front back 1ms
+        cut front idle
+        wait until every task of front answers
+        heal
+        """)
+    assert [fault["connections"] > 0 for fault in result["faults"]] == [True, False]
+    assert status == 1 and "inconclusive: the fault in line 7 touched no connection" in output

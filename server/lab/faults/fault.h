@@ -75,6 +75,9 @@ struct fault {
     void *own;       /* The kind's arguments and state, initially zeroed. */
     /* Set by read() if the fault affects processes only with layout_options.relay. */
     bool needs_relay;
+    /* Set by read() if the fault is a rule for tasks' connections, and if it is for nothing else.
+     */
+    bool counts_connections, needs_connections;
     bool spares_tasks; /* Set by read() for a traffic fault that affects only the links of nodes. */
 
     /* The remaining fields are set by active_faults.h. */

@@ -139,6 +139,25 @@ static void add_fault(struct fault_log *log, const json_t *request, const json_t
                                                  "amiss", effects));
 }
 
+/* Link the newest entry to the traffic fault that its order started, if any. */
+static void note_number(struct daemon *daemon)
+{
+    json_t *faults = daemon->fault_log.faults,
+           *entry = json_array_get(faults, json_array_size(faults) - 1);
+    const struct fault *fault;
+
+    for (size_t i = 0;
+         daemon->active_faults && (fault = active_faults_at(daemon->active_faults, i)); i++) {
+        scope(text_free) char *key = mem_format("fault %u", fault->number);
+
+        if (fault->counts_connections && !fault->parent &&
+            json_object_get(json_object_get(entry, "amiss"), key))
+            json_object_update_new(entry,
+                                   json_pack("{s:I, s:b}", "number", (json_int_t)fault->number,
+                                             "needsConnections", fault->needs_connections));
+    }
+}
+
 void fault_log_before_order(struct daemon *daemon)
 {
     struct fault_log *log = &daemon->fault_log;
@@ -153,8 +172,10 @@ void fault_log_after_order(struct daemon *daemon, const json_t *request)
 {
     json_t *current = current_effects(daemon);
 
-    if (is_fault(reply_text(request, "verb")))
+    if (is_fault(reply_text(request, "verb"))) {
         add_fault(&daemon->fault_log, request, current);
+        note_number(daemon);
+    }
     end_faults(&daemon->fault_log, current);
     json_decref(current);
 }
@@ -170,7 +191,12 @@ json_t *fault_log_describe(struct daemon *daemon)
     json_array_foreach(daemon->fault_log.faults, i, fault)
     {
         json_t *copy = json_copy(fault);
+        unsigned number = (unsigned)reply_number(fault, "number");
+        size_t count;
 
+        if (number > 0 && traffic_count_touched(daemon->traffic, number, &count))
+            json_object_set_new(copy, "connections", json_integer((json_int_t)count));
+        json_object_del(copy, "number");
         json_object_del(copy, "amiss");
         json_array_append_new(faults, copy);
     }

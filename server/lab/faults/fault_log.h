@@ -32,7 +32,8 @@ void fault_log_after_order(struct daemon *daemon, const json_t *request);
 void fault_log_update(struct daemon *daemon);
 
 /* Return {"dropped": N, "faults": [{"verb", "text", "beganMs", "endedMs"}]}, oldest first. Times
- * are monotonic, and an active fault has no "endedMs". The caller frees the result. */
+ * are monotonic, and an active fault has no "endedMs". A traffic fault may have "connections", the
+ * number that it touched, and "needsConnections" (fault.h). The caller frees the result. */
 json_t *fault_log_describe(struct daemon *daemon);
 
 void fault_log_fini(struct fault_log *log);

@@ -31,6 +31,7 @@ enum {
 struct request {
     /* Reset the connections that the conditions would cut, instead of installing the conditions. */
     bool resets;
+    unsigned counted_key; /* If nonzero, only return switchboard_touched(). */
     size_t size;
 };
 
@@ -85,7 +86,9 @@ static bool serve_request(struct server *server)
         !recv_all(CHANNEL_FD, buffer_extend(&bytes, request.size), request.size))
         return false;
     conditions = conditions_unpack(server->layout, (struct bytes){bytes.base, bytes.len});
-    if (request.resets)
+    if (request.counted_key)
+        count = switchboard_touched(server->board, request.counted_key);
+    else if (request.resets)
         count = switchboard_reset(server->board, conditions);
     else
         switchboard_set(server->board, steal(conditions));
@@ -207,11 +210,10 @@ static void skip_late_responses(struct relay_process *relay)
         relay->late_responses--;
 }
 
-static bool call_relay(struct relay_process *relay, bool resets,
+static bool call_relay(struct relay_process *relay, struct request request,
                        const struct conditions *conditions, size_t *out_count)
 {
     scope(buffer_fini) struct buffer bytes = {0};
-    struct request request = {.resets = resets};
 
     conditions_pack(conditions, &bytes);
     request.size = bytes.len;
@@ -282,7 +284,10 @@ static char *on_changed(void *owner, const struct conditions *conditions)
     struct relay_process *relay = owner;
     size_t count;
 
-    if (relay->channel < 0 || call_relay(relay, false, conditions, &count))
+    for (size_t i = 0; i < relay->inventory->count && !conditions_are_clear(conditions); i++)
+        relay->has_seen_containers |=
+            traffic_peer_of_task(&relay->inventory->tasks[i]).is_container;
+    if (relay->channel < 0 || call_relay(relay, (struct request){0}, conditions, &count))
         return NULL;
     return mem_string("the lab's relay does not respond; if this persists, run `cais lab down`, "
                       "then `cais lab up`");
@@ -297,10 +302,22 @@ static size_t reset(void *owner, const struct traffic_rule *rule)
 
     cut.impairment.cut = true;
     conditions_add(which, 0, &cut);
-    if (relay->channel >= 0 && !call_relay(relay, true, which, &count))
+    if (relay->channel >= 0 && !call_relay(relay, (struct request){.resets = true}, which, &count))
         count = 0;
     conditions_free(which);
     return count;
+}
+
+static bool count_touched(void *owner, unsigned key, size_t *out)
+{
+    struct relay_process *relay = owner;
+    struct conditions *none = empty_conditions(relay->layout);
+    bool is_known = relay->channel >= 0 && !relay->has_seen_containers &&
+                    relay->late_responses == 0 &&
+                    call_relay(relay, (struct request){.counted_key = key}, none, out);
+
+    conditions_free(none);
+    return is_known;
 }
 
 void relay_process_attach(struct relay_process *relay, const struct lab_inventory *inventory,
@@ -310,6 +327,7 @@ void relay_process_attach(struct relay_process *relay, const struct lab_inventor
                                         .find_unaffected = find_unaffected,
                                         .changed = on_changed,
                                         .reset = reset,
+                                        .count_touched = count_touched,
                                         .owner = relay};
 
     relay->inventory = inventory;

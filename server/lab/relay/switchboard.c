@@ -45,6 +45,7 @@ struct wire {
     union endpoint source; /* The address that the caller had bound. */
     union endpoint from;   /* Current address of the caller's socket. */
     struct foreign_socket foreign;
+    unsigned counted_key; /* The highest key of a rule that has counted this wire. */
 
     /* Used until the wire is open. */
     int callee;      /* -1 if not dialled yet. */
@@ -65,6 +66,8 @@ struct switchboard {
     union endpoint sink_at;
     struct list buckets[BUCKETS]; /* Wires, indexed by the caller's port modulo BUCKETS. */
     size_t wire_count;
+    size_t *touched; /* Numbers of wires, indexed by the key of a rule. */
+    size_t touched_count;
 };
 
 static void advance(struct wire *wire);
@@ -289,6 +292,32 @@ static void advance(struct wire *wire)
         open_wire_when_due(wire);
 }
 
+/* ---- counting */
+
+/* Keys increase, except that a flapping link returns with its old one. It then counts the wire only
+ * if it has no other. */
+static void count_wire(void *context, unsigned key, const struct traffic_rule *rule)
+{
+    struct wire *wire = context;
+    struct switchboard *board = wire->board;
+    const struct pair *pair = wire->pairs[RELAY_OUT];
+
+    if (!traffic_rule_applies_between(rule, &pair->from, &pair->to))
+        return;
+    if (key >= board->touched_count)
+        board->touched = mem_resize(board->touched, (size_t)key + 1, sizeof *board->touched);
+    while (key >= board->touched_count)
+        board->touched[board->touched_count++] = 0;
+    board->touched[key] += key > wire->counted_key || board->touched[key] == 0;
+    if (key > wire->counted_key)
+        wire->counted_key = key;
+}
+
+size_t switchboard_touched(const struct switchboard *board, unsigned key)
+{
+    return key < board->touched_count ? board->touched[key] : 0;
+}
+
 /* ---- calls */
 
 static struct wire *wire_new(struct switchboard *board, const struct switchboard_call *call)
@@ -321,6 +350,7 @@ int switchboard_connect(struct switchboard *board, const struct switchboard_call
     if (board->wire_count == SWITCHBOARD_WIRES_MAX)
         return EADDRNOTAVAIL;
     wire = wire_new(board, call);
+    conditions_each(board->conditions, count_wire, wire);
     error = reach_callee(wire);
     if (!error)
         error = connect_to_sink(board, call->socket, call->target.any.sa_family);
@@ -362,6 +392,7 @@ void switchboard_set(struct switchboard *board, struct conditions *conditions)
         list_each (link, &board->buckets[i]) {
             struct wire *wire = list_entry(link, struct wire, link);
 
+            conditions_each(conditions, count_wire, wire);
             for (int direction = 0; wire->phase == OPEN && direction < 2; direction++)
                 relay_set_line(wire->relay, direction, impairment_of(wire, conditions, direction));
             if (wire->phase != OPEN)

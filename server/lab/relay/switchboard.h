@@ -44,3 +44,6 @@ void switchboard_set(struct switchboard *board, struct conditions *conditions);
 
 /* Reset the open connections that these conditions would cut. Returns how many. */
 size_t switchboard_reset(struct switchboard *board, const struct conditions *which);
+
+/* Return to how many connections the rules with this key have applied, at least. */
+size_t switchboard_touched(const struct switchboard *board, unsigned key);

@@ -207,6 +207,9 @@ static void put_fault(const json_t *fault, struct buffer *out)
                          "<td class=\"n\">%lld</td><td>",
                          seconds(fault, "beganMs"), (long long)reply_number(fault, "line"));
     markup_element(out, "code", reply_text(fault, "text"));
+    if (json_is_integer(json_object_get(fault, "connections")))
+        buffer_append_format(out, "<div class=\"faint\">connections of tasks touched: %lld</div>",
+                             (long long)reply_number(fault, "connections"));
     buffer_append_text(out, "</td><td>");
     markup_element(out,
                    report_is(recovery, "outcome", "unrecovered") ? "span class=\"bad\"" : "span",

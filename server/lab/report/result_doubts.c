@@ -53,6 +53,23 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
     return is_serious;
 }
 
+/* Returns whether there is such a fault. */
+static bool add_missed_fault(const json_t *result, json_t *doubts)
+{
+    const json_t *fault;
+    size_t i;
+
+    json_array_foreach(json_object_get(result, "faults"), i, fault)
+    {
+        if (!json_is_true(json_object_get(fault, "hasMissed")))
+            continue;
+        json_array_append_new(doubts, json_sprintf("the fault in line %lld touched no connection",
+                                                   (long long)reply_number(fault, "line")));
+        return true;
+    }
+    return false;
+}
+
 static void add_spared_tasks(const struct scenario *scenario, json_t *doubts)
 {
     for (size_t i = 0; i < scenario->step_count && scenario->service_count > 0; i++) {
@@ -82,6 +99,7 @@ void result_add_doubts(const struct scenario_run *run, json_t *result)
         return;
     for (size_t i = 0; i < run->scenario->service_count; i++)
         is_serious |= add_silence(run, i, doubts);
+    is_serious |= add_missed_fault(result, doubts);
     add_spared_tasks(run->scenario, doubts);
     if (is_serious)
         json_object_set_new(result, "verdict", json_string("inconclusive"));

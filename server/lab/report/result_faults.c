@@ -125,12 +125,16 @@ static json_t *fault_json(struct listing *listing, size_t fault, size_t *out_las
     const char *text =
         is_own || !reply_text(entry, "text") ? step->text : reply_text(entry, "text");
     size_t last = is_own ? last_order_of(listing, fault, index) : fault;
+    json_t *connections = json_object_get(entry, "connections");
+    bool has_missed = is_own && connections && json_integer_value(connections) == 0 &&
+                      json_is_true(json_object_get(entry, "needsConnections"));
 
     *out_last = last;
-    return json_pack("{s:i, s:o, s:o, s:I, s:o?, s:o}", "line", (int)step->line, "text",
+    return json_pack("{s:i, s:o, s:o, s:I, s:o?, s:o, s:O?, s:b}", "line", (int)step->line, "text",
                      reply_string(text), "name", result_name(listing->counts, text), "beganMs",
                      time_of(listing, fault, "beganMs"), "endedMs", end_of(listing, fault, last),
-                     "recovery", recovery_json(compute_recovery(listing, fault, last)));
+                     "recovery", recovery_json(compute_recovery(listing, fault, last)),
+                     "connections", connections, "hasMissed", has_missed);
 }
 
 /* Return a note about what is missing from the list, or NULL. */

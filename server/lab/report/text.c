@@ -25,6 +25,9 @@ static void append_fault(const json_t *fault, struct buffer *out)
     if (report_is(recovery, "outcome", "unrecovered"))
         buffer_append_format(out, ": %s", reply_text(recovery, "cause"));
     buffer_append_text(out, "\n");
+    if (json_is_integer(json_object_get(fault, "connections")))
+        buffer_append_format(out, "  connections of tasks touched: %lld\n",
+                             (long long)reply_number(fault, "connections"));
 }
 
 static void append_changes(const json_t *report, const json_t *result, struct buffer *out)

@@ -176,6 +176,17 @@ void conditions_remove(struct conditions *conditions, unsigned key)
     }
 }
 
+void conditions_each(const struct conditions *conditions,
+                     void (*visit)(void *context, unsigned key, const struct traffic_rule *rule),
+                     void *context)
+{
+    list_each (link, &conditions->entries) {
+        const struct entry *entry = list_entry(link, struct entry, link);
+
+        visit(context, entry->key, &entry->rule);
+    }
+}
+
 bool conditions_are_clear(const struct conditions *conditions)
 {
     return list_is_empty(&conditions->entries) && latencies_are_none(&conditions->latencies);

@@ -85,6 +85,11 @@ struct conditions *conditions_unpack(const struct layout *layout, struct bytes p
 void conditions_add(struct conditions *conditions, unsigned key, const struct traffic_rule *rule);
 void conditions_remove(struct conditions *conditions, unsigned key);
 
+/* Call `visit` for each rule. */
+void conditions_each(const struct conditions *conditions,
+                     void (*visit)(void *context, unsigned key, const struct traffic_rule *rule),
+                     void *context);
+
 /* Return whether no traffic at all is impaired. */
 bool conditions_are_clear(const struct conditions *conditions);
 

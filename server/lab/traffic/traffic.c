@@ -218,6 +218,13 @@ char *traffic_reset(struct traffic *traffic, struct fault *fault, const struct t
     return NULL;
 }
 
+bool traffic_count_touched(const struct traffic *traffic, unsigned number, size_t *out)
+{
+    const struct traffic_back_end *relay = &traffic->back_ends[TRAFFIC_PROCESSES];
+
+    return relay->count_touched && relay->count_touched(relay->owner, number, out);
+}
+
 /* ---- lifecycle */
 
 struct traffic *traffic_new(struct daemon *daemon)

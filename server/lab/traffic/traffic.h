@@ -40,6 +40,9 @@ struct traffic_back_end {
     /* Reset the back end's connections that the rule applies to. Returns how many. */
     size_t (*reset)(void *owner, const struct traffic_rule *rule);
 
+    /* Implements traffic_count_touched(). Optional. */
+    bool (*count_touched)(void *owner, unsigned key, size_t *out);
+
     void *owner;
 };
 
@@ -70,6 +73,10 @@ void traffic_remove_rules(struct traffic *traffic, const struct fault *fault);
 /* Reset the connections that the rule applies to, and report how many. Returns the same as
  * traffic_add_rule(). */
 char *traffic_reset(struct traffic *traffic, struct fault *fault, const struct traffic_rule *rule);
+
+/* Count the connections of tasks that the fault with this number has applied to. Returns false if
+ * that is unknown, as it is with containers. */
+bool traffic_count_touched(const struct traffic *traffic, unsigned number, size_t *out);
 
 /* The result is valid until traffic_close(). */
 const struct conditions *traffic_conditions(const struct traffic *traffic);

@@ -96,7 +96,8 @@ static struct traffic_rule *read_endpoints(struct fault *fault, struct words *wo
         rule->b = read_endpoint(fault, words, layout);
     rule->affects_links = !tasks && is_of_nodes(rule->a) && is_of_nodes(rule->b);
     rule->affects_tasks = of_tasks || all || !rule->affects_links;
-    fault->needs_relay = rule->affects_tasks;
+    fault->needs_relay = fault->counts_connections = rule->affects_tasks;
+    fault->needs_connections = !rule->affects_links;
     fault->spares_tasks = !rule->affects_tasks;
     own->may_be_partial = rule->affects_links && !all;
     if (all && !rule->affects_links)
@@ -148,6 +149,8 @@ static void read_isolate(struct fault *fault, struct words *words, const struct 
     rule->a = (struct rule_end){RULE_TARGET, fault_read_target(fault, words, layout)};
     rule->affects_links = is_of_nodes(rule->a);
     rule->affects_tasks = fault->needs_relay = rule->impairment.cut = true;
+    fault->counts_connections = true;
+    fault->needs_connections = !rule->affects_links;
 }
 
 static void read_reset(struct fault *fault, struct words *words, const struct layout *layout)
