@@ -133,3 +133,20 @@ def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):
         """)
     assert [fault["connections"] > 0 for fault in result["faults"]] == [True, False]
     assert status == 1 and "inconclusive: the fault in line 7 touched no connection" in output
+
+
+def test_a_starved_worker_is_not_blamed_on_the_service(tmp_path):
+    """SIGSTOP, of which the lab's fault log knows nothing, stands for a machine that gives w2 no CPU."""
+    (tmp_path / "send.py").write_text("""import json, os, signal, sys
+os.kill(json.load(open(os.environ["CAIS_LAB_DIR"] + "/lab.json"))["nodes"][2]["pid"], signal.Signals[sys.argv[1]])
+""")
+    status, output, result = play(tmp_path, """
+        service web count 1 on w2; wait until web stable
+        expect command python3 send.py SIGSTOP
+        wait until web running 0
+        expect web stable within 5000ms   # no
+        expect command python3 send.py SIGCONT
+        """, "--junit", "r.xml")
+    assert (status, result["verdict"]) == (1, "busy")
+    assert "was lost without a fault, so this machine seems too busy" in output
+    assert ET.parse(tmp_path / "r.xml").getroot().get("failures") == "0"

@@ -336,6 +336,28 @@ TEST(faults_have_their_statements_and_spans)
     json_decref(report);
 }
 
+/* Faults start at 2 s, and a check fails at 5 s. */
+static const struct {
+    int lost_ms;
+    bool has_faults;
+    const char *verdict;
+} lost_workers[] = {
+    {1000, true, "busy"}, {3000, true, "failed"}, {3000, false, "busy"}, {6000, false, "failed"}};
+
+TEST(only_an_earlier_loss_without_a_fault_excuses_a_failure, .rows = ROWS(lost_workers))
+{
+    json_t *report;
+
+    play("nobody leads");
+    if (!lost_workers[_i].has_faults)
+        json_array_clear(json_object_get(watched.fault_log, "faults"));
+    watched.lost_workers.losses =
+        json_pack("[{s:s, s:i}]", "name", "w2", "atMs", lost_workers[_i].lost_ms);
+    report = report_of(result("a.lab", RUN_COMPLETE));
+    ck_assert_str_eq(reply_text(report, "verdict"), lost_workers[_i].verdict);
+    json_decref(report);
+}
+
 TEST(an_order_to_every_node_is_one_fault)
 {
     struct layout_options options;

@@ -335,6 +335,7 @@ static int end_report(struct run *run, bool is_complete)
         printf("to repeat all: %s\n%s\n", reply_text(run->report, "command"),
                reply_text(run->report, "summary"));
     return report_is(run->report, "verdict", "failed") ||
+                   report_is(run->report, "verdict", "busy") ||
                    report_is(run->report, "verdict", "inconclusive")
                ? EXIT_FAILED
                : code;

@@ -16,6 +16,7 @@
 enum {
     LAB_INTERVAL_MS = 100,
     SERVICE_INTERVAL_MS = 200, /* Halved while the service waits for tasks. */
+    WORKERS_INTERVAL_MS = 500, /* For each LAYOUT_WORKER_BATCH workers. */
     STATUS_TIMEOUT_MS = 1000,
     FAULT_LOG_TIMEOUT_MS = 10 * 1000,
 };
@@ -34,6 +35,7 @@ struct watch {
     struct service_watch *services[SCENARIO_SERVICES_MAX];
 
     uv_thread_t thread; /* Polls the lab. */
+    uv_thread_t workers_thread;
     struct watcher watchers[SCENARIO_SERVICES_MAX];
     struct watched watched; /* Each part belongs to its thread until that thread exits. */
 
@@ -167,6 +169,24 @@ static void watch_lab(void *context)
     record_lab(watch);
 }
 
+static void record_workers(struct watch *watch)
+{
+    json_t *status = query_lab(watch, "status", STATUS_TIMEOUT_MS);
+
+    lost_workers_poll(&watch->watched.lost_workers, watch->dir, status);
+    json_decref(status);
+}
+
+static void watch_workers(void *context)
+{
+    struct watch *watch = context;
+    unsigned batches = 1 + watch->scenario->layout->options.workers / LAYOUT_WORKER_BATCH;
+
+    do
+        record_workers(watch);
+    while (!sleep_or_stop(watch, batches * WORKERS_INTERVAL_MS));
+}
+
 static bool are_equal(const struct service_observation *a, const struct service_observation *b)
 {
     return a->answer == b->answer && a->balancer == b->balancer && a->desired == b->desired &&
@@ -214,6 +234,7 @@ struct watch *watch_new(const char *dir, const char *endpoint, const struct scen
     must_succeed(uv_cond_init(&watch->changed));
     record_lab(watch); /* Before the first statement can change anything. */
     must_succeed(uv_thread_create(&watch->thread, watch_lab, watch));
+    must_succeed(uv_thread_create(&watch->workers_thread, watch_workers, watch));
     for (size_t i = 0; i < scenario->service_count; i++) {
         struct watcher *watcher = &watch->watchers[i];
 
@@ -236,6 +257,7 @@ void watch_end(struct watch *watch, struct watched *out)
     }
     watch->watched.fault_log = query_lab(watch, "faultLog", FAULT_LOG_TIMEOUT_MS);
     watch->watched.end_ms = (unsigned)(timeline_now_ms() - watch->start_ms) + 1;
+    must_succeed(uv_thread_join(&watch->workers_thread));
     *out = watch->watched;
     uv_cond_destroy(&watch->changed);
     uv_mutex_destroy(&watch->lock);
@@ -250,6 +272,7 @@ void watched_fini(struct watched *watched)
         free(watched->services[i].observations);
     free(watched->observations);
     json_decref(watched->fault_log);
+    lost_workers_fini(&watched->lost_workers);
     *watched = (struct watched){0};
 }
 

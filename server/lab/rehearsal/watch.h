@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "server/lab/rehearsal/lost_workers.h"
 #include "server/lab/rehearsal/scenario.h"
 #include "server/lab/rehearsal/service_watch.h"
 
@@ -34,6 +35,7 @@ struct watched {
     struct watched_service services[SCENARIO_SERVICES_MAX];
     /* The lab's faults (faults/fault_log.h); NULL if the lab did not report them. */
     json_t *fault_log;
+    struct lost_workers lost_workers;
     unsigned end_ms;
 };
 

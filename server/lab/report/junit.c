@@ -66,9 +66,11 @@ static void append_statement(const json_t *result, const json_t *statement, stru
         scope(text_free) char *message =
             mem_format("%s, line %lld: %s", reply_text(result, "file"),
                        (long long)reply_number(statement, "line"), failure);
+        bool is_busy = report_is(result, "verdict", "busy");
 
-        append_problem(result, "failure", message, out);
-        counts->failures++;
+        append_problem(result, is_busy ? "error" : "failure", message, out);
+        counts->errors += is_busy;
+        counts->failures += !is_busy;
     } else if (!report_is(statement, "outcome", "held")) {
         buffer_append_text(out, "<skipped message=\"the scenario ended early\"/>");
         counts->skipped++;

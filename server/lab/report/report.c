@@ -16,7 +16,8 @@ static const struct verdict {
     int weight;
 } verdicts[] = {
     {"held", "Held", "held", 2},
-    {"failed", "Did not hold", "did not", 5},
+    {"failed", "Did not hold", "did not", 6},
+    {"busy", "The machine was too busy", "on a busy machine", 5},
     {"inconclusive", "Inconclusive", "inconclusive", 3},
     {"unchecked", "Nothing was expected", "expected nothing", 1},
     {"interrupted", "Interrupted", "interrupted", 4},

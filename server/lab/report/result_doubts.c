@@ -1,6 +1,6 @@
 /*
- * Finds what a scenario did not show although all its checks passed. Every doubt is added to the
- * summary, and a serious one makes the verdict "inconclusive".
+ * Finds what a scenario did not show although all its checks passed, and failures that the machine
+ * may have caused. Every doubt is added to the summary, and a serious one changes the verdict.
  */
 #include <string.h>
 
@@ -87,22 +87,51 @@ static void add_spared_tasks(const struct scenario *scenario, json_t *doubts)
     }
 }
 
-void result_add_doubts(const struct scenario_run *run, json_t *result)
+/* Returns the verdict. */
+static const char *doubt_success(const struct scenario_run *run, const json_t *result,
+                                 json_t *doubts)
 {
-    scope(buffer_fini) struct buffer summary = {0};
-    json_t *doubts = json_array();
     bool is_serious = false;
 
-    json_object_set_new(result, "doubts", doubts);
-    if (!report_is(result, "verdict", "held") ||
-        strcmp(run->scenario->layout->options.runtime, "hollow") == 0)
-        return;
+    if (strcmp(run->scenario->layout->options.runtime, "hollow") == 0)
+        return "held";
     for (size_t i = 0; i < run->scenario->service_count; i++)
         is_serious |= add_silence(run, i, doubts);
     is_serious |= add_missed_fault(result, doubts);
     add_spared_tasks(run->scenario, doubts);
-    if (is_serious)
-        json_object_set_new(result, "verdict", json_string("inconclusive"));
+    return is_serious ? "inconclusive" : "held";
+}
+
+/* Returns the verdict. A failure from before the loss stands. */
+static const char *doubt_failure(const struct scenario_run *run, json_t *doubts)
+{
+    const json_t *loss =
+        lost_workers_unexplained(&run->watched->lost_workers, run->watched->fault_log);
+    json_int_t at_ms = reply_number(loss, "atMs") - run->timeline->start_ms;
+
+    if (!loss)
+        return "failed";
+    for (size_t i = 0; i < run->timeline->line_count; i++)
+        if (run->timeline->lines[i].mark == TIMELINE_FAILED &&
+            run->timeline->lines[i].at_ms < at_ms)
+            return "failed";
+    json_array_append_new(doubts,
+                          json_sprintf("%s was lost without a fault, so this machine seems too "
+                                       "busy (free some CPU, or raise CAIS_WORKER_LOST_MS)",
+                                       reply_text(loss, "name")));
+    return "busy";
+}
+
+void result_add_doubts(const struct scenario_run *run, json_t *result)
+{
+    scope(buffer_fini) struct buffer summary = {0};
+    json_t *doubts = json_array();
+
+    json_object_set_new(result, "doubts", doubts);
+    if (report_is(result, "verdict", "held"))
+        json_object_set_new(result, "verdict", json_string(doubt_success(run, result, doubts)));
+    else if (report_is(result, "verdict", "failed"))
+        json_object_set_new(result, "verdict", json_string(doubt_failure(run, doubts)));
     buffer_append_text(&summary, reply_text(result, "summary"));
     report_append_doubts(result, &summary);
     json_object_set_new(result, "summary", json_string(buffer_text(&summary)));
