@@ -93,6 +93,7 @@ class Guest:
 class Cluster:
     def __init__(self, site):
         self.site, self.a, self.b, self.c = site, site.machines["a"], site.machines["b"], Guest()
+        self.journal = []
         self.ecs, self.ec2, self.elb = (harness.client(f"http://{self.a.address}:{machines.API_PORT}", name) for name in ("ecs", "ec2", "elbv2"))
 
     def type(self, command):
@@ -129,7 +130,10 @@ class Cluster:
         output = shell(self.a, f"cais exec {machines.id_of(source)} -- sh -c 'timeout 8 wget -qO- {machines.address_of(target)} || echo exit $?'").stdout
         return None if "exit 143" in output else output
 
-    def check_serves(self, journal):
+    def check_serves(self, *news):
+        """`news` are the lines that the database has added to its journal."""
+        self.journal += news
+
         def placed():
             found = [self.tasks(name) for name in ("web", "db", "other")]
             return ["".join(sorted(each)) for each in found] == ["abc", "c", "ac"] and found
@@ -142,10 +146,10 @@ class Cluster:
             eventually(f"the load balancer at {address} reaches web on a, b and c",
                        lambda: {harness.fetch((address, 80), REQUEST_S) for _ in range(9)} == set(map(machines.address_of, web.values())))
         for zone in "ac":
-            assert self.fetch(web[zone], db["c"]).split() == journal.split()
+            assert self.fetch(web[zone], db["c"]).split() == self.journal
             assert self.fetch(other[zone], web["c"]).strip() == machines.address_of(web["c"])
             assert self.fetch(other[zone], db["c"]) is None
-            log(f"ok: from {zone}, web may connect to db on c ({journal}), and other may not")
+            log(f"ok: from {zone}, web may connect to db on c ({' '.join(self.journal)}), and other may not")
         eventually("cais doctor finds no problem, and leaves nothing unchecked", self.is_well)
 
     def is_well(self):
@@ -230,9 +234,11 @@ def test_a_reboot_fails_no_request(cluster):
     with requests() as counts:
         assert "c: is back" in cluster.type("cais machines reboot c")
         cluster.c.await_boot()
-        cluster.check_serves("started stopped started")
+        cluster.check_serves("stopped", "started")
     assert counts["answered"] and not counts["failed"]
-    assert not re.findall(r".*(?:shutdown\.incomplete|task\.orphan|Failed with result|Failed unmounting).*", cluster.c.run("journalctl"))
+    # In the new boot a unit may fail, and be restarted, until the machine has its address.
+    assert not re.findall(r".*(?:shutdown\.incomplete|Failed with result|Failed unmounting).*", cluster.c.run("journalctl --boot=-1"))
+    assert "task.orphan" not in cluster.c.run("journalctl --boot")
 
 
 def test_it_serves_again_after_a_power_cut(cluster):
@@ -249,7 +255,7 @@ def test_it_serves_again_after_a_power_cut(cluster):
         eventually("web has left c", lambda: sorted(cluster.tasks("web")) == ["a", "b"])
     with requests() as counts:
         cluster.c.power_on()
-        cluster.check_serves("started stopped started started")
+        cluster.check_serves("started")
     assert counts["answered"] and not counts["failed"]
     wait_until("the new image runs again", lambda: cluster.tasks("late").get("c", old)["taskArn"] != old["taskArn"])
     assert cluster.type("cais exec late cat /file") == "intact"
