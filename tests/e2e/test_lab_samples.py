@@ -33,7 +33,7 @@ def test_all_can_be_read(tmp_path):
     assert ["wrong.lab: line 1" in line for line in done.stderr.splitlines()] == [True], done.stderr
 
 
-@pytest.mark.parametrize("name", ["gray-leader", "dead-disk", "database-zone-lost"])
+@pytest.mark.parametrize("name", ["gray-leader", "dead-disk", "database-zone-lost", "database-waits"])
 def test_it_holds(tmp_path, name):
     (tmp_path / f"{name}.lab").write_text(without_deadlines((SAMPLES / "scenarios" / f"{name}.lab").read_text()))
     done = run(tmp_path, tmp_path / f"{name}.lab")

@@ -153,10 +153,15 @@ static bool has_running_count(struct rehearsal *rehearsal, const struct scenario
                               struct service_tasks *tasks, struct buffer *out)
 {
     const struct layout *layout = rehearsal->scenario->layout;
+    json_auto_t *service =
+        service_describe(&rehearsal->api, rehearsal->scenario->services[step->service]);
     size_t count = 0;
 
     for (size_t i = 0; i < tasks->count; i++)
         count += step->zone < 0 || strcmp(tasks->all[i].zone, layout->zones[step->zone]) == 0;
+    /* A task that waits for its lost worker is listed as running, but counted as pending. */
+    if (service && (size_t)reply_number(service, "runningCount") < count)
+        count = (size_t)reply_number(service, "runningCount");
     buffer_append_format(out, "%zu running", count);
     if (count == step->count && step->zone < 0)
         save_baseline(&rehearsal->services[step->service], tasks);

@@ -1,7 +1,6 @@
 /*
  * Parses the command after `runs`, `command` or `--`. It is a shell command line, so it is not
- * split into words, and
- * `;` or `#` ends it only where the shell would end the command.
+ * split into words, and `;` or `#` ends it only where the shell would end the command.
  */
 #include <ctype.h>
 #include <string.h>
