@@ -14,6 +14,7 @@ NOT_RUN = {"setup manager", "setup worker", "setup stop", "images pull", "lab op
 NOT_RUN |= {f"volumes {verb}" for verb in "show move backup restore cancel remove".split()}  # See test_volume_commands.py.
 NOT_RUN |= {"doctor"}  # It finds risks in any lab. See test_doctor.py.
 NOT_RUN |= {"machines reboot", "machines replace"}  # See test_reboots.py.
+NOT_RUN |= {f"compose {verb}" for verb in ("up", "ps", "logs")}  # See test_compose_applications.py.
 LINES = {"logs", "events", "audit"}  # They print an object a line.
 
 # Each verb with its words, in an order in which all succeed. A new verb gets a line.
@@ -32,6 +33,8 @@ services scale: nginx 0 --no-wait
 services restart: nginx --no-wait
 services rollback: nginx --to 1 --no-wait
 services remove: nginx
+compose config: -f {samples}/compose/compose.yaml
+compose down: -p none
 top:
 events:
 cost show:
@@ -122,7 +125,7 @@ def test_the_tables_of_verbs_have_the_flags(pages):
 
 def test_each_verb_prints_json_and_nothing_else(pages, fresh_lab, tmp_path):
     (tmp_path / "short.lab").write_text("heal\n")
-    known = {"port": fresh_lab.port, "lab": fresh_lab.directory, "tmp": tmp_path}
+    known = {"port": fresh_lab.port, "lab": fresh_lab.directory, "tmp": tmp_path, "samples": harness.ROOT / "docs/samples"}
     for verb, template in STEPS:
         words = shlex.split(template.format(**known))
         place = ["--dir", fresh_lab.directory] if has(pages[verb], "--dir") and "--dir" not in words else []
