@@ -135,8 +135,9 @@ class Cluster:
         self.journal += news
 
         def placed():
+            is_rebalanced = [len(self.ecs.list_tasks(serviceName=name)["taskArns"]) for name in ("web", "other")] == [3, 2]
             found = [self.tasks(name) for name in ("web", "db", "other")]
-            return ["".join(sorted(each)) for each in found] == ["abc", "c", "ac"] and found
+            return is_rebalanced and ["".join(sorted(each)) for each in found] == ["abc", "c", "ac"] and found
         web, db, other = eventually("web, db and other run on c", placed)
         group = self.elb.describe_target_groups()["TargetGroups"][0]["TargetGroupArn"]
         eventually("web on c is a healthy target", lambda: any(
