@@ -176,6 +176,7 @@ def test_a_task_is_answered_what_its_role_allows(lab):
     lab.client().create_cluster()
     ecs = SERVICES["ECS"][1]
     allowed = {ecs + "ListClusters", ecs + "DescribeClusters", SERVICES["STS"][1] + "GetCallerIdentity"}
+    allowed.add("AmazonSSM.ResumeSession")  # It only echoes its request, to end session-manager-plugin.
     register(lab, "all", make_role(lab, "curious"), f"call_all({operations()!r}, {allowed!r})")
     ends_well(lab, run(lab, "all"))
 
