@@ -48,7 +48,7 @@ TEST(a_relay_that_was_held_up_is_still_told_everything)
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
     setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     relay = (struct relay_process){.layout = layout, .channel = ends[0]};
-    relay_process_attach(&relay, NULL, NULL);
+    relay_process_attach(&relay, &(struct lab_inventory){0}, NULL);
 
     ck_assert(!is_acknowledged(conditions));
     len = recv(ends[1], bytes, sizeof bytes, MSG_DONTWAIT);
