@@ -1,8 +1,6 @@
 /*
  * `cais lab run`: runs scenarios, each in a new lab or all in a running one, and reports on them.
  */
-#include <arpa/inet.h>
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,17 +18,15 @@
 #include "server/cli/reply.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
-#include "server/lab/links/acceptor.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/playlist.h"
 #include "server/lab/rehearsal/rehearse.h"
+#include "server/lab/rehearsal/temporary_lab.h"
 #include "server/lab/report/commit.h"
 #include "server/lab/report/compare.h"
 #include "server/lab/report/outputs.h"
 #include "server/lab/report/report.h"
 #include "server/lab/report/result.h"
-
-enum { PORT_STEP = 10, PORTS = 100 };
 
 struct run {
     const char *program;
@@ -181,68 +177,6 @@ static int find_lab(struct run *run)
     return cli_failed(run->program, "%s, or omit --dir to create one for the scenario", message);
 }
 
-static bool is_free(const struct layout *layout)
-{
-    struct sockaddr_in front = {.sin_family = AF_INET,
-                                .sin_port = htons((uint16_t)layout->options.api_port),
-                                .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    bool all_free = acceptor_probe(&front) == 0;
-
-    for (size_t i = 0; all_free && i < layout->manager_count * LAYOUT_PORTS; i++) {
-        unsigned port = (unsigned)(i % LAYOUT_PORTS);
-        struct sockaddr_in real = layout_real(layout, i / LAYOUT_PORTS, port);
-        struct sockaddr_in face = layout_proxy(layout, i / LAYOUT_PORTS, port);
-
-        all_free = acceptor_probe(&real) == 0 && acceptor_probe(&face) == 0;
-    }
-    return all_free;
-}
-
-/* Find free ports. Other labs may be running or starting, so each process starts its search at a
- * different offset. */
-static void choose_port(struct layout_options *options)
-{
-    unsigned first = options->api_port, turn = (unsigned)getpid();
-
-    for (unsigned i = 0; i < PORTS; i++) {
-        struct layout *layout;
-        bool all_free;
-
-        options->api_port = first + (turn + i) % PORTS * PORT_STEP;
-        layout = layout_new(options);
-        all_free = is_free(layout);
-        layout_free(layout);
-        if (all_free)
-            return;
-    }
-}
-
-static int start_lab(struct run *run, struct layout_options *options)
-{
-    const char *parent = getenv("TMPDIR");
-    scope(text_free) char *temp_dir =
-        mem_format("%s/cais-lab-XXXXXX", parent && *parent ? parent : "/tmp");
-
-    if (!mkdtemp(temp_dir))
-        return cli_failed(run->program, "%s: %s", temp_dir, strerror(errno));
-    run->dir = lab_dir_path(run->program, temp_dir);
-    if (!run->dir)
-        return EXIT_FAILED;
-    choose_port(options);
-    if (!run->json)
-        printf("Starting a lab in %s, at http://%s:%u.\n", run->dir, options->api_host,
-               options->api_port);
-    fflush(stdout);
-    return up_quietly(run->program, run->dir, options);
-}
-
-static void remove_lab(struct run *run)
-{
-    ready_stop_daemon(run->dir);
-    lab_dir_purge(run->dir);
-    free(steal(run->dir));
-}
-
 /* ---- a scenario */
 
 static bool has_several(const struct run *run)
@@ -265,23 +199,6 @@ static void report_scenario(struct run *run, const struct scenario_run *playing)
     fflush(stdout);
 }
 
-static enum run_outcome run_and_watch(const struct run *run, const struct scenario *scenario,
-                                      struct timeline *timeline, struct watched *out)
-{
-    const struct layout_options *options = &scenario->layout->options;
-    scope(text_free) char *endpoint =
-        mem_format("http://%s:%u", options->api_host, options->api_port);
-    const struct rehearsal_options rehearsal_options = {run->dir, endpoint, run->seed};
-    struct watch *watch;
-    bool is_complete;
-
-    timeline->start_ms = timeline_now_ms();
-    watch = watch_new(run->dir, endpoint, scenario, timeline->start_ms);
-    is_complete = rehearse(scenario, &rehearsal_options, timeline);
-    watch_end(watch, out);
-    return is_complete ? RUN_COMPLETE : RUN_INTERRUPTED;
-}
-
 /* After a signal, the scenario is skipped and reported as not run. */
 static enum run_outcome run_scenario(struct run *run, const struct playlist_entry *entry)
 {
@@ -295,14 +212,19 @@ static enum run_outcome run_scenario(struct run *run, const struct playlist_entr
     if (!ready_is_interrupted()) {
         if (has_several(run) && !run->json)
             printf("== %s\n", file);
-        if (run->requested_dir || start_lab(run, &entry->scenario->layout->options) == EXIT_DONE)
-            playing.outcome = run_and_watch(run, entry->scenario, &timeline, &watched);
+        if (!run->requested_dir)
+            run->dir =
+                temporary_lab_start(run->program, &entry->scenario->layout->options, run->json);
+        if (run->dir && rehearse(entry->scenario,
+                                 (struct rehearsal_options){.dir = run->dir, .seed = run->seed},
+                                 &timeline, &watched))
+            playing.outcome = RUN_COMPLETE;
         else if (!ready_is_interrupted())
             playing.outcome = RUN_NO_LAB;
     }
     report_scenario(run, &playing);
-    if (!run->requested_dir && run->dir)
-        remove_lab(run);
+    if (!run->requested_dir)
+        temporary_lab_remove(steal(run->dir));
     watched_fini(&watched);
     timeline_fini(&timeline);
     return playing.outcome;

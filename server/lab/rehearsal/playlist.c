@@ -77,8 +77,9 @@ static bool add_text(struct playlist *playlist, const char *path, const struct s
         problem = definition_read_all(scenario, path);
     if (problem)
         return refuse(playlist, path, problem);
-    playlist->entries[playlist->count++] = (struct playlist_entry){
-        mem_string(path), read_description(text), steal(scenario), file->st_dev, file->st_ino};
+    playlist->entries[playlist->count++] =
+        (struct playlist_entry){mem_string(path), mem_string(text), read_description(text),
+                                steal(scenario),  file->st_dev,     file->st_ino};
     return true;
 }
 
@@ -156,6 +157,7 @@ void playlist_fini(struct playlist *playlist)
 {
     for (size_t i = 0; i < playlist->count; i++) {
         free(playlist->entries[i].file);
+        free(playlist->entries[i].text);
         free(playlist->entries[i].description);
         scenario_free(playlist->entries[i].scenario);
     }

@@ -14,6 +14,7 @@ enum { PLAYLIST_MAX = 256 };
 
 struct playlist_entry {
     char *file;
+    char *text;
     char *description; /* The comment at the top of the file, or NULL. */
     struct scenario *scenario;
     /* With `inode`, identifies the file, so that a file given twice runs only once. */

@@ -1,5 +1,6 @@
 #include "server/lab/rehearsal/rehearse.h"
 
+#include "proto/base/mem.h"
 #include "server/lab/load/history.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/play/play.h"
@@ -61,8 +62,8 @@ static void run_step(struct rehearsal *rehearsal, const struct scenario_step *st
     }
 }
 
-bool rehearse(const struct scenario *scenario, const struct rehearsal_options *options,
-              struct timeline *timeline)
+static bool run_steps(const struct scenario *scenario, const struct rehearsal_options *options,
+                      struct timeline *timeline)
 {
     struct rehearsal rehearsal = {.scenario = scenario,
                                   .options = *options,
@@ -76,8 +77,13 @@ bool rehearse(const struct scenario *scenario, const struct rehearsal_options *o
     if (scenario->has_history)
         rehearsal.history = history_new(scenario->layout, timeline->start_ms, options->seed);
     for (size_t i = 0; i < scenario->step_count && !rehearsal.interrupted; i++) {
+        size_t failures = timeline_count(timeline, TIMELINE_FAILED);
+
         rehearsal.step_index = i;
         run_step(&rehearsal, &scenario->steps[i]);
+        if (options->stops_early && scenario_is_check(&scenario->steps[i]) &&
+            timeline_count(timeline, TIMELINE_FAILED) > failures)
+            break;
     }
     play_end_loads(&rehearsal);
     json_decref(rehearsal.variables);
@@ -87,4 +93,20 @@ bool rehearse(const struct scenario *scenario, const struct rehearsal_options *o
         free(rehearsal.services[i].deployed_arn);
     }
     return !rehearsal.interrupted;
+}
+
+bool rehearse(const struct scenario *scenario, struct rehearsal_options options,
+              struct timeline *timeline, struct watched *out)
+{
+    const struct layout_options *lab = &scenario->layout->options;
+    scope(text_free) char *endpoint = mem_format("http://%s:%u", lab->api_host, lab->api_port);
+    struct watch *watch;
+    bool is_complete;
+
+    options.endpoint = endpoint;
+    timeline->start_ms = timeline_now_ms();
+    watch = watch_new(options.dir, endpoint, scenario, timeline->start_ms);
+    is_complete = run_steps(scenario, &options, timeline);
+    watch_end(watch, out);
+    return is_complete;
 }

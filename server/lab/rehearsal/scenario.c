@@ -460,16 +460,20 @@ static size_t read_statement(struct reading *reading, const char *from)
 
 static void read_all(struct reading *reading, const char *text)
 {
+    const char *at = text_starts_with(text, BOM) ? text + strlen(BOM) : text;
+
     reading->words.line = 1;
-    if (text_starts_with(text, BOM))
-        text += strlen(BOM);
-    for (const char *at = text; *at && !reading->words.problem;) {
+    while (*at && !reading->words.problem) {
+        size_t step_count = reading->scenario->step_count;
+
         at += read_statement(reading, at);
         at += strspn(at, " \t\r");
         if (*at == '#')
             at += strcspn(at, "\n");
         reading->words.line += *at == '\n';
         at += *at == '\n' || *at == ';';
+        if (reading->scenario->step_count > step_count)
+            last_step(reading)->end = (size_t)(at - text);
     }
     if (!reading->words.problem && reading->scenario->step_count == 0)
         words_refuse(&reading->words, "the scenario has no steps");

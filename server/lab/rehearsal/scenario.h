@@ -135,6 +135,7 @@ struct scenario_tool {
 struct scenario_step {
     enum scenario_kind kind;
     unsigned line;
+    size_t end; /* Offset in the source after the statement, its comment and its separator. */
     char *text; /* As written, with single spaces. */
 
     /* An order for the lab. Arguments such as `leader`, `old`, `random worker` and `every manager`
@@ -160,6 +161,11 @@ struct scenario_step {
     struct objective objective;
     struct chaos_choice chaos;
 };
+
+static inline bool scenario_is_check(const struct scenario_step *step)
+{
+    return step->kind == SCENARIO_WAIT || step->kind == SCENARIO_EXPECT;
+}
 
 struct scenario {
     struct layout *layout; /* Layout of the lab that the scenario runs in. */
