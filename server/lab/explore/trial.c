@@ -1,0 +1,250 @@
+#include "server/lab/explore/trial.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "proto/base/mem.h"
+#include "server/cli/reply.h"
+#include "server/lab/faults/lab_inventory.h"
+#include "server/lab/ready.h"
+#include "server/lab/rehearsal/definition.h"
+#include "server/lab/rehearsal/rehearse.h"
+#include "server/lab/rehearsal/temporary_lab.h"
+#include "server/lab/report/report.h"
+#include "server/lab/report/result.h"
+
+#define RECOVERY_TIME "1min"
+
+/* ---- the scenario */
+
+static bool starts_load(const struct scenario_step *step)
+{
+    return step->kind == SCENARIO_LOAD_COMMAND || step->load.rate > 0;
+}
+
+static bool is_setup(const struct scenario_step *step)
+{
+    return starts_load(step) || step->kind == SCENARIO_SERVICE || step->kind == SCENARIO_COMPOSE ||
+           step->kind == SCENARIO_WATCH || step->kind == SCENARIO_EXEC ||
+           step->kind == SCENARIO_WAIT;
+}
+
+size_t trial_default_point(const struct scenario *scenario)
+{
+    size_t point = 0;
+
+    while (point < scenario->step_count && !starts_load(&scenario->steps[point]))
+        point++;
+    point = point < scenario->step_count ? point + 1 : 1;
+    while (point < scenario->step_count && is_setup(&scenario->steps[point]))
+        point++;
+    return point;
+}
+
+static void insert(struct trial_subject *subject, const struct sequence *sequence,
+                   struct buffer *out, size_t out_offsets[SEQUENCE_MAX])
+{
+    const char *text = subject->entry->text;
+    size_t cut = subject->entry->scenario->steps[subject->point - 1].end;
+
+    buffer_append_format(out, "%.*s%s\n# Inserted by cais lab explore:\n", (int)cut, text,
+                         text[cut - 1] == '\n' ? "" : "\n");
+    sequence_write(sequence, buffer_text(&subject->recovery), out, out_offsets);
+    buffer_append_format(out, "\n%s", text + cut + strspn(text + cut, " \t\r\n"));
+}
+
+void trial_write(struct trial_subject *subject, const struct sequence *sequence, struct buffer *out)
+{
+    size_t offsets[SEQUENCE_MAX];
+
+    insert(subject, sequence, out, offsets);
+}
+
+/* ---- the services */
+
+/* Return an object with the number of members of each service that has a task. The caller frees
+ * it. */
+static json_t *list_services(const struct layout *layout, const char *dir)
+{
+    json_t *services = json_object();
+    struct lab_inventory inventory;
+
+    lab_inventory_init(&inventory, layout, dir);
+    lab_inventory_refresh(&inventory);
+    for (size_t i = 0; i < inventory.count; i++) {
+        const struct lab_task *task = &inventory.tasks[i];
+        json_int_t members = MAX(reply_number(services, task->service), lab_task_member(task) + 1);
+
+        if (*task->service)
+            json_object_set_new(services, task->service, json_integer(members));
+    }
+    lab_inventory_fini(&inventory);
+    return services;
+}
+
+/* Tasks are listed in random order, but a seed has to draw the same faults. */
+static const char *first_name(json_t *services)
+{
+    const char *name, *first = NULL;
+    const json_t *members;
+
+    json_object_foreach(services, name, members)
+    {
+        if (!first || strcmp(name, first) < 0)
+            first = name;
+    }
+    return first;
+}
+
+static void add_service(struct trial_subject *subject, const json_t *services, const char *name,
+                        bool is_named)
+{
+    catalog_add_service(subject->catalog, name, (unsigned)reply_number(services, name), is_named);
+    if (is_named)
+        buffer_append_format(&subject->recovery, "wait until %s stable within " RECOVERY_TIME "\n",
+                             name);
+}
+
+/* Skips those that are created after the faults. */
+static void add_services(struct trial_subject *subject, const char *dir)
+{
+    const struct scenario *scenario = subject->entry->scenario;
+    json_t *services = list_services(scenario->layout, dir);
+    size_t count = 0;
+
+    for (; count < scenario->service_count; count++) {
+        if (count < scenario->steps[subject->point].service_count ||
+            !scenario->uses[count].is_created)
+            add_service(subject, services, scenario->services[count], true);
+        json_object_del(services, scenario->services[count]);
+    }
+    for (const char *name; (name = first_name(services)); json_object_del(services, name))
+        add_service(subject, services, name, count++ < SCENARIO_SERVICES_MAX);
+    subject->has_services = true;
+    json_decref(services);
+}
+
+/* ---- the result */
+
+static bool has_missed(const json_t *result, const json_t *statement)
+{
+    const json_t *fault;
+    size_t i;
+
+    json_array_foreach(json_object_get(result, "faults"), i, fault)
+    {
+        if (reply_number(fault, "line") == reply_number(statement, "line"))
+            return json_is_true(json_object_get(fault, "hasMissed"));
+    }
+    return false;
+}
+
+/* Return the first failure that is not the refusal of a drawn fault, or NULL. */
+static const struct timeline_line *find_failure(const struct timeline *timeline,
+                                                const size_t *fault_steps, size_t count)
+{
+    for (size_t i = 0; i < timeline->line_count; i++) {
+        bool counts = timeline->lines[i].mark == TIMELINE_FAILED;
+
+        for (size_t k = 0; k < count; k++)
+            counts &= timeline->lines[i].step != fault_steps[k];
+        if (counts)
+            return &timeline->lines[i];
+    }
+    return NULL;
+}
+
+static bool is_before_step(const struct timeline *timeline, const struct timeline_line *line,
+                           size_t step)
+{
+    for (const struct timeline_line *at = timeline->lines; at < line; at++)
+        if (at->step == step)
+            return false;
+    return true;
+}
+
+static struct trial judge(const struct scenario_run *run, const size_t *fault_steps, size_t count)
+{
+    const struct timeline_line *failure = find_failure(run->timeline, fault_steps, count);
+    json_t *result = result_of(run);
+    struct trial trial = {.outcome = TRIAL_PASSED};
+    bool any_missed = false;
+
+    for (size_t i = 0; i < count; i++) {
+        const json_t *fault = json_array_get(json_object_get(result, "statements"), fault_steps[i]);
+
+        trial.refusals[i] = mem_string(report_failure(fault));
+        trial.has_missed[i] = has_missed(result, fault);
+        any_missed |= trial.has_missed[i];
+    }
+    if (report_is(result, "verdict", "busy") ||
+        (report_is(result, "verdict", "inconclusive") && !any_missed)) {
+        trial.outcome = TRIAL_VOID;
+        trial.reason = mem_string(reply_text(result, "summary"));
+    } else if (failure) {
+        bool is_early = count > 0 && is_before_step(run->timeline, failure, fault_steps[0]);
+
+        trial.outcome = is_early ? TRIAL_VOID : TRIAL_FAILED;
+        trial.reason = mem_format("%s%s: %s", is_early ? "it failed before the faults, at " : "",
+                                  run->scenario->steps[failure->step].text, failure->text);
+    }
+    json_decref(result);
+    return trial;
+}
+
+/* ---- running */
+
+static struct trial run_in_new_lab(struct trial_subject *subject, struct scenario *scenario,
+                                   const size_t *fault_steps, size_t count)
+{
+    char *dir = temporary_lab_start(subject->program, &scenario->layout->options, true);
+    const struct rehearsal_options options = {
+        .dir = dir, .seed = subject->seed, .stops_early = true};
+    struct timeline timeline = {.is_quiet = true};
+    struct watched watched = {0};
+    const struct scenario_run run = {.file = "",
+                                     .command = "",
+                                     .scenario = scenario,
+                                     .timeline = &timeline,
+                                     .watched = &watched};
+    struct trial trial = {.outcome = TRIAL_INTERRUPTED};
+
+    if (dir && rehearse(scenario, options, &timeline, &watched) && !ready_is_interrupted())
+        trial = judge(&run, fault_steps, count);
+    else if (!ready_is_interrupted())
+        trial =
+            (struct trial){.outcome = TRIAL_VOID, .reason = mem_string("its lab did not start")};
+    if (trial.outcome == TRIAL_PASSED && !subject->has_services)
+        add_services(subject, dir);
+    temporary_lab_remove(dir);
+    watched_fini(&watched);
+    timeline_fini(&timeline);
+    return trial;
+}
+
+struct trial trial_run(struct trial_subject *subject, const struct sequence *sequence)
+{
+    scope(scenario_free) struct scenario *scenario = NULL;
+    scope(buffer_fini) struct buffer text = {0};
+    size_t fault_steps[SEQUENCE_MAX] = {0};
+    struct layout_options options;
+    char *problem;
+
+    insert(subject, sequence, &text, fault_steps);
+    for (size_t i = 0; i < sequence->count; i++)
+        fault_steps[i] += subject->point;
+    layout_options_default(&options);
+    problem = scenario_read(buffer_text(&text), &options, false, &scenario);
+    if (!problem)
+        problem = definition_read_all(scenario, subject->entry->file);
+    if (problem)
+        return (struct trial){.outcome = TRIAL_VOID, .reason = problem};
+    return run_in_new_lab(subject, scenario, fault_steps, sequence->count);
+}
+
+void trial_fini(struct trial *trial)
+{
+    free(trial->reason);
+    for (size_t i = 0; i < SEQUENCE_MAX; i++)
+        free(trial->refusals[i]);
+}
