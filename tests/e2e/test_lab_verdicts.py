@@ -150,3 +150,14 @@ os.kill(json.load(open(os.environ["CAIS_LAB_DIR"] + "/lab.json"))["nodes"][2]["p
     assert (status, result["verdict"]) == (1, "busy")
     assert "was lost without a fault, so this machine seems too busy" in output
     assert ET.parse(tmp_path / "r.xml").getroot().get("failures") == "0"
+
+
+def test_a_stall_is_measured(tmp_path):
+    """The checker suspends the run, which is its shell's grandparent."""
+    (tmp_path / "stall").write_text("run=$(cut -d' ' -f4 /proc/$1/stat); kill -STOP $run; sleep 5; kill -CONT $run; exit 1")
+    status, output, result = play(tmp_path, """
+        wait until command true
+        expect command sh stall $PPID   # no
+        """)
+    assert (status, result["verdict"]) == (1, "busy") and result["stalledMs"] > 4000
+    assert "too busy" in output

@@ -358,6 +358,71 @@ TEST(only_an_earlier_loss_without_a_fault_excuses_a_failure, .rows = ROWS(lost_w
     json_decref(report);
 }
 
+TEST(overlapping_stalls_count_once)
+{
+    stalls_add(&watched.stalls, -5, 10);
+    stalls_add(&watched.stalls, 20, 30);
+    stalls_add(&watched.stalls, 40, 50);
+    stalls_add(&watched.stalls, 25, 60);
+    stalls_add(&watched.stalls, 70, 69);
+    ck_assert_uint_eq(stalls_within_ms(&watched.stalls, -100, 100), 50);
+    ck_assert_uint_eq(stalls_within_ms(&watched.stalls, 5, 35), 20);
+}
+
+/* The check runs from 2 s to 8 s. The requests that are due from 3 s to 3.2 s end in `outcome`. */
+static const struct {
+    const char *check;
+    unsigned stall_from_ms, stall_ms;
+    const char *verdict;
+    enum load_stats_outcome outcome;
+    unsigned latency_ms;
+    bool is_certain;
+} stalled_checks[] = {
+    {"web stable within 6s", 3000, 2500, .verdict = "busy"},
+    {"web stable within 6s", 3000, 1500, .verdict = "failed"},
+    {"web stable within 6s", 0, 2500, .verdict = "failed"},
+    {"web stable within 6s", 3000, 2500, "failed", .is_certain = true},
+    {"command false", 3000, 300, .verdict = "failed"},
+    {"no task restarted", 0, 2000, .verdict = "busy"},
+    {"no task restarted", 0, 1000, .verdict = "failed"},
+    {"web p99 under 200ms", 3000, 600, "busy", .latency_ms = 500},
+    {"web p99 under 200ms", 3200, 100, "failed", .latency_ms = 500},
+    {"web p99 under 200ms", 4000, 4000, "failed", .latency_ms = 500},
+    {"web p99 under 10ms", 3100, 8, "busy", .latency_ms = 15},
+    {"web p99 over 600ms", 3000, 4000, "failed", .latency_ms = 500},
+    {"web answers 99%", 3000, 1000, "busy", LOAD_STATS_HUNG, 1000, false},
+    {"web answers 99%", 3000, 400, "failed", LOAD_STATS_HUNG, 1000, false},
+    {"web answers 99%", 3000, 1000, "busy", LOAD_STATS_ERROR, 1000, false},
+    {"web answers 99%", 3000, 4000, "failed", LOAD_STATS_ERROR, 5, false},
+};
+
+TEST(a_stall_excuses_only_what_it_explains, .rows = ROWS(stalled_checks))
+{
+    scope(text_free) char *text = mem_format(
+        "service web; load web 100/s; expect %s\nexpect leader", stalled_checks[_i].check);
+    const struct layout_options options = scenario->layout->options;
+    json_auto_t *alone = NULL, *with_another = NULL;
+
+    scenario_free(steal(scenario));
+    ck_assert_pstr_eq(scenario_read(text, &options, false, &scenario), NULL);
+    load(1000, 3000, 3200, stalled_checks[_i].outcome);
+    for (size_t i = 300; i < 320; i++)
+        account.stats[0].requests[i].latency_us = stalled_checks[_i].latency_ms * 1000;
+    stalls_add(&watched.stalls, stalled_checks[_i].stall_from_ms,
+               stalled_checks[_i].stall_from_ms + stalled_checks[_i].stall_ms);
+    record_line(2000, TIMELINE_STEP, 2, "");
+    record_line(8000, TIMELINE_FAILED, 2, "no");
+    timeline_attach(&account,
+                    (struct timeline_evidence){stalled_checks[_i].is_certain, {0, 8000000}});
+    alone = result("a.lab", RUN_COMPLETE);
+    ck_assert_str_eq(reply_text(alone, "verdict"), stalled_checks[_i].verdict);
+
+    record_line(8000, TIMELINE_STEP, 3, "");
+    record_line(8001, TIMELINE_FAILED, 3, "no");
+    with_another = result("a.lab", RUN_COMPLETE);
+    ck_assert_str_eq(reply_text(with_another, "verdict"), "failed");
+}
+
 TEST(an_order_to_every_node_is_one_fault)
 {
     struct layout_options options;

@@ -56,7 +56,7 @@ void lost_workers_poll(struct lost_workers *lost, const char *dir, const json_t 
     json_decref(request);
 }
 
-static bool is_explained(json_int_t at_ms, const json_t *fault_log)
+bool lost_workers_is_explained(json_int_t at_ms, const json_t *fault_log)
 {
     const json_t *fault;
     size_t i;
@@ -69,19 +69,6 @@ static bool is_explained(json_int_t at_ms, const json_t *fault_log)
             return true;
     }
     return !fault_log || reply_number(fault_log, "dropped") > 0;
-}
-
-const json_t *lost_workers_unexplained(const struct lost_workers *lost, const json_t *fault_log)
-{
-    const json_t *loss;
-    size_t i;
-
-    json_array_foreach(lost->losses, i, loss)
-    {
-        if (!is_explained(reply_number(loss, "atMs"), fault_log))
-            return loss;
-    }
-    return NULL;
 }
 
 void lost_workers_fini(struct lost_workers *lost)

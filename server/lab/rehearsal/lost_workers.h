@@ -5,6 +5,7 @@
 #pragma once
 
 #include <jansson.h>
+#include <stdbool.h>
 
 /* Initialize with zeroes. */
 struct lost_workers {
@@ -15,8 +16,7 @@ struct lost_workers {
 /* Query the leader in `status`, which is that of the lab in `dir`. Blocks. */
 void lost_workers_poll(struct lost_workers *lost, const char *dir, const json_t *status);
 
-/* Return the first loss that no fault in the log (faults/fault_log.h) explains, or NULL. The result
- * is borrowed. */
-const json_t *lost_workers_unexplained(const struct lost_workers *lost, const json_t *fault_log);
+/* Return whether a fault in the log (faults/fault_log.h) may have caused a loss at this time. */
+bool lost_workers_is_explained(json_int_t at_ms, const json_t *fault_log);
 
 void lost_workers_fini(struct lost_workers *lost);

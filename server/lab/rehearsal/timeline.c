@@ -34,7 +34,12 @@ void timeline_log(struct timeline *timeline, enum timeline_mark mark, size_t ste
     fflush(stdout);
     timeline->lines =
         mem_resize(timeline->lines, timeline->line_count + 1, sizeof *timeline->lines);
-    timeline->lines[timeline->line_count++] = (struct timeline_line){at_ms, mark, step, text};
+    timeline->lines[timeline->line_count++] = (struct timeline_line){at_ms, mark, step, text, {0}};
+}
+
+void timeline_attach(struct timeline *timeline, struct timeline_evidence evidence)
+{
+    timeline->lines[timeline->line_count - 1].evidence = evidence;
 }
 
 size_t timeline_count(const struct timeline *timeline, enum timeline_mark mark)

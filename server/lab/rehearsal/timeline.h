@@ -17,11 +17,18 @@ enum timeline_mark {
     TIMELINE_FAILED,
 };
 
+/* What the result of a check rests on. */
+struct timeline_evidence {
+    bool is_certain;                 /* A slow machine cannot have caused it. */
+    struct load_stats_span requests; /* Those that an objective covered. */
+};
+
 struct timeline_line {
     unsigned at_ms; /* Relative to the start. */
     enum timeline_mark mark;
     size_t step; /* Index into the scenario's steps. */
     char *text;
+    struct timeline_evidence evidence;
 };
 
 /* Set the first two fields and zero the rest. */
@@ -39,6 +46,9 @@ int64_t timeline_now_ms(void);
 
 void timeline_log(struct timeline *timeline, enum timeline_mark mark, size_t step,
                   const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/* Attach evidence to the line that was just logged. */
+void timeline_attach(struct timeline *timeline, struct timeline_evidence evidence);
 
 /* Return the number of lines with this mark. */
 size_t timeline_count(const struct timeline *timeline, enum timeline_mark mark);

@@ -8,12 +8,15 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/base/text.h"
+#include "server/base/clock.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
 #include "server/lab/ready.h"
+#include "server/lab/rehearsal/run_queue.h"
 #include "server/lab/rehearsal/timeline.h"
 
 enum {
+    TICK_MS = 10,
     LAB_INTERVAL_MS = 100,
     SERVICE_INTERVAL_MS = 200, /* Halved while the service waits for tasks. */
     WORKERS_INTERVAL_MS = 500, /* For each LAYOUT_WORKER_BATCH workers. */
@@ -35,7 +38,7 @@ struct watch {
     struct service_watch *services[SCENARIO_SERVICES_MAX];
 
     uv_thread_t thread; /* Polls the lab. */
-    uv_thread_t workers_thread;
+    uv_thread_t workers_thread, stalls_thread;
     struct watcher watchers[SCENARIO_SERVICES_MAX];
     struct watched watched; /* Each part belongs to its thread until that thread exits. */
 
@@ -187,6 +190,26 @@ static void watch_workers(void *context)
     while (!sleep_or_stop(watch, batches * WORKERS_INTERVAL_MS));
 }
 
+static void watch_stalls(void *context)
+{
+    struct watch *watch = context;
+    struct run_queue queue = {0};
+    int64_t now_ms = timeline_now_ms() - watch->start_ms;
+
+    lab_inventory_init(&queue.inventory, watch->scenario->layout, watch->dir);
+    for (bool stopping = false; !stopping;) {
+        uint64_t cpu_us = clock_read_us(CLOCK_THREAD_CPUTIME_ID);
+        int64_t due_ms = now_ms + TICK_MS;
+
+        stalls_add(&watch->watched.stalls, now_ms - run_queue_poll_ms(&queue), now_ms);
+        due_ms += (int64_t)(clock_read_us(CLOCK_THREAD_CPUTIME_ID) - cpu_us) / 1000;
+        stopping = sleep_or_stop(watch, TICK_MS);
+        now_ms = timeline_now_ms() - watch->start_ms;
+        stalls_add(&watch->watched.stalls, due_ms, now_ms);
+    }
+    run_queue_fini(&queue);
+}
+
 static bool are_equal(const struct service_observation *a, const struct service_observation *b)
 {
     return a->answer == b->answer && a->balancer == b->balancer && a->desired == b->desired &&
@@ -232,6 +255,7 @@ struct watch *watch_new(const char *dir, const char *endpoint, const struct scen
     watch->start_ms = start_ms;
     must_succeed(uv_mutex_init(&watch->lock));
     must_succeed(uv_cond_init(&watch->changed));
+    must_succeed(uv_thread_create(&watch->stalls_thread, watch_stalls, watch));
     record_lab(watch); /* Before the first statement can change anything. */
     must_succeed(uv_thread_create(&watch->thread, watch_lab, watch));
     must_succeed(uv_thread_create(&watch->workers_thread, watch_workers, watch));
@@ -258,6 +282,7 @@ void watch_end(struct watch *watch, struct watched *out)
     watch->watched.fault_log = query_lab(watch, "faultLog", FAULT_LOG_TIMEOUT_MS);
     watch->watched.end_ms = (unsigned)(timeline_now_ms() - watch->start_ms) + 1;
     must_succeed(uv_thread_join(&watch->workers_thread));
+    must_succeed(uv_thread_join(&watch->stalls_thread));
     *out = watch->watched;
     uv_cond_destroy(&watch->changed);
     uv_mutex_destroy(&watch->lock);
@@ -272,6 +297,7 @@ void watched_fini(struct watched *watched)
         free(watched->services[i].observations);
     free(watched->observations);
     json_decref(watched->fault_log);
+    stalls_fini(&watched->stalls);
     lost_workers_fini(&watched->lost_workers);
     *watched = (struct watched){0};
 }

@@ -14,6 +14,7 @@
 #include "server/lab/rehearsal/lost_workers.h"
 #include "server/lab/rehearsal/scenario.h"
 #include "server/lab/rehearsal/service_watch.h"
+#include "server/lab/rehearsal/stalls.h"
 
 struct lab_observation {
     unsigned at_ms;
@@ -36,6 +37,7 @@ struct watched {
     /* The lab's faults (faults/fault_log.h); NULL if the lab did not report them. */
     json_t *fault_log;
     struct lost_workers lost_workers;
+    struct stalls stalls;
     unsigned end_ms;
 };
 

@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
+#include "server/lab/report/busy.h"
 #include "server/lab/report/report.h"
 #include "server/lab/report/result.h"
 
@@ -102,23 +103,14 @@ static const char *doubt_success(const struct scenario_run *run, const json_t *r
     return is_serious ? "inconclusive" : "held";
 }
 
-/* Returns the verdict. A failure from before the loss stands. */
+/* Returns the verdict. */
 static const char *doubt_failure(const struct scenario_run *run, json_t *doubts)
 {
-    const json_t *loss =
-        lost_workers_unexplained(&run->watched->lost_workers, run->watched->fault_log);
-    json_int_t at_ms = reply_number(loss, "atMs") - run->timeline->start_ms;
+    scope(text_free) char *reason = busy_explain(run);
 
-    if (!loss)
+    if (!reason)
         return "failed";
-    for (size_t i = 0; i < run->timeline->line_count; i++)
-        if (run->timeline->lines[i].mark == TIMELINE_FAILED &&
-            run->timeline->lines[i].at_ms < at_ms)
-            return "failed";
-    json_array_append_new(doubts,
-                          json_sprintf("%s was lost without a fault, so this machine seems too "
-                                       "busy (free some CPU, or raise CAIS_WORKER_LOST_MS)",
-                                       reply_text(loss, "name")));
+    json_array_append_new(doubts, json_string(reason));
     return "busy";
 }
 
@@ -127,6 +119,7 @@ void result_add_doubts(const struct scenario_run *run, json_t *result)
     scope(buffer_fini) struct buffer summary = {0};
     json_t *doubts = json_array();
 
+    json_object_set_new(result, "stalledMs", json_integer(busy_stalled_ms(run)));
     json_object_set_new(result, "doubts", doubts);
     if (report_is(result, "verdict", "held"))
         json_object_set_new(result, "verdict", json_string(doubt_success(run, result, doubts)));

@@ -40,7 +40,8 @@ struct rehearsal {
     struct rehearsal_options options;
     struct service_api api;
     struct timeline *timeline;
-    size_t step_index; /* Index of the current step. */
+    size_t step_index;                 /* Index of the current step. */
+    struct timeline_evidence evidence; /* Of the condition that was evaluated last. */
     bool interrupted;
     struct rng rng;
     char old[TARGET_PLACE_SIZE]; /* The last chosen node or zone; "" if there is none. */

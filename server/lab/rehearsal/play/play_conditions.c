@@ -284,6 +284,7 @@ static bool has_kept_deployment(struct rehearsal *rehearsal, size_t service, str
     if (is_current)
         return true;
     played->is_rolled_back = status && text_starts_with(status, "ROLLBACK");
+    rehearsal->evidence.is_certain |= played->is_rolled_back;
     if (played->is_rolled_back)
         buffer_append_format(out, ", but %s failed and was rolled back",
                              strchr(arn, '/') ? strchr(arn, '/') + 1 : arn);
@@ -354,6 +355,7 @@ static bool meets_objective(struct rehearsal *rehearsal, const struct scenario_s
     struct load_stats stats = play_load_stats(rehearsal, step->service, &span);
     bool is_met = objective_is_met(&step->objective, &stats, span, out);
 
+    rehearsal->evidence.requests = span;
     load_stats_fini(&stats);
     return is_met;
 }
@@ -405,6 +407,7 @@ static bool kept_writes(struct rehearsal *rehearsal, const struct scenario_step 
             check = writes_check(&stats, rehearsal->services[step->service].first_key,
                                  (struct bytes){keys.bytes.base + keys.head_len, keys.body_len});
         load_stats_fini(&stats);
+        rehearsal->evidence.is_certain = check.missing > 0;
         if (is_read)
             return has_all_writes(&check, dropped, out);
     } while (timeline_now_ms() < until && play_sleep(rehearsal, 1));
@@ -417,6 +420,7 @@ static bool kept_writes(struct rehearsal *rehearsal, const struct scenario_step 
 static bool holds(struct rehearsal *rehearsal, const struct scenario_step *step, struct buffer *out)
 {
     buffer_clear(out);
+    rehearsal->evidence = (struct timeline_evidence){0};
     switch (step->condition) {
     case SCENARIO_LEADER:
     case SCENARIO_NEW_LEADER:
@@ -424,6 +428,7 @@ static bool holds(struct rehearsal *rehearsal, const struct scenario_step *step,
     case SCENARIO_CONNECTED:
         return are_connected(rehearsal, out);
     case SCENARIO_LINEARIZABLE:
+        rehearsal->evidence.is_certain = history_longest_gap(rehearsal->history, &(uint64_t){0});
         return history_is_linearizable(rehearsal->history, out);
     case SCENARIO_HISTORY_GAP:
         return has_history_gap(rehearsal, &step->objective, out);
@@ -531,4 +536,5 @@ void play_expect(struct rehearsal *rehearsal, const struct scenario_step *step)
     else
         timeline_log(rehearsal->timeline, is_met ? TIMELINE_PASSED : TIMELINE_FAILED,
                      rehearsal->step_index, "%s", buffer_text(&found));
+    timeline_attach(rehearsal->timeline, rehearsal->evidence);
 }
