@@ -75,6 +75,11 @@ static const char *name_of(const struct order *order, size_t node)
     return order->daemon->layout->nodes[node].name;
 }
 
+static void touch(struct order *order, enum touched_unit unit, size_t count)
+{
+    touched_add(order->daemon->fault_log.touched, unit, count);
+}
+
 /* ---- processes */
 
 /* Return "zone:ZONE", which the caller frees, or NULL after setting the error. */
@@ -119,6 +124,7 @@ static size_t destroy_tasks(struct order *order, size_t node)
     size_t count = machine_destroy_tasks(dir);
 
     free(dir);
+    touch(order, TOUCHED_TASKS, count);
     return count;
 }
 
@@ -137,6 +143,7 @@ static bool kill_node(struct order *order, size_t node, const char **out_why)
         tasks = destroy_tasks(order, node);
     if (tasks > 0)
         add_output(order, "%s lost %zu task%s", name_of(order, node), tasks, tasks == 1 ? "" : "s");
+    touch(order, TOUCHED_NODES, is_alive);
     *out_why = "is already dead";
     return is_alive || tasks > 0;
 }
@@ -156,6 +163,7 @@ static bool stop_node(struct order *order, size_t node, const char **out_why)
                    : "is dead";
     if (!signal_node(order, node, PROC_RUNNING, SIGSTOP))
         return false;
+    touch(order, TOUCHED_NODES, 1);
     add_output(order, "%s stopped (pid %d)", name_of(order, node),
                (int)supervisor_pid(order->daemon->supervisor, node));
     return true;
@@ -274,12 +282,24 @@ static bool check_link_outcome(struct order *order, int outcome)
     }
 }
 
+/* Like check_link_outcome(), for a fault. */
+static bool check_link_fault(struct order *order, int outcome)
+{
+    size_t n = order->daemon->layout->node_count;
+    bool *pairs = mem_new_array(bool, n *n);
+
+    if (faults_pairs(order->daemon->layout, between(order), pairs) == 0)
+        touch(order, TOUCHED_LINKS, fabric_count_between(order->daemon->fabric, pairs));
+    free(pairs);
+    return check_link_outcome(order, outcome);
+}
+
 /* Task traffic is handled by faults/kinds/traffic.c. */
 #define NOT_TASKS " (managers and workers; add `all` after the command to include tasks)"
 
 static void order_cut(struct order *order)
 {
-    if (check_link_outcome(order, faults_cut(order->daemon->faults, between(order))))
+    if (check_link_fault(order, faults_cut(order->daemon->faults, between(order))))
         add_output(order, "cut: %s %s %s" NOT_TASKS, order->args[0], order->one_way ? "->" : "<->",
                    order->args[1]);
 }
@@ -318,8 +338,8 @@ static void order_delay(struct order *order)
         return;
     if (order->arg_count == 4 && !read_ms(order, order->args[3], &jitter_ms))
         return;
-    if (check_link_outcome(
-            order, faults_delay(order->daemon->faults, between(order), delay_ms, jitter_ms)))
+    if (check_link_fault(order,
+                         faults_delay(order->daemon->faults, between(order), delay_ms, jitter_ms)))
         add_output(order, "delay: %s %s %s, %u ms + 0..%u ms" NOT_TASKS, order->args[0],
                    order->one_way ? "->" : "<->", order->args[1], delay_ms, jitter_ms);
 }
@@ -330,7 +350,7 @@ static void order_reset(struct order *order)
     size_t n = daemon->layout->node_count;
     bool *pairs = mem_new_array(bool, n *n);
 
-    if (check_link_outcome(order, faults_pairs(daemon->layout, between(order), pairs)))
+    if (check_link_fault(order, faults_pairs(daemon->layout, between(order), pairs)))
         add_output(order, "%zu connections reset" NOT_TASKS, fabric_reset(daemon->fabric, pairs));
     free(pairs);
 }

@@ -96,7 +96,7 @@ def test_isolate_cuts_tasks_off(tmp_path):
         fail-zone of back
         """)
     assert "w2 lost 1 task" in output
-    assert re.search(r"connections of tasks touched: [1-9]", output)
+    assert re.search(r"it touched [1-9]\d* connections?, [1-9]\d* links? between nodes", output)
 
 
 def test_a_cut_says_that_it_spared_the_tasks(tmp_path):
@@ -131,8 +131,24 @@ def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):
         wait until every task of front answers
         heal
         """)
-    assert [fault["connections"] > 0 for fault in result["faults"]] == [True, False]
+    assert [fault["touched"]["connections"] > 0 for fault in result["faults"]] == [True, False]
     assert status == 1 and "inconclusive: the fault in line 7 touched no connection" in output
+
+
+def test_faults_count_what_they_touch(tmp_path):
+    status, output, result = play(tmp_path, """
+        service web count 1 in a stays; wait until every task answers
+        pause web; steal-cpu w1 10%; heal
+        delay w1 m1 1ms; stop w2; fail-zone b
+        kill web; wait until web stable
+        outage w1
+        """, "--report", "r.html", "--junit", "r.xml", "--markdown", "r.md")
+    touched = [fault["touched"] for fault in result["faults"]]
+    assert touched.pop(5)["processes"] > 0 and touched.pop(2)["links"] > 0 and touched.pop()["tasks"] > 0
+    assert touched == [{"tasks": 1}, {"tasks": 1, "nodes": 1}, {"nodes": 1}, {"tasks": 0, "nodes": 1}]
+    assert (status, result["verdict"]) == (0, "held")
+    for text in [output] + [(tmp_path / name).read_text() for name in ("r.html", "r.xml", "r.md")]:
+        assert "touched 0 tasks, 1 node" in text and "but the fault in line 4 touched no task" in text
 
 
 def test_a_starved_worker_is_not_blamed_on_the_service(tmp_path):

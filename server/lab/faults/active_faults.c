@@ -58,6 +58,8 @@ static struct fault *detach(struct active *active, unsigned number)
 static void undo(struct active *active, struct fault *fault, json_t *output)
 {
     fault->output = output;
+    if (fault->kind->count)
+        fault->kind->count(fault, active->daemon, fault->touched);
     fault->kind->end(fault, active->daemon);
     log_info("lab.fault_ended number=%u kind=%s", fault->number, fault->kind->name);
 }
@@ -226,6 +228,7 @@ char *active_faults_inject(struct active *active, const struct fault_request *re
 
     if (!fault)
         return problem;
+    fault->touched = json_incref(active->daemon->fault_log.touched);
     rng_seed(&fault->rng, request->seed);
     lab_inventory_refresh(&active->daemon->inventory);
     problem = prepare(active, fault, request->old);
@@ -249,6 +252,7 @@ char *active_faults_add_part(struct active *active, struct fault *parent, const 
     if (!part)
         return problem;
     part->parent = parent->number;
+    part->touched = json_incref(parent->touched);
     rng_seed(&part->rng, rng_next(&parent->rng));
     problem = prepare(active, part, "");
     if (problem)

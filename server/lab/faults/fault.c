@@ -157,6 +157,7 @@ void fault_free(struct fault *fault)
         return;
     for (size_t i = 0; i < fault->target_count; i++)
         target_fini(&fault->targets[i]);
+    json_decref(fault->touched);
     free(fault->own);
     free(fault->text);
     free(fault);

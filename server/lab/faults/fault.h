@@ -17,6 +17,7 @@
 #include "proto/base/scope.h"
 #include "server/lab/faults/target.h"
 #include "server/lab/faults/tokenizer.h"
+#include "server/lab/faults/touched.h"
 
 struct daemon;
 struct fault;
@@ -62,6 +63,10 @@ struct fault_kind {
      * fault is over. May be NULL. */
     bool (*maintain)(struct fault *fault, struct daemon *daemon);
 
+    /* Adds the totals of running counters to `tally`. Called just before `end` with fault.touched,
+     * and with a copy of that whenever the fault log is read. May be NULL. */
+    void (*count)(const struct fault *fault, struct daemon *daemon, json_t *tally);
+
     /* Undoes the fault. NULL for a one-shot fault, which is over as soon as it has started. */
     void (*end)(struct fault *fault, struct daemon *daemon);
 };
@@ -75,9 +80,7 @@ struct fault {
     void *own;       /* The kind's arguments and state, initially zeroed. */
     /* Set by read() if the fault affects processes only with layout_options.relay. */
     bool needs_relay;
-    /* Set by read() if the fault is a rule for tasks' connections, and if it is for nothing else.
-     */
-    bool counts_connections, needs_connections;
+    bool is_only_for_tasks; /* Set by read() if that is so although its targets are nodes. */
     bool spares_tasks; /* Set by read() for a traffic fault that affects only the links of nodes. */
 
     /* The remaining fields are set by active_faults.h. */
@@ -85,7 +88,8 @@ struct fault {
     unsigned parent;   /* Number of the fault that this one is part of, or 0. */
     uint64_t began_ms; /* Loop time. */
     struct rng rng;
-    json_t *output; /* Lines for the user, while an order is waiting for them. */
+    json_t *touched; /* A reference to the tally (touched.h) that the kind adds to. */
+    json_t *output;  /* Lines for the user, while an order is waiting for them. */
 };
 
 /* All kinds, NULL-terminated. */

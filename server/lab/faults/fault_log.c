@@ -134,28 +134,10 @@ static void add_fault(struct fault_log *log, const json_t *request, const json_t
         json_array_remove(log->faults, 0);
         log->dropped++;
     }
-    json_array_append_new(log->faults, json_pack("{s:s, s:o, s:I, s:o}", "verb", command, "text",
-                                                 text_of(command, request), "beganMs", log->at_ms,
-                                                 "amiss", effects));
-}
-
-/* Link the newest entry to the traffic fault that its order started, if any. */
-static void note_number(struct daemon *daemon)
-{
-    json_t *faults = daemon->fault_log.faults,
-           *entry = json_array_get(faults, json_array_size(faults) - 1);
-    const struct fault *fault;
-
-    for (size_t i = 0;
-         daemon->active_faults && (fault = active_faults_at(daemon->active_faults, i)); i++) {
-        scope(text_free) char *key = mem_format("fault %u", fault->number);
-
-        if (fault->counts_connections && !fault->parent &&
-            json_object_get(json_object_get(entry, "amiss"), key))
-            json_object_update_new(entry,
-                                   json_pack("{s:I, s:b}", "number", (json_int_t)fault->number,
-                                             "needsConnections", fault->needs_connections));
-    }
+    json_array_append_new(log->faults,
+                          json_pack("{s:s, s:o, s:I, s:o, s:O}", "verb", command, "text",
+                                    text_of(command, request), "beganMs", log->at_ms, "amiss",
+                                    effects, "touched", log->touched));
 }
 
 void fault_log_before_order(struct daemon *daemon)
@@ -163,6 +145,8 @@ void fault_log_before_order(struct daemon *daemon)
     struct fault_log *log = &daemon->fault_log;
 
     json_decref(log->before);
+    json_decref(log->touched);
+    log->touched = json_object();
     log->before = current_effects(daemon);
     log->at_ms = (json_int_t)clock_steady_ms();
     end_faults(log, log->before);
@@ -172,15 +156,26 @@ void fault_log_after_order(struct daemon *daemon, const json_t *request)
 {
     json_t *current = current_effects(daemon);
 
-    if (is_fault(reply_text(request, "verb"))) {
+    if (is_fault(reply_text(request, "verb")))
         add_fault(&daemon->fault_log, request, current);
-        note_number(daemon);
-    }
     end_faults(&daemon->fault_log, current);
     json_decref(current);
 }
 
 /* ---- the log */
+
+/* Return a copy of a tally that includes the running counters. The caller frees it. */
+static json_t *tally_so_far(struct daemon *daemon, json_t *tally)
+{
+    json_t *copy = json_copy(tally);
+    const struct fault *fault;
+
+    for (size_t i = 0;
+         daemon->active_faults && (fault = active_faults_at(daemon->active_faults, i)); i++)
+        if (fault->touched == tally && fault->kind->count)
+            fault->kind->count(fault, daemon, copy);
+    return copy;
+}
 
 json_t *fault_log_describe(struct daemon *daemon)
 {
@@ -191,12 +186,9 @@ json_t *fault_log_describe(struct daemon *daemon)
     json_array_foreach(daemon->fault_log.faults, i, fault)
     {
         json_t *copy = json_copy(fault);
-        unsigned number = (unsigned)reply_number(fault, "number");
-        size_t count;
 
-        if (number > 0 && traffic_count_touched(daemon->traffic, number, &count))
-            json_object_set_new(copy, "connections", json_integer((json_int_t)count));
-        json_object_del(copy, "number");
+        json_object_set_new(copy, "touched",
+                            tally_so_far(daemon, json_object_get(fault, "touched")));
         json_object_del(copy, "amiss");
         json_array_append_new(faults, copy);
     }
@@ -207,6 +199,7 @@ json_t *fault_log_describe(struct daemon *daemon)
 void fault_log_fini(struct fault_log *log)
 {
     json_decref(log->faults);
+    json_decref(log->touched);
     json_decref(log->before);
     *log = (struct fault_log){0};
 }

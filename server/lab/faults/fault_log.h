@@ -20,6 +20,7 @@ struct fault_log {
     json_t *faults;
     json_t *before;   /* The effects that were present before the current order. */
     json_int_t at_ms; /* When that order started. */
+    json_t *touched;  /* The tally (touched.h) of that order. */
     size_t dropped;
 };
 
@@ -31,9 +32,8 @@ void fault_log_after_order(struct daemon *daemon, const json_t *request);
 /* Record the end of the faults whose effects are gone. */
 void fault_log_update(struct daemon *daemon);
 
-/* Return {"dropped": N, "faults": [{"verb", "text", "beganMs", "endedMs"}]}, oldest first. Times
- * are monotonic, and an active fault has no "endedMs". A traffic fault may have "connections", the
- * number that it touched, and "needsConnections" (fault.h). The caller frees the result. */
+/* Return {"dropped": N, "faults": [{"verb", "text", "beganMs", "endedMs", "touched"}]}, oldest
+ * first. Times are monotonic, and an active fault has no "endedMs". The caller frees the result. */
 json_t *fault_log_describe(struct daemon *daemon);
 
 void fault_log_fini(struct fault_log *log);

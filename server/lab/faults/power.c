@@ -126,6 +126,9 @@ static void report_loss(struct fault *fault, const struct lab_inventory *invento
 
     for (size_t i = 0; i < inventory->count; i++)
         tasks += inventory->tasks[i].node == node;
+    touched_add(fault->touched, TOUCHED_NODES, 1);
+    if (!inventory->layout->nodes[node].manager)
+        touched_add(fault->touched, TOUCHED_TASKS, tasks);
     if (tasks == 0)
         fault_report(fault, "%s has no power", name);
     else

@@ -89,6 +89,17 @@ size_t programs_signal(struct programs programs, int signal)
 
 /* ---- reporting */
 
+void programs_count_target(struct fault *fault, const struct lab_inventory *inventory)
+{
+    scope(programs_fini) struct programs programs = programs_of(&fault->targets[0], inventory);
+    bool has_worker = false;
+
+    for (size_t i = inventory->layout->manager_count; i < inventory->layout->node_count; i++)
+        has_worker |= fault->targets[0].nodes[i];
+    if (has_worker)
+        touched_add(fault->touched, TOUCHED_TASKS, programs.count);
+}
+
 static bool are_reported_together(const struct layout *layout, const struct lab_task *a,
                                   const struct lab_task *b)
 {

@@ -29,6 +29,9 @@ struct programs programs_of(const struct target *target, const struct lab_invent
 /* Returns the same as proc_table_signal(). */
 size_t programs_signal(struct programs programs, int signal);
 
+/* Add the tasks of the fault's first target to its tally, unless none can run there. */
+void programs_count_target(struct fault *fault, const struct lab_inventory *inventory);
+
 /* Report to the user, as in "1 task of web in us-east-1b hangs (pid 20435)". */
 void programs_report(struct programs programs, struct fault *fault, const struct layout *layout,
                      const char *if_one, const char *if_several);

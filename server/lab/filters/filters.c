@@ -19,8 +19,10 @@ struct waiting_call {
 
 struct filters {
     struct daemon *daemon;
-    const struct target *silenced[ACTIVE_FAULTS_MAX];
+    const struct fault *silenced[ACTIVE_FAULTS_MAX];
     size_t silenced_count;
+    _Atomic uint64_t counts[PACKETS_COUNTERS];
+    struct packet_counters counters;
     bool is_supported; /* A probe has shown that the kernel supports filtering. */
     bool is_closing;
 
@@ -44,8 +46,11 @@ struct filters {
 /* Takes ownership of `conditions`. */
 static struct scene scene_of(const struct lab_inventory *inventory, struct conditions *conditions)
 {
-    struct scene scene = {inventory->layout, conditions,
-                          mem_new_array(struct task_location, inventory->count), 0};
+    struct scene scene = {inventory->layout,
+                          conditions,
+                          mem_new_array(struct task_location, inventory->count),
+                          0,
+                          {0}};
 
     for (size_t i = 0; i < inventory->count; i++)
         if (traffic_peer_of_task(&inventory->tasks[i]).is_container)
@@ -68,14 +73,15 @@ static void scene_fini(struct scene *scene)
     *scene = (struct scene){0};
 }
 
-static bool is_silenced(const struct filters *filters, const struct traffic_peer *party)
+static uint64_t dns_faults_of(const struct filters *filters, const struct traffic_peer *party)
 {
     struct lab_task task = {.id = party->id, .service = party->service, .node = party->node};
+    uint64_t bits = 0;
 
     for (size_t i = 0; i < filters->silenced_count; i++)
-        if (target_has_task(filters->silenced[i], &task))
-            return true;
-    return false;
+        if (target_has_task(&filters->silenced[i]->targets[0], &task))
+            bits |= packet_counters_bit(&filters->counters, filters->silenced[i]->number);
+    return bits;
 }
 
 /* ---- responses */
@@ -205,7 +211,8 @@ static void begin_job(struct filters *filters)
     scene_fini(scene);
     *scene = scene_of(&daemon->inventory, conditions_copy(traffic_conditions(daemon->traffic)));
     for (size_t i = 0; i < scene->task_count; i++)
-        scene->tasks[i].is_dns_blocked = is_silenced(filters, &scene->tasks[i].party);
+        scene->tasks[i].dns_faults = dns_faults_of(filters, &scene->tasks[i].party);
+    scene->counters = filters->counters;
     filters->started = filters->wanted;
     filters->removes_tables = !is_needed(filters) && !active_faults_at(daemon->active_faults, 0);
     if (filters->namespaces.count == 0 && (scene->task_count == 0 || !is_needed(filters))) {
@@ -216,19 +223,40 @@ static void begin_job(struct filters *filters)
     must_succeed(uv_queue_work(&daemon->loop, &filters->job, run_job, end_job));
 }
 
+/* ---- counting */
+
+void filters_start_counting(struct filters *filters, const struct fault *fault)
+{
+    packet_counters_assign(&filters->counters, filters->daemon->active_faults, fault->number);
+}
+
+uint64_t filters_count(const struct filters *filters, const struct fault *fault)
+{
+    return packet_counters_read(&filters->counters, fault->number);
+}
+
+static void count_touched(void *owner, unsigned key, json_t *tally)
+{
+    const struct filters *filters = owner;
+
+    if (layout_has_containers(&filters->daemon->layout->options))
+        touched_add(tally, TOUCHED_PACKETS, packet_counters_read(&filters->counters, key));
+}
+
 /* ---- DNS */
 
-void filters_block_dns(struct filters *filters, const struct target *target)
+void filters_block_dns(struct filters *filters, const struct fault *fault)
 {
     must(filters->silenced_count < ACTIVE_FAULTS_MAX);
-    filters->silenced[filters->silenced_count++] = target;
+    filters->silenced[filters->silenced_count++] = fault;
+    filters_start_counting(filters, fault);
     change(filters);
 }
 
-void filters_unblock_dns(struct filters *filters, const struct target *target)
+void filters_unblock_dns(struct filters *filters, const struct fault *fault)
 {
     for (size_t i = filters->silenced_count; i-- > 0;)
-        if (filters->silenced[i] == target)
+        if (filters->silenced[i] == fault)
             filters->silenced[i] = filters->silenced[--filters->silenced_count];
     change(filters);
 }
@@ -350,9 +378,11 @@ struct filters *filters_new(struct daemon *daemon)
                                         .find_unaffected = limitations,
                                         .changed = changed,
                                         .reset = reset,
+                                        .count_touched = count_touched,
                                         .owner = filters};
 
     filters->daemon = daemon;
+    filters->counters.values = filters->counts;
     filters->job.data = filters->timer.data = filters;
     uv_timer_init(&daemon->loop, &filters->timer);
     traffic_attach(daemon->traffic, TRAFFIC_CONTAINERS, &back_end);

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "server/lab/control.h"
-#include "server/lab/faults/target.h"
+#include "server/lab/faults/fault.h"
 
 struct daemon;
 struct filters;
@@ -25,10 +25,14 @@ void filters_close(struct filters *filters);
  * frees. */
 char *filters_lack(struct filters *filters);
 
-/* Block DNS for the target's tasks from the first call until the second. The resolved target is
- * borrowed for that time. */
-void filters_block_dns(struct filters *filters, const struct target *target);
-void filters_unblock_dns(struct filters *filters, const struct target *target);
+/* Count the packets of a starting fault, which has no rules yet, and return the count so far. */
+void filters_start_counting(struct filters *filters, const struct fault *fault);
+uint64_t filters_count(const struct filters *filters, const struct fault *fault);
+
+/* Block and count the DNS queries of the fault's target from the first call until the second. The
+ * fault is borrowed for that time. */
+void filters_block_dns(struct filters *filters, const struct fault *fault);
+void filters_unblock_dns(struct filters *filters, const struct fault *fault);
 
 /* Call when the tasks in daemon->inventory may have changed. */
 void filters_sync_tasks(struct filters *filters);

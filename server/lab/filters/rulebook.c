@@ -41,18 +41,34 @@ static uint32_t hash_of(const struct traffic_peer *party)
            party->kind;
 }
 
+struct counting {
+    const struct packet_counters *counters;
+    uint64_t bits;
+};
+
+static void add_counter(void *context, unsigned fault)
+{
+    struct counting *counting = context;
+
+    counting->bits |= packet_counters_bit(counting->counters, fault);
+}
+
 /* A line's jitter only ever adds delay. Each pair has its own bandwidth limit. */
 static struct packets_effect effect_of(const struct writer *writer, const struct traffic_peer *from,
                                        const struct traffic_peer *to)
 {
     struct impairment line = conditions_impairment(writer->scene->conditions, from, to);
+    struct counting counting = {.counters = &writer->scene->counters};
 
+    conditions_each(writer->scene->conditions, from, to, false, add_counter, &counting);
     return (struct packets_effect){
         .delay_us = (uint32_t)MIN(line.delay_us + line.jitter_us / 2, UINT32_MAX),
         .jitter_us = (uint32_t)MIN(line.jitter_us / 2, UINT32_MAX),
         .loss_ppm = line.cut ? PACKETS_ALL_LOST : line.loss_ppm,
         .bits_per_s = line.rate_bps,
         .share = line.rate_bps ? (uint64_t)hash_of(from) << 32 | hash_of(to) : 0,
+        .counters = counting.counters->values,
+        .counted = counting.bits,
     };
 }
 
@@ -138,9 +154,11 @@ struct rulebook rulebook_of_task(const struct scene *scene, const struct task_lo
 {
     struct writer writer = {.scene = scene};
 
-    if (task->is_dns_blocked)
+    if (task->dns_faults)
         add(&writer, PACKETS_OUT, (struct packets_match){.peer_ports = {DNS_PORT, DNS_PORT}},
-            (struct packets_effect){.loss_ppm = PACKETS_ALL_LOST});
+            (struct packets_effect){.loss_ppm = PACKETS_ALL_LOST,
+                                    .counters = scene->counters.values,
+                                    .counted = task->dns_faults});
     for (size_t i = 0; i < scene->task_count; i++)
         add_other_task(&writer, &task->party, &scene->tasks[i]);
     add_balancers(&writer, &task->party);

@@ -13,6 +13,7 @@
  */
 #pragma once
 
+#include "server/lab/filters/packet_counters.h"
 #include "server/lab/filters/task_location.h"
 
 /* All the inputs from which rules are computed. */
@@ -21,6 +22,7 @@ struct scene {
     struct conditions *conditions;
     struct task_location *tasks; /* The tasks that run in containers. */
     size_t task_count;
+    struct packet_counters counters;
 };
 
 /* A list of rules. All zeroes is an empty list. */

@@ -10,7 +10,7 @@
 struct task_location {
     struct traffic_peer party;
     char *worker_dir;
-    bool is_dns_blocked; /* Its DNS is blocked. */
+    uint64_t dns_faults; /* The packet_counters_bit() of each fault that blocks its DNS. */
 
     /* The remaining fields are set by task_location_read(). */
     bool is_known;

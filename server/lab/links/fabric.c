@@ -212,6 +212,7 @@ struct reset {
     struct fabric *fabric;
     bool (*matches)(const struct wire *wire, const void *which);
     const void *which;
+    bool is_dry_run;
     size_t count;
 };
 
@@ -224,7 +225,8 @@ static void reset_matching(void *context)
 
         if (!reset->matches(wire, reset->which))
             continue;
-        relay_reset(wire->relay);
+        if (!reset->is_dry_run)
+            relay_reset(wire->relay);
         reset->count++;
     }
 }
@@ -248,6 +250,11 @@ size_t fabric_reset(struct fabric *fabric, const bool *pairs)
     return reset_wires((struct reset){.fabric = fabric, .matches = is_of_pairs, .which = pairs});
 }
 
+size_t fabric_count_between(struct fabric *fabric, const bool *pairs)
+{
+    return reset_wires((struct reset){fabric, is_of_pairs, pairs, .is_dry_run = true});
+}
+
 static bool is_of_node(const struct wire *wire, const void *which)
 {
     const size_t *node = which;
@@ -266,7 +273,13 @@ static bool is_of_rule(const struct wire *wire, const void *rule)
 {
     struct traffic_peer caller = party_of(wire->caller), callee = party_of(wire->callee);
 
-    return traffic_rule_applies_between(rule, &caller, &callee);
+    return traffic_rule_touches(rule, wire->fabric->layout, &caller, &callee) ||
+           traffic_rule_touches(rule, wire->fabric->layout, &callee, &caller);
+}
+
+size_t fabric_count_of_rule(struct fabric *fabric, const struct traffic_rule *rule)
+{
+    return reset_wires((struct reset){fabric, is_of_rule, rule, .is_dry_run = true});
 }
 
 static size_t reset_joined(void *fabric, const struct traffic_rule *rule)

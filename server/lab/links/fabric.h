@@ -41,6 +41,10 @@ void fabric_refresh(struct fabric *fabric);
  * many. */
 size_t fabric_reset(struct fabric *fabric, const bool *pairs);
 
+/* Return the number of open connections between marked pairs, or that a rule applies to. */
+size_t fabric_count_between(struct fabric *fabric, const bool *pairs);
+size_t fabric_count_of_rule(struct fabric *fabric, const struct traffic_rule *rule);
+
 /* Reset all connections of a node whose machine has lost power and is back. */
 void fabric_reset_node(struct fabric *fabric, size_t node);
 

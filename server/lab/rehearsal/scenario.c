@@ -278,6 +278,9 @@ static void read_fault(struct reading *reading)
 
     last_step(reading)->kind = SCENARIO_FAULT;
     last_step(reading)->spares_tasks = fault && fault->spares_tasks;
+    last_step(reading)->aims_at_tasks =
+        fault && (fault->is_only_for_tasks ||
+                  (fault->target_count > 0 && target_is_of_tasks(&fault->targets[0])));
     if (fault && fault->needs_relay && !reading->lab_is_running)
         reading->scenario->layout->options.relay = true;
     if (fault && fault->kind->preloads && !reading->lab_is_running)

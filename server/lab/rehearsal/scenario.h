@@ -145,7 +145,8 @@ struct scenario_step {
     bool one_way;
     bool kills_tasks;  /* The whole machine fails, not only the agent. */
     bool spares_tasks; /* It impairs the links of zones or workers, but not their tasks' traffic. */
-    bool of_zone;      /* A node argument stands for its zone. */
+    bool aims_at_tasks; /* The fault is for the application alone. */
+    bool of_zone;       /* A node argument stands for its zone. */
 
     enum scenario_condition condition;
     size_t service; /* Index into scenario.services. */

@@ -284,9 +284,6 @@ static char *on_changed(void *owner, const struct conditions *conditions)
     struct relay_process *relay = owner;
     size_t count;
 
-    for (size_t i = 0; i < relay->inventory->count && !conditions_are_clear(conditions); i++)
-        relay->has_seen_containers |=
-            traffic_peer_of_task(&relay->inventory->tasks[i]).is_container;
     if (relay->channel < 0 || call_relay(relay, (struct request){0}, conditions, &count))
         return NULL;
     return mem_string("the lab's relay does not respond; if this persists, run `cais lab down`, "
@@ -308,16 +305,17 @@ static size_t reset(void *owner, const struct traffic_rule *rule)
     return count;
 }
 
-static bool count_touched(void *owner, unsigned key, size_t *out)
+static void count_touched(void *owner, unsigned key, json_t *tally)
 {
     struct relay_process *relay = owner;
     struct conditions *none = empty_conditions(relay->layout);
-    bool is_known = relay->channel >= 0 && !relay->has_seen_containers &&
-                    relay->late_responses == 0 &&
-                    call_relay(relay, (struct request){.counted_key = key}, none, out);
+    size_t count = 0;
 
+    if (relay->channel < 0 || call_relay(relay, (struct request){.counted_key = key}, none, &count))
+        touched_add(tally, TOUCHED_CONNECTIONS, count);
+    else
+        touched_doubt(tally, "was not counted, because the relay did not respond");
     conditions_free(none);
-    return is_known;
 }
 
 void relay_process_attach(struct relay_process *relay, const struct lab_inventory *inventory,

@@ -16,9 +16,8 @@
 struct relay_process {
     const struct layout *layout;
     const struct lab_inventory *inventory;
-    int channel;              /* -1 if the lab has no relay. */
-    size_t late_responses;    /* Number of responses that timed out and are still outstanding. */
-    bool has_seen_containers; /* Their traffic bypasses the relay, so its counts are incomplete. */
+    int channel;           /* -1 if the lab has no relay. */
+    size_t late_responses; /* Number of responses that timed out and are still outstanding. */
 };
 
 /* If the lab has a relay, fork: the parent becomes the relay, and this function returns in the

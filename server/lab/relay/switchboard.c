@@ -296,14 +296,11 @@ static void advance(struct wire *wire)
 
 /* Keys increase, except that a flapping link returns with its old one. It then counts the wire only
  * if it has no other. */
-static void count_wire(void *context, unsigned key, const struct traffic_rule *rule)
+static void count_for_key(void *context, unsigned key)
 {
     struct wire *wire = context;
     struct switchboard *board = wire->board;
-    const struct pair *pair = wire->pairs[RELAY_OUT];
 
-    if (!traffic_rule_applies_between(rule, &pair->from, &pair->to))
-        return;
     if (key >= board->touched_count)
         board->touched = mem_resize(board->touched, (size_t)key + 1, sizeof *board->touched);
     while (key >= board->touched_count)
@@ -311,6 +308,13 @@ static void count_wire(void *context, unsigned key, const struct traffic_rule *r
     board->touched[key] += key > wire->counted_key || board->touched[key] == 0;
     if (key > wire->counted_key)
         wire->counted_key = key;
+}
+
+static void count_wire(struct wire *wire, const struct conditions *conditions)
+{
+    const struct pair *pair = wire->pairs[RELAY_OUT];
+
+    conditions_each(conditions, &pair->from, &pair->to, true, count_for_key, wire);
 }
 
 size_t switchboard_touched(const struct switchboard *board, unsigned key)
@@ -350,7 +354,7 @@ int switchboard_connect(struct switchboard *board, const struct switchboard_call
     if (board->wire_count == SWITCHBOARD_WIRES_MAX)
         return EADDRNOTAVAIL;
     wire = wire_new(board, call);
-    conditions_each(board->conditions, count_wire, wire);
+    count_wire(wire, board->conditions);
     error = reach_callee(wire);
     if (!error)
         error = connect_to_sink(board, call->socket, call->target.any.sa_family);
@@ -392,7 +396,7 @@ void switchboard_set(struct switchboard *board, struct conditions *conditions)
         list_each (link, &board->buckets[i]) {
             struct wire *wire = list_entry(link, struct wire, link);
 
-            conditions_each(conditions, count_wire, wire);
+            count_wire(wire, conditions);
             for (int direction = 0; wire->phase == OPEN && direction < 2; direction++)
                 relay_set_line(wire->relay, direction, impairment_of(wire, conditions, direction));
             if (wire->phase != OPEN)

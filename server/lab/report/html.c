@@ -3,6 +3,7 @@
  * XML.
  */
 #include "server/cli/reply.h"
+#include "server/lab/faults/touched.h"
 #include "server/lab/report/chart.h"
 #include "server/lab/report/markup.h"
 #include "server/lab/report/report.h"
@@ -201,15 +202,16 @@ static void put_timeline(const json_t *result, struct buffer *out)
 static void put_fault(const json_t *fault, struct buffer *out)
 {
     const json_t *recovery = json_object_get(fault, "recovery");
+    scope(buffer_fini) struct buffer touched = {0};
 
     buffer_append_format(out,
                          "<tr class=\"step\"><td class=\"n\">%.2f s</td>"
                          "<td class=\"n\">%lld</td><td>",
                          seconds(fault, "beganMs"), (long long)reply_number(fault, "line"));
     markup_element(out, "code", reply_text(fault, "text"));
-    if (json_is_integer(json_object_get(fault, "connections")))
-        buffer_append_format(out, "<div class=\"faint\">connections of tasks touched: %lld</div>",
-                             (long long)reply_number(fault, "connections"));
+    touched_format(json_object_get(fault, "touched"), &touched);
+    if (touched.len > 0)
+        markup_element(out, "div class=\"faint\"", buffer_text(&touched));
     buffer_append_text(out, "</td><td>");
     markup_element(out,
                    report_is(recovery, "outcome", "unrecovered") ? "span class=\"bad\"" : "span",

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/cli/reply.h"
+#include "server/lab/faults/touched.h"
 #include "server/lab/report/report.h"
 
 enum {
@@ -59,9 +60,14 @@ static void append_change(const json_t *change, struct buffer *out)
 
 static void append_fault(const json_t *fault, struct buffer *out)
 {
+    scope(buffer_fini) struct buffer touched = {0};
+
     append_code(out, reply_text(fault, "text"));
     buffer_append_format(out, ": the lab %s",
                          reply_text(json_object_get(fault, "recovery"), "summary"));
+    touched_format(json_object_get(fault, "touched"), &touched);
+    if (touched.len > 0)
+        buffer_append_format(out, "; it %s", buffer_text(&touched));
 }
 
 static void append_service(const json_t *service, struct buffer *out)

@@ -54,21 +54,27 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
     return is_serious;
 }
 
-/* Returns whether there is such a fault. */
-static bool add_missed_fault(const json_t *result, json_t *doubts)
+/* Add the serious doubts of faults, or the others; of equal ones, the first. Returns whether there
+ * was one. */
+static bool add_faults(const json_t *result, bool is_serious, json_t *doubts)
 {
+    json_auto_t *seen = json_object();
     const json_t *fault;
     size_t i;
 
     json_array_foreach(json_object_get(result, "faults"), i, fault)
     {
-        if (!json_is_true(json_object_get(fault, "hasMissed")))
+        const char *doubt = reply_text(fault, "doubt");
+        bool is_in_vain = json_is_true(json_object_get(fault, "isAimed")) &&
+                          json_is_true(json_object_get(fault, "hasMissed"));
+
+        if (!doubt || json_object_get(seen, doubt) || is_in_vain != is_serious)
             continue;
-        json_array_append_new(doubts, json_sprintf("the fault in line %lld touched no connection",
-                                                   (long long)reply_number(fault, "line")));
-        return true;
+        json_object_set_new(seen, doubt, json_true());
+        json_array_append_new(doubts, json_sprintf("the fault in line %lld %s",
+                                                   (long long)reply_number(fault, "line"), doubt));
     }
-    return false;
+    return json_object_size(seen) > 0;
 }
 
 static void add_spared_tasks(const struct scenario *scenario, json_t *doubts)
@@ -98,8 +104,10 @@ static const char *doubt_success(const struct scenario_run *run, const json_t *r
         return "held";
     for (size_t i = 0; i < run->scenario->service_count; i++)
         is_serious |= add_silence(run, i, doubts);
-    is_serious |= add_missed_fault(result, doubts);
+    is_serious |= add_faults(result, true, doubts);
     add_spared_tasks(run->scenario, doubts);
+    if (run->scenario->service_count > 0)
+        add_faults(result, false, doubts);
     return is_serious ? "inconclusive" : "held";
 }
 

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "server/cli/reply.h"
+#include "server/lab/faults/touched.h"
 #include "server/lab/report/recovery.h"
 #include "server/lab/report/report.h"
 #include "server/lab/report/result.h"
@@ -115,6 +116,14 @@ static json_t *recovery_json(struct recovery recovery)
         json_sprintf("%s %.1f s", rows[recovery.outcome].phrase, recovery.ms / 1000.0));
 }
 
+/* Return a phrase that follows "the fault in line 5", or NULL. `chaos` may well miss. */
+static json_t *doubt_of(const json_t *touched, bool is_own)
+{
+    if (is_own && touched_missed_unit(touched))
+        return json_sprintf("touched no %s", touched_missed_unit(touched));
+    return json_incref(json_object_get(touched, "doubt"));
+}
+
 /* *out_last is set to the last log entry that belongs to the fault. */
 static json_t *fault_json(struct listing *listing, size_t fault, size_t *out_last)
 {
@@ -125,16 +134,20 @@ static json_t *fault_json(struct listing *listing, size_t fault, size_t *out_las
     const char *text =
         is_own || !reply_text(entry, "text") ? step->text : reply_text(entry, "text");
     size_t last = is_own ? last_order_of(listing, fault, index) : fault;
-    json_t *connections = json_object_get(entry, "connections");
-    bool has_missed = is_own && connections && json_integer_value(connections) == 0 &&
-                      json_is_true(json_object_get(entry, "needsConnections"));
+    json_t *touched = json_object(), *doubt;
 
+    for (size_t i = fault; i <= last; i++)
+        touched_add_all(touched, json_object_get(json_array_get(listing->entries, i), "touched"));
+    doubt = doubt_of(touched, is_own);
+    json_object_del(touched, "doubt");
     *out_last = last;
-    return json_pack("{s:i, s:o, s:o, s:I, s:o?, s:o, s:O?, s:b}", "line", (int)step->line, "text",
-                     reply_string(text), "name", result_name(listing->counts, text), "beganMs",
+    return json_pack("{s:i, s:o, s:o, s:I, s:o?, s:o, s:o, s:o?, s:b, s:b}", "line",
+                     (int)step->line, "text", reply_string(text), "name",
+                     result_name(listing->counts, text), "beganMs",
                      time_of(listing, fault, "beganMs"), "endedMs", end_of(listing, fault, last),
-                     "recovery", recovery_json(compute_recovery(listing, fault, last)),
-                     "connections", connections, "hasMissed", has_missed);
+                     "recovery", recovery_json(compute_recovery(listing, fault, last)), "touched",
+                     touched, "doubt", doubt, "isAimed", is_own && step->aims_at_tasks, "hasMissed",
+                     touched_missed_unit(touched) != NULL);
 }
 
 /* Return a note about what is missing from the list, or NULL. */

@@ -3,6 +3,7 @@
  * about services, the count and the failed statements, and expect the latter two at the end.
  */
 #include "server/cli/reply.h"
+#include "server/lab/faults/touched.h"
 #include "server/lab/report/report.h"
 
 static void append_service(const json_t *service, struct buffer *out)
@@ -19,15 +20,16 @@ static void append_service(const json_t *service, struct buffer *out)
 static void append_fault(const json_t *fault, struct buffer *out)
 {
     const json_t *recovery = json_object_get(fault, "recovery");
+    scope(buffer_fini) struct buffer touched = {0};
 
     buffer_append_format(out, "%s (line %lld): the lab %s", reply_text(fault, "text"),
                          (long long)reply_number(fault, "line"), reply_text(recovery, "summary"));
     if (report_is(recovery, "outcome", "unrecovered"))
         buffer_append_format(out, ": %s", reply_text(recovery, "cause"));
     buffer_append_text(out, "\n");
-    if (json_is_integer(json_object_get(fault, "connections")))
-        buffer_append_format(out, "  connections of tasks touched: %lld\n",
-                             (long long)reply_number(fault, "connections"));
+    touched_format(json_object_get(fault, "touched"), &touched);
+    if (touched.len > 0)
+        buffer_append_format(out, "  it %s\n", buffer_text(&touched));
 }
 
 static void append_changes(const json_t *report, const json_t *result, struct buffer *out)

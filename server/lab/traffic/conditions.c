@@ -94,6 +94,21 @@ bool traffic_rule_applies_between(const struct traffic_rule *rule, const struct 
     return traffic_rule_applies(rule, a, b) || traffic_rule_applies(rule, b, a);
 }
 
+static uint64_t round_trip_us(const struct latencies *latencies, const struct layout *layout,
+                              const struct traffic_peer *from, const struct traffic_peer *to)
+{
+    if (from->kind == TRAFFIC_PEER_OUTSIDE || to->kind == TRAFFIC_PEER_OUTSIDE)
+        return 0;
+    return latencies->round_trip_us[layout->nodes[from->node].zone][layout->nodes[to->node].zone];
+}
+
+bool traffic_rule_touches(const struct traffic_rule *rule, const struct layout *layout,
+                          const struct traffic_peer *from, const struct traffic_peer *to)
+{
+    return rule->latencies ? round_trip_us(rule->latencies, layout, from, to) > 0
+                           : traffic_rule_applies(rule, from, to);
+}
+
 /* ---- conditions */
 
 struct conditions *conditions_new(const struct layout *layout, const struct latencies *latencies)
@@ -176,14 +191,16 @@ void conditions_remove(struct conditions *conditions, unsigned key)
     }
 }
 
-void conditions_each(const struct conditions *conditions,
-                     void (*visit)(void *context, unsigned key, const struct traffic_rule *rule),
-                     void *context)
+void conditions_each(const struct conditions *conditions, const struct traffic_peer *from,
+                     const struct traffic_peer *to, bool either_way,
+                     void (*visit)(void *context, unsigned key), void *context)
 {
     list_each (link, &conditions->entries) {
         const struct entry *entry = list_entry(link, struct entry, link);
 
-        visit(context, entry->key, &entry->rule);
+        if (traffic_rule_touches(&entry->rule, conditions->layout, from, to) ||
+            (either_way && traffic_rule_applies(&entry->rule, to, from)))
+            visit(context, entry->key);
     }
 }
 
@@ -197,7 +214,6 @@ struct impairment conditions_impairment(const struct conditions *conditions,
                                         const struct traffic_peer *to)
 {
     const struct latencies *latencies = &conditions->latencies;
-    const struct layout_node *nodes = conditions->layout->nodes;
     struct impairment impairment = {0};
 
     list_each (link, &conditions->entries) {
@@ -208,9 +224,7 @@ struct impairment conditions_impairment(const struct conditions *conditions,
         else if (traffic_rule_applies(rule, from, to))
             impairment = impairment_add(impairment, rule->impairment);
     }
-    if (from->kind != TRAFFIC_PEER_OUTSIDE && to->kind != TRAFFIC_PEER_OUTSIDE)
-        impairment.delay_us +=
-            latencies->round_trip_us[nodes[from->node].zone][nodes[to->node].zone] / 2;
+    impairment.delay_us += round_trip_us(latencies, conditions->layout, from, to) / 2;
     return impairment;
 }
 

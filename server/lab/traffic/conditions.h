@@ -67,6 +67,10 @@ bool traffic_rule_applies(const struct traffic_rule *rule, const struct traffic_
 bool traffic_rule_applies_between(const struct traffic_rule *rule, const struct traffic_peer *a,
                                   const struct traffic_peer *b);
 
+/* Like traffic_rule_applies(), but also true if the rule's latencies delay that traffic. */
+bool traffic_rule_touches(const struct traffic_rule *rule, const struct layout *layout,
+                          const struct traffic_peer *from, const struct traffic_peer *to);
+
 /* Borrows `layout` until conditions_free(). Copies the lab's latencies. The caller frees the
  * result. */
 struct conditions *conditions_new(const struct layout *layout, const struct latencies *latencies);
@@ -85,10 +89,11 @@ struct conditions *conditions_unpack(const struct layout *layout, struct bytes p
 void conditions_add(struct conditions *conditions, unsigned key, const struct traffic_rule *rule);
 void conditions_remove(struct conditions *conditions, unsigned key);
 
-/* Call `visit` for each rule. */
-void conditions_each(const struct conditions *conditions,
-                     void (*visit)(void *context, unsigned key, const struct traffic_rule *rule),
-                     void *context);
+/* Call `visit` for each rule that touches traffic from `from` to `to` or, with `either_way`, back.
+ */
+void conditions_each(const struct conditions *conditions, const struct traffic_peer *from,
+                     const struct traffic_peer *to, bool either_way,
+                     void (*visit)(void *context, unsigned key), void *context);
 
 /* Return whether no traffic at all is impaired. */
 bool conditions_are_clear(const struct conditions *conditions);

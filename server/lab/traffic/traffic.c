@@ -121,6 +121,14 @@ static bool has_workers(const struct layout *layout, struct rule_end end)
     return false;
 }
 
+static bool can_touch_tasks(const struct traffic *traffic, const struct traffic_rule *rule)
+{
+    const struct layout *layout = traffic->daemon->layout;
+
+    return rule->affects_tasks &&
+           (!rule->affects_links || (has_workers(layout, rule->a) && has_workers(layout, rule->b)));
+}
+
 static char *unsupported_reason(const struct traffic_back_end *back_end,
                                 const struct traffic_rule *rule)
 {
@@ -148,6 +156,7 @@ static char *check_unaffected(const struct traffic *traffic, struct fault *fault
     if (is_all)
         return mem_format("%s: %s", fault->text, unaffected);
     fault_report(fault, "only partly applied: %s", unaffected);
+    touched_doubt(fault->touched, "was only partly applied");
     return NULL;
 }
 
@@ -211,18 +220,25 @@ char *traffic_reset(struct traffic *traffic, struct fault *fault, const struct t
 
     if (problem)
         return problem;
-    for (size_t i = 0; i < TRAFFIC_PATHS; i++)
-        if (traffic->back_ends[i].reset)
-            count += traffic->back_ends[i].reset(traffic->back_ends[i].owner, rule);
+    for (size_t i = 0; i < TRAFFIC_PATHS; i++) {
+        const struct traffic_back_end *back_end = &traffic->back_ends[i];
+        size_t reset = back_end->reset ? back_end->reset(back_end->owner, rule) : 0;
+
+        if (i == TRAFFIC_LINKS ? rule->affects_links : can_touch_tasks(traffic, rule))
+            touched_add(fault->touched, i == TRAFFIC_LINKS ? TOUCHED_LINKS : TOUCHED_CONNECTIONS,
+                        reset);
+        count += reset;
+    }
     fault_report(fault, "%zu connections reset", count);
     return NULL;
 }
 
-bool traffic_count_touched(const struct traffic *traffic, unsigned number, size_t *out)
+void traffic_count_touched(const struct traffic *traffic, const struct fault *fault,
+                           const struct traffic_rule *rule, json_t *tally)
 {
-    const struct traffic_back_end *relay = &traffic->back_ends[TRAFFIC_PROCESSES];
-
-    return relay->count_touched && relay->count_touched(relay->owner, number, out);
+    for (size_t i = 0; i < TRAFFIC_PATHS && can_touch_tasks(traffic, rule); i++)
+        if (traffic->back_ends[i].count_touched)
+            traffic->back_ends[i].count_touched(traffic->back_ends[i].owner, fault->number, tally);
 }
 
 /* ---- lifecycle */

@@ -41,7 +41,7 @@ struct traffic_back_end {
     size_t (*reset)(void *owner, const struct traffic_rule *rule);
 
     /* Implements traffic_count_touched(). Optional. */
-    bool (*count_touched)(void *owner, unsigned key, size_t *out);
+    void (*count_touched)(void *owner, unsigned key, json_t *tally);
 
     void *owner;
 };
@@ -74,9 +74,9 @@ void traffic_remove_rules(struct traffic *traffic, const struct fault *fault);
  * traffic_add_rule(). */
 char *traffic_reset(struct traffic *traffic, struct fault *fault, const struct traffic_rule *rule);
 
-/* Count the connections of tasks that the fault with this number has applied to. Returns false if
- * that is unknown, as it is with containers. */
-bool traffic_count_touched(const struct traffic *traffic, unsigned number, size_t *out);
+/* Add the connections and packets of tasks that the fault's rule has applied to. */
+void traffic_count_touched(const struct traffic *traffic, const struct fault *fault,
+                           const struct traffic_rule *rule, json_t *tally);
 
 /* The result is valid until traffic_close(). */
 const struct conditions *traffic_conditions(const struct traffic *traffic);

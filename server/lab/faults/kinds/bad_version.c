@@ -193,6 +193,7 @@ static char *begin(struct fault *fault, struct daemon *daemon)
     own->versions = mem_new(struct versions);
     own->versions->cluster = mem_string(cluster_of(target, &daemon->inventory));
     own->versions->service = mem_string(target->service);
+    touched_add(fault->touched, TOUCHED_DEPLOYMENTS, 1);
     fault_jobs_add(daemon->jobs, fault,
                    (struct fault_job_plan){FAULT_JOB_CLUSTER, deploy_bad, NULL, own->versions});
     return NULL;

@@ -183,6 +183,7 @@ static char *begin_expiry(struct fault *fault, struct daemon *daemon)
         why = explain(r);
         fault_report(fault, "not reached: %s: %s", name, why);
     }
+    touched_add(fault->touched, TOUCHED_NODES, count);
     return count > 0 ? NULL : mem_format("%s: %s", fault->text, why);
 }
 

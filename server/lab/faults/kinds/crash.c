@@ -22,8 +22,10 @@ static size_t kill_tasks(struct fault *fault, struct daemon *daemon)
 {
     scope(programs_fini) struct programs programs =
         programs_of(&fault->targets[0], &daemon->inventory);
+    size_t killed = programs_signal(programs, SIGKILL);
 
-    if (programs_signal(programs, SIGKILL) == 0)
+    touched_add(fault->touched, TOUCHED_PROCESSES, killed);
+    if (killed == 0)
         return 0;
     programs_report(programs, fault, daemon->layout, "is killed", "are killed");
     return programs.count;
@@ -59,6 +61,7 @@ static size_t kill_nodes(struct fault *fault, struct daemon *daemon)
         loop->needs_restart[i] = true;
         count++;
     }
+    touched_add(fault->touched, TOUCHED_NODES, count);
     return count;
 }
 

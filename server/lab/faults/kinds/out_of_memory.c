@@ -203,6 +203,7 @@ static char *begin(struct fault *fault, struct daemon *daemon)
     victims->all = mem_new_array(struct victim, programs.count);
     for (size_t i = 0; i < programs.count; i++)
         add_victim(victims, programs.tasks[i]);
+    programs_count_target(fault, &daemon->inventory);
     programs_report(programs, fault, daemon->layout, "runs out of memory", "run out of memory");
     fault_jobs_add(daemon->jobs, fault,
                    (struct fault_job_plan){FAULT_JOB_MACHINES, exhaust_all, free_victims, victims});

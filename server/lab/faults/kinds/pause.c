@@ -129,6 +129,9 @@ static char *begin_pause(struct fault *fault, struct daemon *daemon)
         free(pause->holds);
         return mem_format("%s: nothing runs there", fault->text);
     }
+    if (nodes > 0)
+        touched_add(fault->touched, TOUCHED_NODES, nodes);
+    programs_count_target(fault, &daemon->inventory);
     stop_tasks(fault, programs);
     await_stop(programs);
     programs_report(programs, fault, daemon->layout, "hangs", "hang");

@@ -129,6 +129,8 @@ static char *begin(struct fault *fault, struct daemon *daemon)
         free(workers);
         return mem_format("%s: no worker runs there that is not already reclaimed", fault->text);
     }
+    for (size_t i = 0; i < daemon->inventory.count; i++)
+        touched_add(fault->touched, TOUCHED_TASKS, workers[daemon->inventory.tasks[i].node]);
     reclaim->notice = mem_new(struct notice);
     *reclaim->notice = (struct notice){
         .layout = daemon->layout, .workers = workers, .seconds = reclaim->notice_ms / 1000};

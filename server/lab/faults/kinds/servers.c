@@ -55,7 +55,7 @@ static char *begin_dns(struct fault *fault, struct daemon *daemon)
         return mem_format("%s: these tasks use the machine's own DNS servers, as plain processes "
                           "and networkMode host do",
                           fault->text);
-    filters_block_dns(daemon->filters, target);
+    filters_block_dns(daemon->filters, fault);
     fault_report(fault, "tasks whose DNS queries get no answer: %zu", reached);
     if (missed > 0)
         fault_report(fault, "not affected, because they use the machine's own DNS servers: %zu",
@@ -70,9 +70,14 @@ static bool maintain_dns(struct fault *fault, struct daemon *daemon)
     return true;
 }
 
+static void count_dns(const struct fault *fault, struct daemon *daemon, json_t *tally)
+{
+    touched_add(tally, TOUCHED_QUERIES, filters_count(daemon->filters, fault));
+}
+
 static void end_dns(struct fault *fault, struct daemon *daemon)
 {
-    filters_unblock_dns(daemon->filters, &fault->targets[0]);
+    filters_unblock_dns(daemon->filters, fault);
 }
 
 const struct fault_kind fault_dns_down = {
@@ -84,6 +89,7 @@ const struct fault_kind fault_dns_down = {
     .read = read_dns,
     .begin = begin_dns,
     .maintain = maintain_dns,
+    .count = count_dns,
     .end = end_dns,
 };
 
@@ -128,6 +134,7 @@ static int take_offline(struct fault *fault, const struct daemon *daemon, size_t
             if (r < 0 && r != -ENOENT)
                 return r;
             outage->is_offline[i] = r == 0;
+            touched_add(fault->touched, TOUCHED_NODES, r == 0);
         }
         *out_count += outage->is_offline[i];
     }

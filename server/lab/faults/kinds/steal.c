@@ -10,6 +10,7 @@
 #include "server/base/log.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
+#include "server/lab/faults/programs.h"
 #include "server/lab/launch.h"
 #include "server/lab/steal/squeeze.h"
 #include "server/lab/steal/throttle.h"
@@ -62,6 +63,10 @@ static char *begin_cpu(struct fault *fault, struct daemon *daemon)
 
     if (count == 0)
         return mem_format("%s: nothing runs there", fault->text);
+    programs_count_target(fault, &daemon->inventory);
+    for (size_t i = 0; i < daemon->layout->node_count && !target_is_of_tasks(fault->targets); i++)
+        if (fault->targets[0].nodes[i] && supervisor_pid(daemon->supervisor, i) > 0)
+            touched_add(fault->touched, TOUCHED_NODES, 1);
     fault_report(fault, "%zu %s frozen for %u ms of every 100", count,
                  count == 1 ? "process is" : "processes are", theft->percent);
     return NULL;
@@ -124,6 +129,7 @@ static char *limit_memory(struct fault *fault, pid_t pid, const struct lab_task 
         return mem_format("the memory of %s cannot be limited: %s", name, strerror(-r));
     theft->squeezed = mem_resize(theft->squeezed, theft->count + 1, sizeof *theft->squeezed);
     theft->squeezed[theft->count++] = (struct squeezed){pid, squeeze};
+    touched_add(fault->touched, task ? TOUCHED_TASKS : TOUCHED_NODES, 1);
     fault_report(fault, "%s may grow by %" PRIu64 " MiB", name, squeeze_left_bytes(squeeze) / MIB);
     return NULL;
 }
@@ -148,6 +154,8 @@ static char *limit_all(struct fault *fault, struct daemon *daemon)
 
         if (pid > 0 && !is_limited(fault, daemon, pid))
             keep_first(&problem, limit_memory(fault, pid, NULL, daemon->layout->nodes[i].name));
+        if (pid > 0 && !daemon->layout->nodes[i].manager)
+            touched_add(fault->touched, TOUCHED_TASKS, 0);
     }
     for (size_t i = 0; i < daemon->inventory.count; i++) {
         const struct lab_task *task = &daemon->inventory.tasks[i];

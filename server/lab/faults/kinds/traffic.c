@@ -10,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
+#include "server/lab/filters/filters.h"
 #include "server/lab/traffic/quantity.h"
 
 enum { FLAP_MS = 2000, FLAP_MIN_MS = 200, FLAP_MAX_MS = 60 * 60 * 1000 };
@@ -96,8 +97,8 @@ static struct traffic_rule *read_endpoints(struct fault *fault, struct words *wo
         rule->b = read_endpoint(fault, words, layout);
     rule->affects_links = !tasks && is_of_nodes(rule->a) && is_of_nodes(rule->b);
     rule->affects_tasks = of_tasks || all || !rule->affects_links;
-    fault->needs_relay = fault->counts_connections = rule->affects_tasks;
-    fault->needs_connections = !rule->affects_links;
+    fault->needs_relay = rule->affects_tasks;
+    fault->is_only_for_tasks = !rule->affects_links;
     fault->spares_tasks = !rule->affects_tasks;
     own->may_be_partial = rule->affects_links && !all;
     if (all && !rule->affects_links)
@@ -149,8 +150,6 @@ static void read_isolate(struct fault *fault, struct words *words, const struct 
     rule->a = (struct rule_end){RULE_TARGET, fault_read_target(fault, words, layout)};
     rule->affects_links = is_of_nodes(rule->a);
     rule->affects_tasks = fault->needs_relay = rule->impairment.cut = true;
-    fault->counts_connections = true;
-    fault->needs_connections = !rule->affects_links;
 }
 
 static void read_reset(struct fault *fault, struct words *words, const struct layout *layout)
@@ -219,10 +218,14 @@ static char *begin_rule(struct fault *fault, struct daemon *daemon)
 {
     const struct traffic_rule *rule = &((struct own *)fault->own)->rule;
     scope(text_free) char *trips = rule->latencies ? latencies_text(rule->latencies) : NULL;
-    char *problem = impose(fault, daemon);
+    char *problem;
 
+    filters_start_counting(daemon->filters, fault);
+    problem = impose(fault, daemon);
     if (problem)
         return problem;
+    if (rule->affects_links)
+        touched_add(fault->touched, TOUCHED_LINKS, fabric_count_of_rule(daemon->fabric, rule));
     if (trips)
         fault_report(fault, "round trips: %s", trips);
     else
@@ -231,6 +234,11 @@ static char *begin_rule(struct fault *fault, struct daemon *daemon)
                      : rule->affects_tasks ? "tasks, load balancers, managers and workers"
                                            : "managers and workers; `all` includes tasks");
     return NULL;
+}
+
+static void count_rule(const struct fault *fault, struct daemon *daemon, json_t *tally)
+{
+    traffic_count_touched(daemon->traffic, fault, &((const struct own *)fault->own)->rule, tally);
 }
 
 static void end_rule(struct fault *fault, struct daemon *daemon)
@@ -267,6 +275,7 @@ const struct fault_kind fault_delay = {
     .limitations = fault_traffic_limitations,
     .read = read_delay,
     .begin = begin_rule,
+    .count = count_rule,
     .end = end_rule,
 };
 
@@ -280,6 +289,7 @@ const struct fault_kind fault_cut = {
     .limitations = fault_traffic_limitations,
     .read = read_cut,
     .begin = begin_rule,
+    .count = count_rule,
     .end = end_rule,
 };
 
@@ -292,6 +302,7 @@ const struct fault_kind fault_isolate = {
     .limitations = fault_traffic_limitations,
     .read = read_isolate,
     .begin = begin_rule,
+    .count = count_rule,
     .end = end_rule,
 };
 
@@ -316,6 +327,7 @@ const struct fault_kind fault_loss = {
     .limitations = fault_traffic_limitations,
     .read = read_loss,
     .begin = begin_rule,
+    .count = count_rule,
     .end = end_rule,
 };
 
@@ -328,6 +340,7 @@ const struct fault_kind fault_bandwidth = {
     .limitations = fault_traffic_limitations,
     .read = read_bandwidth,
     .begin = begin_rule,
+    .count = count_rule,
     .end = end_rule,
 };
 
@@ -341,6 +354,7 @@ const struct fault_kind fault_flap = {
     .read = read_flap,
     .begin = begin_rule,
     .maintain = maintain_flap,
+    .count = count_rule,
     .end = end_rule,
 };
 
@@ -353,5 +367,6 @@ const struct fault_kind fault_latencies = {
     .limitations = fault_traffic_limitations,
     .read = read_latencies,
     .begin = begin_rule,
+    .count = count_rule,
     .end = end_rule,
 };

@@ -184,6 +184,8 @@ static void admit(struct lane *lane, uint32_t id, uint32_t len, uint64_t now_ns)
     if (id != lane->last_id + 1)
         atomic_fetch_add(&lane->overflow, id - lane->last_id - 1);
     lane->last_id = id;
+    for (uint64_t bits = lane->effect.counted; bits; bits &= bits - 1)
+        atomic_fetch_add(&lane->effect.counters[__builtin_ctzll(bits)], 1);
     if (is_full(lane, now_ns)) {
         atomic_fetch_add(&lane->overflow, 1);
         add_verdict(lane, NFQNL_MSG_VERDICT, id, NF_DROP);

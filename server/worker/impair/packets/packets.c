@@ -43,19 +43,22 @@ struct draft {
 bool packets_effect_equals(const struct packets_effect *a, const struct packets_effect *b)
 {
     return a->delay_us == b->delay_us && a->jitter_us == b->jitter_us &&
-           a->loss_ppm == b->loss_ppm && a->bits_per_s == b->bits_per_s && a->share == b->share;
+           a->loss_ppm == b->loss_ppm && a->bits_per_s == b->bits_per_s && a->share == b->share &&
+           a->counted == b->counted;
 }
 
 bool packets_effect_is_none(const struct packets_effect *effect)
 {
-    return packets_effect_equals(effect, &(struct packets_effect){.share = effect->share});
+    return packets_effect_equals(
+        effect, &(struct packets_effect){.share = effect->share, .counted = effect->counted});
 }
 
 /* Return the part of a rule's effect that this stage applies. */
 static struct packets_effect effect_in(enum stage stage, struct packets_effect effect)
 {
     if (effect.loss_ppm >= PACKETS_ALL_LOST)
-        effect = (struct packets_effect){.loss_ppm = PACKETS_ALL_LOST};
+        effect = (struct packets_effect){
+            .loss_ppm = PACKETS_ALL_LOST, .counters = effect.counters, .counted = effect.counted};
     if (stage == STAGE_OUT)
         effect.delay_us = effect.jitter_us = 0;
     else if (stage != STAGE_IN)

@@ -27,6 +27,7 @@ enum {
     PACKETS_RULES_MAX = 8192,
     /* Distinct effects, including old ones that still have packets waiting. */
     PACKETS_LANES_MAX = 256,
+    PACKETS_COUNTERS = 64,
     PACKETS_ALL_LOST = 1000000, /* The loss rate that drops every packet. */
 };
 
@@ -69,6 +70,11 @@ struct packets_effect {
     /* Rules with the same direction and equal effects, including this number, share a queue and its
      * bandwidth. */
     uint64_t share;
+
+    /* For each bit n of `counted`, counters[n] counts the packets. Borrowed until packets_close().
+     */
+    _Atomic uint64_t *counters;
+    uint64_t counted;
 };
 
 struct packets_rule {
