@@ -1,8 +1,6 @@
 /*
  * `cais lab run`: runs scenarios, each in a new lab or all in a running one, and reports on them.
  */
-#include <arpa/inet.h>
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,17 +18,15 @@
 #include "server/cli/reply.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
-#include "server/lab/links/acceptor.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/playlist.h"
 #include "server/lab/rehearsal/rehearse.h"
+#include "server/lab/rehearsal/temp_lab.h"
 #include "server/lab/report/commit.h"
 #include "server/lab/report/compare.h"
 #include "server/lab/report/outputs.h"
 #include "server/lab/report/report.h"
 #include "server/lab/report/result.h"
-
-enum { PORT_STEP = 10, PORTS = 100 };
 
 struct run {
     const char *program;
@@ -40,6 +36,7 @@ struct run {
     uint64_t seed;
     bool json;
     char *dir; /* Directory of the current lab. */
+    struct temp_lab temp_lab;
     struct layout_options options;
     struct playlist playlist;
     struct outputs outputs;
@@ -181,54 +178,11 @@ static int find_lab(struct run *run)
     return cli_failed(run->program, "%s, or omit --dir to create one for the scenario", message);
 }
 
-static bool is_free(const struct layout *layout)
-{
-    struct sockaddr_in front = {.sin_family = AF_INET,
-                                .sin_port = htons((uint16_t)layout->options.api_port),
-                                .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    bool all_free = acceptor_probe(&front) == 0;
-
-    for (size_t i = 0; all_free && i < layout->manager_count * LAYOUT_PORTS; i++) {
-        unsigned port = (unsigned)(i % LAYOUT_PORTS);
-        struct sockaddr_in real = layout_real(layout, i / LAYOUT_PORTS, port);
-        struct sockaddr_in face = layout_proxy(layout, i / LAYOUT_PORTS, port);
-
-        all_free = acceptor_probe(&real) == 0 && acceptor_probe(&face) == 0;
-    }
-    return all_free;
-}
-
-/* Find free ports. Other labs may be running or starting, so each process starts its search at a
- * different offset. */
-static void choose_port(struct layout_options *options)
-{
-    unsigned first = options->api_port, turn = (unsigned)getpid();
-
-    for (unsigned i = 0; i < PORTS; i++) {
-        struct layout *layout;
-        bool all_free;
-
-        options->api_port = first + (turn + i) % PORTS * PORT_STEP;
-        layout = layout_new(options);
-        all_free = is_free(layout);
-        layout_free(layout);
-        if (all_free)
-            return;
-    }
-}
-
 static int start_lab(struct run *run, struct layout_options *options)
 {
-    const char *parent = getenv("TMPDIR");
-    scope(text_free) char *temp_dir =
-        mem_format("%s/cais-lab-XXXXXX", parent && *parent ? parent : "/tmp");
-
-    if (!mkdtemp(temp_dir))
-        return cli_failed(run->program, "%s: %s", temp_dir, strerror(errno));
-    run->dir = lab_dir_path(run->program, temp_dir);
-    if (!run->dir)
+    if (temp_lab_open(run->program, options, &run->temp_lab) != EXIT_DONE)
         return EXIT_FAILED;
-    choose_port(options);
+    run->dir = mem_string(run->temp_lab.dir);
     if (!run->json)
         printf("Starting a lab in %s, at http://%s:%u.\n", run->dir, options->api_host,
                options->api_port);
@@ -238,8 +192,7 @@ static int start_lab(struct run *run, struct layout_options *options)
 
 static void remove_lab(struct run *run)
 {
-    ready_stop_daemon(run->dir);
-    lab_dir_purge(run->dir);
+    temp_lab_close(&run->temp_lab);
     free(steal(run->dir));
 }
 
