@@ -73,6 +73,7 @@ int lab_main(int argc, char **argv)
         {"capacity", "grow|remove ...", "add or remove workers (called by managed scaling)",
          order_main},
         {"run", "FILE.lab|DIR...", "run scenarios and check their expectations", run_main},
+        {"drive", "[LAYOUT]", "run a temporary lab for a test program", drive_main},
         {"down", "[--force] [--purge]", "stop the lab and all its tasks", down_main},
         {"daemon", NULL, NULL, daemon_main},
         {"sample", NULL, NULL, sample_main},

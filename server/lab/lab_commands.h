@@ -15,6 +15,9 @@ int up_quietly(const char *program, const char *dir, const struct layout_options
 /* `run`: run scenarios (server/lab/rehearsal/scenario.h), in their own labs or a running one. */
 int run_main(int argc, char **argv);
 
+/* `drive`: run a temporary lab for another program, such as a test. */
+int drive_main(int argc, char **argv);
+
 /* `down`: stop everything, including what a killed daemon left behind. --force bypasses the daemon,
  * and --purge also removes the directory. */
 int down_main(int argc, char **argv);

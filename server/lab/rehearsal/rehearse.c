@@ -1,5 +1,6 @@
 #include "server/lab/rehearsal/rehearse.h"
 
+#include "proto/base/mem.h"
 #include "server/lab/load/history.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/play/play.h"
@@ -61,30 +62,56 @@ static void run_step(struct rehearsal *rehearsal, const struct scenario_step *st
     }
 }
 
+struct rehearsal *rehearsal_open(const struct scenario *scenario,
+                                 const struct rehearsal_options *options, struct timeline *timeline)
+{
+    struct rehearsal *rehearsal = mem_new(struct rehearsal);
+    json_t *status;
+
+    *rehearsal = (struct rehearsal){.scenario = scenario,
+                                    .options = *options,
+                                    .api = {options->endpoint, PLAY_API_TIMEOUT_MS, false},
+                                    .timeline = timeline};
+    status = play_status(rehearsal);
+    play_note_term(rehearsal, status);
+    json_decref(status);
+    rng_seed(&rehearsal->rng, options->seed);
+    if (scenario->has_history)
+        rehearsal->history = history_new(scenario->layout, timeline->start_ms, options->seed);
+    return rehearsal;
+}
+
+void rehearsal_run(struct rehearsal *rehearsal, size_t first)
+{
+    const struct scenario *scenario = rehearsal->scenario;
+
+    for (size_t i = first; i < scenario->step_count && !rehearsal->interrupted; i++) {
+        rehearsal->step_index = i;
+        run_step(rehearsal, &scenario->steps[i]);
+    }
+}
+
+bool rehearsal_close(struct rehearsal *rehearsal)
+{
+    bool is_complete;
+
+    play_end_loads(rehearsal);
+    json_decref(rehearsal->variables);
+    history_free(rehearsal->history);
+    for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++) {
+        service_tasks_fini(&rehearsal->services[i].seen);
+        free(rehearsal->services[i].deployed_arn);
+    }
+    is_complete = !rehearsal->interrupted;
+    free(rehearsal);
+    return is_complete;
+}
+
 bool rehearse(const struct scenario *scenario, const struct rehearsal_options *options,
               struct timeline *timeline)
 {
-    struct rehearsal rehearsal = {.scenario = scenario,
-                                  .options = *options,
-                                  .api = {options->endpoint, PLAY_API_TIMEOUT_MS, false},
-                                  .timeline = timeline};
-    json_t *status = play_status(&rehearsal);
+    struct rehearsal *rehearsal = rehearsal_open(scenario, options, timeline);
 
-    play_note_term(&rehearsal, status);
-    json_decref(status);
-    rng_seed(&rehearsal.rng, options->seed);
-    if (scenario->has_history)
-        rehearsal.history = history_new(scenario->layout, timeline->start_ms, options->seed);
-    for (size_t i = 0; i < scenario->step_count && !rehearsal.interrupted; i++) {
-        rehearsal.step_index = i;
-        run_step(&rehearsal, &scenario->steps[i]);
-    }
-    play_end_loads(&rehearsal);
-    json_decref(rehearsal.variables);
-    history_free(rehearsal.history);
-    for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++) {
-        service_tasks_fini(&rehearsal.services[i].seen);
-        free(rehearsal.services[i].deployed_arn);
-    }
-    return !rehearsal.interrupted;
+    rehearsal_run(rehearsal, 0);
+    return rehearsal_close(rehearsal);
 }

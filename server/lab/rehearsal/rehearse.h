@@ -18,3 +18,11 @@ struct rehearsal_options {
  * signal interrupted the run (see ready_block_signals()). */
 bool rehearse(const struct scenario *scenario, const struct rehearsal_options *options,
               struct timeline *timeline);
+
+/* The parts of rehearse(), for a scenario that grows. Borrows all arguments until it is closed. */
+struct rehearsal *rehearsal_open(const struct scenario *scenario,
+                                 const struct rehearsal_options *options,
+                                 struct timeline *timeline);
+/* Run the statements from index `first` on. */
+void rehearsal_run(struct rehearsal *rehearsal, size_t first);
+bool rehearsal_close(struct rehearsal *rehearsal);

@@ -99,18 +99,25 @@ struct service_observation watch_poll_service(struct watch *watch, size_t servic
     return service_watch_poll(watch->services[service], watch->start_ms);
 }
 
+static void add_service(struct watch *watch, size_t service)
+{
+    bool is_hollow = strcmp(watch->scenario->layout->options.runtime, "hollow") == 0;
+
+    if (!watch->services[service])
+        watch->services[service] = service_watch_new(watch->endpoint, is_hollow ? NULL : watch->dir,
+                                                     watch->scenario, service);
+}
+
 struct watch *watch_new_manual(const char *dir, const char *endpoint,
                                const struct scenario *scenario)
 {
     struct watch *watch = mem_new(struct watch);
-    bool is_hollow = strcmp(scenario->layout->options.runtime, "hollow") == 0;
 
     watch->dir = mem_string(dir);
     watch->endpoint = mem_string(endpoint);
     watch->scenario = scenario;
     for (size_t i = 0; i < scenario->service_count; i++)
-        watch->services[i] =
-            service_watch_new(watch->endpoint, is_hollow ? NULL : watch->dir, scenario, i);
+        add_service(watch, i);
     return watch;
 }
 
@@ -235,13 +242,21 @@ struct watch *watch_new(const char *dir, const char *endpoint, const struct scen
     record_lab(watch); /* Before the first statement can change anything. */
     must_succeed(uv_thread_create(&watch->thread, watch_lab, watch));
     must_succeed(uv_thread_create(&watch->workers_thread, watch_workers, watch));
-    for (size_t i = 0; i < scenario->service_count; i++) {
+    watch_add_services(watch);
+    return watch;
+}
+
+void watch_add_services(struct watch *watch)
+{
+    for (size_t i = 0; i < watch->scenario->service_count; i++) {
         struct watcher *watcher = &watch->watchers[i];
 
+        if (watcher->watch)
+            continue;
+        add_service(watch, i);
         *watcher = (struct watcher){.watch = watch, .service = i};
         must_succeed(uv_thread_create(&watcher->thread, watch_service, watcher));
     }
-    return watch;
 }
 
 void watch_end(struct watch *watch, struct watched *out)

@@ -56,6 +56,9 @@ void watch_free(struct watch *watch);
 struct watch *watch_new(const char *dir, const char *endpoint, const struct scenario *scenario,
                         int64_t start_ms);
 
+/* Also watch the services that were added to the scenario since. */
+void watch_add_services(struct watch *watch);
+
 /* Poll one last time, then stop and free the watch. The caller frees *out. */
 void watch_end(struct watch *watch, struct watched *out);
 void watched_fini(struct watched *watched);

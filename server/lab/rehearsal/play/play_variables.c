@@ -96,7 +96,8 @@ json_t *play_variables(struct rehearsal *rehearsal)
     json_t *variables;
 
     if (!rehearsal->variables &&
-        rehearsal->scenario->steps[rehearsal->step_index].service_count > 0)
+        (rehearsal->scenario->step_count == 0 ||
+         rehearsal->scenario->steps[rehearsal->step_index].service_count > 0))
         return NULL;
     if (!is_current && rehearsal->variables)
         play_log(rehearsal, "no manager responds, so the addresses are those of the last command");

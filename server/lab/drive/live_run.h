@@ -1,0 +1,33 @@
+/*
+ * The run of a scenario whose statements arrive while it runs. Between them, loads continue and the
+ * lab is watched. Files and commands are relative to the current directory.
+ */
+#pragma once
+
+#include <jansson.h>
+
+#include "server/lab/rehearsal/rehearse.h"
+
+struct live_run;
+
+/* Start watching a running lab. Borrows the strings of `options` until the run is closed. */
+struct live_run *live_run_open(const struct layout_options *lab,
+                               const struct rehearsal_options *options);
+
+/* Run statements, and append their lines to the array `output` and their errors to `failures`. If
+ * one is invalid, none runs, and the result is an error message that the caller frees. */
+char *live_run_play(struct live_run *run, const char *statements, json_t *output, json_t *failures);
+
+/* Return the variables that a command would get, or NULL if no manager has reported addresses. The
+ * caller frees the result. */
+json_t *live_run_variables(struct live_run *run);
+
+/* The program that sent the statements. */
+struct live_test {
+    const char *name;
+    const char *command; /* How to repeat it. */
+    const char *failure; /* NULL if its own assertions held. */
+};
+
+/* Stop the loads, free the run, and return its report, which the caller frees. */
+json_t *live_run_close(struct live_run *run, const struct live_test *test);
