@@ -10,6 +10,7 @@ install(FILES README.md CHANGELOG.md CONTRIBUTING.md LICENSE deploy/debian/copyr
 install(DIRECTORY docs DESTINATION ${docs} PATTERN samples EXCLUDE)
 # Terraform leaves its state and providers in samples that were run.
 install(DIRECTORY docs/samples/ DESTINATION ${docs}/examples PATTERN ".terraform*" EXCLUDE PATTERN "*.tfstate*" EXCLUDE
+    PATTERN __pycache__ EXCLUDE PATTERN .pytest_cache EXCLUDE
     PATTERN make-image PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 
 install(CODE "
