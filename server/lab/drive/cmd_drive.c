@@ -17,7 +17,7 @@
 #include "server/lab/drive/live_run.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/ready.h"
-#include "server/lab/rehearsal/temp_lab.h"
+#include "server/lab/rehearsal/temporary_lab.h"
 #include "server/lab/relay/tap.h"
 #include "server/lab/report/report.h"
 
@@ -212,17 +212,17 @@ static int read_arguments(int argc, char **argv, struct drive *drive)
 int drive_main(int argc, char **argv)
 {
     struct drive drive = {.program = argv[0]};
-    struct temp_lab lab = {0};
     int code = read_arguments(argc, argv, &drive);
+    char *dir;
 
+    if (code != EXIT_DONE)
+        return code;
     ready_block_signals();
     signal(SIGPIPE, SIG_IGN);
-    if (code == EXIT_DONE)
-        code = temp_lab_open(drive.program, &drive.lab, &lab);
-    if (code == EXIT_DONE)
-        code = up_quietly(drive.program, lab.dir, &drive.lab);
-    if (code == EXIT_DONE)
-        serve(&drive, lab.dir);
-    temp_lab_close(&lab);
-    return code;
+    dir = temporary_lab_start(drive.program, &drive.lab, true);
+    if (!dir)
+        return EXIT_FAILED;
+    serve(&drive, dir);
+    temporary_lab_remove(dir);
+    return EXIT_DONE;
 }

@@ -21,7 +21,7 @@
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/playlist.h"
 #include "server/lab/rehearsal/rehearse.h"
-#include "server/lab/rehearsal/temp_lab.h"
+#include "server/lab/rehearsal/temporary_lab.h"
 #include "server/lab/report/commit.h"
 #include "server/lab/report/compare.h"
 #include "server/lab/report/outputs.h"
@@ -36,7 +36,6 @@ struct run {
     uint64_t seed;
     bool json;
     char *dir; /* Directory of the current lab. */
-    struct temp_lab temp_lab;
     struct layout_options options;
     struct playlist playlist;
     struct outputs outputs;
@@ -178,24 +177,6 @@ static int find_lab(struct run *run)
     return cli_failed(run->program, "%s, or omit --dir to create one for the scenario", message);
 }
 
-static int start_lab(struct run *run, struct layout_options *options)
-{
-    if (temp_lab_open(run->program, options, &run->temp_lab) != EXIT_DONE)
-        return EXIT_FAILED;
-    run->dir = mem_string(run->temp_lab.dir);
-    if (!run->json)
-        printf("Starting a lab in %s, at http://%s:%u.\n", run->dir, options->api_host,
-               options->api_port);
-    fflush(stdout);
-    return up_quietly(run->program, run->dir, options);
-}
-
-static void remove_lab(struct run *run)
-{
-    temp_lab_close(&run->temp_lab);
-    free(steal(run->dir));
-}
-
 /* ---- a scenario */
 
 static bool has_several(const struct run *run)
@@ -218,23 +199,6 @@ static void report_scenario(struct run *run, const struct scenario_run *playing)
     fflush(stdout);
 }
 
-static enum run_outcome run_and_watch(const struct run *run, const struct scenario *scenario,
-                                      struct timeline *timeline, struct watched *out)
-{
-    const struct layout_options *options = &scenario->layout->options;
-    scope(text_free) char *endpoint =
-        mem_format("http://%s:%u", options->api_host, options->api_port);
-    const struct rehearsal_options rehearsal_options = {run->dir, endpoint, run->seed};
-    struct watch *watch;
-    bool is_complete;
-
-    timeline->start_ms = timeline_now_ms();
-    watch = watch_new(run->dir, endpoint, scenario, timeline->start_ms);
-    is_complete = rehearse(scenario, &rehearsal_options, timeline);
-    watch_end(watch, out);
-    return is_complete ? RUN_COMPLETE : RUN_INTERRUPTED;
-}
-
 /* After a signal, the scenario is skipped and reported as not run. */
 static enum run_outcome run_scenario(struct run *run, const struct playlist_entry *entry)
 {
@@ -248,14 +212,19 @@ static enum run_outcome run_scenario(struct run *run, const struct playlist_entr
     if (!ready_is_interrupted()) {
         if (has_several(run) && !run->json)
             printf("== %s\n", file);
-        if (run->requested_dir || start_lab(run, &entry->scenario->layout->options) == EXIT_DONE)
-            playing.outcome = run_and_watch(run, entry->scenario, &timeline, &watched);
+        if (!run->requested_dir)
+            run->dir =
+                temporary_lab_start(run->program, &entry->scenario->layout->options, run->json);
+        if (run->dir && rehearse(entry->scenario,
+                                 (struct rehearsal_options){.dir = run->dir, .seed = run->seed},
+                                 &timeline, &watched))
+            playing.outcome = RUN_COMPLETE;
         else if (!ready_is_interrupted())
             playing.outcome = RUN_NO_LAB;
     }
     report_scenario(run, &playing);
-    if (!run->requested_dir && run->dir)
-        remove_lab(run);
+    if (!run->requested_dir)
+        temporary_lab_remove(steal(run->dir));
     watched_fini(&watched);
     timeline_fini(&timeline);
     return playing.outcome;

@@ -86,8 +86,13 @@ void rehearsal_run(struct rehearsal *rehearsal, size_t first)
     const struct scenario *scenario = rehearsal->scenario;
 
     for (size_t i = first; i < scenario->step_count && !rehearsal->interrupted; i++) {
+        size_t failures = timeline_count(rehearsal->timeline, TIMELINE_FAILED);
+
         rehearsal->step_index = i;
         run_step(rehearsal, &scenario->steps[i]);
+        if (rehearsal->options.stops_early && scenario_is_check(&scenario->steps[i]) &&
+            timeline_count(rehearsal->timeline, TIMELINE_FAILED) > failures)
+            break;
     }
 }
 
@@ -107,11 +112,21 @@ bool rehearsal_close(struct rehearsal *rehearsal)
     return is_complete;
 }
 
-bool rehearse(const struct scenario *scenario, const struct rehearsal_options *options,
-              struct timeline *timeline)
+bool rehearse(const struct scenario *scenario, struct rehearsal_options options,
+              struct timeline *timeline, struct watched *out)
 {
-    struct rehearsal *rehearsal = rehearsal_open(scenario, options, timeline);
+    const struct layout_options *lab = &scenario->layout->options;
+    scope(text_free) char *endpoint = mem_format("http://%s:%u", lab->api_host, lab->api_port);
+    struct rehearsal *rehearsal;
+    struct watch *watch;
+    bool is_complete;
 
+    options.endpoint = endpoint;
+    timeline->start_ms = timeline_now_ms();
+    watch = watch_new(options.dir, endpoint, scenario, timeline->start_ms);
+    rehearsal = rehearsal_open(scenario, &options, timeline);
     rehearsal_run(rehearsal, 0);
-    return rehearsal_close(rehearsal);
+    is_complete = rehearsal_close(rehearsal);
+    watch_end(watch, out);
+    return is_complete;
 }

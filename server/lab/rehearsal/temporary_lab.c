@@ -1,17 +1,19 @@
-#include "server/lab/rehearsal/temp_lab.h"
+#include "server/lab/rehearsal/temporary_lab.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "proto/base/mem.h"
 #include "server/cli/cli_command.h"
+#include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
 #include "server/lab/links/acceptor.h"
 #include "server/lab/ready.h"
+#include "storage/files/file.h"
 
 /* These ports above the default each get other addresses from layout_balancer(). */
 enum { PORT_STEP = 5, PORTS = 99 };
@@ -69,41 +71,41 @@ static int choose_port(struct layout_options *options)
     return -1;
 }
 
-static char *create_dir(const char *program)
+char *temporary_lab_start(const char *program, struct layout_options *options, bool is_quiet)
 {
     const char *parent = getenv("TMPDIR");
-    scope(text_free) char *path =
+    scope(text_free) char *temp_dir =
         mem_format("%s/cais-lab-XXXXXX", parent && *parent ? parent : "/tmp");
-
-    if (mkdtemp(path))
-        return lab_dir_path(program, path);
-    cli_failed(program, "%s: %s", path, strerror(errno));
-    return NULL;
-}
-
-int temp_lab_open(const char *program, struct layout_options *options, struct temp_lab *out)
-{
     unsigned first = options->api_port + PORT_STEP;
-    struct temp_lab lab = {.port_fd = choose_port(options)};
+    scope(file_close) int reservation = choose_port(options);
+    char *dir;
 
-    if (lab.port_fd < 0)
-        return cli_failed(program, "cannot listen on %s at any port from %u to %u",
-                          options->api_host, first, first + (PORTS - 1) * PORT_STEP);
-    lab.dir = create_dir(program);
-    if (!lab.dir) {
-        close(lab.port_fd);
-        return EXIT_FAILED;
+    if (reservation < 0) {
+        cli_failed(program, "cannot listen on %s at any port from %u to %u", options->api_host,
+                   first, first + (PORTS - 1) * PORT_STEP);
+        return NULL;
     }
-    *out = lab;
-    return EXIT_DONE;
+    if (!mkdtemp(temp_dir)) {
+        cli_failed(program, "%s: %s", temp_dir, strerror(errno));
+        return NULL;
+    }
+    dir = lab_dir_path(program, temp_dir);
+    if (!dir)
+        return NULL;
+    if (!is_quiet)
+        printf("Starting a lab in %s, at http://%s:%u.\n", dir, options->api_host,
+               options->api_port);
+    fflush(stdout);
+    if (up_quietly(program, dir, options) != EXIT_DONE)
+        temporary_lab_remove(steal(dir));
+    return dir;
 }
 
-void temp_lab_close(struct temp_lab *lab)
+void temporary_lab_remove(char *dir)
 {
-    if (!lab->dir)
+    if (!dir)
         return;
-    ready_stop_daemon(lab->dir);
-    lab_dir_purge(lab->dir);
-    free(steal(lab->dir));
-    close(lab->port_fd);
+    ready_stop_daemon(dir);
+    lab_dir_purge(dir);
+    free(dir);
 }
