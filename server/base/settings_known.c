@@ -37,6 +37,7 @@ static const char *const variables[] = {
     "CAIS_LAB_MEMBER",
     "CAIS_LOGS",
     "CAIS_MEMBER",
+    "CAIS_MEMBER_HOSTS",
     "CAIS_MODE",
     "CAIS_NEW_PYTHON",
     "CAIS_PATIENCE",

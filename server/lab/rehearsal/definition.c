@@ -89,6 +89,30 @@ static json_t *sample_command(const struct scenario *scenario,
     return command;
 }
 
+/* Takes ownership of `item`. */
+static void append_to(json_t *object, const char *key, json_t *item)
+{
+    const json_t *list = json_object_get(object, key);
+
+    if (!list || json_is_null(list))
+        json_object_set_new(object, key, json_array());
+    json_array_append_new(json_object_get(object, key), item);
+}
+
+void definition_add_volume(json_t *definition, json_t *volume, const char *path)
+{
+    json_t *container;
+    size_t i;
+
+    json_array_foreach(json_object_get(definition, "containerDefinitions"), i, container)
+    {
+        append_to(container, "mountPoints",
+                  json_pack("{s:s, s:s}", "sourceVolume", reply_text(volume, "name"),
+                            "containerPath", path));
+    }
+    append_to(definition, "volumes", volume);
+}
+
 static void add_volume(json_t *definition, const char *name, bool is_local)
 {
     json_t *volume =
@@ -98,10 +122,7 @@ static void add_volume(json_t *definition, const char *name, bool is_local)
             : json_pack("{s:s, s:{s:s, s:o}}", "name", name, "efsVolumeConfiguration",
                         "fileSystemId", "fs-stores", "rootDirectory", json_sprintf("/%s", name));
 
-    json_object_set_new(definition, "volumes", json_pack("[o]", volume));
-    json_object_set_new(
-        container_of(definition), "mountPoints",
-        json_pack("[{s:s, s:s}]", "sourceVolume", name, "containerPath", "/" SAMPLE_VOLUME));
+    definition_add_volume(definition, volume, "/" SAMPLE_VOLUME);
 }
 
 /* Without cgroups, a memory limit counts all mapped memory, used or not. By default the allocator
@@ -165,16 +186,13 @@ static void set_variable(json_t *container, const char *name, const char *value)
 {
     json_t *variables = json_object_get(container, "environment");
 
-    if (!variables || json_is_null(variables))
-        json_object_set_new(container, "environment", json_array());
     for (size_t i = json_array_size(variables); i-- > 0;) {
         const char *other = reply_text(json_array_get(variables, i), "name");
 
         if (other && strcmp(other, name) == 0)
             json_array_remove(variables, i);
     }
-    json_array_append_new(json_object_get(container, "environment"),
-                          json_pack("{s:s, s:s}", "name", name, "value", value));
+    append_to(container, "environment", json_pack("{s:s, s:s}", "name", name, "value", value));
 }
 
 void definition_set_variable(json_t *definition, const char *name, const char *value)
@@ -196,18 +214,23 @@ static bool runs_image(const json_t *container, const char *runtime)
            (strcmp(runtime, "runc") == 0 || task_names_image(image ? image : ""));
 }
 
-bool definition_has_own_loopback(const json_t *definition, const char *runtime)
+bool definition_runs_image(const json_t *definition, const char *runtime)
 {
-    const char *mode = reply_text(definition, "networkMode");
     const json_t *container;
     size_t i;
 
     json_array_foreach(json_object_get(definition, "containerDefinitions"), i, container)
     {
         if (runs_image(container, runtime))
-            return !mode || strcmp(mode, "host") != 0;
+            return true;
     }
     return false;
+}
+
+bool definition_has_own_loopback(const json_t *definition, const char *runtime)
+{
+    return definition_runs_image(definition, runtime) &&
+           !text_equals(reply_text(definition, "networkMode"), "host");
 }
 
 void definition_match_balancer(json_t *definition, const json_t *service)

@@ -22,6 +22,12 @@ json_t *definition_of_sample(const struct scenario *scenario, const struct scena
  * UTF-8. */
 void definition_set_variable(json_t *definition, const char *name, const char *value);
 
+/* Add a volume, and mount it in each container at `path`. Takes ownership of `volume`. */
+void definition_add_volume(json_t *definition, json_t *volume, const char *path);
+
+/* Return whether, in a lab with this runtime, the tasks are containers. */
+bool definition_runs_image(const json_t *definition, const char *runtime);
+
 /* Return whether, in a lab with this runtime, the tasks are containers with their own 127.0.0.1. */
 bool definition_has_own_loopback(const json_t *definition, const char *runtime);
 

@@ -123,6 +123,8 @@ struct scenario_use {
     /* One bit for each service whose address is passed to this service's programs. */
     unsigned callees;
     bool rolls_back;
+    bool has_volume;
+    unsigned member_count; /* The count that it is created with, or 0 if it has no members. */
     struct scenario_watch watch;
 };
 

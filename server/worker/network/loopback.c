@@ -1,12 +1,14 @@
 #include "server/worker/network/loopback.h"
 
 #include <arpa/inet.h>
+#include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/task/task_definition.h"
 #include "server/worker/runtime/ports.h"
 
-enum { TRIES = 16 };
+enum { TRIES = 16, ADDRESSES = 1 << 23 };
 
 static const uint32_t first = 127u << 24 | 128u << 16;
 
@@ -48,10 +50,40 @@ void loopback_choose(struct rng *rng, const Ecs__RegisterTaskDefinitionRequest *
 
     do {
         /* Exclude the first address, and the last, which is the broadcast address. */
-        uint32_t number = first + 1 + (uint32_t)rng_below(rng, (1u << 23) - 2);
+        uint32_t number = first + 1 + (uint32_t)rng_below(rng, ADDRESSES - 2);
 
         inet_ntop(AF_INET, &(struct in_addr){.s_addr = htonl(number)}, out, INET_ADDRSTRLEN);
     } while (!all_ports_free(out, definition) && ++tries < TRIES);
+}
+
+static const char *member_hosts(const Ecs__ContainerDefinition *container)
+{
+    for (size_t i = 0; i < container->n_environment; i++) {
+        const Ecs__KeyValuePair *variable = container->environment[i];
+
+        if (text_equals(variable->name, LOOPBACK_MEMBERS_VARIABLE) && variable->value)
+            return variable->value;
+    }
+    return "";
+}
+
+bool loopback_of_member(const Ecs__RegisterTaskDefinitionRequest *definition, uint32_t member,
+                        char out[INET_ADDRSTRLEN])
+{
+    const char *hosts = definition->n_container_definitions > 0
+                            ? member_hosts(definition->container_definitions[0])
+                            : "";
+    scope(text_free) char *host = mem_format("%.*s", (int)strcspn(hosts, " "), hosts);
+    struct in_addr numeric;
+    uint64_t number;
+
+    if (inet_pton(AF_INET, host, &numeric) != 1)
+        return false;
+    number = (uint64_t)ntohl(numeric.s_addr) + member;
+    if (number <= first || number >= first + ADDRESSES - 1)
+        return false;
+    inet_ntop(AF_INET, &(struct in_addr){.s_addr = htonl((uint32_t)number)}, out, INET_ADDRSTRLEN);
+    return true;
 }
 
 State__NetworkInterface *loopback_interface(const char *address)

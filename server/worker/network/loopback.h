@@ -12,6 +12,9 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/state.pb-c.h"
 
+/* In a task definition: the addresses of its members, which are consecutive. */
+#define LOOPBACK_MEMBERS_VARIABLE "CAIS_MEMBER_HOSTS"
+
 /* Return whether a worker at this address can give tasks loopback addresses. */
 bool loopback_contains(const char *address);
 
@@ -19,6 +22,11 @@ bool loopback_contains(const char *address);
  * used, and the task's own error will name the port. */
 void loopback_choose(struct rng *rng, const Ecs__RegisterTaskDefinitionRequest *definition,
                      char out[INET_ADDRSTRLEN]);
+
+/* Find a member's lasting address: the first in LOOPBACK_MEMBERS_VARIABLE, plus its number. Return
+ * false if the first container has no such variable, or the result is not a task's address. */
+bool loopback_of_member(const Ecs__RegisterTaskDefinitionRequest *definition, uint32_t member,
+                        char out[INET_ADDRSTRLEN]);
 
 /* Return the task's network interface for this address. The caller frees the result. */
 State__NetworkInterface *loopback_interface(const char *address);

@@ -317,7 +317,9 @@ void process_start_now(struct runtime *runtime, const Worker__Assignment *assign
 
     if (!spec_source.runtime && task_has_address(definition) &&
         loopback_contains(process->address)) {
-        loopback_choose(&process->rng, definition, own_address);
+        if (!*assignment->member_name ||
+            !loopback_of_member(definition, assignment->member_number, own_address))
+            loopback_choose(&process->rng, definition, own_address);
         spec_source.address = own_address;
         spec_source.own_address = true;
     }

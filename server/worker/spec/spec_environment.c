@@ -265,6 +265,20 @@ static bool is_shared(const Ecs__Volume *volume)
            volume->docker_volume_configuration->scope == ECS__SCOPE__VALUE__shared;
 }
 
+/* Set the variable that the volume's label `cais.variable` names. */
+static void set_volume_alias(Supervise__Container *out, const Ecs__Volume *volume, const char *path)
+{
+    const Ecs__DockerVolumeConfiguration *docker = volume->docker_volume_configuration;
+
+    for (size_t i = 0; docker && i < docker->n_labels; i++) {
+        const char *name = docker->labels[i]->value;
+
+        if (text_equals(docker->labels[i]->key, "cais.variable") && name && *name &&
+            !strchr(name, '='))
+            set_variable(out, mem_format("%s=%s", name, path));
+    }
+}
+
 /* Set VOLUME_NAME, through which a plain process finds the volume (directories.h). */
 static void set_volume(const struct spec_source *spec_source, Supervise__Container *out,
                        const Ecs__Volume *volume)
@@ -284,6 +298,7 @@ static void set_volume(const struct spec_source *spec_source, Supervise__Contain
         if (*at == '-' || *at == '.')
             *at = '_';
     set_variable(out, mem_format("%s%s", text, path));
+    set_volume_alias(out, volume, path);
     free(text);
     free(path);
 }

@@ -7,6 +7,7 @@
 #include "server/cli/reply.h"
 #include "server/lab/rehearsal/definition.h"
 #include "server/lab/rehearsal/play/play.h"
+#include "server/lab/rehearsal/stateful.h"
 
 enum {
     RETRY_TIMEOUT_MS = 20 * 1000, /* How long to retry while there is no leader. */
@@ -141,6 +142,8 @@ static bool add_program(struct rehearsal *rehearsal, const struct scenario_step 
         json_decref(definition);
         return false;
     }
+    if (step->program.text)
+        stateful_adapt(rehearsal->scenario, step, definition);
     if (step->program.source != SCENARIO_FILE)
         definition_match_balancer(definition, service);
     return add_definition(rehearsal, definition, service, request);
@@ -177,16 +180,30 @@ static void add_placement(const struct layout *layout, const struct scenario_ste
             json_pack("[{s:s, s:o}]", "type", "memberOf", "expression", expression));
 }
 
-static json_t *never_lost_tags(void)
+static void add_tag(json_t *tags, const char *key, const char *value)
 {
-    return json_pack("[{s:s, s:s}]", "key", "cais:lost-after", "value", "never");
+    json_array_append_new(tags, json_pack("{s:s, s:s}", "key", key, "value", value));
 }
 
-/* A store's old task stops before the new one starts. */
+static json_t *tags_of(const struct scenario *scenario, const struct scenario_step *step)
+{
+    json_t *tags = json_array();
+
+    if (step->program.stays)
+        add_tag(tags, "cais:lost-after", "never");
+    if (scenario->uses[step->service].member_count > 0)
+        add_tag(tags, "cais:members", "on");
+    if (scenario->uses[step->service].has_volume)
+        add_tag(tags, "cais:volumes", "hold");
+    return tags;
+}
+
 static json_t *deployment_config(const struct scenario_use *use)
 {
-    return json_pack("{s:i, s:i, s:{s:b, s:b}}", "minimumHealthyPercent", use->is_store ? 0 : 100,
-                     "maximumPercent", use->is_store ? 100 : 200, "deploymentCircuitBreaker",
+    bool stops_first = use->is_store || use->has_volume;
+
+    return json_pack("{s:i, s:i, s:{s:b, s:b}}", "minimumHealthyPercent", stops_first ? 0 : 100,
+                     "maximumPercent", stops_first ? 100 : 200, "deploymentCircuitBreaker",
                      "enable", use->rolls_back, "rollback", use->rolls_back);
 }
 
@@ -211,8 +228,7 @@ static bool create(struct rehearsal *rehearsal, const struct scenario_step *step
     bool is_created;
 
     add_placement(rehearsal->scenario->layout, step, request);
-    if (step->program.stays)
-        json_object_set_new(request, "tags", never_lost_tags());
+    json_object_set_new(request, "tags", tags_of(rehearsal->scenario, step));
     is_created = call_action(rehearsal, "CreateCluster", json_object()) &&
                  add_program(rehearsal, step, NULL, request) &&
                  call_action(rehearsal, "CreateService", json_incref(request));
@@ -251,16 +267,20 @@ static void note_deployment(struct rehearsal *rehearsal, const struct scenario_s
 static bool update(struct rehearsal *rehearsal, const struct scenario_step *step,
                    const json_t *service)
 {
+    json_auto_t *tags = tags_of(rehearsal->scenario, step);
     json_t *request = json_object();
     bool is_done = step->program.source == SCENARIO_UNCHANGED ||
                    add_program(rehearsal, step, service, request);
 
     add_placement(rehearsal->scenario->layout, step, request);
-    if (is_done && step->program.stays)
+    if (rehearsal->scenario->uses[step->service].has_volume)
+        json_object_set_new(request, "deploymentConfiguration",
+                            deployment_config(&rehearsal->scenario->uses[step->service]));
+    if (is_done && json_array_size(tags) > 0)
         is_done =
             call_action(rehearsal, "TagResource",
                         json_pack("{s:s?, s:o}", "resourceArn", reply_text(service, "serviceArn"),
-                                  "tags", never_lost_tags()));
+                                  "tags", json_incref(tags)));
     is_done = is_done && scale(rehearsal, step, json_incref(request));
     if (is_done && step->program.source != SCENARIO_UNCHANGED)
         note_deployment(rehearsal, step, reply_text(request, "taskDefinition"));

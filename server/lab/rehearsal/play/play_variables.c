@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/rehearsal/play/play.h"
+#include "server/lab/rehearsal/stateful.h"
 
 enum { SERVICES_MAX = 100 };
 
@@ -103,5 +104,6 @@ json_t *play_variables(struct rehearsal *rehearsal)
     variables = json_pack("{s:o, s:s}", "CAIS_LAB_DIR", reply_string(rehearsal->options.dir),
                           "AWS_ENDPOINT_URL", rehearsal->options.endpoint);
     json_object_update_missing(variables, rehearsal->variables);
+    json_object_update_new(variables, stateful_variables(rehearsal->scenario));
     return variables;
 }

@@ -238,6 +238,35 @@ static void note_uses(struct reading *reading, const struct scenario_step *step,
     }
 }
 
+/* `volume` and `members` apply to all later revisions of the service. */
+static void note_state(struct reading *reading, const struct scenario_step *step, bool has_volume,
+                       bool has_members)
+{
+    struct scenario_use *use = &reading->scenario->uses[step->service];
+    bool adds_volume = has_volume && !use->has_volume;
+    bool adds_members = has_members && use->member_count == 0;
+    struct words *words = &reading->words;
+
+    for (const struct scenario_step *at = reading->scenario->steps; at < step; at++)
+        if (at->kind == SCENARIO_SERVICE && at->service == step->service &&
+            (adds_volume || adds_members))
+            words_refuse(words, "%s: must be in line %u, which creates the service",
+                         adds_volume ? "volume" : "members", at->line);
+    if (adds_volume && !step->program.text)
+        words_refuse(
+            words, "volume: needs `runs` or `from`; `store NAME local` is a sample with a volume");
+    if (adds_members && step->count == 0)
+        words_refuse(words, "members: expected a count above 0");
+    if (adds_members)
+        use->member_count = step->count;
+    use->has_volume |= has_volume;
+    if (use->has_volume && use->member_count == 0 && step->count > 1)
+        words_refuse(
+            words,
+            "volume: %u tasks would write to it; use `count 1`, or `members` to give each its own",
+            step->count);
+}
+
 /* ---- statements */
 
 static struct scenario_step *begin_step(struct reading *reading, enum scenario_kind kind)
@@ -255,11 +284,16 @@ void reading_service(struct reading *reading)
     size_t known = reading->scenario->service_count;
     struct scenario_step *step = begin_step(reading, SCENARIO_SERVICE);
     struct words *words = &reading->words;
+    bool has_volume = false, has_members = false;
 
     step->count = DEFAULT_COUNT;
     do {
         if (words_accept(words, "count"))
             step->count = words_number(words, SCENARIO_TASKS_MAX);
+        else if (words_accept(words, "volume"))
+            has_volume = true;
+        else if (words_accept(words, "members"))
+            has_members = true;
         else if (words_accept(words, "balanced"))
             step->program.is_balanced = true;
         else if (words_accept(words, "watch"))
@@ -269,11 +303,12 @@ void reading_service(struct reading *reading)
         else if (!read_source(reading, &step->program) && !read_option(reading, step))
             words_refuse(words,
                          "%s: expected count, from, runs, calls, balanced, health-check, warm-up, "
-                         "watch, in, on or stays",
+                         "watch, volume, members, in, on or stays",
                          words_next(words, "count N"));
     } while (has_more(words));
     check_program(reading, &step->program);
     note_uses(reading, step, known);
+    note_state(reading, step, has_volume, has_members);
 }
 
 void reading_watch(struct reading *reading)
@@ -286,6 +321,7 @@ void reading_scale(struct reading *reading)
     struct scenario_step *step = begin_step(reading, SCENARIO_SERVICE);
 
     step->count = words_number(&reading->words, SCENARIO_TASKS_MAX);
+    note_state(reading, step, false, false);
 }
 
 void reading_store(struct reading *reading)
