@@ -62,37 +62,54 @@ static void run_step(struct rehearsal *rehearsal, const struct scenario_step *st
     }
 }
 
-static bool run_steps(const struct scenario *scenario, const struct rehearsal_options *options,
-                      struct timeline *timeline)
+struct rehearsal *rehearsal_open(const struct scenario *scenario,
+                                 const struct rehearsal_options *options, struct timeline *timeline)
 {
-    struct rehearsal rehearsal = {.scenario = scenario,
-                                  .options = *options,
-                                  .api = {options->endpoint, PLAY_API_TIMEOUT_MS, false},
-                                  .timeline = timeline};
-    json_t *status = play_status(&rehearsal);
+    struct rehearsal *rehearsal = mem_new(struct rehearsal);
+    json_t *status;
 
-    play_note_term(&rehearsal, status);
+    *rehearsal = (struct rehearsal){.scenario = scenario,
+                                    .options = *options,
+                                    .api = {options->endpoint, PLAY_API_TIMEOUT_MS, false},
+                                    .timeline = timeline};
+    status = play_status(rehearsal);
+    play_note_term(rehearsal, status);
     json_decref(status);
-    rng_seed(&rehearsal.rng, options->seed);
+    rng_seed(&rehearsal->rng, options->seed);
     if (scenario->has_history)
-        rehearsal.history = history_new(scenario->layout, timeline->start_ms, options->seed);
-    for (size_t i = 0; i < scenario->step_count && !rehearsal.interrupted; i++) {
-        size_t failures = timeline_count(timeline, TIMELINE_FAILED);
+        rehearsal->history = history_new(scenario->layout, timeline->start_ms, options->seed);
+    return rehearsal;
+}
 
-        rehearsal.step_index = i;
-        run_step(&rehearsal, &scenario->steps[i]);
-        if (options->stops_early && scenario_is_check(&scenario->steps[i]) &&
-            timeline_count(timeline, TIMELINE_FAILED) > failures)
+void rehearsal_run(struct rehearsal *rehearsal, size_t first)
+{
+    const struct scenario *scenario = rehearsal->scenario;
+
+    for (size_t i = first; i < scenario->step_count && !rehearsal->interrupted; i++) {
+        size_t failures = timeline_count(rehearsal->timeline, TIMELINE_FAILED);
+
+        rehearsal->step_index = i;
+        run_step(rehearsal, &scenario->steps[i]);
+        if (rehearsal->options.stops_early && scenario_is_check(&scenario->steps[i]) &&
+            timeline_count(rehearsal->timeline, TIMELINE_FAILED) > failures)
             break;
     }
-    play_end_loads(&rehearsal);
-    json_decref(rehearsal.variables);
-    history_free(rehearsal.history);
+}
+
+bool rehearsal_close(struct rehearsal *rehearsal)
+{
+    bool is_complete;
+
+    play_end_loads(rehearsal);
+    json_decref(rehearsal->variables);
+    history_free(rehearsal->history);
     for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++) {
-        service_tasks_fini(&rehearsal.services[i].seen);
-        free(rehearsal.services[i].deployed_arn);
+        service_tasks_fini(&rehearsal->services[i].seen);
+        free(rehearsal->services[i].deployed_arn);
     }
-    return !rehearsal.interrupted;
+    is_complete = !rehearsal->interrupted;
+    free(rehearsal);
+    return is_complete;
 }
 
 bool rehearse(const struct scenario *scenario, struct rehearsal_options options,
@@ -100,13 +117,16 @@ bool rehearse(const struct scenario *scenario, struct rehearsal_options options,
 {
     const struct layout_options *lab = &scenario->layout->options;
     scope(text_free) char *endpoint = mem_format("http://%s:%u", lab->api_host, lab->api_port);
+    struct rehearsal *rehearsal;
     struct watch *watch;
     bool is_complete;
 
     options.endpoint = endpoint;
     timeline->start_ms = timeline_now_ms();
     watch = watch_new(options.dir, endpoint, scenario, timeline->start_ms);
-    is_complete = run_steps(scenario, &options, timeline);
+    rehearsal = rehearsal_open(scenario, &options, timeline);
+    rehearsal_run(rehearsal, 0);
+    is_complete = rehearsal_close(rehearsal);
     watch_end(watch, out);
     return is_complete;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "proto/base/mem.h"
@@ -12,8 +13,10 @@
 #include "server/lab/lab_dir.h"
 #include "server/lab/links/acceptor.h"
 #include "server/lab/ready.h"
+#include "storage/files/file.h"
 
-enum { PORT_STEP = 10, PORTS = 100 };
+/* These ports above the default each get other addresses from layout_balancer(). */
+enum { PORT_STEP = 5, PORTS = 99 };
 
 static bool is_free(const struct layout *layout)
 {
@@ -32,23 +35,40 @@ static bool is_free(const struct layout *layout)
     return all_free;
 }
 
-/* Find free ports. Other labs may be running or starting, so each process starts its search at a
- * different offset. */
-static void choose_port(struct layout_options *options)
+/* A lab that is starting has not bound its ports yet. An abstract socket stands for them: it has
+ * the same scope, the network namespace, and vanishes with its process. */
+static int reserve(unsigned port)
 {
-    unsigned first = options->api_port, turn = (unsigned)getpid();
+    struct sockaddr_un name = {.sun_family = AF_UNIX};
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "cais/lab/%u", port);
+    if (fd < 0 || bind(fd, &name, sizeof name) == 0)
+        return fd;
+    close(fd);
+    return -1;
+}
+
+/* Returns the reservation, or -1. The search starts anywhere, so that a client that outlives its
+ * lab is unlikely to reach the next one. */
+static int choose_port(struct layout_options *options)
+{
+    unsigned first = options->api_port + PORT_STEP, turn = (unsigned)getpid();
 
     for (unsigned i = 0; i < PORTS; i++) {
-        struct layout *layout;
-        bool all_free;
+        scope(layout_free) struct layout *layout = NULL;
+        int fd;
 
         options->api_port = first + (turn + i) % PORTS * PORT_STEP;
         layout = layout_new(options);
-        all_free = is_free(layout);
-        layout_free(layout);
-        if (all_free)
-            return;
+        fd = reserve(options->api_port);
+        if (fd < 0)
+            continue;
+        if (is_free(layout))
+            return fd;
+        close(fd);
     }
+    return -1;
 }
 
 char *temporary_lab_start(const char *program, struct layout_options *options, bool is_quiet)
@@ -56,8 +76,15 @@ char *temporary_lab_start(const char *program, struct layout_options *options, b
     const char *parent = getenv("TMPDIR");
     scope(text_free) char *temp_dir =
         mem_format("%s/cais-lab-XXXXXX", parent && *parent ? parent : "/tmp");
+    unsigned first = options->api_port + PORT_STEP;
+    scope(file_close) int reservation = choose_port(options);
     char *dir;
 
+    if (reservation < 0) {
+        cli_failed(program, "cannot listen on %s at any port from %u to %u", options->api_host,
+                   first, first + (PORTS - 1) * PORT_STEP);
+        return NULL;
+    }
     if (!mkdtemp(temp_dir)) {
         cli_failed(program, "%s: %s", temp_dir, strerror(errno));
         return NULL;
@@ -65,7 +92,6 @@ char *temporary_lab_start(const char *program, struct layout_options *options, b
     dir = lab_dir_path(program, temp_dir);
     if (!dir)
         return NULL;
-    choose_port(options);
     if (!is_quiet)
         printf("Starting a lab in %s, at http://%s:%u.\n", dir, options->api_host,
                options->api_port);

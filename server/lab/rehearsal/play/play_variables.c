@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/rehearsal/play/play.h"
+#include "server/lab/rehearsal/stateful.h"
 
 enum { SERVICES_MAX = 100 };
 
@@ -96,12 +97,14 @@ json_t *play_variables(struct rehearsal *rehearsal)
     json_t *variables;
 
     if (!rehearsal->variables &&
-        rehearsal->scenario->steps[rehearsal->step_index].service_count > 0)
+        (rehearsal->scenario->step_count == 0 ||
+         rehearsal->scenario->steps[rehearsal->step_index].service_count > 0))
         return NULL;
     if (!is_current && rehearsal->variables)
         play_log(rehearsal, "no manager responds, so the addresses are those of the last command");
     variables = json_pack("{s:o, s:s}", "CAIS_LAB_DIR", reply_string(rehearsal->options.dir),
                           "AWS_ENDPOINT_URL", rehearsal->options.endpoint);
     json_object_update_missing(variables, rehearsal->variables);
+    json_object_update_new(variables, stateful_variables(rehearsal->scenario));
     return variables;
 }
