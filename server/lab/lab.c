@@ -75,6 +75,7 @@ int lab_main(int argc, char **argv)
         {"run", "FILE.lab|DIR...", "run scenarios and check their expectations", run_main},
         {"explore", "FILE.lab [--for TIME]", "search for the faults that break a scenario",
          explore_main},
+        {"drive", "[LAYOUT]", "run a temporary lab for a test program", drive_main},
         {"down", "[--force] [--purge]", "stop the lab and all its tasks", down_main},
         {"daemon", NULL, NULL, daemon_main},
         {"sample", NULL, NULL, sample_main},

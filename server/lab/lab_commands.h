@@ -18,6 +18,9 @@ int run_main(int argc, char **argv);
 /* `explore`: see server/lab/explore/search.h. */
 int explore_main(int argc, char **argv);
 
+/* `drive`: run a temporary lab for another program, such as a test. */
+int drive_main(int argc, char **argv);
+
 /* `down`: stop everything, including what a killed daemon left behind. --force bypasses the daemon,
  * and --purge also removes the directory. */
 int down_main(int argc, char **argv);

@@ -21,3 +21,11 @@ struct rehearsal_options {
  */
 bool rehearse(const struct scenario *scenario, struct rehearsal_options options,
               struct timeline *timeline, struct watched *out);
+
+/* Like rehearse() without the watch, for a scenario that grows. Borrows the arguments. */
+struct rehearsal *rehearsal_open(const struct scenario *scenario,
+                                 const struct rehearsal_options *options,
+                                 struct timeline *timeline);
+/* Run the statements from index `first` on. */
+void rehearsal_run(struct rehearsal *rehearsal, size_t first);
+bool rehearsal_close(struct rehearsal *rehearsal);

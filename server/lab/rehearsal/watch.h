@@ -14,6 +14,7 @@
 #include "server/lab/rehearsal/lost_workers.h"
 #include "server/lab/rehearsal/scenario.h"
 #include "server/lab/rehearsal/service_watch.h"
+#include "server/lab/rehearsal/stalls.h"
 
 struct lab_observation {
     unsigned at_ms;
@@ -36,6 +37,7 @@ struct watched {
     /* The lab's faults (faults/fault_log.h); NULL if the lab did not report them. */
     json_t *fault_log;
     struct lost_workers lost_workers;
+    struct stalls stalls;
     unsigned end_ms;
 };
 
@@ -55,6 +57,9 @@ void watch_free(struct watch *watch);
  * start time, from timeline_now_ms(). The caller passes the result to watch_end(). */
 struct watch *watch_new(const char *dir, const char *endpoint, const struct scenario *scenario,
                         int64_t start_ms);
+
+/* Also watch the services that were added to the scenario since. */
+void watch_add_services(struct watch *watch);
 
 /* Poll one last time, then stop and free the watch. The caller frees *out. */
 void watch_end(struct watch *watch, struct watched *out);

@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
+#include "server/lab/report/busy.h"
 #include "server/lab/report/report.h"
 #include "server/lab/report/result.h"
 
@@ -53,21 +54,27 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
     return is_serious;
 }
 
-/* Returns whether there is such a fault. */
-static bool add_missed_fault(const json_t *result, json_t *doubts)
+/* Add the serious doubts of faults, or the others; of equal ones, the first. Returns whether there
+ * was one. */
+static bool add_faults(const json_t *result, bool is_serious, json_t *doubts)
 {
+    json_auto_t *seen = json_object();
     const json_t *fault;
     size_t i;
 
     json_array_foreach(json_object_get(result, "faults"), i, fault)
     {
-        if (!json_is_true(json_object_get(fault, "hasMissed")))
+        const char *doubt = reply_text(fault, "doubt");
+        bool is_in_vain = json_is_true(json_object_get(fault, "isAimed")) &&
+                          json_is_true(json_object_get(fault, "hasMissed"));
+
+        if (!doubt || json_object_get(seen, doubt) || is_in_vain != is_serious)
             continue;
-        json_array_append_new(doubts, json_sprintf("the fault in line %lld touched no connection",
-                                                   (long long)reply_number(fault, "line")));
-        return true;
+        json_object_set_new(seen, doubt, json_true());
+        json_array_append_new(doubts, json_sprintf("the fault in line %lld %s",
+                                                   (long long)reply_number(fault, "line"), doubt));
     }
-    return false;
+    return json_object_size(seen) > 0;
 }
 
 static void add_spared_tasks(const struct scenario *scenario, json_t *doubts)
@@ -97,28 +104,21 @@ static const char *doubt_success(const struct scenario_run *run, const json_t *r
         return "held";
     for (size_t i = 0; i < run->scenario->service_count; i++)
         is_serious |= add_silence(run, i, doubts);
-    is_serious |= add_missed_fault(result, doubts);
+    is_serious |= add_faults(result, true, doubts);
     add_spared_tasks(run->scenario, doubts);
+    if (run->scenario->service_count > 0)
+        add_faults(result, false, doubts);
     return is_serious ? "inconclusive" : "held";
 }
 
-/* Returns the verdict. A failure from before the loss stands. */
+/* Returns the verdict. */
 static const char *doubt_failure(const struct scenario_run *run, json_t *doubts)
 {
-    const json_t *loss =
-        lost_workers_unexplained(&run->watched->lost_workers, run->watched->fault_log);
-    json_int_t at_ms = reply_number(loss, "atMs") - run->timeline->start_ms;
+    scope(text_free) char *reason = busy_explain(run);
 
-    if (!loss)
+    if (!reason)
         return "failed";
-    for (size_t i = 0; i < run->timeline->line_count; i++)
-        if (run->timeline->lines[i].mark == TIMELINE_FAILED &&
-            run->timeline->lines[i].at_ms < at_ms)
-            return "failed";
-    json_array_append_new(doubts,
-                          json_sprintf("%s was lost without a fault, so this machine seems too "
-                                       "busy (free some CPU, or raise CAIS_WORKER_LOST_MS)",
-                                       reply_text(loss, "name")));
+    json_array_append_new(doubts, json_string(reason));
     return "busy";
 }
 
@@ -127,6 +127,7 @@ void result_add_doubts(const struct scenario_run *run, json_t *result)
     scope(buffer_fini) struct buffer summary = {0};
     json_t *doubts = json_array();
 
+    json_object_set_new(result, "stalledMs", json_integer(busy_stalled_ms(run)));
     json_object_set_new(result, "doubts", doubts);
     if (report_is(result, "verdict", "held"))
         json_object_set_new(result, "verdict", json_string(doubt_success(run, result, doubts)));
