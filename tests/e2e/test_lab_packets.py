@@ -204,11 +204,22 @@ def break_open_connections(lab, web, far):
         line.recv(1)
 
 
+def last_touched(lab):
+    with socket.socket(socket.AF_UNIX) as control:
+        control.connect(str(lab.directory / "control.sock"))
+        control.sendall(b'{"verb": "faultLog"}\n')
+        return json.loads(control.makefile().readline())["faultLog"]["faults"][-1]["touched"]
+
+
 def follow_a_new_task(lab, far, store):
     ecs = lab.client()
     with fault(lab, "delay store far 50ms"):
+        assert request_time(far.space, store.address) and last_touched(lab)["packets"] >= 4
+        lab.cais("inject", "delay", "store", "web", "50ms")  # The same effect, on a pair without traffic.
+        assert request_time(far.space, store.address) and last_touched(lab)["packets"] == 0
         lab.cais("inject", "dns-down", "store")
         assert is_silent(store.query()) and far.query().recv(512)
+        wait_until("the query is counted", lambda: last_touched(lab)["queries"] > 0)
         ecs.stop_task(task=store.arn)
         store = running(ecs, serviceName="store")
         wait_until("it has rules", lambda: "cais-impair" in tables(store.space))

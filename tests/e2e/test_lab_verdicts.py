@@ -103,8 +103,9 @@ def test_a_cut_says_that_it_spared_the_tasks(tmp_path):
     status, output, _ = play(tmp_path, CALLERS + """cut w2 m1
         cut zone:b
         wait until every task of front answers
-        """)
+        """, "--report", "r.html")
     assert status == 0
+    assert ET.parse(tmp_path / "r.html").findtext("body/header[@class='doubted']/h1") == "! Held, with doubts"
     assert "\n2 held, 0 did not; but the cut in line 6 spared the tasks" in output
 
 
@@ -119,9 +120,22 @@ def test_a_program_that_only_gives_errors_is_inconclusive(tmp_path):
     doubt = "inconclusive: broken never gave a good answer"
     assert (status, result["verdict"]) == (1, "inconclusive")
     assert f"\n2 held, 0 did not; {doubt}" in output and "rootless never" not in output
+    assert "rootless was not seen to work" in output
+    assert "answered" in [span["value"] for span in result["services"][1]["watch"]["answers"]]
     assert result["faults"][0]["recovery"]["outcome"] == "unrecovered"
     assert doubt in ET.parse(tmp_path / "r.html").findtext("body/header[@class='inconclusive']/p")
     assert doubt in ET.parse(tmp_path / "r.xml").findtext(".//error")
+
+
+def test_a_stable_release_that_gives_errors_is_no_plain_pass(tmp_path):
+    _, output, _ = play(tmp_path, """
+        service web count 1 runs python3 app.py 200
+        wait until web stable; wait until every task answers; wait 1s
+        deploy web runs python3 app.py 500
+        wait until web stable
+        wait until command busybox wget -qO- -Y off $WEB_URL/health
+        """)
+    assert re.search(r"4 held, 0 did not; .*web (.* at the end|never gave)", output), output
 
 
 def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):

@@ -124,6 +124,7 @@ void http_check(struct http_check_target *targets, size_t count, unsigned timeou
                                      : status_class(&heads[i]) == 2 || status_class(&heads[i]) == 3;
         targets[i].is_server_error = status_class(&heads[i]) == 5 &&
                                      memcmp(heads[i].bytes + strlen("HTTP/1.1 "), "501", 3) != 0;
+        targets[i].is_rejected = status_class(&heads[i]) >= 4 && !targets[i].is_server_error;
         if (connections[i].fd >= 0)
             close(connections[i].fd);
     }

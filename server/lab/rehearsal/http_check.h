@@ -15,6 +15,7 @@ struct http_check_target {
     const char *path;     /* NULL or "" means "/". */
     bool is_server_error; /* Set by http_check(): a status 5xx, except 501 (GET is not implemented).
                            */
+    bool is_rejected;     /* Set by http_check(): a status 4xx or 501. */
     bool only_connects;   /* Nothing is sent, and a TCP connection counts as the response. */
     bool is_connected;    /* Set by http_check(). */
 };

@@ -176,6 +176,11 @@ static void note_tasks(struct service_watch *watch, const struct round *round)
     service_tasks_fini(&listed);
 }
 
+static bool is_good(const struct service_watch *watch, const struct http_check_target *target)
+{
+    return target->is_answered || (target->is_rejected && watch->requests.accepts_rejections);
+}
+
 /* The nodes of a load balancer share its address, and each starts serving at a different time. */
 static bool do_all_nodes_answer(const struct service_watch *watch)
 {
@@ -183,9 +188,9 @@ static bool do_all_nodes_answer(const struct service_watch *watch)
         .address = watch->balancer, .path = watch->how.path, .is_answered = true};
     int64_t until_ms = timeline_now_ms() + PROBING_MS;
 
-    for (int i = 0; i < PROBES && target.is_answered && timeline_now_ms() < until_ms; i++)
+    for (int i = 0; i < PROBES && is_good(watch, &target) && timeline_now_ms() < until_ms; i++)
         http_check(&target, 1, PROBE_TIMEOUT_MS);
-    return target.is_answered;
+    return is_good(watch, &target);
 }
 
 static enum watch_balancer note_balancer(struct service_watch *watch, bool is_answered)
@@ -206,22 +211,46 @@ static enum watch_balancer note_balancer(struct service_watch *watch, bool is_an
     return is_answered ? WATCH_BALANCER_ANSWERS : WATCH_BALANCER_FAILS;
 }
 
-/* A health status is seconds old, so the task must also accept connections. */
-static void apply_health_checks(struct service_watch *watch, struct round *round)
+/* Choose the default watch's measure from what the tasks have shown so far. */
+static void choose_measure(struct service_watch *watch, const struct round *round)
 {
+    struct watch_requests *requests = &watch->requests;
+
     for (size_t i = 0; i < round->task_count; i++) {
         watch->has_passed_check |= round->targets[i].is_answered;
-        watch->requests.server_errors += round->targets[i].is_server_error;
+        requests->uses_health_check |= watch->tasks.all[round->tasks[i]].has_health_check;
+        requests->accepts_rejections |= round->targets[i].is_rejected;
     }
-    if (watch->has_passed_check || watch->how.kind != WATCH_DEFAULT) {
-        watch->requests.uses_health_check = false;
-        return;
-    }
+    requests->accepts_rejections &= strlen(watch->how.path) <= strlen("/");
+    if (watch->has_passed_check || watch->how.kind != WATCH_DEFAULT)
+        requests->uses_health_check = requests->accepts_rejections = false;
+}
+
+/* A health status is seconds old, so a healthy task must also respond as before. */
+static bool responds(const struct service_watch *watch, const struct service_task *task,
+                     const struct http_check_target *target)
+{
+    if (watch->how.kind == WATCH_DEFAULT && task->has_health_check && !task->is_healthy)
+        return false;
+    if (watch->requests.uses_health_check && !watch->requests.accepts_rejections)
+        return task->is_healthy && target->is_connected;
+    return is_good(watch, target);
+}
+
+static void judge_tasks(struct service_watch *watch, struct round *round)
+{
+    struct watch_requests *requests = &watch->requests;
+
+    choose_measure(watch, round);
+    requests->ends_in_errors = false;
     for (size_t i = 0; i < round->task_count; i++) {
         const struct service_task *task = &watch->tasks.all[round->tasks[i]];
+        struct http_check_target *target = &round->targets[i];
 
-        watch->requests.uses_health_check |= task->has_health_check;
-        round->targets[i].is_answered = task->is_healthy && round->targets[i].is_connected;
+        target->is_answered = responds(watch, task, target);
+        requests->server_errors += target->is_server_error;
+        requests->has_worked |= target->is_answered && (task->is_healthy || !target->is_rejected);
+        requests->ends_in_errors |= target->is_server_error && !target->is_answered;
     }
 }
 
@@ -250,11 +279,11 @@ static enum watch_balancer probe_all(struct service_watch *watch)
     round.targets[round.task_count].address = watch->balancer;
     task_check(&watch->how, watch->dir, round.targets, round.task_count + probes_balancer,
                PROBE_TIMEOUT_MS);
-    apply_health_checks(watch, &round);
+    judge_tasks(watch, &round);
     note_tasks(watch, &round);
     if (!probes_balancer)
         return WATCH_NO_BALANCER;
-    return note_balancer(watch, round.targets[round.task_count].is_answered);
+    return note_balancer(watch, is_good(watch, &round.targets[round.task_count]));
 }
 
 static void summarize(struct service_watch *watch, struct service_observation *observation)

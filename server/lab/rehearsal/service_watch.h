@@ -1,7 +1,7 @@
 /*
  * Monitors one service: its desired and running task counts, and whether each task and the load
  * balancer respond (task_check.h). By default, a service that has never responded to HTTP is judged
- * by its container health check, if it has one.
+ * by its container health check, if it has one, and else by whether it still rejects `GET /`.
  *
  * Each poll probes the tasks that did not answer last time, plus twelve of the others, round-robin.
  * A task that is not probed keeps its previous state.
@@ -44,6 +44,10 @@ struct watch_requests {
     size_t to_balancer, balancer_failed;
     size_t server_errors; /* Responses of tasks with a status 5xx, also during startup. */
     bool uses_health_check;
+    bool accepts_rejections; /* Such as 404, which shows that a task is alive but not that it works.
+                              */
+    bool has_worked;         /* A task has passed the probe or its health check. */
+    bool ends_in_errors;     /* In the last poll, a task that was not healthy responded with 5xx. */
     char path[LOAD_PATH_SIZE]; /* As in struct scenario_watch. */
 };
 

@@ -55,14 +55,14 @@ static const char style[] =
 
 static const char *symbol_of(const json_t *object)
 {
-    if (report_is(object, "verdict", "held"))
+    if (report_is_plain_pass(object))
         return "✓";
     return report_is(object, "verdict", "failed") ? "✗" : "!";
 }
 
 static const char *colour_of(const json_t *object)
 {
-    if (report_is(object, "verdict", "held"))
+    if (report_is_plain_pass(object))
         return "good";
     return report_is(object, "verdict", "failed") ? "bad" : "warn";
 }
@@ -329,7 +329,10 @@ void report_html(const json_t *report, struct buffer *out)
     buffer_append_format(out, "%s<title>%s ", head, symbol_of(report));
     markup_text(out, reply_text(report, "summary"));
     buffer_append_format(out, "</title>\n<style>\n%s</style></head>\n<body>\n<header", style);
-    markup_attribute(out, "class", reply_text(report, "verdict"));
+    markup_attribute(out, "class",
+                     report_is(report, "verdict", "held") && !report_is_plain_pass(report)
+                         ? "doubted"
+                         : reply_text(report, "verdict"));
     buffer_append_format(out, "><h1>%s %s</h1>", symbol_of(report), report_heading(report));
     markup_element(out, "p", reply_text(report, "summary"));
     buffer_append_text(out, "</header>\n");

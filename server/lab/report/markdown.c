@@ -31,7 +31,7 @@ static void append_code(struct buffer *out, const char *text)
 
 static const char *symbol_of(const json_t *object)
 {
-    if (report_is(object, "verdict", "held"))
+    if (report_is_plain_pass(object))
         return "✅";
     return report_is(object, "verdict", "failed") ? "❌" : "⚠️";
 }

@@ -42,8 +42,20 @@ static const struct verdict *verdict_of(const json_t *object)
     return &verdicts[i];
 }
 
+bool report_is_plain_pass(const json_t *object)
+{
+    const json_t *results = json_object_get(object, "scenarios");
+    size_t doubts = json_array_size(json_object_get(object, "doubts"));
+
+    for (size_t i = 0; i < json_array_size(results); i++)
+        doubts += json_array_size(json_object_get(json_array_get(results, i), "doubts"));
+    return doubts == 0 && report_is(object, "verdict", "held");
+}
+
 const char *report_heading(const json_t *object)
 {
+    if (report_is(object, "verdict", "held") && !report_is_plain_pass(object))
+        return "Held, with doubts";
     return verdict_of(object)->heading;
 }
 

@@ -42,6 +42,9 @@ void report_text(const json_t *report, const json_t *result, struct buffer *out)
 /* Return whether a member equals this string. */
 bool report_is(const json_t *object, const char *key, const char *text);
 
+/* Return whether a report or scenario has held without any doubt. */
+bool report_is_plain_pass(const json_t *object);
+
 /* Return the verdict of a report or scenario as a heading, such as "Held" or "Did not hold". */
 const char *report_heading(const json_t *object);
 

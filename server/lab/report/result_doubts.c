@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/report/busy.h"
 #include "server/lab/report/report.h"
@@ -40,8 +41,9 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
 
     if (is_default && use->is_created && !use->is_user_defined) /* One of the samples. */
         return false;
-    if (load.answered > 0 || requests->to_tasks > requests->tasks_failed ||
-        requests->to_balancer > requests->balancer_failed || is_checked(run->scenario, service))
+    if (load.answered > 0 || requests->has_worked ||
+        (requests->to_balancer > requests->balancer_failed && !requests->accepts_rejections) ||
+        is_checked(run->scenario, service))
         return false;
     if (is_serious)
         json_array_append_new(doubts, json_sprintf("%s never gave a good answer", name));
@@ -52,6 +54,44 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
                 "%s was not seen to work (add `watch %s` with a path, tcp, a command or off)", name,
                 name));
     return is_serious;
+}
+
+/* `stable` also holds for tasks that have stopped working. */
+static void add_bad_end(const struct scenario_run *run, size_t service, json_t *doubts)
+{
+    const struct watched_service *seen = &run->watched->services[service];
+    const struct scenario_use *use = &run->scenario->uses[service];
+    const struct service_observation *last;
+
+    if (!seen->requests.has_worked || (use->is_created && !use->is_user_defined))
+        return;
+    last = &seen->observations[seen->count - 1];
+    if (seen->requests.ends_in_errors || (last->answer == WATCH_SILENT && last->starting == 0))
+        json_array_append_new(
+            doubts, json_sprintf("%s %s at the end", run->scenario->services[service],
+                                 seen->requests.ends_in_errors ? "gave errors" : "did not answer"));
+    else if (last->starting > 0 && last->starting == last->running)
+        json_array_append_new(doubts, json_sprintf("no new task of %s had answered yet at the end",
+                                                   run->scenario->services[service]));
+}
+
+/* The relay sees only the connections that tasks and load balancers open. */
+static void add_spared_load(const struct scenario_run *run, size_t service, json_t *doubts)
+{
+    const struct scenario *scenario = run->scenario;
+
+    if (!run->timeline->stats[service].is_direct ||
+        layout_has_containers(&scenario->layout->options))
+        return;
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        if (!text_starts_with(scenario->steps[i].text, "isolate "))
+            continue;
+        json_array_append_new(doubts,
+                              json_sprintf("the isolate in line %u spared the load, which went "
+                                           "directly to the processes of %s",
+                                           scenario->steps[i].line, scenario->services[service]));
+        return;
+    }
 }
 
 /* Add the serious doubts of faults, or the others; of equal ones, the first. Returns whether there
@@ -108,6 +148,10 @@ static const char *doubt_success(const struct scenario_run *run, const json_t *r
     add_spared_tasks(run->scenario, doubts);
     if (run->scenario->service_count > 0)
         add_faults(result, false, doubts);
+    for (size_t i = 0; i < run->scenario->service_count; i++) {
+        add_spared_load(run, i, doubts);
+        add_bad_end(run, i, doubts);
+    }
     return is_serious ? "inconclusive" : "held";
 }
 

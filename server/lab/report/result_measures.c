@@ -124,6 +124,8 @@ static json_t *requests_summary(const struct watch_requests *requests,
         buffer_append_text(&text, "probes of health status and port");
     else
         buffer_append_format(&text, "requests for %s", *requests->path ? requests->path : "/");
+    if (requests->accepts_rejections && !requests->uses_health_check)
+        buffer_append_text(&text, " (with 404 or the like)");
     if (requests->to_balancer > 0)
         buffer_append_format(&text, ", its load balancer %zu of %zu",
                              requests->to_balancer - requests->balancer_failed,
