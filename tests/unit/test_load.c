@@ -188,6 +188,26 @@ static struct load_stats finish_load(struct load *load, uint64_t *out_us)
     return tally;
 }
 
+/* As a child has between fork and exec. */
+TEST(a_request_counts_once_while_its_socket_has_a_copy)
+{
+    struct endpoints endpoints = {0};
+    int listener = add_endpoint(&endpoints, true), first_free = dup(listener);
+    struct load *load = open_for(pick_endpoint, &endpoints);
+    struct load_stats tally;
+    uint64_t end_us;
+
+    load_set_plan(load, &(struct load_plan){1, SHORT_MS, "/x", NULL});
+    ck_assert_int_eq(poll(&(struct pollfd){listener, POLLIN, 0}, 1, HANG_MS), 1);
+    for (int fd = first_free; fd < first_free + 32; fd++)
+        (void)fcntl(fd, F_DUPFD, first_free + 32);
+    close(accept(listener, NULL, NULL));
+    tally = finish_load(load, &end_us);
+    ck_assert_uint_ge(tally.count, 1);
+    ck_assert_uint_le(tally.count, 1 + end_us / 1000000);
+    load_stats_fini(&tally);
+}
+
 TEST(a_plan_has_the_requests_from_its_beginning_to_its_end, .rows = 2)
 {
     struct endpoints endpoints = {0};

@@ -75,10 +75,14 @@ uint64_t load_now_us(const struct load *load)
 
 /* ---- one request */
 
-static void disconnect(struct pending_request *pending_request)
+/* A child that another thread is starting has a copy of the socket until its exec, so close() alone
+ * may leave it in the epoll set. */
+static void disconnect(const struct load *load, struct pending_request *pending_request)
 {
-    if (pending_request->fd >= 0)
+    if (pending_request->fd >= 0) {
+        epoll_ctl(load->epoll_fd, EPOLL_CTL_DEL, pending_request->fd, NULL);
         close(pending_request->fd);
+    }
     pending_request->fd = -1;
     pending_request->is_sent = false;
     response_parser_fini(&pending_request->answer);
@@ -86,7 +90,7 @@ static void disconnect(struct pending_request *pending_request)
 
 static void free_request(struct load *load, struct pending_request *pending_request)
 {
-    disconnect(pending_request);
+    disconnect(load, pending_request);
     list_remove(&pending_request->link);
     load->in_flight_count--;
     free(pending_request);
@@ -121,7 +125,7 @@ static void attempt(struct load *load, struct pending_request *pending_request)
                                                   &pending_request->to);
         int r;
 
-        disconnect(pending_request);
+        disconnect(load, pending_request);
         if (pending_request->attempts >= count || pending_request->attempts == ATTEMPTS) {
             finish(load, pending_request, LOAD_STATS_REFUSED);
             return;
