@@ -12,6 +12,7 @@ WITHOUT_RESULT = {"manager", "worker", "exec"}  # They print a log, or what the 
 # These change the machine, or need an image or a service that answers. Their flag is checked here, and no more.
 NOT_RUN = {"setup manager", "setup worker", "setup stop", "images pull", "lab open", "lab capacity"}
 NOT_RUN |= {f"volumes {verb}" for verb in "show move backup restore cancel remove".split()}  # See test_volume_commands.py.
+NOT_RUN |= {"lab explore"}  # See test_lab_explore.py.
 NOT_RUN |= {"doctor"}  # It finds risks in any lab. See test_doctor.py.
 NOT_RUN |= {"machines reboot", "machines replace"}  # See test_reboots.py.
 NOT_RUN |= {f"compose {verb}" for verb in ("up", "ps", "logs")}  # See test_compose_applications.py.

@@ -24,9 +24,10 @@ static bool starts_load(const struct scenario_step *step)
 
 static bool is_setup(const struct scenario_step *step)
 {
-    return starts_load(step) || step->kind == SCENARIO_SERVICE || step->kind == SCENARIO_COMPOSE ||
-           step->kind == SCENARIO_WATCH || step->kind == SCENARIO_EXEC ||
-           step->kind == SCENARIO_WAIT;
+    if (step->kind == SCENARIO_SERVICE)
+        return strcmp(step->command, "scale") != 0;
+    return starts_load(step) || step->kind == SCENARIO_COMPOSE || step->kind == SCENARIO_WATCH ||
+           step->kind == SCENARIO_EXEC || step->kind == SCENARIO_WAIT;
 }
 
 size_t trial_default_point(const struct scenario *scenario)
