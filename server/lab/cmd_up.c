@@ -28,6 +28,7 @@
 #include "server/lab/containers.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/leftovers.h"
+#include "server/lab/hardware/disk_image.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
 #include "server/lab/links/acceptor.h"
@@ -103,6 +104,11 @@ static const struct flag flags[] = {
      "Pools to assign the workers of each zone to, round-robin, such as FARGATE,FARGATE_SPOT; an "
      "empty name means no pool (default: see --workers)",
      ARRAY(options.capacity_providers)},
+    {"disks", NULL,
+     "Keep each worker's shared volumes on a disk image, so that a power cut loses unsynced "
+     "writes, "
+     "and a full or dead disk affects every program. Needs root, and stays on",
+     FIELD(options.disks)},
     {"preload-tasks", NULL,
      "Let disk and clock faults affect tasks too, by loading a library into them with LD_PRELOAD",
      FIELD(options.preload_tasks)},
@@ -219,6 +225,7 @@ static int check_resumed(struct up *up, const struct record *record)
                           "stop them with `cais lab down`",
                           up->dir);
     up->options = record->options;
+    up->options.disks |= requested.disks;
     up->options.preload_tasks = preloads;
     update_traffic_options(up, &requested);
     read_registry_setting(&up->options);
@@ -246,6 +253,8 @@ static int check_user(const struct up *up)
 {
     const struct layout_options *options = &up->options;
 
+    if (is_given(up, "disks") && disk_image_lacks())
+        return cli_failed(up->program, "--disks: %s", disk_image_lacks());
     if (geteuid() == 0 || options->workers == 0 || !layout_has_containers(options))
         return EXIT_DONE;
     return cli_failed(up->program,

@@ -178,6 +178,13 @@ static void node_changed(void *owner, size_t node, bool running)
         front_set_running(daemon->front, node, running);
 }
 
+static int prepare_node(void *owner, size_t node)
+{
+    struct daemon *daemon = owner;
+
+    return err_up(disks_power_on(daemon->disks, node));
+}
+
 static char **node_environment(void *owner, size_t node)
 {
     struct daemon *daemon = owner;
@@ -222,6 +229,7 @@ static void create_supervisor(struct daemon *daemon)
         .binary = daemon->binary,
         .record = daemon->record,
         .changed = node_changed,
+        .prepare = prepare_node,
         .environment = node_environment,
         .owner = daemon,
     };
@@ -330,6 +338,7 @@ static int run(struct daemon *daemon, int ready_fd)
     daemon->traffic = traffic_new(daemon);
     daemon->filters = filters_new(daemon);
     lab_inventory_init(&daemon->inventory, daemon->layout, daemon->dir);
+    daemon->disks = disks_new(daemon);
     daemon->hardware = hardware_new(daemon);
     create_supervisor(daemon);
     problem = r < 0 ? failure("the relay", r) : start_lab(daemon);
@@ -347,6 +356,7 @@ static int run(struct daemon *daemon, int ready_fd)
         report_startup(ready_fd, problem);
     supervisor_free(daemon->supervisor);
     fault_jobs_free(daemon->jobs);
+    disks_free(daemon->disks);
     power_free(daemon->power);
     lab_inventory_fini(&daemon->inventory);
     fault_log_fini(&daemon->fault_log);

@@ -15,6 +15,7 @@
 #include "server/lab/faults/fault_log.h"
 #include "server/lab/faults/lab_inventory.h"
 #include "server/lab/faults/power.h"
+#include "server/lab/hardware/disks.h"
 #include "server/lab/hardware/hardware.h"
 #include "server/lab/layout.h"
 #include "server/lab/links/fabric.h"
@@ -51,6 +52,7 @@ struct daemon {
     struct supervisor *supervisor;
     size_t admitted; /* Number of workers that have been started for the first time. */
     struct hardware *hardware;
+    struct disks *disks;
     struct throttle *throttle; /* NULL while no CPU time is being stolen. */
     struct control *control;
     struct panel *panel; /* NULL if its port was in use. */

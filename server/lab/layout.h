@@ -57,6 +57,7 @@ struct layout_options {
     bool relay; /* Traffic of process tasks passes through the lab (relay/relay_process.h). */
     char latencies[512]; /* In the format of traffic/latencies.h, or "" for none. */
     bool preload_tasks;  /* Preload the library for disk and clock faults into tasks (hardware/). */
+    bool disks;          /* Shared volumes are on disks of their own (hardware/disks.h). */
     /* Load balancers are served. Not a user option: it depends on what is installed. */
     bool balancers;
 };

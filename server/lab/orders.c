@@ -118,13 +118,16 @@ static bool *targets(struct order *order)
     return NULL;
 }
 
-static size_t destroy_tasks(struct order *order, size_t node)
+/* Return the number of tasks that the worker has lost. */
+static size_t cut_power(struct order *order, size_t node)
 {
-    char *dir = daemon_node_dir(order->daemon, node);
+    struct daemon *daemon = order->daemon;
+    scope(text_free) char *dir = daemon_node_dir(daemon, node);
     size_t count = machine_destroy_tasks(dir);
 
-    free(dir);
     touch(order, TOUCHED_TASKS, count);
+    if (!spare_is_unused(daemon, node))
+        disks_power_off(daemon->disks, node, order->output, daemon->fault_log.touched);
     return count;
 }
 
@@ -140,7 +143,7 @@ static bool kill_node(struct order *order, size_t node, const char **out_why)
     if (is_alive && supervisor_signal(order->daemon->supervisor, node, SIGKILL) == 0)
         add_output(order, "%s killed (pid %d)", name_of(order, node), (int)pid);
     if (order->tasks && !order->daemon->layout->nodes[node].manager)
-        tasks = destroy_tasks(order, node);
+        tasks = cut_power(order, node);
     if (tasks > 0)
         add_output(order, "%s lost %zu task%s", name_of(order, node), tasks, tasks == 1 ? "" : "s");
     touch(order, TOUCHED_NODES, is_alive);
@@ -237,6 +240,8 @@ static void apply_to_nodes(struct order *order, node_action action)
 
 static void order_kill(struct order *order)
 {
+    if (order->tasks)
+        lab_inventory_refresh(&order->daemon->inventory);
     apply_to_nodes(order, kill_node);
 }
 
@@ -386,6 +391,7 @@ static void order_fail_zone(struct order *order)
     }
     faults_set_zone_failed(daemon->faults, zone, true);
     fabric_refresh(daemon->fabric);
+    lab_inventory_refresh(&daemon->inventory);
     order->tasks = true;
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
         if (daemon->layout->nodes[i].zone == zone)

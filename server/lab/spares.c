@@ -109,6 +109,7 @@ void spares_remove(struct daemon *daemon, const struct layout_pool *pool, const 
     machine_destroy_tasks(dir);
     if (!daemon->layout->nodes[node].spare)
         return;
+    disks_remove(daemon->disks, node);
     *record_spare(daemon->record, node)->name = '\0';
     r = record_save(daemon->dir, daemon->record);
     if (r < 0)

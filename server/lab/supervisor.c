@@ -158,6 +158,9 @@ static int start_in(struct supervisor *supervisor, size_t node, const char *dir)
         launch_join(launch, record_spare(options->record, node));
     if (mkdir(dir, 0700) < 0 && errno != EEXIST)
         return err_new(-errno);
+    r = options->prepare(options->owner, node);
+    if (r < 0)
+        return err_up(r);
     r = open_log(dir, &log_fd);
     if (r < 0)
         return err_up(r);

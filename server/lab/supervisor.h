@@ -26,6 +26,9 @@ struct supervisor_options {
     /* Called when a node has started or exited. */
     void (*changed)(void *owner, size_t node, bool running);
 
+    /* Called before a node starts, once its directory exists. Returns 0 or -errno. */
+    int (*prepare)(void *owner, size_t node);
+
     /* Returns the environment for a starting node. The supervisor frees the array and its
      * strings. */
     char **(*environment)(void *owner, size_t node);

@@ -162,6 +162,25 @@ TEST(a_command_is_the_rest_of_its_statement, .rows = ROWS(commands))
     ck_assert_str_eq(line, commands[_i].line);
 }
 
+static const struct {
+    const char *text;
+    bool has_disks;
+} disk_needs[] = {
+    {"service db count 1 volume runs app", true},
+    {"store db local", true},
+    {"runtime mixed; compose a.yaml", true},
+    {"service db members runs app", false},
+    {"store db", false},
+};
+
+TEST(only_a_lab_with_shared_volumes_gets_disks, .rows = ROWS(disk_needs))
+{
+    scope(scenario_free) struct scenario *scenario = read_valid(disk_needs[_i].text);
+
+    ck_assert_pstr_eq(definition_read_all(scenario, "/a.lab"), NULL);
+    ck_assert_int_eq(scenario->layout->options.disks, disk_needs[_i].has_disks);
+}
+
 TEST(a_variable_replaces_that_of_the_file_in_each_container)
 {
     json_t *definition = json_pack("{s:[{s:[{s:s, s:s}]}, {}]}", "containerDefinitions",
@@ -347,6 +366,11 @@ static const struct {
      "line 1: calls: hollow tasks cannot make calls"},
     {"service web calls b 2 runs app",
      "line 1: warm-up and a number of calls apply only to samples"},
+    {"service db count 1 volume", "line 1: volume: needs `runs` or `from`"},
+    {"service db volume runs app", "line 1: volume: 3 tasks would write to it"},
+    {"service db count 1 volume runs app\nscale db 2", "line 2: volume: 2 tasks would write"},
+    {"service db runs app\nservice db members", "line 2: members: must be in line 1"},
+    {"service db count 0 members", "line 1: members: expected a count above 0"},
     {"service web calls b runs app", "line 1: calls: `service b` must come first"},
     {"service b count 1; service web calls b runs app\ndelay web b 80ms",
      "line 2: web calls b through a load balancer"},

@@ -12,6 +12,7 @@
 #include "proto/base/mem.h"
 #include "server/base/log.h"
 #include "server/cli/logs/task_files.h"
+#include "server/lab/hardware/disk_image.h"
 #include "server/lab/machine.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_files.h"
@@ -136,6 +137,7 @@ static void clear_worker(void *context, const char *worker_dir)
     private_files_close(worker_dir);
     log_failure(worker_dir, network_leave(worker_dir));
     clear_filter(worker_dir);
+    log_failure(worker_dir, disk_image_unmount(worker_dir));
 }
 
 /* `context` is the lab's directory. */

@@ -172,6 +172,7 @@ static char *read_layout(const char *layout, struct layout_options *out)
     *out = scenario->layout->options;
     out->relay = !no_relay;
     out->preload_tasks = true;
+    out->disks = true;
     return NULL;
 }
 

@@ -153,6 +153,9 @@ void power_cut(struct power *power, struct fault *fault, const bool *nodes)
         report_loss(fault, &daemon->inventory, i);
     }
     halt_tasks(&daemon->inventory, nodes);
+    for (size_t i = daemon->layout->manager_count; i < daemon->layout->node_count; i++)
+        if (nodes[i] && !spare_is_unused(daemon, i))
+            disks_power_off(daemon->disks, i, fault->output, fault->touched);
     fault_jobs_add(daemon->jobs, fault,
                    (struct fault_job_plan){FAULT_JOB_MACHINES, clear_machines, cleared,
                                            switching_new(daemon, nodes)});

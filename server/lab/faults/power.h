@@ -17,8 +17,9 @@ struct power;
 struct power *power_new(struct daemon *daemon);
 void power_free(struct power *power);
 
-/* Cut the power of the marked nodes: their links go silent, and their processes and tasks are
- * killed. Each call needs a power_restore() with the same marks. Both copy `nodes`. */
+/* Cut the power of the marked nodes: their links go silent, their processes and tasks are
+ * killed, and their disks lose what was not synced. Each call needs a power_restore() with the same
+ * marks. Both copy `nodes`. */
 void power_cut(struct power *power, struct fault *fault, const bool *nodes);
 void power_restore(struct power *power, struct fault *fault, const bool *nodes);
 

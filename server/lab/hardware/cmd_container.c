@@ -46,6 +46,15 @@ static const char *libraries_for(const char *root)
     return NULL;
 }
 
+/* This one file is writable. Without it the container's calls are not counted. */
+static void mount_hits(const char *dir, const char *place)
+{
+    scope(text_free) char *from = mem_format("%s/" DEFECT_HITS_FILE, dir);
+    scope(text_free) char *to = mem_format("%s/" DEFECT_HITS_FILE, place);
+
+    mount(from, to, NULL, MS_BIND, NULL);
+}
+
 static bool mount_tables(const char *root, const char *dir)
 {
     scope(text_free) char *place = mem_format("%s" MOUNT_POINT, root);
@@ -56,8 +65,10 @@ static bool mount_tables(const char *root, const char *dir)
         mount(dir, place, NULL, MS_BIND, NULL) < 0)
         return false;
     if (mount(NULL, place, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV, NULL) ==
-        0)
+        0) {
+        mount_hits(dir, place);
         return true;
+    }
     umount2(place, MNT_DETACH);
     return false;
 }

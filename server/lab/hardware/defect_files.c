@@ -66,6 +66,27 @@ char *defect_files_check_dir(const char *dir)
     return NULL;
 }
 
+static void create_hits(struct defect_files *files)
+{
+    scope(text_free) char *path = path_of(files, DEFECT_HITS_FILE);
+    void *hits = map_new(files, DEFECT_HITS_FILE, sizeof(struct defect_hits));
+
+    if (!hits)
+        return;
+    munmap(hits, sizeof(struct defect_hits));
+    chmod(path, 0666);
+}
+
+/* The daemon does not map the file, because a task could truncate it. */
+uint64_t defect_files_hits(const struct defect_files *files, unsigned slot, enum defect_hit kind)
+{
+    scope(text_free) char *path = path_of(files, DEFECT_HITS_FILE);
+    scope(file_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    struct defect_hits hits;
+
+    return fd >= 0 && read(fd, &hits, sizeof hits) == sizeof hits ? hits.counts[slot][kind] : 0;
+}
+
 void defect_files_init(struct defect_files *files, const struct layout *layout, const char *dir,
                        const char *binary)
 {
@@ -83,6 +104,8 @@ void defect_files_init(struct defect_files *files, const struct layout *layout, 
         return;
     memcpy(library, defect_library.base, defect_library.len);
     munmap(library, defect_library.len);
+    if (layout->options.preload_tasks)
+        create_hits(files);
 }
 
 void defect_files_fini(struct defect_files *files)

@@ -34,6 +34,9 @@ void defect_files_fini(struct defect_files *files);
  * `problem`. */
 struct defect_table *defect_files_table(struct defect_files *files, size_t node);
 
+/* Return a counter of struct defect_hits, which is never reset. */
+uint64_t defect_files_hits(const struct defect_files *files, unsigned slot, enum defect_hit kind);
+
 /* Return the environment for a node's process: this process's, plus the library if it can be used.
  * The caller frees the array and its strings. */
 char **defect_files_environment(struct defect_files *files, size_t node);

@@ -17,7 +17,8 @@
 #define DEFECT_TABLE_VARIABLE      "LAB_HARDWARE"      /* The path of the table's file. */
 #define DEFECT_TABLE_TASK_VARIABLE "LAB_HARDWARE_TASK" /* The ID of the process's task, if any. */
 
-#define PRELOAD_LIBRARY "preload.so" /* In the same directory as the tables. */
+#define PRELOAD_LIBRARY  "preload.so" /* In the same directory as the tables. */
+#define DEFECT_HITS_FILE "hits"       /* Likewise; a struct defect_hits. */
 
 enum { DEFECT_TABLE_TASKS_MAX = 256, DEFECT_TABLE_ID_SIZE = 40, DEFECT_TABLE_PATH_SIZE = 128 };
 
@@ -27,6 +28,15 @@ struct defect_row {
     /* Nonzero if the disk is full. A different value means that it has filled up again. */
     _Atomic uint32_t full;
     _Atomic bool is_dead;
+    _Atomic uint64_t slots; /* One bit for each of its defects. */
+};
+
+enum { DEFECT_SLOTS = 64 };
+enum defect_hit { DEFECT_HIT_SLOW, DEFECT_HIT_FULL, DEFECT_HIT_DEAD, DEFECT_HIT_KINDS };
+
+/* The calls that were delayed or refused in the tasks of each defect. Tasks write it. */
+struct defect_hits {
+    _Atomic uint64_t counts[DEFECT_SLOTS][DEFECT_HIT_KINDS];
 };
 
 struct defect_task {

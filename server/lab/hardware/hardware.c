@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/lab/daemon.h"
+#include "server/lab/faults/touched.h"
 #include "server/lab/hardware/defect_files.h"
 #include "server/lab/hardware/file_limits.h"
 #include "server/lab/hardware/reach.h"
@@ -72,6 +73,7 @@ static struct defect_row row_of(const struct hardware *hardware, size_t node,
         row.sync_ms += defect->sync_ms;
         row.full += defect->is_full ? defect->fault->number : 0;
         row.is_dead = row.is_dead || defect->is_dead;
+        row.slots |= 1ULL << defect->slot;
     }
     if (row.clock_ms < -clock_max_ms || row.clock_ms > clock_max_ms)
         row.clock_ms = row.clock_ms < 0 ? -clock_max_ms : clock_max_ms;
@@ -85,6 +87,7 @@ static bool is_healthy(const struct defect_row *row)
 
 static void write_row(struct defect_row *to, const struct defect_row *from)
 {
+    to->slots = from->slots;
     to->clock_ms = from->clock_ms;
     to->sync_ms = from->sync_ms;
     to->full = from->full;
@@ -148,12 +151,84 @@ static size_t write_tables(struct hardware *hardware)
     return left_out;
 }
 
+/* ---- disks of volumes */
+
+/* `fault` is the one that has just started or ended, or NULL. */
+static void update_disks(struct hardware *hardware, struct fault *fault)
+{
+    const struct layout *layout = hardware->daemon->layout;
+
+    for (size_t i = layout->manager_count; i < layout->node_count; i++) {
+        bool is_full = false, is_dead = false;
+        int r;
+
+        list_each (link, &hardware->defects) {
+            const struct defect *defect = list_entry(link, struct defect, link);
+            bool has_disk = defect->coverage.disks && defect->coverage.disks[i];
+
+            is_full |= has_disk && defect->is_full;
+            is_dead |= has_disk && defect->is_dead;
+        }
+        r = disks_set_defects(hardware->daemon->disks, i, is_full, is_dead);
+        if (fault && r > 0)
+            fault_report(fault, "the disk of %s is mounted again, which killed %d task%s",
+                         layout->nodes[i].name, r, r == 1 ? "" : "s");
+        if (fault && r < 0) {
+            fault_report(fault, "not reached: the disk of %s: %s", layout->nodes[i].name,
+                         strerror(-r));
+            touched_doubt(fault->touched, "could not change a disk");
+        }
+    }
+}
+
+/* ---- counts */
+
+static unsigned free_slot(const struct hardware *hardware)
+{
+    uint64_t used = 0;
+
+    list_each (link, &hardware->defects)
+        used |= 1ULL << list_entry(link, struct defect, link)->slot;
+    return ~used ? (unsigned)__builtin_ctzll(~used) : 0;
+}
+
+static uint64_t hits_of(const struct hardware *hardware, const struct defect *defect)
+{
+    return defect_files_hits(&hardware->tables, defect->slot,
+                             defect->is_dead   ? DEFECT_HIT_DEAD
+                             : defect->is_full ? DEFECT_HIT_FULL
+                                               : DEFECT_HIT_SLOW);
+}
+
+/* The kernel does not count the writes that a file system refuses. */
+void hardware_count(const struct hardware *hardware, const struct defect *defect, json_t *tally)
+{
+    const struct coverage *coverage = &defect->coverage;
+    uint64_t hits = hits_of(hardware, defect) - defect->earlier_hits;
+
+    if (coverage->nodes > 0)
+        touched_add(tally, TOUCHED_NODES, coverage->nodes);
+    if (!defect->sync_ms && !defect->is_full && !defect->is_dead) {
+        touched_add(tally, TOUCHED_TASKS, coverage->tasks);
+        return;
+    }
+    if (hits > 0 || coverage->disk_tasks == 0)
+        touched_add(tally, TOUCHED_WRITES, hits);
+    if (coverage->disk_tasks > 0)
+        touched_add(tally, TOUCHED_TASKS, coverage->disk_tasks);
+    if (coverage->disk_tasks > 0 && hits == 0 && defect->is_full)
+        touched_doubt(tally, "filled a disk on which refused writes cannot be counted");
+    if (coverage->has_missed_volume)
+        touched_doubt(tally, "did not reach a program that has a volume");
+}
+
 /* ---- descriptors */
 
 struct holding {
     struct file_limits *limits;
     pid_t owner;
-    size_t held, refused;
+    size_t held, refused; /* Processes. */
+    size_t nodes, tasks;
 };
 
 static void hold(void *context, pid_t pid)
@@ -175,10 +250,14 @@ static struct holding hold_target(struct hardware *hardware, const struct defect
         if (holding.owner > 0)
             hold(&holding, holding.owner);
     }
+    holding.nodes = holding.held;
     for (size_t i = 0; i < daemon->inventory.count; i++) {
+        size_t before = holding.held;
+
         holding.owner = daemon->inventory.tasks[i].supervisor.pid;
         if (target_has_task(target_of(defect), &daemon->inventory.tasks[i]))
             reach_each_program(&daemon->inventory.tasks[i], hold, &holding);
+        holding.tasks += holding.held > before;
     }
     return holding;
 }
@@ -225,6 +304,7 @@ static void on_tick(uv_timer_t *timer)
         if (!defect->lacks_descriptors)
             coverage_poll(&defect->coverage, defect->fault, hardware->daemon);
     }
+    update_disks(hardware, NULL);
     for (size_t i = 0; i < hardware->daemon->layout->node_count; i++) {
         restart_if_failed(hardware, i);
         is_needed |= hardware->restart_windows[i].until_ms > 0;
@@ -237,11 +317,14 @@ static void on_tick(uv_timer_t *timer)
 
 static char *check_library(struct hardware *hardware, struct fault *fault, struct defect *defect)
 {
+    enum coverage_disks use = defect->is_full   ? COVERAGE_FILLS
+                              : defect->is_dead ? COVERAGE_SHUTS_DOWN
+                                                : COVERAGE_NO_DISKS;
     char *problem;
 
     if (hardware->tables.problem)
         return mem_format("%s: %s", fault->kind->name, hardware->tables.problem);
-    problem = coverage_begin(&defect->coverage, fault, hardware->daemon);
+    problem = coverage_begin(&defect->coverage, use, fault, hardware->daemon);
     if (problem || write_tables(hardware) == 0)
         return problem;
     coverage_end(&defect->coverage, fault);
@@ -250,11 +333,12 @@ static char *check_library(struct hardware *hardware, struct fault *fault, struc
 }
 
 static char *check_descriptors(struct hardware *hardware, struct fault *fault,
-                               const struct defect *defect)
+                               struct defect *defect)
 {
     static const char foreign[] = "the lab may not change the limits of other users' processes";
     struct holding holding = hold_target(hardware, defect);
 
+    defect->coverage = (struct coverage){.nodes = holding.nodes, .tasks = holding.tasks};
     if (holding.held == 0)
         return mem_format("%s: %s", fault->text, holding.refused ? foreign : "nothing runs there");
     fault_report(fault, "reached: %zu process%s", holding.held, holding.held == 1 ? "" : "es");
@@ -270,6 +354,8 @@ char *hardware_break(struct hardware *hardware, struct fault *fault, struct defe
     char *problem;
 
     defect->fault = fault;
+    defect->slot = free_slot(hardware);
+    defect->earlier_hits = hits_of(hardware, defect);
     list_append(&hardware->defects, &defect->link);
     problem = defect->lacks_descriptors ? check_descriptors(hardware, fault, defect)
                                         : check_library(hardware, fault, defect);
@@ -278,6 +364,7 @@ char *hardware_break(struct hardware *hardware, struct fault *fault, struct defe
         write_tables(hardware);
     }
     hold_all(hardware);
+    update_disks(hardware, fault);
     if (!uv_is_active((uv_handle_t *)&hardware->timer))
         uv_timer_start(&hardware->timer, on_tick, TICK_MS, TICK_MS);
     return problem;
@@ -291,6 +378,7 @@ void hardware_repair(struct hardware *hardware, struct fault *fault, struct defe
     list_remove(&defect->link);
     hold_all(hardware);
     write_tables(hardware);
+    update_disks(hardware, fault);
     if (!defect->lacks_descriptors)
         coverage_end(&defect->coverage, fault);
     for (size_t i = 0; i < layout->node_count; i++) {

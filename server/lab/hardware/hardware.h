@@ -31,7 +31,9 @@ struct defect {
     /* The remaining fields are set by hardware_break(). */
     const struct fault *fault;
     struct list link;
-    struct coverage coverage; /* Unused for a descriptor defect. */
+    struct coverage coverage; /* A descriptor defect has only its counts. */
+    unsigned slot;            /* In struct defect_hits. */
+    uint64_t earlier_hits;    /* Those of the slot's previous defects. */
 };
 
 /* Borrows `daemon`, whose layout must be set, until hardware_close(). The caller closes the
@@ -48,3 +50,6 @@ char **hardware_environment(struct hardware *hardware, size_t node);
  * borrow both until hardware_repair(), or return an error message that the caller frees. */
 char *hardware_break(struct hardware *hardware, struct fault *fault, struct defect *defect);
 void hardware_repair(struct hardware *hardware, struct fault *fault, struct defect *defect);
+
+/* Add what an applied defect has touched so far to a tally (faults/touched.h). */
+void hardware_count(const struct hardware *hardware, const struct defect *defect, json_t *tally);

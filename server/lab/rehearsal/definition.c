@@ -397,6 +397,22 @@ static char *read_one(const struct scenario *scenario, struct scenario_step *ste
     return problem ? mem_format("line %u: %s: %s", step->line, path, problem) : NULL;
 }
 
+static bool may_have_shared_volume(const struct scenario *scenario,
+                                   const struct scenario_step *step)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(json_object_get(step->program.definition, "volumes"), i, volume)
+    {
+        if (text_equals(reply_text(json_object_get(volume, "dockerVolumeConfiguration"), "scope"),
+                        "shared"))
+            return true;
+    }
+    return step->kind == SCENARIO_COMPOSE || step->program.is_local ||
+           (step->kind == SCENARIO_SERVICE && scenario->uses[step->service].has_volume);
+}
+
 char *definition_read_all(struct scenario *scenario, const char *scenario_path)
 {
     char *problem = NULL;
@@ -406,6 +422,7 @@ char *definition_read_all(struct scenario *scenario, const char *scenario_path)
             problem = read_one(scenario, &scenario->steps[i], scenario_path);
         else if (scenario->steps[i].tool.command && !scenario->dir)
             scenario->dir = directory_of(scenario_path, &problem);
+        scenario->layout->options.disks |= may_have_shared_volume(scenario, &scenario->steps[i]);
     }
     return problem;
 }

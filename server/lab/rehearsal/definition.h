@@ -9,7 +9,8 @@
 #include "server/lab/rehearsal/scenario.h"
 
 /* Build the definitions for the steps with `from` and `runs`, whose paths are relative to the
- * scenario file. Returns NULL, or an error message with the line number, which the caller frees. */
+ * scenario file, and give the layout disks if there are volumes. Returns NULL, or an error message
+ * with the line number, which the caller frees. */
 char *definition_read_all(struct scenario *scenario, const char *scenario_path);
 
 /* Build the definition for a step's sample or store. A sample that calls another service looks up

@@ -89,10 +89,20 @@ static char *make_empty(const Supervise__Container *container, const char *volum
     return NULL;
 }
 
+/* Without this, a power failure could leave a shared volume with the image's files empty. */
+static char *flush_copy(const char *volume)
+{
+    scope(directory_close) DIR *dir = opendir(volume);
+
+    if (dir && (!directory_read(dir, NULL) || syncfs(dirfd(dir)) == 0))
+        return NULL;
+    return mem_format("volume %s: %s", volume, strerror(errno));
+}
+
 /* Create a volume under a temporary name and rename it, so that it appears atomically. If another
  * task was faster, its volume is kept. */
 static char *make_volume(const Supervise__Spec *spec, const Supervise__Container *container,
-                         const char *path, const char *volume)
+                         const char *path, const char *volume, bool lasts)
 {
     scope(text_free) char *temp_path = mem_format("%s.%s", volume, spec->task_id);
     char *problem;
@@ -101,6 +111,8 @@ static char *make_volume(const Supervise__Spec *spec, const Supervise__Container
         return make_empty(container, volume);
     make_path(temp_path);
     problem = copy_from_image(container, path, temp_path);
+    if (!problem && lasts)
+        problem = flush_copy(temp_path);
     if (!problem && renameat2(AT_FDCWD, temp_path, AT_FDCWD, volume, RENAME_NOREPLACE) < 0 &&
         errno != EEXIST)
         problem = mem_format("volume %s: %s", volume, strerror(errno));
@@ -202,7 +214,7 @@ static char *provide_shared(const Supervise__Spec *spec, const Supervise__Contai
     if (!volume->docker_volume_configuration->autoprovision)
         return mem_format("volume %s: it does not exist on this worker, and autoprovision is off",
                           volume->name);
-    problem = make_volume(spec, container, point->container_path, path);
+    problem = make_volume(spec, container, point->container_path, path, true);
     return problem ? problem : make_durable(path);
 }
 
@@ -227,7 +239,7 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
     }
     if (options)
         return make_in_memory(container, point->container_path, options, *out);
-    return make_volume(spec, container, point->container_path, *out);
+    return make_volume(spec, container, point->container_path, *out, false);
 }
 
 /* Call when no container uses the volume any more. */
@@ -365,7 +377,7 @@ static char *add_anonymous(struct collector *collector, const Supervise__Contain
         return NULL;
     source = anonymous_path(container, index);
     if (access(source, F_OK) < 0)
-        problem = make_volume(collector->spec, container, path, source);
+        problem = make_volume(collector->spec, container, path, source, false);
     append(collector->out, source, path, read_only);
     return problem;
 }

@@ -124,6 +124,11 @@ static void end_defect(struct fault *fault, struct daemon *daemon)
     hardware_repair(daemon->hardware, fault, fault->own);
 }
 
+static void count_defect(const struct fault *fault, struct daemon *daemon, json_t *tally)
+{
+    hardware_count(daemon->hardware, fault->own, tally);
+}
+
 char *fault_library_limitations(const struct layout_options *options)
 {
     if (strcmp(options->runtime, "hollow") == 0)
@@ -133,9 +138,21 @@ char *fault_library_limitations(const struct layout_options *options)
                           : "tasks, unless the lab is started with --preload-tasks");
 }
 
+static char *disk_limitations(const struct layout_options *options)
+{
+    scope(text_free) char *missed = fault_library_limitations(options);
+
+    return missed && options->disks ? mem_format("outside shared volumes, %s", missed)
+                                    : steal(missed);
+}
+
+#define BY_LIBRARY_OR_DISK                                                                         \
+    .preloads = true, .check_dir = defect_files_check_dir, .limitations = disk_limitations
 #define BY_LIBRARY                                                                                 \
     .preloads = true, .check_dir = defect_files_check_dir, .limitations = fault_library_limitations
-#define DEFECT .own_size = sizeof(struct defect), .begin = begin_defect, .end = end_defect
+#define DEFECT                                                                                     \
+    .own_size = sizeof(struct defect), .begin = begin_defect, .end = end_defect,                   \
+    .count = count_defect
 
 const struct fault_kind fault_slow_disk = {
     .name = "slow-disk",
@@ -150,7 +167,7 @@ const struct fault_kind fault_full_disk = {
     .name = "full-disk",
     .usage = "TARGET",
     .summary = "files cannot grow",
-    BY_LIBRARY,
+    BY_LIBRARY_OR_DISK,
     .read = read_full_disk,
     DEFECT,
 };
@@ -159,7 +176,7 @@ const struct fault_kind fault_dead_disk = {
     .name = "dead-disk",
     .usage = "TARGET",
     .summary = "every file write fails; heal restarts the nodes that have exited",
-    BY_LIBRARY,
+    BY_LIBRARY_OR_DISK,
     .read = read_dead_disk,
     DEFECT,
 };

@@ -29,6 +29,12 @@ SCOPED(int, errno_restore);
 
 #define KEEP_ERRNO scope(errno_restore) __attribute__((unused)) int errno_before = errno
 
+static int refuse(int error)
+{
+    preload_count(error == EIO ? DEFECT_HIT_DEAD : DEFECT_HIT_FULL);
+    return error;
+}
+
 /* ---- which files */
 
 static bool is_on_disk(int fd, struct stat *out)
@@ -109,7 +115,7 @@ static int consume_reserve(const struct symptoms *now, int64_t bytes)
     if (!now->full || bytes <= 0)
         return 0;
     if (reserve(now) < bytes)
-        return ENOSPC;
+        return refuse(ENOSPC);
     reserve_bytes -= bytes;
     return 0;
 }
@@ -143,6 +149,7 @@ bool disk_is_full(int dir, const char *path, size_t *out_free_bytes)
 /* Sleep in steps, so that the wait ends when the disk is healed. */
 static void wait_for_sync(void)
 {
+    preload_count(DEFECT_HIT_SLOW);
     for (uint32_t waited_ms = 0, all_ms; waited_ms < (all_ms = preload_symptoms().sync_ms);
          waited_ms += STEP_MS) {
         long step_ms = all_ms - waited_ms < STEP_MS ? all_ms - waited_ms : STEP_MS;
@@ -163,7 +170,7 @@ int disk_write(int fd, off_t offset, size_t len)
     if (!(now.is_dead || now.full || now.sync_ms) || len == 0 || !file_is_on_disk(fd, &file))
         return 0;
     if (now.is_dead)
-        return EIO;
+        return refuse(EIO);
     flags = fcntl(fd, F_GETFL);
     if (flags & O_DSYNC)
         wait_for_sync();
@@ -184,7 +191,8 @@ int disk_allocate(int fd, off_t offset, off_t len)
 
     if (!(now.is_dead || now.full) || !file_is_on_disk(fd, &file))
         return 0;
-    return now.is_dead ? EIO : consume_reserve(&now, in_blocks(offset + len) - used_by(&file));
+    return now.is_dead ? refuse(EIO)
+                       : consume_reserve(&now, in_blocks(offset + len) - used_by(&file));
 }
 
 int disk_truncate(int fd, off_t size)
@@ -196,7 +204,7 @@ int disk_truncate(int fd, off_t size)
     if (!(now.is_dead || now.full) || !file_is_on_disk(fd, &file))
         return 0;
     if (now.is_dead)
-        return EIO;
+        return refuse(EIO);
     add_to_reserve(&now, used_by(&file) - in_blocks(size));
     return 0;
 }
@@ -210,7 +218,7 @@ int disk_sync(int fd)
     if (!(now.is_dead || now.sync_ms) || !file_is_on_disk(fd, &file))
         return 0;
     if (now.is_dead)
-        return EIO;
+        return refuse(EIO);
     wait_for_sync();
     return 0;
 }
@@ -234,11 +242,11 @@ static int open_to_write(int dir, const char *path, int flags, bool is_stream)
     if (!is_new && (place != PLACE_DISK || flags & O_EXCL))
         return 0;
     if (now.is_dead)
-        return EIO;
+        return refuse(EIO);
     if (!is_new && flags & O_TRUNC)
         add_to_reserve(&now, used_by(&file));
     return (is_stream || (*preload.task && (is_new || flags & O_TRUNC))) && reserve(&now) <= 0
-               ? ENOSPC
+               ? refuse(ENOSPC)
                : 0;
 }
 
@@ -265,7 +273,7 @@ int disk_make_directory(int dir, const char *path)
     if (!(now.is_dead || now.full) || place_of(dir, path, O_NOFOLLOW, &file) != PLACE_MISSING ||
         !parent_is_on_disk(dir, path))
         return 0;
-    return now.is_dead ? EIO : consume_reserve(&now, BLOCK_BYTES);
+    return now.is_dead ? refuse(EIO) : consume_reserve(&now, BLOCK_BYTES);
 }
 
 int disk_remove(int dir, const char *path, bool frees)
@@ -277,7 +285,7 @@ int disk_remove(int dir, const char *path, bool frees)
     if (!(now.is_dead || now.full) || place_of(dir, path, O_NOFOLLOW, &file) != PLACE_DISK)
         return 0;
     if (now.is_dead)
-        return EIO;
+        return refuse(EIO);
     if (frees && S_ISREG(file.st_mode) && file.st_nlink == 1)
         add_to_reserve(&now, used_by(&file));
     return 0;

@@ -53,21 +53,34 @@ const char *__asan_default_options(void)
 
 /* ---- the defect table */
 
-static void map_table(const char *path)
+/* Return NULL on failure. */
+static void *map_file(const char *path, size_t size, bool writes)
 {
-    int fd = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
-    void *table = MAP_FAILED;
+    int fd = (int)syscall(SYS_openat, AT_FDCWD, path, (writes ? O_RDWR : O_RDONLY) | O_CLOEXEC);
+    void *base = MAP_FAILED;
     struct stat file;
 
     if (fd < 0)
-        return;
-    if (syscall(SYS_fstat, fd, &file) == 0 && file.st_size == sizeof(struct defect_table))
-        table = mmap(NULL, sizeof(struct defect_table), PROT_READ, MAP_SHARED, fd, 0);
+        return NULL;
+    if (syscall(SYS_fstat, fd, &file) == 0 && (size_t)file.st_size == size)
+        base = mmap(NULL, size, PROT_READ | (writes ? PROT_WRITE : 0), MAP_SHARED, fd, 0);
     close(fd);
-    if (table == MAP_FAILED)
-        return;
+    if (base == MAP_FAILED)
+        return NULL;
     preload.device = file.st_dev;
-    preload.table = table;
+    return base;
+}
+
+static struct defect_hits *map_hits(void)
+{
+    const char *slash = strrchr(preload.path, '/');
+    char path[DEFECT_TABLE_PATH_SIZE + sizeof DEFECT_HITS_FILE];
+
+    if (!slash)
+        return NULL;
+    snprintf(path, sizeof path, "%.*s/" DEFECT_HITS_FILE, (int)(slash - preload.path),
+             preload.path);
+    return map_file(path, sizeof(struct defect_hits), true);
 }
 
 __attribute__((constructor)) static void start(void)
@@ -77,7 +90,8 @@ __attribute__((constructor)) static void start(void)
 
     snprintf(preload.path, sizeof preload.path, "%s", path ? path : "");
     snprintf(preload.task, sizeof preload.task, "%s", task ? task : "");
-    map_table(preload.path);
+    preload.hits = task ? map_hits() : NULL;
+    preload.table = map_file(preload.path, sizeof(struct defect_table), false);
     errno = before;
 }
 
@@ -87,6 +101,7 @@ static void add_row(struct symptoms *sum, const struct defect_row *row)
     sum->sync_ms += row->sync_ms;
     sum->full += row->full;
     sum->is_dead |= row->is_dead;
+    sum->slots |= row->slots;
 }
 
 struct symptoms preload_symptoms(void)
@@ -101,6 +116,14 @@ struct symptoms preload_symptoms(void)
         if (strncmp(table->tasks[i].id, preload.task, DEFECT_TABLE_ID_SIZE) == 0)
             add_row(&sum, &table->tasks[i].row);
     return sum;
+}
+
+void preload_count(enum defect_hit kind)
+{
+    uint64_t slots = preload.hits ? preload_symptoms().slots : 0;
+
+    for (; slots; slots &= slots - 1)
+        preload.hits->counts[__builtin_ctzll(slots)][kind]++;
 }
 
 /* ---- tasks */

@@ -45,14 +45,19 @@ struct symptoms {
     uint32_t sync_ms;
     uint32_t full;
     bool is_dead;
+    uint64_t slots;
 };
 
 /* Return the defects that currently apply to this process. */
 struct symptoms preload_symptoms(void);
 
+/* Count a call that a defect has affected. */
+void preload_count(enum defect_hit kind);
+
 /* Constant once the library's constructor has run. */
 struct preload {
     const struct defect_table *table; /* NULL if there is no table. */
+    struct defect_hits *hits;         /* NULL in a node's process. */
     char path[DEFECT_TABLE_PATH_SIZE];
     char task[DEFECT_TABLE_ID_SIZE]; /* "" in a node's process. */
     uint64_t device; /* The device of the file system that has the lab's directory. */

@@ -1,0 +1,303 @@
+#include "server/lab/hardware/disk_image.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/loop.h>
+#include <linux/major.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/base/number.h"
+#include "server/base/program.h"
+#include "server/base/program_path.h"
+#include "server/worker/runtime/tree.h"
+#include "storage/files/directory.h"
+#include "storage/files/file.h"
+
+enum { BLOCK_BYTES = 4096, ATTACH_TRIES = 1000, FORMAT_TIMEOUT_MS = 10 * 60 * 1000 };
+
+static const off_t image_bytes = (off_t)32 << 30;
+
+/* From linux/ext4.h, which exists since Linux 6.4. */
+#define EXT4_IOC_SHUTDOWN _IOR('X', 125, uint32_t)
+enum { EXT4_GOING_FLAGS_DEFAULT = 0, EXT4_GOING_FLAGS_NOLOGFLUSH = 2 };
+
+#define LOOP_CONTROL "/dev/loop-control"
+#define LOOP_NAME    "cais-lab-disk"
+
+/* By default ext4 commits every 5 s, and flushes a file that replaces another. Both would hide a
+ * missing sync. */
+#define MOUNT_OPTIONS "commit=86400,noauto_da_alloc,noinit_itable"
+
+static char *image_path(const char *dir)
+{
+    return mem_format("%s/volumes.img", dir);
+}
+
+static char *mount_path(const char *dir)
+{
+    return mem_format("%s/volumes", dir);
+}
+
+/* ---- loop devices */
+
+/* Return a descriptor of the device, or -errno. Another process may take a free device first. */
+static int loop_attach(int image, char **out_path)
+{
+    const struct loop_config config = {
+        .fd = (uint32_t)image, .info = {.lo_flags = LO_FLAGS_AUTOCLEAR, .lo_file_name = LOOP_NAME}};
+    scope(file_close) int control = open(LOOP_CONTROL, O_RDWR | O_CLOEXEC);
+
+    for (int i = 0; control >= 0 && i < ATTACH_TRIES; i++) {
+        int number = ioctl(control, LOOP_CTL_GET_FREE);
+        scope(text_free) char *path = number < 0 ? NULL : mem_format("/dev/loop%d", number);
+        int loop = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
+        int r = loop < 0 || ioctl(loop, LOOP_CONFIGURE, &config) < 0 ? -errno : 0;
+
+        if (r == 0) {
+            *out_path = steal(path);
+            return loop;
+        }
+        file_close(loop);
+        if (r != -EBUSY && r != -ENXIO)
+            return err_new(r);
+    }
+    return err_new(control < 0 ? -errno : -EBUSY);
+}
+
+/* Open the device that a lab has mounted on the worker's volumes. Return -1 if there is none. */
+static int loop_find(const char *dir, struct loop_info64 *out)
+{
+    scope(text_free) char *path = mount_path(dir);
+    scope(text_free) char *link = NULL;
+    scope(text_free) char *target = NULL;
+    scope(text_free) char *device = NULL;
+    struct stat parent, root;
+    int loop;
+
+    if (stat(dir, &parent) < 0 || lstat(path, &root) < 0 || root.st_dev == parent.st_dev ||
+        major(root.st_dev) != LOOP_MAJOR)
+        return -1;
+    link = mem_format("/sys/dev/block/%d:%u", LOOP_MAJOR, minor(root.st_dev));
+    target = realpath(link, NULL);
+    device = target ? mem_format("/dev%s", strrchr(target, '/'))
+                    : mem_format("/dev/loop%u", minor(root.st_dev));
+    loop = open(device, O_RDONLY | O_CLOEXEC);
+    if (loop >= 0 && ioctl(loop, LOOP_GET_STATUS64, out) == 0 &&
+        memcmp(out->lo_file_name, LOOP_NAME, sizeof LOOP_NAME) == 0)
+        return loop;
+    file_close(loop);
+    return -1;
+}
+
+/* An open file or another mount namespace can keep a file system alive after it was shut down, and
+ * it could then write old metadata over its successor's. So its device is moved beyond the image.
+ */
+static int loop_fence(int loop, struct loop_info64 info)
+{
+    info.lo_offset = INT64_MAX / BLOCK_BYTES * BLOCK_BYTES;
+    return ioctl(loop, LOOP_SET_STATUS64, &info) < 0 ? err_new(-errno) : 0;
+}
+
+/* ---- mounts */
+
+int disk_image_shut_down(const char *dir, bool flushes)
+{
+    uint32_t how = flushes ? EXT4_GOING_FLAGS_DEFAULT : EXT4_GOING_FLAGS_NOLOGFLUSH;
+    scope(text_free) char *path = mount_path(dir);
+    scope(file_close) int root = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct loop_info64 info;
+    scope(file_close) int loop = loop_find(dir, &info);
+    struct stat directory, device;
+
+    /* Had somebody unmounted the image, this would shut down the machine's own file system. */
+    if (root < 0 || loop < 0 || fstat(root, &directory) < 0 || fstat(loop, &device) < 0 ||
+        directory.st_dev != device.st_rdev)
+        return err_new(-ENODEV);
+    return ioctl(root, EXT4_IOC_SHUTDOWN, &how) < 0 ? err_new(-errno) : 0;
+}
+
+enum { NOT_MOUNTED = 1 };
+
+/* End the topmost mount's use of the image. May return NOT_MOUNTED. */
+static int release(const char *dir, bool unmounts)
+{
+    scope(text_free) char *path = mount_path(dir);
+    struct loop_info64 info;
+    scope(file_close) int loop = loop_find(dir, &info);
+
+    if (loop < 0)
+        return NOT_MOUNTED;
+    (void)disk_image_shut_down(dir, true); /* One that cannot be flushed must be released too. */
+    if (unmounts && umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
+        return err_new(-errno);
+    return err_up(loop_fence(loop, info));
+}
+
+/* Removing the mount point also removes the mount's copies in other namespaces. */
+int disk_image_unmount(const char *dir)
+{
+    scope(text_free) char *path = mount_path(dir);
+    bool is_ours = disk_image_exists(dir);
+    int r;
+
+    while ((r = release(dir, true)) == 0)
+        is_ours = true;
+    if (is_ours)
+        rmdir(path);
+    return r < 0 ? err_up(r) : 0;
+}
+
+static int mount_file(const char *file, const char *dir)
+{
+    scope(text_free) char *path = mount_path(dir);
+    scope(text_free) char *device = NULL;
+    scope(file_close) int image = open(file, O_RDWR | O_CLOEXEC);
+    scope(file_close) int loop = image < 0 ? err_new(-errno) : loop_attach(image, &device);
+
+    if (loop < 0)
+        return err_up(loop);
+    mkdir(path, 0700);
+    return mount(device, path, "ext4", 0, MOUNT_OPTIONS) < 0 ? err_new(-errno) : 0;
+}
+
+int disk_image_mount(const char *dir)
+{
+    scope(text_free) char *image = image_path(dir);
+    int r = release(dir, false);
+
+    return err_up(r < 0 ? r : mount_file(image, dir));
+}
+
+/* ---- creating */
+
+const char *disk_image_lacks(void)
+{
+    scope(text_free) char *mkfs = program_path("mkfs.ext4");
+
+    if (geteuid() != 0)
+        return "disks need root";
+    if (access(LOOP_CONTROL, R_OK | W_OK) < 0)
+        return "disks need loop devices";
+    return mkfs ? NULL : "disks need mkfs.ext4 (package e2fsprogs)";
+}
+
+bool disk_image_exists(const char *dir)
+{
+    scope(text_free) char *image = image_path(dir);
+
+    return access(image, F_OK) == 0;
+}
+
+/* With these options an empty image takes 200 KiB. */
+static char *format(const char *file, const char *contents)
+{
+    scope(text_free) char *mkfs = program_path("mkfs.ext4");
+    const char *const argv[] = {mkfs ? mkfs : "mkfs.ext4",
+                                "-qF",
+                                "-b4096",
+                                "-m0",
+                                "-Jsize=64",
+                                "-Osparse_super2,^resize_inode,^fast_commit",
+                                "-Elazy_itable_init,lazy_journal_init,nodiscard,num_backup_sb=0",
+                                "-d",
+                                contents,
+                                file,
+                                NULL};
+    const struct program program = {
+        .argv = argv, .timeout_ms = FORMAT_TIMEOUT_MS, .is_foreign = true};
+    scope(file_close) int fd = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    char *problem = NULL;
+
+    if (fd < 0 || ftruncate(fd, image_bytes) < 0)
+        return mem_format("%s: %s", file, strerror(errno));
+    program_run(&program, NULL, &problem);
+    return problem;
+}
+
+/* The volumes are removed only when their copy is durable, and has been mounted once. */
+static int install(const char *draft, const char *dir)
+{
+    scope(text_free) char *image = image_path(dir);
+    scope(text_free) char *path = mount_path(dir);
+    scope(text_free) char *lost = mem_format("%s/lost+found", path);
+    bool is_empty = rmdir(path) == 0;
+    int r = mount_file(draft, dir);
+
+    if (r < 0)
+        return err_up(r);
+    rmdir(lost);
+    chmod(path, 0700);
+    r = directory_sync(path);
+    if (r == 0)
+        r = renameat2(AT_FDCWD, draft, AT_FDCWD, image, 0) < 0 ? err_new(-errno)
+                                                               : directory_sync(dir);
+    if (r == 0 && is_empty)
+        return 0;
+    if (disk_image_unmount(dir) == 0 && r == 0)
+        (void)tree_remove(path); /* The mount hides what is left. */
+    return err_up(r < 0 ? r : disk_image_mount(dir));
+}
+
+char *disk_image_create(const char *dir)
+{
+    scope(text_free) char *draft = mem_format("%s/volumes.draft", dir);
+    scope(text_free) char *path = mount_path(dir);
+    struct stat parent, volumes;
+    char *problem;
+    int r;
+
+    if (disk_image_lacks())
+        return mem_string(disk_image_lacks());
+    mkdir(path, 0700);
+    if (stat(dir, &parent) < 0 || lstat(path, &volumes) < 0 || !S_ISDIR(volumes.st_mode) ||
+        volumes.st_dev != parent.st_dev)
+        return mem_format("%s is not a plain directory", path);
+    problem = format(draft, path);
+    r = problem ? 0 : install(draft, dir);
+    unlink(draft);
+    return r < 0 ? mem_format("a disk cannot be mounted: %s", strerror(-r)) : problem;
+}
+
+/* ---- space */
+
+/* A request that fails keeps what it got, and smaller ones take what it has left. */
+int disk_image_fill(const char *dir)
+{
+    scope(text_free) char *path = mount_path(dir);
+    struct loop_info64 info;
+    scope(file_close) int loop = loop_find(dir, &info);
+    int fd = loop < 0 ? -1 : open(path, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    int r;
+
+    if (fd < 0)
+        return err_new(loop < 0 ? -ENODEV : -errno);
+    r = fallocate(fd, 0, 0, image_bytes) < 0 ? -errno : -EFBIG;
+    if (r != -ENOSPC) {
+        close(fd);
+        return err_new(r);
+    }
+    for (off_t at = image_bytes; fallocate(fd, 0, at, BLOCK_BYTES) == 0;)
+        at += BLOCK_BYTES;
+    return fd;
+}
+
+uint64_t disk_image_unsynced_bytes(const char *dir)
+{
+    struct loop_info64 info = {0};
+    scope(file_close) int loop = loop_find(dir, &info);
+    scope(text_free) char *path =
+        mem_format("/sys/fs/ext4/loop%u/delayed_allocation_blocks", info.lo_number);
+    scope(buffer_fini) struct buffer text = {0};
+
+    if (loop < 0 || file_read(path, SIZE_MAX, &text) < 0)
+        return 0;
+    return (uint64_t)number_prefix(buffer_text(&text)) * BLOCK_BYTES;
+}
