@@ -11,7 +11,8 @@ install(DIRECTORY docs DESTINATION ${docs} PATTERN samples EXCLUDE)
 # Terraform leaves its state and providers in samples that were run.
 install(DIRECTORY docs/samples/ DESTINATION ${docs}/examples PATTERN ".terraform*" EXCLUDE PATTERN "*.tfstate*" EXCLUDE
     PATTERN __pycache__ EXCLUDE PATTERN .pytest_cache EXCLUDE
-    PATTERN make-image PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
+    REGEX "/(make-image|gallery/.*(\\.sh|_client\\.py))$"
+    PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 
 install(CODE "
     set(source \"${PROJECT_SOURCE_DIR}\")

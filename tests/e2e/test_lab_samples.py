@@ -20,7 +20,8 @@ def run(directory, *files, **variables):
 
 def test_each_is_listed_with_its_first_sentence():
     listed = re.findall(r"^\| \[[\w-]+\]\((\S+\.lab)\) \| (.*\.) \|$", (SAMPLES / "README.md").read_text(), re.M)
-    there = [(str(path.relative_to(SAMPLES)), path.read_text().splitlines()[0].removeprefix("# ")) for path in ALL]
+    there = [(str(path.relative_to(SAMPLES)), path.read_text().splitlines()[0].removeprefix("# ")) for path in ALL
+             if path.parent.name != "gallery"]  # Its guide lists those.
     assert sorted(listed) == sorted(there)
     assert len(there) >= 20
 

@@ -1,0 +1,32 @@
+#!/usr/bin/python3 -B
+"""Writes to whichever PostgreSQL is the primary, and reads back."""
+import os
+from functools import cache
+from typing import Any
+
+import psycopg2  # type: ignore
+
+import writes
+
+
+@cache
+def connect() -> Any:
+    return psycopg2.connect(host=os.environ["PG_HOSTS"].replace(" ", ","), port=7400,
+                            user="postgres", target_session_attrs="read-write", connect_timeout=2)
+
+
+def put(number: int) -> None:
+    if connect().closed:
+        connect.cache_clear()
+    with connect() as transaction:
+        transaction.cursor().execute("create table if not exists numbers (n int);"
+                                     "insert into numbers values (%s)", [number])
+
+
+def read() -> set[int]:
+    with connect().cursor() as rows:
+        rows.execute("select n from numbers")
+        return {number for number, in rows}
+
+
+writes.main(put, read)

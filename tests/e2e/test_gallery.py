@@ -1,0 +1,71 @@
+"""The gallery of real systems: docs/guides/gallery.md. Patroni and Redis run only with E2E_SLOW=1."""
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import textwrap
+
+import pytest
+
+from harness import CAIS, HANG_S, ROOT, processes_naming, without_deadlines
+
+GALLERY = ROOT / "docs/samples/gallery"
+# The scenario that passes: its twin, the words in which they differ, and the program that they need.
+PAIRS = {
+    "etcd": ("etcd-no-fsync", ("etcd.sh", "etcd.sh --unsafe-no-fsync"), "etcd"),
+    "patroni": ("patroni-async", ("SYNCHRONOUS=true", "SYNCHRONOUS=false"), "patroni"),
+    "redis": ("redis-no-wait", ("WAIT=1 ", ""), "redis-server"),
+}
+
+
+def statements(name):
+    return (GALLERY / f"{name}.lab").read_text().partition("\n")[2]
+
+
+def play(system, name, directory):
+    if system != "etcd" and not os.environ.get("E2E_SLOW"):
+        pytest.skip("takes minutes: set E2E_SLOW=1")
+    if not shutil.which(PAIRS[system][2]):
+        pytest.skip(f"needs {PAIRS[system][2]}: deploy/install-deps --gallery")
+    file = shutil.copytree(GALLERY, directory / "gallery") / f"{name}.lab"
+    file.write_text(without_deadlines(file.read_text()))
+    done = subprocess.run([CAIS, "lab", "run", "--json-file", directory / "report.json", file], stdin=subprocess.DEVNULL,
+                          timeout=8 * HANG_S, env={**os.environ, "TMPDIR": str(directory)})
+    assert processes_naming(str(directory)) == []
+    return done.returncode, json.loads((directory / "report.json").read_text())["scenarios"][0]
+
+
+@pytest.mark.parametrize("system", PAIRS)
+def test_twins_differ_in_one_setting(system):
+    twin, change, _ = PAIRS[system]
+    assert statements(system).replace(*change) == statements(twin) != statements(system)
+
+
+def test_the_guide_shows_the_shipped_scenario():
+    assert textwrap.indent(statements("etcd"), "    ") in (ROOT / "docs/guides/gallery.md").read_text()
+
+
+@pytest.mark.parametrize("count, stored, error", [
+    (0, "set()", "only 0 writes"), (100, "set(range(1, 200))", "lost 1 of 100"), (100, "1 / 0", "ZeroDivisionError")])
+def test_the_checker_needs_evidence(tmp_path, count, stored, error):
+    (tmp_path / "acknowledged").write_text("".join(f"{number}\n" for number in range(count)))
+    done = subprocess.run([sys.executable, "-Bc", f"import writes; writes.check(lambda: {stored})"], cwd=GALLERY,
+                          env={"CAIS_LAB_DIR": str(tmp_path)}, capture_output=True, text=True)
+    assert done.returncode == 1 and error in done.stderr
+
+
+@pytest.mark.parametrize("system", PAIRS)
+def test_the_safe_setting_keeps_every_write(system, tmp_path):
+    status, result = play(system, system, tmp_path)
+    assert (status, result["verdict"]) == (0, "held")
+
+
+@pytest.mark.parametrize("system", PAIRS)
+def test_the_unsafe_setting_loses_acknowledged_writes(system, tmp_path):
+    status, result = play(system, PAIRS[system][0], tmp_path)
+    if system == "etcd" and "unsynced" in result["summary"]:
+        pytest.skip(result["summary"])
+    assert (status, result["failed"]) == (1, 1)
+    assert re.search(r"lost \d+ of \d+ acknowledged writes", result["statements"][-1]["said"][-1]["text"])
