@@ -205,7 +205,7 @@ static int search_and_report(struct explore *explore)
     catalog_add_lab(&explore->catalog);
     explore->start_ms = timeline_now_ms();
     verdict = search_run(&search);
-    findings = findings_of(&search, verdict);
+    findings = findings_of(&search, verdict, explore->subject.doubts);
     if (search.found.count > 0)
         write_scenario(explore, &search.found, findings);
     if (explore->json)
@@ -219,12 +219,14 @@ static int search_and_report(struct explore *explore)
 
 int explore_main(int argc, char **argv)
 {
+    json_auto_t *doubts = json_array();
     struct layout_options options;
     struct explore explore = {
         .playlist = {.program = argv[0], .options = &options},
         .subject = {.program = argv[0],
                     .entry = explore.playlist.entries,
-                    .catalog = &explore.catalog},
+                    .catalog = &explore.catalog,
+                    .doubts = doubts},
     };
     scope(text_free) char *problem = read_arguments(argc, argv, &explore);
     int code = EXIT_USAGE;

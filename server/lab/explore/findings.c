@@ -64,7 +64,7 @@ static json_t *string_or_null(const char *text)
     return text ? reply_string(text) : json_null();
 }
 
-json_t *findings_of(const struct search *search, enum search_verdict verdict)
+json_t *findings_of(const struct search *search, enum search_verdict verdict, json_t *doubts)
 {
     scope(text_free) char *summary = summarize(search, verdict);
     json_t *faults = json_array(), *coverage = json_array();
@@ -79,12 +79,12 @@ json_t *findings_of(const struct search *search, enum search_verdict verdict)
                                 "status", status_of(search, fault), "passes", (int)fault->passes,
                                 "reason", string_or_null(fault->refusal)));
     }
-    return json_pack("{s:s, s:o, s:o, s:o, s:i, s:i, s:n, s:i, s:i, s:o}", "verdict",
+    return json_pack("{s:s, s:o, s:o, s:o, s:i, s:i, s:n, s:i, s:i, s:o, s:O}", "verdict",
                      verdicts[verdict], "summary", reply_string(summary), "reason",
                      string_or_null(search->reason), "faults", faults, "repeats",
                      (int)search->repeat_count, "repeatsFailed", (int)search->repeats_failed,
                      "scenario", "runs", (int)search->run_count, "voidRuns",
-                     (int)search->void_count, "coverage", coverage);
+                     (int)search->void_count, "coverage", coverage, "doubts", doubts);
 }
 
 /* ---- text */
@@ -125,6 +125,8 @@ static void print_member(const json_t *findings, const char *key, const char *pr
 
 void findings_print(const json_t *findings)
 {
+    scope(buffer_fini) struct buffer last_line = {0};
+
     putchar('\n');
     print_faults(findings, "survived", "survived");
     print_faults(findings, "missed", "touched nothing");
@@ -132,5 +134,9 @@ void findings_print(const json_t *findings)
     print_faults(findings, "untested", "not tested");
     print_member(findings, "reason", "reason: ");
     print_member(findings, "scenario", "scenario: ");
-    print_member(findings, "summary", "");
+    buffer_append_text(&last_line, reply_text(findings, "summary"));
+    if (report_is(findings, "verdict", "held"))
+        report_append_doubts(findings, &last_line);
+    reply_print_text(buffer_text(&last_line));
+    putchar('\n');
 }

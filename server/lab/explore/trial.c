@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/faults/lab_inventory.h"
 #include "server/lab/ready.h"
@@ -14,6 +15,7 @@
 #include "server/lab/report/result.h"
 
 #define RECOVERY_TIME "1min"
+#define IN_LINE       " in line "
 
 /* ---- the scenario */
 
@@ -140,6 +142,43 @@ static bool has_missed(const json_t *result, const json_t *statement)
     return false;
 }
 
+/* Takes ownership of `doubt`. */
+static void add_doubt(json_t *doubts, json_t *doubt)
+{
+    bool is_new = true;
+
+    for (size_t i = 0; i < json_array_size(doubts); i++)
+        is_new &= !json_equal(json_array_get(doubts, i), doubt);
+    if (is_new)
+        json_array_append(doubts, doubt);
+    json_decref(doubt);
+}
+
+/* A fault is named by its kind, because the user does not see this scenario's lines. */
+static void collect_doubts(const json_t *result, json_t *doubts)
+{
+    json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(result, "faults"), i, each)
+    {
+        const char *text = reply_text(each, "text"), *doubt = reply_text(each, "doubt");
+
+        if (doubt && !json_is_true(json_object_get(each, "hasMissed")))
+            add_doubt(doubts, json_sprintf("%.*s %s", (int)strcspn(text, " "), text, doubt));
+    }
+    json_array_foreach(json_object_get(result, "doubts"), i, each)
+    {
+        const char *doubt = json_string_value(each), *line = strstr(doubt, IN_LINE);
+
+        if (!line)
+            add_doubt(doubts, json_incref(each));
+        else if (!text_starts_with(doubt, "the fault" IN_LINE))
+            add_doubt(doubts, json_sprintf("%.*s%s", (int)(line - doubt), doubt,
+                                           strchrnul(line + strlen(IN_LINE), ' ')));
+    }
+}
+
 /* Return the first failure that is not the refusal of a drawn fault, or NULL. */
 static const struct timeline_line *find_failure(const struct timeline *timeline,
                                                 const size_t *fault_steps, size_t count)
@@ -164,7 +203,8 @@ static bool is_before_step(const struct timeline *timeline, const struct timelin
     return true;
 }
 
-static struct trial judge(const struct scenario_run *run, const size_t *fault_steps, size_t count)
+static struct trial judge(const struct scenario_run *run, const size_t *fault_steps, size_t count,
+                          json_t *doubts)
 {
     const struct timeline_line *failure = find_failure(run->timeline, fault_steps, count);
     json_t *result = result_of(run);
@@ -188,6 +228,8 @@ static struct trial judge(const struct scenario_run *run, const size_t *fault_st
         trial.outcome = is_early ? TRIAL_VOID : TRIAL_FAILED;
         trial.reason = mem_format("%s%s: %s", is_early ? "it failed before the faults, at " : "",
                                   run->scenario->steps[failure->step].text, failure->text);
+    } else {
+        collect_doubts(result, doubts);
     }
     json_decref(result);
     return trial;
@@ -211,7 +253,7 @@ static struct trial run_in_new_lab(struct trial_subject *subject, struct scenari
     struct trial trial = {.outcome = TRIAL_INTERRUPTED};
 
     if (dir && rehearse(scenario, options, &timeline, &watched) && !ready_is_interrupted())
-        trial = judge(&run, fault_steps, count);
+        trial = judge(&run, fault_steps, count, subject->doubts);
     else if (!ready_is_interrupted())
         trial =
             (struct trial){.outcome = TRIAL_VOID, .reason = mem_string("its lab did not start")};

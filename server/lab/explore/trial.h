@@ -6,7 +6,7 @@
 #include "server/lab/explore/sequence.h"
 #include "server/lab/rehearsal/playlist.h"
 
-/* Set the first five fields and zero the rest. */
+/* Set the first six fields and zero the rest. */
 struct trial_subject {
     const char *program;
     const struct playlist_entry *entry;
@@ -15,6 +15,7 @@ struct trial_subject {
     /* The first run that passes adds the services that had tasks, since a scenario need not name
      * those of a compose file. */
     struct catalog *catalog;
+    json_t *doubts; /* An array that collects the doubts about runs that passed, each once. */
 
     bool has_services;
     struct buffer recovery; /* The statements that wait for them. */
