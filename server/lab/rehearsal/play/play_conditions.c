@@ -131,6 +131,15 @@ static void save_baseline(struct played_service *played, struct service_tasks *t
     *tasks = (struct service_tasks){0};
 }
 
+/* After a power cut a task is in the inventory again while its remains are cleaned up. */
+static bool is_alive(const struct lab_task *task)
+{
+    struct proc program;
+
+    return task && task->is_running && task->program_count > 0 &&
+           proc_identify(task->programs[0], &program) == 0 && proc_state(&program) != PROC_GONE;
+}
+
 /* Return the first task that has exited, even if no manager knows it yet, or NULL. */
 static const char *find_ended(const struct rehearsal *rehearsal, const struct service_tasks *tasks)
 {
@@ -143,7 +152,7 @@ static const char *find_ended(const struct rehearsal *rehearsal, const struct se
     lab_inventory_init(&inventory, layout, rehearsal->options.dir);
     lab_inventory_refresh(&inventory);
     for (size_t i = 0; i < tasks->count && !ended; i++)
-        if (!lab_inventory_find(&inventory, tasks->all[i].id))
+        if (!is_alive(lab_inventory_find(&inventory, tasks->all[i].id)))
             ended = tasks->all[i].id;
     lab_inventory_fini(&inventory);
     return ended;
