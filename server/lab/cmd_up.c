@@ -43,6 +43,7 @@ struct up {
     unsigned given; /* Bit n is set if flags[n] was given. */
     struct layout_options options;
     char *dir;
+    char *why_no_relay; /* Why the lab lacks the relay that is its default, or NULL. */
     /* Why tasks cannot be containers, if the runtime was chosen automatically; or NULL. */
     char *missing;
     /* Why container traffic is not filtered, or NULL if no such problem was reported. */
@@ -108,9 +109,10 @@ static const struct flag flags[] = {
      FIELD(options.preload_tasks)},
     {"relay", NULL,
      "Let traffic faults affect tasks that are plain processes, by relaying their connections "
-     "through the lab",
+     "through the lab (the default for a new lab, if this machine allows it)",
      FIELD(options.relay)},
-    {"no-relay", NULL, "Turn the relay off again when restarting a lab", .set = clear_relay},
+    {"no-relay", NULL, "Run without the relay, for benchmarks or for tasks that use sudo",
+     .set = clear_relay},
     {"latencies", "PRESET|PAIRS",
      "Round-trip times between zones: same-city, us-east, eu-us, none, or pairs such as "
      "a-b=1ms,a-c=40ms. Implies --relay",
@@ -252,6 +254,16 @@ static int check_user(const struct up *up)
                       "the workers of this lab run containers (--runtime %s): start it as root, or "
                       "within deploy/rootless (docs/reference/containers.md)",
                       options->runtime);
+}
+
+/* A scenario's lab gets the relay only if its faults need it. */
+static void choose_relay(struct up *up)
+{
+    if (up->resumes || up->is_quiet || up->options.relay || is_given(up, "no-relay"))
+        return;
+    up->options.relay = true;
+    up->why_no_relay = layout_has_relay(&up->options) ? tap_check_support() : NULL;
+    up->options.relay = !up->why_no_relay;
 }
 
 static int check_traffic(struct up *up)
@@ -446,7 +458,7 @@ static void print_network(const struct up *up)
                "processes\n");
 }
 
-static void print_traffic(const struct layout_options *options)
+static void print_traffic(const struct layout_options *options, const char *why_no_relay)
 {
     struct latencies latencies;
     scope(text_free) char *trips = NULL;
@@ -457,6 +469,8 @@ static void print_traffic(const struct layout_options *options)
         printf("  zones     round trips: %s\n", trips);
     if (layout_has_relay(options))
         printf("  traffic   the TCP connections of processes go through the lab's relay\n");
+    if (why_no_relay)
+        printf("  traffic   faults cannot affect the connections of processes: %s\n", why_no_relay);
 }
 
 static void print_result(const struct up *up, double seconds)
@@ -476,7 +490,7 @@ static void print_result(const struct up *up, double seconds)
            o->api_host, o->api_port, o->api_host, o->api_port, up->dir);
     print_tasks(up);
     print_network(up);
-    print_traffic(o);
+    print_traffic(o, up->why_no_relay);
     printf("\n"
            "Any key works, because the lab does not check signatures:\n\n"
            "  export AWS_ACCESS_KEY_ID=cais AWS_SECRET_ACCESS_KEY=cais\n"
@@ -554,12 +568,14 @@ static int check_and_bring_up(struct up *up)
         code = check_traffic(up);
     if (code != EXIT_DONE)
         return code;
+    choose_relay(up);
     up->layout = layout_new(&up->options);
     code = check_addresses(up);
     if (code == EXIT_DONE) {
         choose_runtime(up);
         code = bring_up(up);
     }
+    free(up->why_no_relay);
     free(up->missing);
     free(up->unfiltered);
     layout_free(up->layout);

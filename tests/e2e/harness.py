@@ -303,7 +303,10 @@ class Lab:
         return subprocess.run([str(w) for w in (CAIS, *words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True, timeout=timeout)
 
-    def up(self, *words, check=True):
+    def up(self, *words, check=True, relay=bool(os.environ.get("E2E_RELAY"))):
+        """A new lab gets no relay unless asked, so that tasks connect as on real workers. `relay` leaves it to `cais lab up`."""
+        if not (relay or {"--relay", "--latencies"} & set(words) or (self.directory / "lab.json").exists()):
+            words = ("--no-relay", *words)
         return self.cais("up", "--api", f"127.0.0.1:{self.port}", *words, check=check)
 
     def down(self):

@@ -67,7 +67,7 @@ def lab(request):
         made.program.chmod(0o755)
         os.chown(home, NOBODY, NOBODY)
     try:
-        made.up("--managers", "1", "--zones", "2", "--workers", "2", "--runtime", "process", "--relay")
+        made.up("--managers", "1", "--zones", "2", "--workers", "2", "--runtime", "process", relay=True)
         yield made
     finally:
         conftest.take_down(made, request.node)

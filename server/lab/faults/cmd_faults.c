@@ -128,6 +128,7 @@ int faults_main(int argc, char **argv)
         return EXIT_FAILED;
     options = record_load(dir, &record) == 0 ? record->options : options_of_new_lab(dir);
     no_relay = relay_lack(options);
+    options.relay |= !record && !no_relay;
     kinds = fault_describe_kinds(&options, dir);
     add_orders(kinds);
     if (given.json)
