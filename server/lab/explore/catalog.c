@@ -123,7 +123,7 @@ void catalog_add_service(struct catalog *catalog, const char *name, unsigned mem
     if (member_count == 0)
         add(catalog, ON_TASK, mem_format("one of %s", target));
     for (unsigned i = 0; i < member_count; i++)
-        add(catalog, ON_TASK, mem_format("member %u of %s", i, target));
+        add(catalog, ON_TASK, mem_format("member %u of %s", i, name));
     add(catalog, ON_SERVICE, mem_string(target));
     if (is_named)
         add(catalog, ON_NAME, mem_string(name));
