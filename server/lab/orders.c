@@ -75,6 +75,11 @@ static const char *name_of(const struct order *order, size_t node)
     return order->daemon->layout->nodes[node].name;
 }
 
+static void touch(struct order *order, enum touched_unit unit, size_t count)
+{
+    touched_add(order->daemon->fault_log.touched, unit, count);
+}
+
 /* ---- processes */
 
 /* Return "zone:ZONE", which the caller frees, or NULL after setting the error. */
@@ -113,12 +118,16 @@ static bool *targets(struct order *order)
     return NULL;
 }
 
-static size_t destroy_tasks(struct order *order, size_t node)
+/* Return the number of tasks that the worker has lost. */
+static size_t cut_power(struct order *order, size_t node)
 {
-    char *dir = daemon_node_dir(order->daemon, node);
+    struct daemon *daemon = order->daemon;
+    scope(text_free) char *dir = daemon_node_dir(daemon, node);
     size_t count = machine_destroy_tasks(dir);
 
-    free(dir);
+    touch(order, TOUCHED_TASKS, count);
+    if (!spare_is_unused(daemon, node))
+        disks_power_off(daemon->disks, node, order->output, daemon->fault_log.touched);
     return count;
 }
 
@@ -134,9 +143,10 @@ static bool kill_node(struct order *order, size_t node, const char **out_why)
     if (is_alive && supervisor_signal(order->daemon->supervisor, node, SIGKILL) == 0)
         add_output(order, "%s killed (pid %d)", name_of(order, node), (int)pid);
     if (order->tasks && !order->daemon->layout->nodes[node].manager)
-        tasks = destroy_tasks(order, node);
+        tasks = cut_power(order, node);
     if (tasks > 0)
         add_output(order, "%s lost %zu task%s", name_of(order, node), tasks, tasks == 1 ? "" : "s");
+    touch(order, TOUCHED_NODES, is_alive);
     *out_why = "is already dead";
     return is_alive || tasks > 0;
 }
@@ -156,6 +166,7 @@ static bool stop_node(struct order *order, size_t node, const char **out_why)
                    : "is dead";
     if (!signal_node(order, node, PROC_RUNNING, SIGSTOP))
         return false;
+    touch(order, TOUCHED_NODES, 1);
     add_output(order, "%s stopped (pid %d)", name_of(order, node),
                (int)supervisor_pid(order->daemon->supervisor, node));
     return true;
@@ -229,6 +240,8 @@ static void apply_to_nodes(struct order *order, node_action action)
 
 static void order_kill(struct order *order)
 {
+    if (order->tasks)
+        lab_inventory_refresh(&order->daemon->inventory);
     apply_to_nodes(order, kill_node);
 }
 
@@ -274,12 +287,24 @@ static bool check_link_outcome(struct order *order, int outcome)
     }
 }
 
+/* Like check_link_outcome(), for a fault. */
+static bool check_link_fault(struct order *order, int outcome)
+{
+    size_t n = order->daemon->layout->node_count;
+    bool *pairs = mem_new_array(bool, n *n);
+
+    if (faults_pairs(order->daemon->layout, between(order), pairs) == 0)
+        touch(order, TOUCHED_LINKS, fabric_count_between(order->daemon->fabric, pairs));
+    free(pairs);
+    return check_link_outcome(order, outcome);
+}
+
 /* Task traffic is handled by faults/kinds/traffic.c. */
 #define NOT_TASKS " (managers and workers; add `all` after the command to include tasks)"
 
 static void order_cut(struct order *order)
 {
-    if (check_link_outcome(order, faults_cut(order->daemon->faults, between(order))))
+    if (check_link_fault(order, faults_cut(order->daemon->faults, between(order))))
         add_output(order, "cut: %s %s %s" NOT_TASKS, order->args[0], order->one_way ? "->" : "<->",
                    order->args[1]);
 }
@@ -318,8 +343,8 @@ static void order_delay(struct order *order)
         return;
     if (order->arg_count == 4 && !read_ms(order, order->args[3], &jitter_ms))
         return;
-    if (check_link_outcome(
-            order, faults_delay(order->daemon->faults, between(order), delay_ms, jitter_ms)))
+    if (check_link_fault(order,
+                         faults_delay(order->daemon->faults, between(order), delay_ms, jitter_ms)))
         add_output(order, "delay: %s %s %s, %u ms + 0..%u ms" NOT_TASKS, order->args[0],
                    order->one_way ? "->" : "<->", order->args[1], delay_ms, jitter_ms);
 }
@@ -330,7 +355,7 @@ static void order_reset(struct order *order)
     size_t n = daemon->layout->node_count;
     bool *pairs = mem_new_array(bool, n *n);
 
-    if (check_link_outcome(order, faults_pairs(daemon->layout, between(order), pairs)))
+    if (check_link_fault(order, faults_pairs(daemon->layout, between(order), pairs)))
         add_output(order, "%zu connections reset" NOT_TASKS, fabric_reset(daemon->fabric, pairs));
     free(pairs);
 }
@@ -366,6 +391,7 @@ static void order_fail_zone(struct order *order)
     }
     faults_set_zone_failed(daemon->faults, zone, true);
     fabric_refresh(daemon->fabric);
+    lab_inventory_refresh(&daemon->inventory);
     order->tasks = true;
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
         if (daemon->layout->nodes[i].zone == zone)

@@ -96,15 +96,16 @@ def test_isolate_cuts_tasks_off(tmp_path):
         fail-zone of back
         """)
     assert "w2 lost 1 task" in output
-    assert re.search(r"connections of tasks touched: [1-9]", output)
+    assert re.search(r"it touched [1-9]\d* connections?, [1-9]\d* links? between nodes", output)
 
 
 def test_a_cut_says_that_it_spared_the_tasks(tmp_path):
     status, output, _ = play(tmp_path, CALLERS + """cut w2 m1
         cut zone:b
         wait until every task of front answers
-        """)
+        """, "--report", "r.html")
     assert status == 0
+    assert ET.parse(tmp_path / "r.html").findtext("body/header[@class='doubted']/h1") == "! Held, with doubts"
     assert "\n2 held, 0 did not; but the cut in line 6 spared the tasks" in output
 
 
@@ -119,9 +120,22 @@ def test_a_program_that_only_gives_errors_is_inconclusive(tmp_path):
     doubt = "inconclusive: broken never gave a good answer"
     assert (status, result["verdict"]) == (1, "inconclusive")
     assert f"\n2 held, 0 did not; {doubt}" in output and "rootless never" not in output
+    assert "rootless was not seen to work" in output
+    assert "answered" in [span["value"] for span in result["services"][1]["watch"]["answers"]]
     assert result["faults"][0]["recovery"]["outcome"] == "unrecovered"
     assert doubt in ET.parse(tmp_path / "r.html").findtext("body/header[@class='inconclusive']/p")
     assert doubt in ET.parse(tmp_path / "r.xml").findtext(".//error")
+
+
+def test_a_stable_release_that_gives_errors_is_no_plain_pass(tmp_path):
+    _, output, _ = play(tmp_path, """
+        service web count 1 runs python3 app.py 200
+        wait until web stable; wait until every task answers; wait 1s
+        deploy web runs python3 app.py 500
+        wait until web stable
+        wait until command busybox wget -qO- -Y off $WEB_URL/health
+        """)
+    assert re.search(r"4 held, 0 did not; .*web (.* at the end|never gave)", output), output
 
 
 def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):
@@ -131,8 +145,24 @@ def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):
         wait until every task of front answers
         heal
         """)
-    assert [fault["connections"] > 0 for fault in result["faults"]] == [True, False]
+    assert [fault["touched"]["connections"] > 0 for fault in result["faults"]] == [True, False]
     assert status == 1 and "inconclusive: the fault in line 7 touched no connection" in output
+
+
+def test_faults_count_what_they_touch(tmp_path):
+    status, output, result = play(tmp_path, """
+        service web count 1 in a stays; wait until every task answers
+        pause web; steal-cpu w1 10%; heal
+        delay w1 m1 1ms; stop w2; fail-zone b
+        kill web; wait until web stable
+        outage w1
+        """, "--report", "r.html", "--junit", "r.xml", "--markdown", "r.md")
+    touched = [fault["touched"] for fault in result["faults"]]
+    assert touched.pop(5)["processes"] > 0 and touched.pop(2)["links"] > 0 and touched.pop()["tasks"] > 0
+    assert touched == [{"tasks": 1}, {"tasks": 1, "nodes": 1}, {"nodes": 1}, {"tasks": 0, "nodes": 1}]
+    assert (status, result["verdict"]) == (0, "held")
+    for text in [output] + [(tmp_path / name).read_text() for name in ("r.html", "r.xml", "r.md")]:
+        assert "touched 0 tasks, 1 node" in text and "but the fault in line 4 touched no task" in text
 
 
 def test_a_starved_worker_is_not_blamed_on_the_service(tmp_path):

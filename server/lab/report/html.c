@@ -3,6 +3,7 @@
  * XML.
  */
 #include "server/cli/reply.h"
+#include "server/lab/faults/touched.h"
 #include "server/lab/report/chart.h"
 #include "server/lab/report/markup.h"
 #include "server/lab/report/report.h"
@@ -54,14 +55,14 @@ static const char style[] =
 
 static const char *symbol_of(const json_t *object)
 {
-    if (report_is(object, "verdict", "held"))
+    if (report_is_plain_pass(object))
         return "✓";
     return report_is(object, "verdict", "failed") ? "✗" : "!";
 }
 
 static const char *colour_of(const json_t *object)
 {
-    if (report_is(object, "verdict", "held"))
+    if (report_is_plain_pass(object))
         return "good";
     return report_is(object, "verdict", "failed") ? "bad" : "warn";
 }
@@ -201,15 +202,16 @@ static void put_timeline(const json_t *result, struct buffer *out)
 static void put_fault(const json_t *fault, struct buffer *out)
 {
     const json_t *recovery = json_object_get(fault, "recovery");
+    scope(buffer_fini) struct buffer touched = {0};
 
     buffer_append_format(out,
                          "<tr class=\"step\"><td class=\"n\">%.2f s</td>"
                          "<td class=\"n\">%lld</td><td>",
                          seconds(fault, "beganMs"), (long long)reply_number(fault, "line"));
     markup_element(out, "code", reply_text(fault, "text"));
-    if (json_is_integer(json_object_get(fault, "connections")))
-        buffer_append_format(out, "<div class=\"faint\">connections of tasks touched: %lld</div>",
-                             (long long)reply_number(fault, "connections"));
+    touched_format(json_object_get(fault, "touched"), &touched);
+    if (touched.len > 0)
+        markup_element(out, "div class=\"faint\"", buffer_text(&touched));
     buffer_append_text(out, "</td><td>");
     markup_element(out,
                    report_is(recovery, "outcome", "unrecovered") ? "span class=\"bad\"" : "span",
@@ -327,7 +329,10 @@ void report_html(const json_t *report, struct buffer *out)
     buffer_append_format(out, "%s<title>%s ", head, symbol_of(report));
     markup_text(out, reply_text(report, "summary"));
     buffer_append_format(out, "</title>\n<style>\n%s</style></head>\n<body>\n<header", style);
-    markup_attribute(out, "class", reply_text(report, "verdict"));
+    markup_attribute(out, "class",
+                     report_is(report, "verdict", "held") && !report_is_plain_pass(report)
+                         ? "doubted"
+                         : reply_text(report, "verdict"));
     buffer_append_format(out, "><h1>%s %s</h1>", symbol_of(report), report_heading(report));
     markup_element(out, "p", reply_text(report, "summary"));
     buffer_append_text(out, "</header>\n");

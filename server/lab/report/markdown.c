@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/cli/reply.h"
+#include "server/lab/faults/touched.h"
 #include "server/lab/report/report.h"
 
 enum {
@@ -30,7 +31,7 @@ static void append_code(struct buffer *out, const char *text)
 
 static const char *symbol_of(const json_t *object)
 {
-    if (report_is(object, "verdict", "held"))
+    if (report_is_plain_pass(object))
         return "✅";
     return report_is(object, "verdict", "failed") ? "❌" : "⚠️";
 }
@@ -59,9 +60,14 @@ static void append_change(const json_t *change, struct buffer *out)
 
 static void append_fault(const json_t *fault, struct buffer *out)
 {
+    scope(buffer_fini) struct buffer touched = {0};
+
     append_code(out, reply_text(fault, "text"));
     buffer_append_format(out, ": the lab %s",
                          reply_text(json_object_get(fault, "recovery"), "summary"));
+    touched_format(json_object_get(fault, "touched"), &touched);
+    if (touched.len > 0)
+        buffer_append_format(out, "; it %s", buffer_text(&touched));
 }
 
 static void append_service(const json_t *service, struct buffer *out)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/report/busy.h"
 #include "server/lab/report/report.h"
@@ -40,8 +41,9 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
 
     if (is_default && use->is_created && !use->is_user_defined) /* One of the samples. */
         return false;
-    if (load.answered > 0 || requests->to_tasks > requests->tasks_failed ||
-        requests->to_balancer > requests->balancer_failed || is_checked(run->scenario, service))
+    if (load.answered > 0 || requests->has_worked ||
+        (requests->to_balancer > requests->balancer_failed && !requests->accepts_rejections) ||
+        is_checked(run->scenario, service))
         return false;
     if (is_serious)
         json_array_append_new(doubts, json_sprintf("%s never gave a good answer", name));
@@ -54,21 +56,65 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
     return is_serious;
 }
 
-/* Returns whether there is such a fault. */
-static bool add_missed_fault(const json_t *result, json_t *doubts)
+/* `stable` also holds for tasks that have stopped working. */
+static void add_bad_end(const struct scenario_run *run, size_t service, json_t *doubts)
 {
+    const struct watched_service *seen = &run->watched->services[service];
+    const struct scenario_use *use = &run->scenario->uses[service];
+    const struct service_observation *last;
+
+    if (!seen->requests.has_worked || (use->is_created && !use->is_user_defined))
+        return;
+    last = &seen->observations[seen->count - 1];
+    if (seen->requests.ends_in_errors || (last->answer == WATCH_SILENT && last->starting == 0))
+        json_array_append_new(
+            doubts, json_sprintf("%s %s at the end", run->scenario->services[service],
+                                 seen->requests.ends_in_errors ? "gave errors" : "did not answer"));
+    else if (last->starting > 0 && last->starting == last->running)
+        json_array_append_new(doubts, json_sprintf("no new task of %s had answered yet at the end",
+                                                   run->scenario->services[service]));
+}
+
+/* The relay sees only the connections that tasks and load balancers open. */
+static void add_spared_load(const struct scenario_run *run, size_t service, json_t *doubts)
+{
+    const struct scenario *scenario = run->scenario;
+
+    if (!run->timeline->stats[service].is_direct ||
+        layout_has_containers(&scenario->layout->options))
+        return;
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        if (!text_starts_with(scenario->steps[i].text, "isolate "))
+            continue;
+        json_array_append_new(doubts,
+                              json_sprintf("the isolate in line %u spared the load, which went "
+                                           "directly to the processes of %s",
+                                           scenario->steps[i].line, scenario->services[service]));
+        return;
+    }
+}
+
+/* Add the serious doubts of faults, or the others; of equal ones, the first. Returns whether there
+ * was one. */
+static bool add_faults(const json_t *result, bool is_serious, json_t *doubts)
+{
+    json_auto_t *seen = json_object();
     const json_t *fault;
     size_t i;
 
     json_array_foreach(json_object_get(result, "faults"), i, fault)
     {
-        if (!json_is_true(json_object_get(fault, "hasMissed")))
+        const char *doubt = reply_text(fault, "doubt");
+        bool is_in_vain = json_is_true(json_object_get(fault, "isAimed")) &&
+                          json_is_true(json_object_get(fault, "hasMissed"));
+
+        if (!doubt || json_object_get(seen, doubt) || is_in_vain != is_serious)
             continue;
-        json_array_append_new(doubts, json_sprintf("the fault in line %lld touched no connection",
-                                                   (long long)reply_number(fault, "line")));
-        return true;
+        json_object_set_new(seen, doubt, json_true());
+        json_array_append_new(doubts, json_sprintf("the fault in line %lld %s",
+                                                   (long long)reply_number(fault, "line"), doubt));
     }
-    return false;
+    return json_object_size(seen) > 0;
 }
 
 static void add_spared_tasks(const struct scenario *scenario, json_t *doubts)
@@ -98,8 +144,14 @@ static const char *doubt_success(const struct scenario_run *run, const json_t *r
         return "held";
     for (size_t i = 0; i < run->scenario->service_count; i++)
         is_serious |= add_silence(run, i, doubts);
-    is_serious |= add_missed_fault(result, doubts);
+    is_serious |= add_faults(result, true, doubts);
     add_spared_tasks(run->scenario, doubts);
+    if (run->scenario->service_count > 0)
+        add_faults(result, false, doubts);
+    for (size_t i = 0; i < run->scenario->service_count; i++) {
+        add_spared_load(run, i, doubts);
+        add_bad_end(run, i, doubts);
+    }
     return is_serious ? "inconclusive" : "held";
 }
 
