@@ -1,6 +1,7 @@
 """Floating addresses on three machines, with a client behind the router. The tests share a cluster, and print their timings."""
 import asyncio
 import contextlib
+import datetime
 import json
 import shutil
 import signal
@@ -23,6 +24,7 @@ pytestmark = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
 ADDRESS, SECOND, SHARED, TARGET = "192.168.1.100", "192.168.1.101", "192.168.1.99", ("192.168.1.1", 8000)
 RATE, BATCH = 200, 4
 GRACE_S = 0.5  # HANDOVER_GRACE_MS.
+BACKOFF_S = 5  # HANDOVER_BACKOFF_MIN_MS.
 
 
 @contextlib.contextmanager
@@ -254,6 +256,22 @@ def test_a_killed_agent_leaves_the_address_and_the_next_adopts_it(cluster):
     a.agent.start()
     cluster.settled(a)
     assert process.read_text() == before
+
+
+def test_handovers_to_a_node_that_does_not_take_over_back_off(cluster):
+    a, *others = cluster.nodes
+    seen = {node: len(node.agent.log()) for node in others}
+
+    def last_pause_s(node):
+        times = [datetime.datetime.fromisoformat(line.split()[0]) for line in node.agent.log()[seen[node]:].splitlines()
+                 if "address.handing_over" in line]
+        return (times[-1] - times[-2]).total_seconds() if len(times) > 1 else 0
+    a.run("sh", "-c", f"kill -STOP $(pgrep -x keepalived) && ip address delete {ADDRESS}/32 dev eth0")
+    try:
+        wait_until("a node has tried again after a pause", lambda: max(map(last_pause_s, others)) > BACKOFF_S - 0.1)
+    finally:
+        a.run("sh", "-c", "kill -CONT $(pgrep -x keepalived)")
+    cluster.settled(a)
 
 
 def test_a_node_whose_haproxy_has_ended_releases_it(cluster):

@@ -1,6 +1,7 @@
 /* Test the table of floating addresses, the nodes' reports about them, and their priorities. */
 #include "proto/limits/addresses.h"
 #include "server/manager/services/balancing/address_reports.h"
+#include "server/worker/balancer/floating/handover_backoff.h"
 #include "server/worker/balancer/floating/priority.h"
 #include "tests/unit/volume_job_world.h"
 
@@ -130,6 +131,32 @@ TEST(each_merit_outweighs_all_lesser_ones)
         before = priority_of(ascending[i]);
     }
     ck_assert_uint_le(before, 254);
+}
+
+static const struct {
+    const char *reason;
+    uint32_t priority, rival_priority;
+    bool is_draining;
+    uint64_t until_ms;
+} after_handovers[] = {
+    {"nothing has changed", 244, 253, false, HANDOVER_BACKOFF_MAX_MS},
+    {"the better node holds the address", 244, 235, false, 0},
+    {"this node has lost its manager", 180, 253, false, 0},
+    {"a drain never waits", 244, 253, true, 0},
+};
+
+TEST(only_futile_handovers_are_delayed)
+{
+    for (size_t i = 0; i < sizeof after_handovers / sizeof *after_handovers; i++) {
+        struct handover_backoff backoff = {0};
+
+        for (int round = 0; round < 100; round++)
+            handover_backoff_extend(&backoff, 244, 253, 0);
+        handover_backoff_update(&backoff, after_handovers[i].priority,
+                                after_handovers[i].rival_priority, after_handovers[i].is_draining);
+        ck_assert_msg(backoff.until_ms == after_handovers[i].until_ms, "%s",
+                      after_handovers[i].reason);
+    }
 }
 
 SUITE(.set_up = job_world_open, .tear_down = world_close);

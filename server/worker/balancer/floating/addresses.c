@@ -13,6 +13,7 @@
 #include "server/base/log.h"
 #include "server/net/floating.h"
 #include "server/worker/balancer/floating/firewall_watch.h"
+#include "server/worker/balancer/floating/handover_backoff.h"
 #include "server/worker/balancer/floating/keepalived.h"
 #include "server/worker/balancer/floating/priority.h"
 #include "server/worker/network/nft.h"
@@ -36,11 +37,13 @@ struct address {
     struct blocked blocked;
 
     uint32_t rival_priority; /* As the leader last reported it; 0: there is no rival. */
-    /* That report came while this node held the address, and has not caused a handover yet. So the
-     * address does not go round while no manager responds. */
+    /* That report came while this node held the address. So the address does not go round while no
+     * manager responds. */
     bool is_rival_fresh;
+    bool is_rival_used; /* The report has caused a handover. */
     enum handover handover;
     uint64_t handover_ms; /* When that step ends. */
+    struct handover_backoff backoff;
 
     bool is_held; /* This and the fields below are reported. */
     uint32_t priority;
@@ -117,11 +120,12 @@ static void drop_new_connections(const struct address *address, bool drops)
 
 static bool should_hand_over(const struct addresses *addresses, const struct address *address)
 {
-    bool is_leaving = addresses->is_closing || addresses->is_refused;
-
-    return address->is_held && address->priority > 0 &&
-           (is_leaving ? address->rival_priority > 0
-                       : address->is_rival_fresh && address->rival_priority > address->priority);
+    if (!address->is_held || address->priority == 0 || address->is_rival_used)
+        return false;
+    if (addresses->is_closing || addresses->is_refused)
+        return address->rival_priority > 0;
+    return address->is_rival_fresh && address->rival_priority > address->priority &&
+           clock_steady_ms() >= address->backoff.until_ms;
 }
 
 static void end_handover(struct address *address)
@@ -139,7 +143,9 @@ static void advance_handover(const struct addresses *addresses, struct address *
         log_info("address.handing_over address=%s priority=%u rival_priority=%u", address->text,
                  address->priority, address->rival_priority);
         drop_new_connections(address, true);
-        address->rival_priority = 0;
+        handover_backoff_extend(&address->backoff, address->priority, address->rival_priority,
+                                clock_steady_ms());
+        address->is_rival_used = true;
         address->handover = HANDOVER_GRACE;
         address->handover_ms = clock_steady_ms() + HANDOVER_GRACE_MS;
     } else if (address->handover == HANDOVER_GRACE && is_due) {
@@ -263,6 +269,8 @@ static void poll_address(const struct addresses *addresses, const struct node_fi
         return;
     address->is_loaded |= fitness->is_applied;
     priority = assess(addresses, fitness, address, wanted, &problem);
+    handover_backoff_update(&address->backoff, address->priority, address->rival_priority,
+                            fitness->configuration->is_leaving);
     advance_handover(addresses, address);
     settings.priority = address->handover == HANDOVER_RELEASE ? 0 : priority;
     failure = keepalived_run(address->keepalived, &settings, clock_steady_ms());
@@ -320,6 +328,7 @@ void addresses_use(struct addresses *addresses, const Balancer__BalanceResponse 
         struct address *address = list_entry(link, struct address, link);
 
         address->rival_priority = 0;
+        address->is_rival_used = false;
         address->is_rival_fresh = address->is_held;
         for (size_t i = 0; i < response->n_rivals; i++)
             if (strcmp(response->rivals[i]->address, address->text) == 0)
