@@ -50,6 +50,26 @@ static bool add_targets(const struct named_service *named, json_t *service)
     return true;
 }
 
+/* Return which errors the condition misses, or NULL if every listener speaks HTTP. */
+static const char *uncounted_errors(const json_t *service)
+{
+    const char *text = "not counted: no HTTP or TCP listener leads to this service";
+    const json_t *address;
+    size_t i;
+
+    json_array_foreach(json_object_get(service, "addresses"), i, address)
+    {
+        const char *url = json_string_value(address);
+
+        if (!url || !strstr(url, "://") || text_starts_with(url, "udp"))
+            continue;
+        if (!text_starts_with(url, "http"))
+            return "counted only in the first response of each plain HTTP/1 connection";
+        text = NULL;
+    }
+    return text;
+}
+
 /* ---- printing */
 
 static void print_fact(const char *label, const char *text)
@@ -82,6 +102,7 @@ static void print_facts(const struct named_service *named, const json_t *service
     {
         print_fact("address", json_string_value(one));
     }
+    print_fact("errors", reply_text(service, "errorCounting"));
     json_array_foreach(json_object_get(service, "alarms"), i, one)
     {
         scope(text_free) char *alarm =
@@ -164,6 +185,7 @@ int service_show(const struct named_service *named)
     if (!service)
         return EXIT_FAILED;
     is_complete = add_tasks(named, service) && add_targets(named, service);
+    json_object_set_new(service, "errorCounting", json_string(uncounted_errors(service)));
     if (named->json)
         reply_print(service);
     else

@@ -157,9 +157,21 @@ static uint64_t number_in(const struct line *line, size_t column)
     return strtoull(line->fields[column], NULL, 10);
 }
 
+static void read_statuses(const char *table, struct traffic_row *sum)
+{
+    char key[MAX_FIELD_BYTES];
+    const char *at;
+
+    snprintf(key, sizeof key, " key=g%" PRIu64 " ", sum->seq);
+    at = table ? strstr(table, key) : NULL;
+    at = at ? strstr(at, " gpc0=") : NULL;
+    if (at && sscanf(at, " gpc0=%" SCNu64 " gpc1=%" SCNu64, &sum->requests, &sum->failed) != 2)
+        sum->requests = 0;
+}
+
 /* A backend's row follows its servers' rows and completes the sum. */
-static void add_traffic(const struct line *line, const struct stat_reader *reader,
-                        struct traffic_row *sum)
+static void add_traffic(const struct line *line, const char *table,
+                        const struct stat_reader *reader, struct traffic_row *sum)
 {
     uint64_t group;
 
@@ -178,6 +190,7 @@ static void add_traffic(const struct line *line, const struct stat_reader *reade
     sum->failed = number_in(line, RESPONSES + STATUS_CLASSES - 1);
     sum->connection_errors = number_in(line, CONNECTION_ERRORS);
     sum->connections = number_in(line, CONNECTED);
+    read_statuses(table, sum);
     reader->traffic(reader->context, sum);
 }
 
@@ -223,7 +236,7 @@ bool stat_read(const char *text, const struct stat_reader *reader)
     struct line fields;
     struct server_row row;
     struct traffic_row sum = {0};
-    const char *line;
+    const char *line, *table = strstr(text, "# table: " STATUS_TABLE);
 
     if (strncmp(text, "# ", 2) != 0 || !read_header(text + 2, &header))
         return false;
@@ -231,7 +244,7 @@ bool stat_read(const char *text, const struct stat_reader *reader)
         read_line(line, &header, &fields);
         if (read_server(&fields, &row))
             reader->server(reader->context, &row);
-        add_traffic(&fields, reader, &sum);
+        add_traffic(&fields, table, reader, &sum);
         read_listener(&fields, reader);
     }
     if (line)

@@ -53,14 +53,18 @@ struct traffic_row {
     uint64_t dropped_lines; /* Request log lines that the process has dropped, from `show info`. */
 };
 
+/* The stick table in which TCP backends count HTTP responses (gpc0) and those with a 5xx status
+ * (gpc1). Its keys are the backends' names. */
+#define STATUS_TABLE "statuses"
+
 struct stat_reader {
     void (*server)(void *context, const struct server_row *row);
     void (*traffic)(void *context, const struct traffic_row *row);
     void *context;
 };
 
-/* Call the reader for every row, and for the `show info` output that follows. Return false if
- * `text` is not a `show stat` response. */
+/* Call the reader for every row, and for the `show info` and `show table` output that follows.
+ * Return false if `text` is not a `show stat` response. */
 bool stat_read(const char *text, const struct stat_reader *reader);
 
 /* A row of `show sess`: a request or connection of a listener. */

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
@@ -14,6 +15,8 @@
 enum {
     IDLE_S = 60,
     TCP_IDLE_S = 350,
+    /* `timeout tunnel` applies only after the inspection, so this is below every idle timeout. */
+    INSPECT_S = 50,
     DAY_S = 86400,
     FOREVER_S = 2000000, /* HAProxy counts milliseconds in 31 bits. */
 };
@@ -231,6 +234,22 @@ static void append_lifetime(struct buffer *out, uint32_t idle_s)
     proxy_append_keepalive(out, "srv", idle_s);
 }
 
+/* Count a TCP connection's first response if it is HTTP. No protocol is delayed: the rules run as
+ * soon as the target has sent a byte, on a copy, because a condition on the payload would wait for
+ * more. */
+static void append_status_counts(struct buffer *out)
+{
+    buffer_append_format(
+        out,
+        "    tcp-request content track-sc0 be_name table " STATUS_TABLE "\n"
+        "    tcp-response inspect-delay %ds\n"
+        "    tcp-response content set-var(res.head) res.payload(0,10) if { res.len gt 0 }\n"
+        "    tcp-response content sc-inc-gpc0(0) if { var(res.head) -m beg HTTP/1. }\n"
+        "    tcp-response content sc-inc-gpc1(0) if { var(res.head) -m beg 'HTTP/1.0 5' 'HTTP/1.1 "
+        "5' }\n",
+        INSPECT_S);
+}
+
 void proxy_group_append(struct buffer *out, const struct proxy_file *file,
                         const Balancer__TargetGroup *group)
 {
@@ -247,6 +266,7 @@ void proxy_group_append(struct buffer *out, const struct proxy_file *file,
         append_retries(out);
     } else {
         append_lifetime(out, idle_timeout_of(listener, true));
+        append_status_counts(out);
     }
     if (proxy_group_has_source(file, slots_of(file, group)))
         buffer_append_format(out, "    source %s\n", file->source);

@@ -98,6 +98,8 @@ static void append_sections(struct buffer *out, const struct proxy_file *file)
 
     append_global(out, file);
     append_probe(out, file);
+    buffer_append_text(out, "\nbackend " STATUS_TABLE "\n"
+                            "    stick-table type string size 64k store gpc0,gpc1\n");
     for (size_t i = 0; i < all->n_listeners; i++)
         proxy_listener_append(out, file, all->listeners[i],
                               file->uses ? file->uses[i] : LISTENER_WHOLE);

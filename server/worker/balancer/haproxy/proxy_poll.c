@@ -87,8 +87,9 @@ static void query_next(struct proxy_poll *polling)
         finish(polling, true);
         return;
     }
-    command = mem_format("@!%d show stat -1 7 -1\n@!%d show info", process_of(polling),
-                         process_of(polling));
+    command =
+        mem_format("@!%1$d show stat -1 7 -1\n@!%1$d show info\n@!%1$d show table " STATUS_TABLE,
+                   process_of(polling));
     polling->request = master_request(polling->loop, polling->dir, command, on_stats, polling);
     if (polling->next > 0)
         master_request_set_timeout(polling->request, OLD_TIMEOUT_MS);
