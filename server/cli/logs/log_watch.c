@@ -59,6 +59,7 @@ struct watch {
     struct watched *tasks;
     size_t count;
     struct feed feeds[FEEDS_MAX];
+    size_t unfollowed_count; /* The most tasks without a feed that were reported. */
     bool is_service;
     uint64_t listed_ms;
     uint64_t stored_ms; /* When the managers were last queried for lines. */
@@ -411,6 +412,21 @@ static bool request_logs(struct watch *watch, struct watched *first, struct feed
     return is_opened;
 }
 
+static void report_unfollowed(struct watch *watch)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; follows(watch) && i < watch->count; i++)
+        count += watch->tasks[i].state == WAITING;
+    if (count <= watch->unfollowed_count)
+        return;
+    watch->unfollowed_count = count;
+    fprintf(stderr,
+            "%s: %zu task%s not shown, because --follow reads from at most %d workers: omit it, or "
+            "use the awslogs driver and `aws logs tail`\n",
+            watch->request->program, count, count == 1 ? " is" : "s are", FEEDS_MAX);
+}
+
 /* Send the requests that are due. Return false, after printing an error, if the very first one
  * failed. */
 static bool send_requests(struct watch *watch)
@@ -418,9 +434,13 @@ static bool send_requests(struct watch *watch)
     for (size_t i = 0; i < watch->count && clock_steady_ms() >= watch->retry_ms; i++) {
         struct feed *feed = find_unused_feed(watch);
 
-        if (!feed)
+        if (watch->tasks[i].state != WAITING)
+            continue;
+        if (!feed) {
+            report_unfollowed(watch);
             return true;
-        if (watch->tasks[i].state != WAITING || request_logs(watch, &watch->tasks[i], feed))
+        }
+        if (request_logs(watch, &watch->tasks[i], feed))
             continue;
         if (!watch->is_service && watch->lost_ms == 0)
             return false;
