@@ -51,7 +51,7 @@ REFUSED = [
     ("volumes: [./large:/d]", "too large"),
     ("volumes: [./new:/a, ./new/b:/b]", "separate volumes"),
     ("volumes: ['/mnt:/d:rshared']", "propagation"),
-    ("networks: {default: {ipv4_address: 10.0.0.2}}", "use the service's name"),
+    ("networks: {default: {ipv4_address: 10.0.0.2}}\n    command: ping 10.0.0.2", "use the service's name"),
     ("networks: {default: {mac_address: x}}", "mac_address: Cais has no"),
     ("networks: {default: {aliases: [good]}}", "no other service"),
     ("network_mode: service:good", "different machines"),

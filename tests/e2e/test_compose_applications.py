@@ -58,7 +58,8 @@ def test_up_ends_with_the_address_and_the_risks(shop):
 def test_networks_keep_services_apart_and_passwords_stay_out_of_definitions(lab, shop):
     assert shop.shell("web", "nc -w 60 app 8000 -e true; echo $?; nc -w 1 db 5432 -e true; echo $?").split() == ["0", "1"]
     assert shop.shell("app", "echo $PGPASSWORD") == "open $esame"
-    assert shop.shell("web", "echo -$HOST$PORT-") == "--"
+    names = {line.partition("=")[0] for line in shop.shell("web", "env").splitlines()}
+    assert {name for name in names if not name.startswith(("CAIS_", "ECS_", "AWS_"))} <= {"PATH", "HOSTNAME", "HOME", "PWD", "SHLVL"}
     assert "esame" not in str(lab.client().describe_task_definition(taskDefinition="shop-app"))
 
 

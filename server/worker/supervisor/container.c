@@ -11,7 +11,9 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
+#include "proto/task/image_volumes.h"
 #include "server/base/clock.h"
 #include "server/worker/logs/error_line.h"
 #include "server/worker/runtime/cgroup_tree.h"
@@ -216,6 +218,19 @@ static void report_gpus(const Supervise__Container *spec, State__Container *repo
         report->gpu_ids[report->n_gpu_ids] = mem_format("%u", spec->gpus[report->n_gpu_ids]);
 }
 
+static void report_image_volumes(const Supervise__Container *spec, State__Container *report)
+{
+    scope(buffer_fini) struct buffer text = {0};
+    bool is_requested = false;
+
+    for (size_t i = 0; spec->definition && i < spec->definition->n_docker_labels; i++)
+        is_requested |= text_equals(spec->definition->docker_labels[i]->key, IMAGE_VOLUMES_LABEL);
+    for (size_t i = 0; is_requested && i < spec->image->n_volumes; i++)
+        buffer_append_format(&text, "%s%s", i ? "," : IMAGE_VOLUMES_PREFIX,
+                             spec->image->volumes[i]);
+    message_set_text(&report->reason, mem_string(buffer_text(&text)));
+}
+
 static void on_started(struct container *container)
 {
     const Supervise__Container *spec = container->spec;
@@ -228,6 +243,7 @@ static void on_started(struct container *container)
     message_set_text(&report->runtime_id, mem_format("%d", (int)container->main.pid));
     if (spec->image) {
         message_set_text(&report->image_digest, mem_string(spec->image->digest));
+        report_image_volumes(spec, report);
         watch_memory(container);
     }
     if (spec->n_gpus && !report->n_gpu_ids)
@@ -410,6 +426,8 @@ static void kill_rest(const struct container *container)
 
 static enum container_event main_exited(struct container *container, int code)
 {
+    if (text_starts_with(container->report->reason, IMAGE_VOLUMES_PREFIX))
+        message_set_text(&container->report->reason, mem_string(""));
     launch_kill(&container->main); /* The zombie keeps the process group id from being reused. */
     if (shares_processes(container))
         kill_rest(container);

@@ -6,6 +6,7 @@
 
 #define DRAIN_ATTRIBUTE "deregistration_delay.timeout_seconds"
 #define DRAIN_S         "10"
+#define LISTENER_GROUP  "DefaultActions.0.TargetGroupArn"
 
 /* ---- load balancers */
 
@@ -14,8 +15,9 @@ static void found_balancer(struct deploy *deploy, json_t *balancer)
     const char *name = text_at(balancer, "LoadBalancerName");
 
     resource_found(deploy, KIND_BALANCER, name, balancer, "LoadBalancerArn",
-                   text_equals(name, plan_balancer_name(deploy->project)));
-    set_text(balancer, "mark", name);
+                   text_equals(name, plan_balancer_name(deploy->project)) ||
+                       text_equals(name, plan_http_balancer_name(deploy->project)));
+    set_text(balancer, "mark", plan_balancer_name(deploy->project));
 }
 
 static void list_balancers(struct deploy *deploy)
@@ -78,6 +80,12 @@ static void create_target_group(struct deploy *deploy, const char *name, json_t 
         deploy, value_at(call(deploy, ELB "CreateTargetGroup", "O", wanted), "TargetGroups.0"));
 }
 
+static bool set_check_port(struct deploy *deploy, const char *arn, const char *port)
+{
+    return call(deploy, ELB "ModifyTargetGroup", "{s:s, s:s}", "TargetGroupArn", arn,
+                "HealthCheckPort", port);
+}
+
 /* Each task is registered with its own port, so the group's port need not change. */
 static bool update_target_group(struct deploy *deploy, json_t *record, json_t *wanted)
 {
@@ -90,8 +98,7 @@ static bool update_target_group(struct deploy *deploy, json_t *record, json_t *w
              "TargetGroupArn", arn, "Attributes", "Key", DRAIN_ATTRIBUTE, "Value", DRAIN_S, "Key",
              "load_balancing.cross_zone.enabled", "Value", "true");
     return !text_equals(text_at(record, "HealthCheckPort"), port) &&
-           call(deploy, ELB "ModifyTargetGroup", "{s:s, s:s}", "TargetGroupArn", arn,
-                "HealthCheckPort", port);
+           set_check_port(deploy, arn, port);
 }
 
 static bool remove_target_group(struct deploy *deploy, json_t *record)
@@ -116,36 +123,48 @@ json_t *balancer_listeners(struct deploy *deploy, const char *arn)
                : NULL;
 }
 
+static void found_listener(struct deploy *deploy, json_t *listener)
+{
+    resource_found(deploy, KIND_LISTENER,
+                   pool_format(deploy->project, "%lld", reply_number(listener, "Port")), listener,
+                   "ListenerArn", true);
+    set_text(listener, "mark", text_at(listener, LISTENER_GROUP));
+}
+
 static void list_listeners(struct deploy *deploy)
 {
-    foreach_item (listener,
-                  balancer_listeners(deploy, resource_id(deploy, KIND_BALANCER,
-                                                         plan_balancer_name(deploy->project)))) {
-        resource_found(deploy, KIND_LISTENER,
-                       pool_format(deploy->project, "%lld", reply_number(listener, "Port")),
-                       listener, "ListenerArn", true);
-        set_text(listener, "mark", text_at(listener, "DefaultActions.0.TargetGroupArn"));
-    }
+    foreach_member (balancer, deploy->found[KIND_BALANCER])
+        if (value_at(balancer.value, "owned"))
+            foreach_item (listener, balancer_listeners(deploy, text_at(balancer.value, "id")))
+                found_listener(deploy, listener);
 }
 
 static void create_listener(struct deploy *deploy, const char *name, json_t *wanted)
 {
+    (void)name;
     json_object_set(wanted, "Tags", plan_tags(deploy->project, false));
-    resource_found(deploy, KIND_LISTENER, name,
-                   value_at(call(deploy, ELB "CreateListener", "O", wanted), "Listeners.0"),
-                   "ListenerArn", true);
-}
-
-static bool update_listener(struct deploy *deploy, json_t *record, json_t *wanted)
-{
-    json_object_del(wanted, "LoadBalancerArn");
-    set_text(wanted, "ListenerArn", text_at(record, "id"));
-    return !value_covers(record, wanted) && call(deploy, ELB "ModifyListener", "O", wanted);
+    found_listener(deploy,
+                   value_at(call(deploy, ELB "CreateListener", "O", wanted), "Listeners.0"));
 }
 
 static bool remove_listener(struct deploy *deploy, json_t *record)
 {
     return call(deploy, ELB "DeleteListener", "{s:s}", "ListenerArn", text_at(record, "id"));
+}
+
+static bool update_listener(struct deploy *deploy, json_t *record, json_t *wanted)
+{
+    if (value_covers(record, wanted))
+        return false;
+    if (json_equal(value_at(record, "LoadBalancerArn"), value_at(wanted, "LoadBalancerArn"))) {
+        json_object_del(wanted, "LoadBalancerArn");
+        set_text(wanted, "ListenerArn", text_at(record, "id"));
+        found_listener(deploy,
+                       value_at(call(deploy, ELB "ModifyListener", "O", wanted), "Listeners.0"));
+    } else if (remove_listener(deploy, record)) {
+        create_listener(deploy, NULL, wanted);
+    }
+    return true;
 }
 
 const struct resource_type listener_type = {
@@ -155,3 +174,34 @@ const struct resource_type listener_type = {
     .update = update_listener,
     .remove = remove_listener,
 };
+
+/* ---- after a failed update */
+
+static bool restore_listener(struct deploy *deploy, json_t *record, const json_t *old)
+{
+    if (!old)
+        return remove_listener(deploy, record);
+    return update_listener(deploy, record,
+                           pool_pack(deploy->project, "{s:O, s:O, s:O, s:O}", "LoadBalancerArn",
+                                     value_at(old, "LoadBalancerArn"), "Protocol",
+                                     value_at(old, "Protocol"), "Port", value_at(old, "Port"),
+                                     "DefaultActions", value_at(old, "DefaultActions")));
+}
+
+void ports_restore(struct deploy *deploy, const struct plan_service *service)
+{
+    foreach_item (target, plan_resolve(deploy->project, value_at(service->request, "loadBalancers"),
+                                       deploy->ids)) {
+        const char *arn = text_at(target, "targetGroupArn");
+
+        foreach_member (old, deploy->listed[KIND_TARGET_GROUP])
+            if (text_equals(text_at(old.value, "id"), arn))
+                set_check_port(deploy, arn, text_at(old.value, "HealthCheckPort"));
+        foreach_member (port, deploy->found[KIND_LISTENER])
+            if (text_equals(text_at(port.value, LISTENER_GROUP), arn) &&
+                restore_listener(deploy, port.value,
+                                 json_object_get(deploy->listed[KIND_LISTENER], port.key)))
+                deploy_changed(deploy, pool_format(deploy->project, "port %s", port.key),
+                               "rolled back");
+    }
+}

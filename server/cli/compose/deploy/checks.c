@@ -119,7 +119,7 @@ static void check_local_port(struct deploy *deploy, const char *origin, json_int
                       strerror(error));
 }
 
-/* `users` maps each port to the name of its load balancer. */
+/* `users` maps each port to the name of its load balancer. The project's two count as one. */
 static void check_port(struct deploy *deploy, json_t *users, const char *balancer,
                        const json_t *planned, json_int_t port)
 {
@@ -145,7 +145,9 @@ static void check_ports(struct deploy *deploy)
             const char *key = pool_format(deploy->project, "%lld", reply_number(listener, "Port"));
 
             if (!text_at(users, key))
-                set_text(users, key, balancer.key);
+                set_text(users, key,
+                         value_at(balancer.value, "owned") ? plan_balancer_name(deploy->project)
+                                                           : balancer.key);
         }
     foreach_member (listener, deploy->plan->resources[KIND_LISTENER])
         check_port(deploy, users, plan_balancer_name(deploy->project), listener.value,

@@ -21,11 +21,12 @@ struct deploy {
     struct contact *contact;
     const struct compose_plan *plan;
     struct deploy_options options;
-    json_t *services;          /* ECS name -> the description of each of the project's services. */
-    json_t *found[KIND_COUNT]; /* Name -> record (resources.h). */
-    json_t *ids;               /* For plan_resolve(). */
-    json_t *changes;           /* What was changed, for the user. */
-    json_t *conditions;        /* The last result of services_read(). */
+    json_t *services;           /* ECS name -> the description of each of the project's services. */
+    json_t *found[KIND_COUNT];  /* Name -> record (resources.h). */
+    json_t *listed[KIND_COUNT]; /* The same, before this run changed anything. */
+    json_t *ids;                /* For plan_resolve(). */
+    json_t *changes;            /* What was changed, for the user. */
+    json_t *conditions;         /* The last result of services_read(). */
     bool was_answered;
     bool may_retry; /* The error is a manager's failure, as in a change of leader. */
 };
@@ -41,7 +42,7 @@ void deploy_up(struct deploy *deploy);
  */
 void deploy_down(struct deploy *deploy, json_t *volumes);
 
-/* After deploy_up(): return the `services` with their addresses, and the `risks` of losing a zone.
- */
+/* After deploy_up(): return the `services` with their addresses, `warnings`, and the `risks` of
+ * losing a zone. */
 json_t *deploy_summary(struct deploy *deploy);
 void deploy_print_summary(struct project *project, json_t *summary);

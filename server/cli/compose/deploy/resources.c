@@ -40,6 +40,8 @@ void resources_list(struct deploy *deploy)
     for (enum kind kind = KIND_SECURITY_GROUP; kind < KIND_COUNT; kind++) {
         deploy->found[kind] = pool_pack(deploy->project, "{}");
         types[kind]->list(deploy);
+        if (!deploy->listed[kind] && !project_failed(deploy->project))
+            deploy->listed[kind] = pool_keep(deploy->project, json_copy(deploy->found[kind]));
     }
 }
 

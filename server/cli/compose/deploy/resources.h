@@ -42,5 +42,8 @@ void resources_prune(struct deploy *deploy, const json_t *orphans);
 /* Return the listeners of a load balancer, whose ARN may be NULL. */
 json_t *balancer_listeners(struct deploy *deploy, const char *arn);
 
+/* Undo this run's changes to a service's listeners and their health checks. */
+void ports_restore(struct deploy *deploy, const struct plan_service *service);
+
 /* Remove the shared load balancer if no project has a rule in it. */
 void ingress_prune(struct deploy *deploy);

@@ -2,6 +2,7 @@
 #include "proto/base/text.h"
 #include "server/base/clock.h"
 #include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
@@ -22,6 +23,7 @@ struct progress {
     double since;     /* When the deployment was created, by the managers' clock. */
     uint64_t started_ms;
     uint64_t doubted_ms; /* When it was last seen not to run, or 0. */
+    bool may_roll_back;  /* The circuit breaker decides when failing tasks end the deployment. */
     const char *status;  /* As last reported. */
 };
 
@@ -69,6 +71,10 @@ static void start(struct deploy *deploy, struct progress *progress)
     primary = service_apply(deploy, progress->service, arn_of(progress));
     progress->id = text_at(primary, "id");
     progress->since = json_number_value(value_at(primary, "createdAt"));
+    progress->may_roll_back =
+        text_equals(text_at(primary, "rolloutState"), "IN_PROGRESS") &&
+        json_is_true(value_at(json_object_get(deploy->services, progress->service->ecs_name),
+                              "deploymentConfiguration.deploymentCircuitBreaker.rollback"));
     progress->phase = PHASE_STARTED;
 }
 
@@ -137,7 +143,8 @@ static void check_failure(struct deploy *deploy, const struct progress *progress
     else if (failing && has_finished(progress->service, error))
         give_up(deploy, progress, "exits with code 0, and is restarted each time",
                 "add `restart: \"no\"` to run it once");
-    else if (failing && clock_steady_ms() - progress->started_ms > FAILING_MS)
+    else if (failing && !(progress->may_roll_back && problem_text(condition, "TASKS_FAILING")) &&
+             clock_steady_ms() - progress->started_ms > FAILING_MS)
         give_up(deploy, progress, "keeps failing, and is restarted each time", failing);
 }
 
@@ -148,7 +155,6 @@ static bool is_checked(const struct plan_service *service)
 
 static bool is_proven(struct progress *progress, const json_t *condition)
 {
-
     const json_int_t desired = reply_number(condition, "desiredCount");
 
     if ((!is_checked(progress->service) && new_task_count(condition) < desired) ||
@@ -169,15 +175,27 @@ static char *counts_text(const struct plan_service *service, json_int_t running,
                       json_integer_value(port));
 }
 
+/* Say no more than the checks prove. */
+static const char *ready_text(const struct plan_service *service, const json_t *condition)
+{
+    if (problem_text(condition, "ERRORS"))
+        return "running, but recent requests failed";
+    if (value_at(service->container, "healthCheck") ||
+        array_find(service->addresses, "scheme", "http") ||
+        array_find(service->addresses, "scheme", "https"))
+        return "ready";
+    return is_checked(service)
+               ? "accepts connections; without a healthcheck, nothing shows that it works"
+               : "running; without a healthcheck, nothing shows that it works";
+}
+
 static void watch_service(struct deploy *deploy, struct progress *progress)
 {
     const json_t *condition = array_find(deploy->conditions, "name", progress->service->ecs_name);
     const json_int_t running = new_task_count(condition),
                      desired = reply_number(condition, "desiredCount");
     const char *obstacle = obstacle_of(condition);
-    const char *ready = is_checked(progress->service)
-                            ? "ready"
-                            : "running; without a healthcheck, nothing shows that it works";
+    const char *ready = ready_text(progress->service, condition);
     scope(text_free) char *counts = counts_text(progress->service, running, desired);
 
     check_failure(deploy, progress, condition);
@@ -242,6 +260,27 @@ static const char *watch_all(struct deploy *deploy, struct progress *all)
     return awaited;
 }
 
+/* After a failure, give the services that keep their previous version their previous ports. Calls
+ * are sent only while the project has no errors, so those are set aside. */
+static void restore_ports(struct deploy *deploy, const struct progress *all)
+{
+    struct project *project = deploy->project;
+    json_t *errors = project->errors;
+
+    project->errors = pool_pack(project, "{}");
+    for (const struct progress *one = all; one->service; one++) {
+        const json_t *condition = array_find(deploy->conditions, "name", one->service->ecs_name);
+
+        if (one->phase == PHASE_WAITING
+                ? reply_number(condition, "runningCount") > 0
+                : problem_text(condition, "ROLLED_BACK") &&
+                      !text_equals(text_at(condition, "deploymentId"), one->id))
+            ports_restore(deploy, one->service);
+    }
+    json_object_update(errors, project->errors);
+    project->errors = errors;
+}
+
 void deploy_roll_out(struct deploy *deploy)
 {
     const struct compose_plan *plan = deploy->plan;
@@ -269,5 +308,7 @@ void deploy_roll_out(struct deploy *deploy)
             project_error(deploy->project, NULL,
                           "%s was not deployed: it was waiting for its dependencies",
                           one->service->name);
+    if (project_failed(deploy->project) && !deploy->may_retry)
+        restore_ports(deploy, all);
     free(all);
 }

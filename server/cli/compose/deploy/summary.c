@@ -1,7 +1,9 @@
 /* What `up` ends with: the addresses, and what would not survive the loss of a zone. */
 #include "proto/balancing/node_addresses.h"
 #include "proto/base/text.h"
+#include "proto/task/image_volumes.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/cli/compose/read/scalars.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
 #include "server/cli/table.h"
@@ -23,13 +25,13 @@ static json_t *addresses_of(struct deploy *deploy, const struct plan_service *se
 
     foreach_item (address, service->addresses) {
         const char *name = text_at(address, "host"), *scheme = text_at(address, "scheme");
-        const char *host =
-            host_of(deploy, name ? INGRESS_NAME : plan_balancer_name(deploy->project));
+        const char *host = host_of(deploy, name ? INGRESS_NAME : text_at(address, "balancer"));
 
         json_array_append_new(
             addresses,
             name ? json_sprintf("%s://%s%s (at %s)", scheme, name, text_at(address, "prefix"), host)
-                 : json_sprintf("%s:%lld%s", host, reply_number(address, "port"),
+                 : json_sprintf("%s%s:%lld%s", strcmp(scheme, "http") == 0 ? "http://" : "", host,
+                                reply_number(address, "port"),
                                 strcmp(scheme, "udp") == 0 ? "/udp" : ""));
     }
     return addresses;
@@ -44,18 +46,69 @@ static const char *joined(struct project *project, json_t *list)
     return text;
 }
 
-/* ---- risks */
-
-/* Return the zone of all running tasks of a service, or NULL if they are in several. */
-static const char *only_zone(struct deploy *deploy, const struct plan_service *service)
+static json_t *running_tasks(struct deploy *deploy, const struct plan_service *service)
 {
     json_t *arns = value_at(
         call(deploy, ECS "ListTasks", "{s:s}", "serviceName", service->ecs_name), "taskArns");
-    json_t *tasks =
-        json_array_size(arns) > 0
-            ? value_at(call(deploy, ECS "DescribeTasks", "{s:O}", "tasks", arns), "tasks")
-            : NULL;
 
+    return json_array_size(arns) > 0
+               ? value_at(call(deploy, ECS "DescribeTasks", "{s:O}", "tasks", arns), "tasks")
+               : NULL;
+}
+
+/* ---- warnings */
+
+static bool has_path(struct project *project, json_t *mounts, const char *path)
+{
+    foreach_item (mount, mounts)
+        if (strcmp(path_clean(project, text_at(mount, "target")), path_clean(project, path)) == 0)
+            return true;
+    return false;
+}
+
+/* Docker keeps an image's VOLUME when it replaces a container. */
+static void add_volume_warnings(struct project *project, const struct plan_service *service,
+                                const json_t *tasks, json_t *warnings)
+{
+    const char *reason = text_at(tasks, "0.containers.0.reason");
+
+    if (!reason || !text_starts_with(reason, IMAGE_VOLUMES_PREFIX))
+        return;
+    foreach_item (item, pool_split(project, reason + strlen(IMAGE_VOLUMES_PREFIX), ',')) {
+        const char *path = json_string_value(item);
+
+        if (*path == '/' && !has_path(project, value_at(service->model, "volumes"), path) &&
+            !array_find(value_at(service->container, "linuxParameters.tmpfs"), "containerPath",
+                        path))
+            json_array_append_new(
+                warnings,
+                json_sprintf("%s loses the data in %s, a VOLUME of its image, at each update or "
+                             "restart, unlike in Docker: mount a named volume there",
+                             service->name, path));
+    }
+}
+
+static void add_counting_warning(const struct compose_plan *plan, json_t *warnings)
+{
+    json_t *names = pool_pack(plan->project, "[]");
+
+    foreach_service (service, plan)
+        if (array_find(service->addresses, "scheme", "tcp") ||
+            array_find(service->addresses, "scheme", "udp"))
+            json_array_append_new(names, json_string(service->name));
+    if (json_array_size(names) > 0)
+        json_array_append_new(
+            warnings,
+            json_sprintf("errors of %s are counted only in the first response of each plain HTTP/1 "
+                         "connection; a port with app_protocol: http counts all",
+                         joined(plan->project, names)));
+}
+
+/* ---- risks */
+
+/* Return the zone of all these tasks, or NULL if they are in several. */
+static const char *only_zone(json_t *tasks)
+{
     foreach_item (task, tasks)
         if (!json_equal(value_at(task, "availabilityZone"), value_at(tasks, "0.availabilityZone")))
             return NULL;
@@ -63,10 +116,10 @@ static const char *only_zone(struct deploy *deploy, const struct plan_service *s
 }
 
 static void add_service_risks(struct deploy *deploy, const struct plan_service *service,
-                              json_t *volumes, json_t *risks)
+                              json_t *tasks, json_t *volumes, json_t *risks)
 {
     const json_t *home = volumes_home(volumes, service);
-    const char *zone = only_zone(deploy, service);
+    const char *zone = only_zone(tasks);
 
     if (text_at(home, "zone"))
         json_array_append_new(
@@ -117,21 +170,26 @@ static void add_cluster_risks(struct deploy *deploy, json_t *risks)
 
 json_t *deploy_summary(struct deploy *deploy)
 {
-    json_t *summary = pool_pack(deploy->project, "{s:[], s:[]}", "services", "risks"),
+    json_t *summary =
+               pool_pack(deploy->project, "{s:[], s:[], s:[]}", "services", "warnings", "risks"),
            *volumes = volumes_list(deploy);
 
+    add_counting_warning(deploy->plan, value_at(summary, "warnings"));
     add_cluster_risks(deploy, value_at(summary, "risks"));
     foreach_service (service, deploy->plan) {
         const json_t *condition = array_find(deploy->conditions, "name", service->ecs_name);
+        json_t *tasks;
 
         if (service->is_job)
             continue;
+        tasks = running_tasks(deploy, service);
         json_array_append_new(value_at(summary, "services"),
                               json_pack("{s:s, s:I, s:O, s:s*}", "name", service->name, "tasks",
                                         reply_number(condition, "runningCount"), "addresses",
                                         addresses_of(deploy, service), "problem",
                                         service_problem(condition)));
-        add_service_risks(deploy, service, volumes, value_at(summary, "risks"));
+        add_volume_warnings(deploy->project, service, tasks, value_at(summary, "warnings"));
+        add_service_risks(deploy, service, tasks, volumes, value_at(summary, "risks"));
     }
     return summary;
 }
@@ -161,6 +219,8 @@ void deploy_print_summary(struct project *project, json_t *summary)
         if (text_at(service, "problem"))
             print_line(pool_format(project, "%s has a problem: ", text_at(service, "name")),
                        text_at(service, "problem"));
+    foreach_item (warning, value_at(summary, "warnings"))
+        print_line("Warning: ", json_string_value(warning));
     puts("If a zone is lost:");
     foreach_item (risk, value_at(summary, "risks"))
         print_line("  ", json_string_value(risk));

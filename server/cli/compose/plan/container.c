@@ -4,6 +4,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "proto/task/image_volumes.h"
 #include "proto/task/listen_variables.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
@@ -63,7 +64,7 @@ static const char *expand_templates(struct compose_plan *plan, struct plan_servi
 static void plan_environment(struct compose_plan *plan, struct plan_service *service)
 {
     struct project *project = plan->project;
-    json_t *environment = take_all(plan, service->model, "environment"),
+    json_t *environment = take_map(plan, service->model, "environment"),
            *hidden = pool_pack(project, "{}");
     const json_t *from_files = json_object_get(project->secret_variables, service->name);
     scope(text_free) char *text = NULL;
@@ -105,8 +106,9 @@ static void plan_labels(struct compose_plan *plan, struct plan_service *service)
     json_t *labels = ensure_object(service->container, "dockerLabels");
 
     set_text(labels, LISTEN_VARIABLES_LABEL, "off");
-    json_object_update(labels, take_all(plan, service->model, "deploy.labels"));
-    json_object_update(labels, take_all(plan, service->model, "labels"));
+    set_text(labels, IMAGE_VOLUMES_LABEL, "report");
+    json_object_update(labels, take_map(plan, service->model, "deploy.labels"));
+    json_object_update(labels, take_map(plan, service->model, "labels"));
 }
 
 static double take_seconds(struct compose_plan *plan, json_t *object, const char *key,
@@ -137,7 +139,7 @@ static int clamp(double value, int min, int max)
 
 static void plan_health(struct compose_plan *plan, struct plan_service *service)
 {
-    json_t *check = take_all(plan, service->model, "healthcheck"), *test = value_at(check, "test");
+    json_t *check = take(plan, service->model, "healthcheck"), *test = take(plan, check, "test");
     const double interval = take_seconds(plan, check, "interval", 30);
     const double timeout = take_seconds(plan, check, "timeout", 30);
     const double retries = take_seconds(plan, check, "retries", 3);
@@ -148,7 +150,9 @@ static void plan_health(struct compose_plan *plan, struct plan_service *service)
     const int ecs_start =
         clamp(start + fmax(0, interval * retries - ecs_interval * ecs_retries), 0, 300);
 
-    if (!check || value_at(check, "disable") || text_equals(text_at(test, "0"), "NONE"))
+    take_with_note(plan, check, "start_interval",
+                   "the first checks run after 100 ms, 200 ms, 400 ms and so on");
+    if (!check || take(plan, check, "disable") || text_equals(text_at(test, "0"), "NONE"))
         return;
     if (!test) {
         note(plan, check, NULL,
@@ -160,8 +164,6 @@ static void plan_health(struct compose_plan *plan, struct plan_service *service)
         note(plan, check, NULL,
              "to fit ECS's ranges, uses interval %ds, timeout %ds, retries %d and start_period %ds",
              ecs_interval, ecs_timeout, ecs_retries, ecs_start);
-    take_with_note(plan, check, "start_interval",
-                   "the first checks run after 100 ms, 200 ms, 400 ms and so on");
     json_object_set_new(service->container, "healthCheck",
                         json_pack("{s:O, s:i, s:i, s:i, s:i}", "command", test, "interval",
                                   ecs_interval, "timeout", ecs_timeout, "retries", ecs_retries,
@@ -235,6 +237,8 @@ static void plan_gpus(struct compose_plan *plan, struct plan_service *service)
         device, gpus ? gpus : take(plan, service->model, "deploy.resources.reservations.devices")) {
         const json_int_t count = json_integer_value(take(plan, device, "count"));
 
+        if (json_array_size(value_at(device, "capabilities")) > (gpus ? 0 : 1))
+            note(plan, device, "capabilities", "a task gets whole GPUs, whatever is listed here");
         if (!array_contains(take(plan, device, "capabilities"),
                             pool_pack(plan->project, "s", "gpu")) &&
             !gpus)
@@ -249,15 +253,15 @@ static void plan_gpus(struct compose_plan *plan, struct plan_service *service)
 
 static void plan_ulimits(struct compose_plan *plan, struct plan_service *service)
 {
-    json_t *limits = take_all(plan, service->model, "ulimits");
+    json_t *limits = take_map(plan, service->model, "ulimits");
 
     foreach_item (name, sorted_keys(plan->project, limits)) {
-        const json_t *limit = json_object_get(limits, json_string_value(name));
+        json_t *limit = json_object_get(limits, json_string_value(name));
         const bool is_pair = json_is_object(limit);
 
         append_packed(service->container, "ulimits", "{s:O, s:I, s:I}", "name", name, "softLimit",
-                      json_integer_value(is_pair ? value_at(limit, "soft") : limit), "hardLimit",
-                      json_integer_value(is_pair ? value_at(limit, "hard") : limit));
+                      json_integer_value(is_pair ? take(plan, limit, "soft") : limit), "hardLimit",
+                      json_integer_value(is_pair ? take(plan, limit, "hard") : limit));
     }
 }
 
@@ -265,7 +269,7 @@ static void plan_ulimits(struct compose_plan *plan, struct plan_service *service
 
 static void plan_sysctls(struct compose_plan *plan, struct plan_service *service)
 {
-    json_t *values = take_all(plan, service->model, "sysctls");
+    json_t *values = take_map(plan, service->model, "sysctls");
 
     foreach_item (name, sorted_keys(plan->project, values))
         append_packed(service->container, "systemControls", "{s:O, s:O}", "namespace", name,
@@ -289,12 +293,14 @@ static void plan_capabilities(struct compose_plan *plan, struct plan_service *se
 
 static void plan_devices(struct compose_plan *plan, struct plan_service *service)
 {
-    foreach_item (device, take_all(plan, service->model, "devices")) {
-        const char *letters = text_at(device, "permissions");
+    foreach_item (device, take(plan, service->model, "devices")) {
+        const char *letters = take_text(plan, device, "permissions");
         json_t *entry =
-            pool_pack(plan->project, "{s:s, s:s*}", "hostPath", text_at(device, "source"),
-                      "containerPath", text_at(device, "target"));
+            pool_pack(plan->project, "{s:s, s:s*}", "hostPath", take_text(plan, device, "source"),
+                      "containerPath", take_text(plan, device, "target"));
 
+        if (letters && letters[strspn(letters, "rwm")])
+            refuse(plan, device, "permissions", "may have only the letters r, w and m");
         for (const char *const *name = (const char *[]){"read", "write", "mknod", NULL}; *name;
              name++)
             if (!letters || strchr(letters, **name))
@@ -337,14 +343,14 @@ static void plan_namespaces(struct compose_plan *plan, struct plan_service *serv
 
 static void plan_logging(struct compose_plan *plan, struct plan_service *service)
 {
-    json_t *logging = take_all(plan, service->model, "logging");
-    const char *driver = value_at(logging, "driver") ? text_at(logging, "driver") : "json-file";
+    json_t *logging = take(plan, service->model, "logging");
+    const char *driver = take(plan, logging, "driver") ? text_at(logging, "driver") : "json-file";
 
     if (strcmp(driver, "none") == 0 || strcmp(driver, "local") == 0) {
         note(plan, logging, "driver", "the output goes to rotating files on the worker");
         driver = "json-file";
     }
-    foreach_member (option, value_at(logging, "options"))
+    foreach_member (option, take_map(plan, logging, "options"))
         if (!text_in_list(option.key, (const char *[]){"max-size", "max-file", NULL}) &&
             strcmp(driver, "awslogs") != 0)
             note(plan, option.object, option.key, "has no effect: only max-size and max-file do");

@@ -26,7 +26,7 @@ static void add_build_options(struct compose_plan *plan, json_t *build, json_t *
     };
 
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
-        json_t *value = take_all(plan, build, options[i][0]);
+        json_t *value = take_map(plan, build, options[i][0]);
 
         if (json_is_string(value) || json_is_true(value))
             add_option(image, options[i][1],

@@ -175,10 +175,12 @@ static void plan_bind(struct compose_plan *plan, struct plan_service *service, j
 static void plan_volume(struct compose_plan *plan, struct plan_service *service, json_t *mount)
 {
     json_t *volume = plan_definition(plan, "volumes", take_text(plan, mount, "source"));
-    json_t *options = take_all(plan, volume, "driver_opts");
-    const char *driver = take_text(plan, volume, "driver"), *device = text_at(options, "device");
+    json_t *options = take(plan, volume, "driver_opts");
+    const char *driver = take_text(plan, volume, "driver"),
+               *device = take_text(plan, options, "device");
     const char *name =
         volume ? plan_safe_name(plan->project, take_text(plan, volume, "name")) : NULL;
+    const bool is_plugin = driver && strcmp(driver, "local") != 0;
 
     take_with_note(plan, mount, "volume.nocopy", "a new volume is filled from the image");
     take_with_note(plan, volume, "labels", "these labels are not stored");
@@ -189,13 +191,23 @@ static void plan_volume(struct compose_plan *plan, struct plan_service *service,
              text_at(mount, "target"));
         set_add(service->scratch_paths, text_at(mount, "target"));
         add_mount(service, task_volume(plan, service), mount);
-    } else if (driver && strcmp(driver, "local") != 0) {
+    } else if (is_plugin && json_object_size(options) == 1 && take(plan, options, "size")) {
+        /* Such a plugin only creates a disk. Other options may name data that exists. */
+        note(plan, volume, "driver",
+             "%s is not used, nor any data that it has: %s is created on one worker, stays there, "
+             "and has no size limit",
+             driver, name);
+        add_shared(plan, service, name, mount);
+    } else if (is_plugin) {
+        take_all(plan, options, NULL);
         refuse(plan, volume, "driver", "Cais has no volume plugins: use local");
     } else if (!options) {
         add_shared(plan, service, name, mount);
-    } else if (text_equals(text_at(options, "o"), "bind") && device && *device == '/') {
+    } else if (text_equals(take_text(plan, options, "o"), "bind") && device && *device == '/') {
+        take(plan, options, "type"); /* mount(2) ignores it for a bind mount. */
         add_host_path(plan, service, device, mount);
     } else {
+        take_all(plan, options, NULL);
         refuse(plan, volume, "driver_opts",
                "only `o: bind` with an absolute device is supported: mount "
                "the file system on the workers, and bind it");

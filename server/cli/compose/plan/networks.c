@@ -95,10 +95,46 @@ static void plan_resolver(struct compose_plan *plan, struct plan_service *servic
     plan_validate(plan, service, "extra_hosts");
 }
 
+/* Return whether a string in `value`, other than `address` itself, has that address. */
+static bool mentions(json_t *value, const json_t *address)
+{
+    const char *text = value == address ? NULL : json_string_value(value);
+
+    for (const char *at = text; at && (at = strstr(at, json_string_value(address))); at++)
+        if (!isdigit((unsigned char)at[json_string_length(address)]))
+            return true;
+    foreach_item (item, value)
+        if (mentions(item, address))
+            return true;
+    foreach_member (member, value)
+        if (mentions(member.value, address))
+            return true;
+    return false;
+}
+
+static void take_fixed_address(struct compose_plan *plan, const struct plan_service *service,
+                               json_t *attachment)
+{
+    const json_t *address = take(plan, attachment, "ipv4_address");
+
+    if (!address)
+        return;
+    if (mentions(plan->project->model, address))
+        refuse(plan, attachment, "ipv4_address",
+               "another key uses %s, but a task's address depends on its worker: use the service's "
+               "name",
+               json_string_value(address));
+    else
+        note(plan, attachment, "ipv4_address",
+             "nothing responds at %s, which no other key uses; images and mounted files must use "
+             "the name %s",
+             json_string_value(address), service->name);
+}
+
 void plan_networks(struct compose_plan *plan, struct plan_service *service)
 {
     const char *mode = take_text(plan, service->model, "network_mode");
-    json_t *networks = take_all(plan, service->model, "networks");
+    json_t *networks = take_map(plan, service->model, "networks");
 
     if (text_equals(mode, "host") || text_equals(mode, "none"))
         set_text(service->definition, "networkMode", mode);
@@ -113,11 +149,8 @@ void plan_networks(struct compose_plan *plan, struct plan_service *service)
         json_t *attachment = json_object_get(networks, json_string_value(name));
 
         join_network(plan, service, plan_definition(plan, "networks", json_string_value(name)));
-        if (take(plan, attachment, "ipv4_address"))
-            refuse(plan, attachment, "ipv4_address",
-                   "a task's address depends on its worker: use the service's name");
+        take_fixed_address(plan, service, attachment);
         take(plan, attachment, "aliases");
-        refuse_untaken(plan, attachment);
     }
     plan_resolver(plan, service);
 }

@@ -39,6 +39,11 @@ const char *plan_balancer_name(struct project *project)
                        pool_digest(project, pool_pack(project, "s", project->name), 8));
 }
 
+const char *plan_http_balancer_name(struct project *project)
+{
+    return pool_format(project, "%s-http", plan_balancer_name(project));
+}
+
 json_t *plan_tags(struct project *project, bool for_ecs)
 {
     return pool_pack(project, "[{s:s, s:s}]", for_ecs ? "key" : "Key", PROJECT_TAG,
@@ -129,6 +134,15 @@ const char *take_text(struct compose_plan *plan, json_t *object, const char *pat
 bool take_flag(struct compose_plan *plan, json_t *object, const char *path)
 {
     return json_is_true(take(plan, object, path));
+}
+
+json_t *take_map(struct compose_plan *plan, json_t *object, const char *path)
+{
+    json_t *map = take(plan, object, path);
+
+    foreach_member (member, map)
+        set_add(taken_of(plan, map), member.key);
+    return map;
 }
 
 json_t *take_all(struct compose_plan *plan, json_t *object, const char *path)

@@ -35,7 +35,7 @@ struct plan_service {
     json_t *definition, *container; /* RegisterTaskDefinition, and its only container. */
     json_t *request;                /* CreateService, without the definition. */
     json_t *volumes;                /* The set of volumes that hold it on a worker. */
-    json_t *addresses;              /* Each has scheme and port, and host for a Traefik rule. */
+    json_t *addresses;              /* Each has scheme, port, and balancer or a rule's host. */
     json_t *scratch_paths;          /* The set of travelling directories that it may write. */
     const char *build;              /* The name of its KIND_IMAGE, or NULL. */
     bool is_job;                    /* It runs once, as a task. */
@@ -73,8 +73,10 @@ struct plan_service *plan_find_ecs(const struct compose_plan *plan, const char *
 
 const char *plan_ecs_name(struct project *project, const char *service);
 const char *plan_domain(struct project *project);
-/* Return the name of the project's load balancer, with which those of its target groups start. */
+/* Return the name of the project's network load balancer, with which those of its target groups and
+ * its application load balancer start. */
 const char *plan_balancer_name(struct project *project);
+const char *plan_http_balancer_name(struct project *project);
 /* Return the project's tag as a list, in ECS's spelling or in that of the other APIs. */
 json_t *plan_tags(struct project *project, bool for_ecs);
 

@@ -1,4 +1,4 @@
-/* Published ports: listeners of the project's network load balancer. */
+/* Published ports: listeners of the project's load balancers. */
 #include "proto/base/crc32c.h"
 #include "proto/base/number.h"
 #include "proto/base/text.h"
@@ -101,30 +101,54 @@ static int published_of(struct compose_plan *plan, const struct plan_service *se
         refuse(plan, port, NULL, "a port must be a number from 1 to 65535");
         return 0;
     }
+    if (number > 0 && *rest)
+        note(plan, port, "published", "the first port of the range serves all tasks");
     if (number > 0)
         return (int)number;
     text = pool_format(plan->project, "%s %lld", service->ecs_name, target);
     return FIRST_CHOSEN_PORT + (int)(crc32c(0, text, strlen(text)) % CHOSEN_PORTS);
 }
 
+/* Return the protocol of a port's listener. */
+static const char *take_protocol(struct compose_plan *plan, json_t *port)
+{
+    const char *transport = take_text(plan, port, "protocol"),
+               *application = take_text(plan, port, "app_protocol");
+    const char *protocol = strcmp(transport, "udp") == 0 ? "UDP" : "TCP";
+
+    if (strcasecmp(transport, protocol) != 0)
+        refuse(plan, port, "protocol", "must be tcp or udp");
+    if (application && strcasecmp(application, "http") == 0 && strcmp(protocol, "TCP") == 0) {
+        note(plan, port, "app_protocol",
+             "tasks must respond to GET / with a status below 500, and to any request within 60 s");
+        return "HTTP";
+    }
+    take_with_note(plan, port, "app_protocol",
+                   "the traffic is forwarded unchanged; only http selects another listener");
+    return protocol;
+}
+
 /* Add a port to a map from published numbers to listeners. TCP and UDP share one. */
 static void collect_port(struct compose_plan *plan, const struct plan_service *service,
                          json_t *port, json_t *listeners)
 {
-    const char *given = text_at(port, "protocol"),
-               *protocol = strcmp(given, "udp") == 0 ? "UDP" : "TCP";
+    const char *protocol = take_protocol(plan, port);
     const int published = may_publish(plan, port) ? published_of(plan, service, port) : 0;
     const char *name = pool_format(plan->project, "%d", published);
     json_t *listener = json_object_get(listeners, name);
 
-    if (strcasecmp(given, protocol) != 0)
-        refuse(plan, port, "protocol", "must be tcp or udp");
-    if (!text_equals(text_at(port, "mode"), "ingress"))
+    take(plan, port, "target");
+    take(plan, port, "published");
+    if (!text_equals(take_text(plan, port, "mode"), "ingress"))
         note(plan, port, "mode",
              "the port is published by the load balancer, which hides the clients' addresses");
     if (json_object_get(plan->resources[KIND_LISTENER], name) ||
         (listener && !json_equal(value_at(listener, "port.target"), value_at(port, "target"))))
         refuse(plan, port, NULL, "port %d is published twice", published);
+    else if (listener &&
+             (strcmp(protocol, "HTTP") == 0) != text_equals(text_at(listener, "protocol"), "HTTP"))
+        refuse(plan, port, NULL, "port %d is published both with and without app_protocol: http",
+               published);
     else if (listener && !text_equals(text_at(listener, "protocol"), protocol))
         set_text(listener, "protocol", "TCP_UDP");
     else if (published > 0)
@@ -147,18 +171,21 @@ int plan_main_port(const struct plan_service *service)
 }
 
 static void add_listener(struct compose_plan *plan, struct plan_service *service, const char *name,
-                         const json_t *found, int check_port)
+                         const json_t *found, int main_port)
 {
     struct project *project = plan->project;
     const char *protocol = text_at(found, "protocol");
     json_t *port = value_at(found, "port");
     const int published = (int)number_prefix(name), target = (int)reply_number(port, "target");
-    json_t *listener =
-        pool_pack(project, "{s:O, s:s, s:i, s:O}", "LoadBalancerArn",
-                  plan_resource(plan, KIND_BALANCER, plan_balancer_name(project),
-                                pool_pack(project, "{s:s}", "Type", "network")),
-                  "Protocol", protocol, "Port", published, "DefaultActions",
-                  plan_target_group(plan, service, name, protocol, target, check_port));
+    const bool is_http = strcmp(protocol, "HTTP") == 0;
+    const int check_port = is_http ? target : main_port;
+    const char *balancer = is_http ? plan_http_balancer_name(project) : plan_balancer_name(project);
+    json_t *listener = pool_pack(
+        project, "{s:O, s:s, s:i, s:O}", "LoadBalancerArn",
+        plan_resource(plan, KIND_BALANCER, balancer,
+                      pool_pack(project, "{s:s}", "Type", is_http ? "application" : "network")),
+        "Protocol", protocol, "Port", published, "DefaultActions",
+        plan_target_group(plan, service, name, protocol, target, check_port));
 
     if (check_port == 0)
         refuse(plan, port, NULL,
@@ -170,16 +197,38 @@ static void add_listener(struct compose_plan *plan, struct plan_service *service
     plan_resource(plan, KIND_LISTENER, name, listener);
     if (json_object_size(plan->resources[KIND_LISTENER]) > LISTENERS_MAX)
         refuse(plan, service->model, "ports", "a project may publish %d ports", LISTENERS_MAX);
-    json_array_append_new(service->addresses,
-                          json_pack("{s:s, s:i}", "scheme",
-                                    strcmp(protocol, "UDP") == 0 ? "udp" : "tcp", "port",
-                                    published));
+    json_array_append_new(service->addresses, json_pack("{s:s, s:i, s:s}", "scheme",
+                                                        is_http                        ? "http"
+                                                        : strcmp(protocol, "UDP") == 0 ? "udp"
+                                                                                       : "tcp",
+                                                        "port", published, "balancer", balancer));
+}
+
+/* Collect the ports that have a published number, or the others. Nobody can rely on the number of
+ * the latter, so they give way at ECS's limit. */
+static void collect_ports(struct compose_plan *plan, const struct plan_service *service,
+                          bool numbered, json_t *listeners)
+{
+    foreach_item (port, take(plan, service->model, "ports")) {
+        const size_t count = json_object_size(listeners);
+
+        if ((value_at(port, "published") != NULL) != numbered)
+            continue;
+        take_with_note(plan, port, "name", "is not stored: ports are listed by number");
+        if (count > LIMIT_LOAD_BALANCERS)
+            take_all(plan, port, NULL); /* plan_target_group() refuses the service. */
+        else if (count == LIMIT_LOAD_BALANCERS && !numbered)
+            note(plan, take_all(plan, port, NULL), NULL,
+                 "only other services reach port %lld, because a service may publish %u ports",
+                 reply_number(port, "target"), LIMIT_LOAD_BALANCERS);
+        else
+            collect_port(plan, service, port, listeners);
+    }
 }
 
 void plan_ports(struct compose_plan *plan, struct plan_service *service)
 {
-    json_t *ports = take_all(plan, service->model, "ports"),
-           *listeners = pool_pack(plan->project, "{}");
+    json_t *listeners = pool_pack(plan->project, "{}");
     const int check_port = plan_main_port(service);
 
     take(plan, service->model, "expose"); /* As in Docker, all ports are open within a network. */
@@ -191,9 +240,8 @@ void plan_ports(struct compose_plan *plan, struct plan_service *service)
     }
     if (check_port != 0) /* The virtual address waits for it. */
         add_mapping(plan->project, service, "tcp", check_port);
-    foreach_item (port, ports)
-        if (json_object_size(listeners) <= LIMIT_LOAD_BALANCERS)
-            collect_port(plan, service, port, listeners);
+    collect_ports(plan, service, true, listeners);
+    collect_ports(plan, service, false, listeners);
     foreach_member (listener, listeners)
         add_listener(plan, service, listener.key, listener.value, check_port);
 }

@@ -40,7 +40,7 @@ static bool looks_like_server(const struct compose_plan *plan, const struct plan
 static void plan_restarts(struct compose_plan *plan, struct plan_service *service)
 {
     static const char *const endless[] = {"always", "unless-stopped", "any", NULL};
-    json_t *model = service->model, *swarm = take_all(plan, model, "deploy.restart_policy");
+    json_t *model = service->model, *swarm = take_map(plan, model, "deploy.restart_policy");
     const char *key = value_at(swarm, "condition") ? "deploy.restart_policy.condition" : "restart";
     const char *policy = text_at(model, key);
     const bool is_never = text_equals(policy, "no") || text_equals(policy, "none");
@@ -69,7 +69,7 @@ static void plan_restarts(struct compose_plan *plan, struct plan_service *servic
 
 static void plan_dependencies(struct compose_plan *plan, struct plan_service *service)
 {
-    foreach_member (dependency, take_all(plan, service->model, "depends_on")) {
+    foreach_member (dependency, take_map(plan, service->model, "depends_on")) {
         const struct plan_service *other = plan_find(plan, dependency.key);
         const char *condition = take_choice(plan, dependency.value, "condition",
                                             "service_started|service_healthy|" COMPLETED, NULL);
@@ -80,7 +80,10 @@ static void plan_dependencies(struct compose_plan *plan, struct plan_service *se
                  "%s has no healthcheck.test, and its image's is not run: this waits until its "
                  "deployment is complete",
                  other->name);
-        if (value_at(dependency.value, "restart"))
+        if (!take_flag(plan, dependency.value, "required") && other)
+            note(plan, dependency.value, "required",
+                 "%s is enabled, so `up` waits for it, and fails if it does", other->name);
+        if (take(plan, dependency.value, "restart"))
             note(plan, dependency.value, "restart",
                  "%s keeps running when %s is replaced, whose address stays the same",
                  service->name, dependency.key);
@@ -218,8 +221,8 @@ void plan_placement(struct compose_plan *plan, struct plan_service *service)
 
     foreach_item (constraint, take(plan, placement, "constraints"))
         plan_constraint(plan, service, constraint);
-    foreach_item (preference, take_all(plan, placement, "preferences")) {
-        const char *subject = subject_of(plan->project, text_at(preference, "spread"));
+    foreach_item (preference, take(plan, placement, "preferences")) {
+        const char *subject = subject_of(plan->project, take_text(plan, preference, "spread"));
 
         if (subject)
             append_packed(service->request, "placementStrategy", "{s:s, s:s}", "type", "spread",

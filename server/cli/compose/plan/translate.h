@@ -14,7 +14,10 @@ enum { MIB = 1 << 20, SECRET_BYTES_MAX = 65536, ITEMS_MAX = 100 };
 json_t *take(struct compose_plan *plan, json_t *object, const char *path);
 const char *take_text(struct compose_plan *plan, json_t *object, const char *path);
 bool take_flag(struct compose_plan *plan, json_t *object, const char *path);
-/* Take the value with everything in it. `path` may be NULL for the object itself. */
+/* Take a mapping whose keys the user chooses, with those keys, but not the keys of its values. */
+json_t *take_map(struct compose_plan *plan, json_t *object, const char *path);
+/* Take the value with everything in it, for a note or refusal that covers it all. `path` may be
+ * NULL for the object itself. */
 json_t *take_all(struct compose_plan *plan, json_t *object, const char *path);
 /* If the key is present, take it and note what happens instead. */
 void take_with_note(struct compose_plan *plan, json_t *object, const char *path,

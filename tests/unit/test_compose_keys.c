@@ -1,0 +1,171 @@
+/* No key of a compose file is dropped: each one in the schema changes the plan, gets a note, or is
+ * refused. */
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "proto/codec/yaml_json.h"
+#include "server/cli/compose/plan/plan.h"
+#include "server/cli/compose/read/read.h"
+#include "server/cli/compose/read/schema.h"
+#include "tests/unit/cases.h"
+
+/* Service b exists for others to name. */
+#define SERVICE(keys) "services: {b: {image: i}, a: {image: i, " keys "}}\n"
+#define DEPLOY(keys)  SERVICE("deploy: {" keys "}")
+#define MOUNT(keys)   SERVICE("volumes: [{target: /t, " keys "}]")
+#define VOLUME(keys)  SERVICE("volumes: [data:/d]") "volumes: {data: {" keys "}}"
+#define CONFIG(keys)  "configs: {c: {content: text, " keys "}}"
+
+/* The caller frees the result. */
+static char *plan_text(const struct compose_plan *plan)
+{
+    struct project *project = plan->project;
+    json_t *all = pool_pack(project, "[{s:O}, {s:O}, O]", "errors", project->errors, "notes",
+                            project->notes, plan->external_volumes);
+
+    for (size_t kind = 0; kind < KIND_COUNT; kind++)
+        json_array_append(all, plan->resources[kind]);
+    foreach_service (service, plan)
+        json_array_append_new(all, json_pack("[O, O]", service->definition, service->request));
+    return json_dumps(all, JSON_SORT_KEYS);
+}
+
+/* Return the messages and the plan of a file, or NULL if the schema refuses it. The caller frees
+ * the result. */
+static char *outcome_of(const char *file)
+{
+    json_auto_t *tree = yaml_read_tree(text_bytes(file), NULL);
+    scope(project_fini) struct project project = {0};
+    scope(plan_fini) struct compose_plan plan = {0};
+
+    ck_assert_msg(tree != NULL, "%s", file);
+    project_init(&project);
+    project.name = "p";
+    project.dir = "/nonexistent";
+    schema_merge(&project, "f", tree);
+    if (project_failed(&project))
+        return NULL;
+    model_complete(&project, NULL);
+    plan_init(&plan, &project, false);
+    if (!project_failed(&project))
+        plan_build(&plan, NULL);
+    return plan_text(&plan);
+}
+
+static bool is_accepted(const char *outcome)
+{
+    return outcome && strstr(outcome, "{\"errors\": {}}");
+}
+
+/* Replace the @ in `file`. The caller frees the result. */
+static char *outcome_with(const char *file, const char *keys)
+{
+    const char *at = strchr(file, '@');
+    scope(text_free) char *text = mem_format("%.*s%s%s", (int)(at - file), file, keys, at + 1);
+
+    return outcome_of(text);
+}
+
+static const struct field *fields_at(const struct field *field, const char *path)
+{
+    const size_t len = strcspn(path, ".");
+
+    while (strlen(field->name) != len || strncmp(field->name, path, len) != 0)
+        field++;
+    return path[len] ? fields_at(field->fields, path + len + 1) : field->fields;
+}
+
+static const struct {
+    const char *path, *file;
+    const char *silent; /* A key that needs neither a request nor a note. */
+} mappings[] = {
+    {"services", .file = SERVICE("@")},
+    {"services.build", .file = SERVICE("build: {context: 'https://example.com/r.git', @}")},
+    {"services.configs", .file = SERVICE("configs: [{source: c, @}]") CONFIG("")},
+    {"services.depends_on", .file = SERVICE("depends_on: {b: {@}}")},
+    {"services.deploy", .file = DEPLOY("@")},
+    {"services.deploy.placement", .file = DEPLOY("placement: {@}")},
+    {"services.deploy.resources.limits", .file = DEPLOY("resources: {limits: {@}}")},
+    {"services.deploy.resources.reservations", .file = DEPLOY("resources: {reservations: {@}}")},
+    {"services.deploy.restart_policy", .file = DEPLOY("restart_policy: {@}")},
+    {"services.deploy.update_config", .file = DEPLOY("update_config: {@}")},
+    {"services.devices", .file = SERVICE("devices: [{source: /dev/a, @}]")},
+    {"services.gpus", .file = SERVICE("gpus: [{count: 1, @}]")},
+    {"services.healthcheck", .file = SERVICE("healthcheck: {test: x, @}")},
+    {"services.logging", .file = SERVICE("logging: {@}")},
+    {"services.networks", .file = SERVICE("networks: {default: {@}}")},
+    {"services.ports", .file = SERVICE("ports: [{target: 80, @}]")},
+    {"services.ulimits", .file = SERVICE("ulimits: {core: {hard: 9, @}}")},
+    {"services.volumes", .file = MOUNT("type: volume, @")},
+    {"services.volumes.bind", .file = MOUNT("type: bind, source: /s, bind: {@}")},
+    {"services.volumes.tmpfs", .file = MOUNT("type: tmpfs, tmpfs: {@}")},
+    {"services.volumes.volume", .file = MOUNT("type: volume, volume: {@}")},
+    {"networks", SERVICE("") "networks: {default: {@}}", "attachable"}, /* All are. */
+    {"volumes", .file = VOLUME("@")},
+    {"configs", SERVICE("configs: [c]") CONFIG("@"), "name"}, /* Only an external one needs it. */
+};
+
+static bool has_effect(const char *file, const char *key, const char *without)
+{
+    static const char *const values[] = {"7", "7s", "true", "false", "{k: v}", "[k=v]", "[/k]"};
+
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+        scope(text_free) char *entry = mem_format("%s: %s", key, values[i]);
+        scope(text_free) char *with = outcome_with(file, entry);
+
+        if (with && strcmp(with, without) != 0)
+            return true;
+    }
+    return false;
+}
+
+TEST(every_key_of_the_schema_has_an_effect, .rows = ROWS(mappings))
+{
+    const char *file = mappings[_i].file;
+    scope(text_free) char *without = outcome_with(file, "");
+    scope(buffer_fini) struct buffer dropped = {0};
+
+    ck_assert_msg(is_accepted(without), "%s: %.300s", file, without);
+    for (const struct field *key = fields_at(schema_root.fields, mappings[_i].path); key->name;
+         key++) {
+        scope(text_free) char *given = mem_format("%s: ", key->name);
+
+        /* Mappings have their own rows. */
+        if (!key->fields && !strstr(file, given) && !text_equals(mappings[_i].silent, key->name) &&
+            !has_effect(file, key->name, without))
+            buffer_append_format(&dropped, " %s", key->name);
+    }
+    ck_assert_msg(dropped.len == 0, "%s drops%s", mappings[_i].path, buffer_text(&dropped));
+}
+
+#define FIXED "networks: {default: {ipv4_address: 10.5.0.2}}, "
+
+static const struct {
+    const char *file;
+    bool is_accepted;
+    const char *text;
+} cases[] = {
+    {SERVICE("ports: [{target: 80, app_protocol: HTTP}]"), true, "\"Type\": \"application\""},
+    {SERVICE("ports: [{target: 80, app_protocol: https}]"), true, "forwarded unchanged"},
+    {SERVICE("ports: [{target: 80, published: 80, app_protocol: http}, '80:80/udp']"), false,
+     "both with and without"},
+    {SERVICE("ports: ['8000-8009:80']"), true, "the first port of the range"},
+    {SERVICE("ports: [1, 2, 3, 4, 5, '6:6']"), true, "only other services reach port 5,"},
+    {SERVICE("ports: ['1-9:1-9']"), false, "may publish 5 ports"},
+    {SERVICE("devices: ['/dev/a:/dev/a:rx']"), false, "letters r, w and m"},
+    {SERVICE(FIXED "environment: [DNS=10.5.0.21]"), true, "nothing responds at 10.5.0.2,"},
+    {SERVICE(FIXED "environment: ['DNS=10.5.0.2#53']"), false, "another key uses 10.5.0.2"},
+    {VOLUME("driver: rexray/ebs, driver_opts: {size: 1}"), true, "rexray/ebs is not used"},
+    {VOLUME("driver: nfs, driver_opts: {size: 1, share: x}"), false, "no volume plugins"},
+    {VOLUME("driver: nfs"), false, "no volume plugins"},
+    {VOLUME("driver_opts: {o: bind, type: none, device: /d}"), true, "sourcePath"},
+    {VOLUME("driver_opts: {o: bind, device: /d, size: 1}"), false, "no counterpart for size"},
+};
+
+TEST(a_value_acts_or_gets_its_note_or_refusal, .rows = ROWS(cases))
+{
+    scope(text_free) char *outcome = outcome_of(cases[_i].file);
+
+    ck_assert_msg(outcome && is_accepted(outcome) == cases[_i].is_accepted &&
+                      strstr(outcome, cases[_i].text),
+                  "%s: %.600s", cases[_i].file, outcome);
+}
