@@ -120,12 +120,12 @@ TEST(a_search_finds_the_fewest_faults_and_claims_no_more, .rows = ROWS(searches)
         ck_assert_int_eq(search.reason == NULL, searches[_i].verdict == SEARCH_NOTHING);
 }
 
-TEST(a_refused_fault_is_neither_covered_nor_drawn_again)
+TEST(a_fault_that_is_refused_twice_is_neither_covered_nor_drawn_again)
 {
     model.refused = catalog.faults[0].statement;
     ck_assert_int_eq(search_run(&search), SEARCH_NOTHING);
     ck_assert_str_eq(catalog.faults[0].refusal, "no");
-    ck_assert_uint_eq(catalog.faults[0].draws, 1);
+    ck_assert_uint_eq(catalog.faults[0].draws, 2);
     ck_assert_uint_eq(catalog.faults[0].passes, 0);
 }
 

@@ -21,24 +21,24 @@ static const struct row {
     const char *kind, *arguments;
     unsigned targets;
     enum catalog_effect effect;
-    bool is_common;
+    enum catalog_order order;
 } rows[] = {
-    {"kill", "", ON_TASK, CATALOG_ONCE, true},
-    {"deploy", "", ON_NAME, CATALOG_ONCE, true},
-    {"pause", "", ON_TASK, CATALOG_DISABLES, true},
-    {"outage", "", ON_TASK | ON_ZONE | ON_LEADER, CATALOG_DISABLES, true},
-    {"isolate", "", ON_TASK | ON_ZONE, CATALOG_DISABLES, true},
-    {"delay", " 100ms", ON_SERVICE, CATALOG_DEGRADES, true},
-    {"reset", "", ON_SERVICE, CATALOG_ONCE, false},
-    {"loss", " 5%", ON_SERVICE, CATALOG_DEGRADES, false},
-    {"dns-down", "", ON_TASK, CATALOG_DISABLES, false},
-    {"slow-disk", " 300ms", ON_SERVICE, CATALOG_DEGRADES, false},
-    {"full-disk", "", ON_TASK, CATALOG_DISABLES, false},
-    {"dead-disk", "", ON_TASK, CATALOG_DISABLES, false},
-    {"clock-ahead", " 1h", ON_TASK, CATALOG_DEGRADES, false},
-    {"clock-behind", " 1h", ON_TASK, CATALOG_DEGRADES, false},
-    {"no-descriptors", "", ON_TASK, CATALOG_DISABLES, false},
-    {"steal-cpu", " 50%", ON_TASK, CATALOG_DEGRADES, false},
+    {"kill", "", ON_TASK, CATALOG_ONCE, CATALOG_COMMON},
+    {"deploy", "", ON_NAME, CATALOG_ONCE, CATALOG_COMMON},
+    {"pause", "", ON_TASK, CATALOG_DISABLES, CATALOG_COMMON},
+    {"outage", "", ON_TASK | ON_ZONE | ON_LEADER, CATALOG_DISABLES, CATALOG_COMMON},
+    {"isolate", "", ON_TASK | ON_ZONE, CATALOG_DISABLES, CATALOG_COMMON},
+    {"delay", " 100ms", ON_SERVICE, CATALOG_DEGRADES, CATALOG_COMMON},
+    {"reset", "", ON_SERVICE, CATALOG_ONCE, CATALOG_RARE},
+    {"loss", " 5%", ON_SERVICE, CATALOG_DEGRADES, CATALOG_RARE},
+    {"dns-down", "", ON_TASK, CATALOG_DISABLES, CATALOG_RARE},
+    {"slow-disk", " 300ms", ON_SERVICE, CATALOG_DEGRADES, CATALOG_RARE},
+    {"full-disk", "", ON_TASK, CATALOG_DISABLES, CATALOG_RARE},
+    {"dead-disk", "", ON_TASK, CATALOG_DISABLES, CATALOG_RARE},
+    {"clock-ahead", " 1h", ON_TASK, CATALOG_DEGRADES, CATALOG_RARE},
+    {"clock-behind", " 1h", ON_TASK, CATALOG_DEGRADES, CATALOG_RARE},
+    {"no-descriptors", "", ON_TASK, CATALOG_DISABLES, CATALOG_RARE},
+    {"steal-cpu", " 50%", ON_TASK, CATALOG_DEGRADES, CATALOG_RARE},
 };
 
 enum { ROW_COUNT = sizeof rows / sizeof *rows };
@@ -90,7 +90,7 @@ static void add(struct catalog *catalog, unsigned target_type, char *target)
         catalog->faults[catalog->count++] = (struct catalog_fault){
             .statement = mem_format("%s %s%s", row->kind, target, row->arguments),
             .effect = row->effect,
-            .is_common = row->is_common,
+            .order = target_type & (ON_ZONE | ON_LEADER) ? CATALOG_PLACE : row->order,
             .refusal = find_lack(catalog, row),
         };
     }

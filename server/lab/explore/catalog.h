@@ -17,10 +17,14 @@ enum catalog_effect {
     CATALOG_DEGRADES, /* Its target should keep working, so another fault may overlap it. */
 };
 
+/* The order of first draws. Placement differs between runs, so a finding that names a task repeats
+ * more often than one that names its zone. */
+enum catalog_order { CATALOG_COMMON, CATALOG_PLACE, CATALOG_RARE };
+
 struct catalog_fault {
     char *statement;
     enum catalog_effect effect;
-    bool is_common; /* Drawn before the others. */
+    enum catalog_order order;
 
     unsigned draws;
     unsigned passes; /* Runs that passed in which it touched something. */

@@ -10,13 +10,15 @@ enum {
 
 /* ---- one run */
 
-/* A fault that has worked before was only refused at a bad moment. */
+/* A fault may be refused at a bad moment, so it is dropped only if that happens twice and it has
+ * never been injected. */
 static void record_coverage(const struct sequence *sequence, struct trial *trial)
 {
     for (size_t i = 0; i < sequence->count; i++) {
         struct catalog_fault *fault = sequence->items[i].fault;
 
-        if (trial->refusals[i] && !fault->refusal && fault->passes == 0)
+        if (trial->refusals[i] && !fault->refusal && fault->draws > 1 &&
+            fault->passes + fault->misses == 0)
             fault->refusal = steal(trial->refusals[i]);
         else if (!trial->refusals[i] && trial->has_missed[i])
             fault->misses++;

@@ -12,7 +12,7 @@ static const unsigned durations[] = {5, 1, 12};
 
 static unsigned rank_of(const struct catalog_fault *fault)
 {
-    return fault->draws > 0 ? fault->draws + 1 : !fault->is_common;
+    return fault->draws > 0 ? CATALOG_RARE + fault->draws : fault->order;
 }
 
 static struct catalog_fault *draw_fault(struct catalog *catalog, struct rng *rng)
