@@ -224,6 +224,10 @@ const struct flag manager_flags[] = {
     {"capacity-in-after-ms", "MS",
      "machines are removed once their pool has been too large this long [900000]",
      FIELD(capacity_in_after_ms), 1000, 86400000},
+    {"reboot-command", "COMMAND",
+     "the shell command with which `cais machines reboot` starts an orderly reboot, such as "
+     "`systemctl reboot` [none]",
+     FIELD(reboot_command)},
     {"manager-lost-ms", "MS", "a standby replaces a voter that has been silent this long [10000]",
      FIELD(manager_lost_ms), 1000, 86400000},
     {"certificate-life", "TIME",

@@ -79,6 +79,7 @@ struct manager_options {
     unsigned capacity_timeout_ms;
     unsigned capacity_in_after_ms;
 
+    const char *reboot_command; /* If NULL or empty, operators cannot reboot the machine. */
     const char *region;
     const char *account;
     unsigned voters;

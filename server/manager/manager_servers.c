@@ -174,6 +174,7 @@ static int open_rpc(struct manager *manager)
         .dir = manager->options.dir,
         .usages = manager->usages,
         .managers = manager->transport.live,
+        .reboot_command = manager->options.reboot_command,
     };
     const struct rpc_server_config config = {
         .core = manager->core,

@@ -189,8 +189,6 @@ static char *add_worker_defaults(const struct setup_request *request, struct con
     problem = add_worker_address(file);
     if (problem)
         return problem;
-    if (!request->plain && systemd_has_booted())
-        set_default(file, "reboot-command", "systemctl reboot");
     set_default(file, "runtime", oci_find(programs) > 0 ? "runc" : "process");
     if (!request->no_balancer && !no_balancer && !strchr(config_file_get(file, "address"), ':'))
         set_default(file, "balancer", config_file_get(file, "address"));
@@ -210,6 +208,8 @@ char *setup_add_defaults(const struct setup_request *request, struct config_file
     problem = request->role == TOKEN_MANAGER ? add_manager_defaults(request, file)
                                              : add_worker_defaults(request, file);
     set_default(file, "zone", machine);
+    if (!request->plain && systemd_has_booted())
+        set_default(file, "reboot-command", "systemctl reboot");
     return problem;
 }
 

@@ -194,7 +194,9 @@ class TestReboot:
         assert shop.stopping() == shop.nodes[:1]
         outcomes = [each["outcome"] for each in json.loads(done.stdout)["machines"]]
         assert (done.returncode, outcomes) == (1, ["requested", "pending", "pending"])
-        shop.nodes[0].file("/run/stopping").unlink()
+        shop.shut_down(shop.nodes[0])
+        shop.boot(shop.nodes[0])
+        wait_until("it is seen to be back", lambda: "would be" in shop.command("reboot", "--dry-run").stdout, every=0.5)
 
     def test_a_restart_of_the_unit_drains_nothing_and_a_failed_command_is_reported(self, shop):
         b = shop.nodes[1]
@@ -242,6 +244,30 @@ class TestReboot:
         shop.site.leader().kill()
         shop.nodes[1].agent.kill(signal.SIGPWR)
         assert shop.journal()[-1] == "stopped"
+
+
+def test_machines_with_only_a_manager_are_rebooted_and_two_commands_take_turns(tmp_path):
+    with machines.Machines(tmp_path) as site:
+        nodes, office = [site.machine(name) for name in "abc"], site.machine("office", segment=2)
+        managers = site.managers(*nodes, more=("--reboot-command", "touch /run/stopping"))
+        words = (*CLIENT, harness.CAIS, "machines", "reboot", "--endpoint", ",".join(f"http://{node.address}:{machines.API_PORT}" for node in nodes))
+
+        def stopping():
+            return [each for each in managers if each.machine.file("/run/stopping").exists()]
+        plan = wait_until("the plan", lambda: office.run(*words, "--dry-run", check=False).stdout)
+        assert sorted(plan.splitlines()) == [f"{each.name}: would be rebooted" for each in managers]
+        commands = [office.daemon("one", *words, "m1", "m2"), office.daemon("other", *words, "m3")]
+        wait_until("one command waits", lambda: any("another reboot is in progress" in each.log() for each in commands) or stopping()[1:])
+        rebooted = []
+        for _ in managers:
+            (manager,) = wait_until("a machine is to reboot", stopping)
+            manager.kill(signal.SIGPWR)
+            manager.machine.reboot()
+            assert not stopping()
+            rebooted.append(manager.start().name)
+        assert sorted(rebooted) == ["m1", "m2", "m3"]
+        for command in commands:
+            assert command.process.wait(harness.HANG_S) == 0, command.log()
 
 
 def follow(site, steps):

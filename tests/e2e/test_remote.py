@@ -204,11 +204,14 @@ def test_logs_and_commands_need_the_actions_of_aws(lab, laptop, admin, tasks):
     assert "without enableExecuteCommand" in admin.refusal("exec", "bank", "true")
 
 
-def test_a_reboot_needs_its_own_permission_and_a_command(lab, admin_key):
+def test_a_reboot_needs_its_own_permission_and_a_command(lab, laptop, admin_key):
     key, reboot = key_of_user(lab, "inspector", allow("cais:DescribeMachine", "*")), field(3, b"w1") + field(13, b"")
-    assert b"cais:RebootMachine" in said_in_session(lab, key, "RebootMachine", reboot)
     assert b"does not match this operation" in said_in_session(lab, key, "DescribeMachine", reboot)
-    assert b"it has no --reboot-command" in said_in_session(lab, admin_key, "RebootMachine", reboot)
+    managers = laptop.having(admin_key).json("managers", "list")["managers"]
+    for node in ("w1", *(each["id"] for each in managers)):
+        reboot = field(3, node.encode()) + field(13, b"")
+        assert b"cais:RebootMachine" in said_in_session(lab, key, "RebootMachine", reboot)
+        wait_until("the refusal", lambda: b"it has no --reboot-command" in said_in_session(lab, admin_key, "RebootMachine", reboot))
 
 
 def test_a_denial_holds_for_the_beginning_of_an_id(lab, laptop, tasks):

@@ -81,6 +81,12 @@ static void open_link(void)
     ck_assert_int_eq(worker_link->ops->dial(worker_link, "m1"), 0);
 }
 
+static inline bool always_leads(void *context)
+{
+    (void)context;
+    return true;
+}
+
 static void ask_set_up(void)
 {
     struct sockaddr_storage any;
@@ -96,7 +102,8 @@ static void ask_set_up(void)
     ck_assert_int_eq(address_parse("127.0.0.1:0", &any, NULL), 0);
     ck_assert_int_eq(grpc_server_open(&loop, &grpc, &server), 0);
     usages = usages_new();
-    sessions = remote_sessions_new(&(struct remote_sessions_config){&loop, w.env, usages, NULL});
+    sessions = remote_sessions_new(&(struct remote_sessions_config){
+        .loop = &loop, .env = w.env, .usages = usages, .is_leader = always_leads});
     open_link();
     worker__register_request__init(&identity);
     identity.worker_id = mem_string(id_of(1));

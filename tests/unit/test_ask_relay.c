@@ -120,6 +120,23 @@ TEST(pieces_go_both_ways_one_at_a_time)
     ck_assert_int_eq(sent[2], 1);
 }
 
+static void close_both(void *context)
+{
+    struct byte_stream *other = context;
+
+    ended[1]++;
+    wire->ops->close(wire);
+    other->ops->close(other);
+}
+
+TEST(the_owner_of_a_lost_relay_may_close_the_next_one)
+{
+    wire->owner.context = relays_dial(managers[1], 2);
+    wire->owner.ended = close_both;
+    relays_lost(managers[1], 2);
+    ck_assert_int_eq(ended[1], 1);
+}
+
 TEST(one_end_that_closes_ends_the_other)
 {
     wire->ops->close(wire);

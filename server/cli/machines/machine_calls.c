@@ -37,6 +37,7 @@ static struct machine_reply receive_reply(struct query_client *client, int timeo
         frame = next_frame(client, timeout_ms);
     }
     reply.is_lost = !frame || frame->body_case != ASK__FRAME__BODY_END;
+    reply.can_retry = !reply.is_lost && frame->end->again;
     if (reply.is_lost)
         reply.problem = mem_string("lost the connection to the manager");
     else if (*frame->end->problem)
@@ -45,13 +46,13 @@ static struct machine_reply receive_reply(struct query_client *client, int timeo
     return reply;
 }
 
-static struct machine_reply query(const struct operate *operate, const json_t *worker,
+static struct machine_reply query(const struct operate *operate, const json_t *node,
                                   Ask__Question *question, int timeout_ms)
 {
     struct machine_reply reply = {0};
     struct query_client client;
 
-    question->worker = (char *)reply_text(worker, "id");
+    question->worker = (char *)reply_text(node, "id");
     if (query_client_open(NULL, operate->contact, question, &client))
         reply = receive_reply(&client, timeout_ms);
     else
@@ -60,7 +61,7 @@ static struct machine_reply query(const struct operate *operate, const json_t *w
     return reply;
 }
 
-struct machine_reply machine_describe(const struct operate *operate, const json_t *worker)
+struct machine_reply machine_describe(const struct operate *operate, const json_t *node)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Describe describe = ASK__DESCRIBE__INIT;
@@ -68,13 +69,13 @@ struct machine_reply machine_describe(const struct operate *operate, const json_
 
     question.what_case = ASK__QUESTION__WHAT_DESCRIBE;
     question.describe = &describe;
-    reply = query(operate, worker, &question, DESCRIBE_MS);
+    reply = query(operate, node, &question, DESCRIBE_MS);
     if (!reply.problem && (!reply.machine || !*reply.machine->boot_id))
         reply.problem = mem_string("it does not report its machine's boot id");
     return reply;
 }
 
-struct machine_reply machine_reboot(const struct operate *operate, const json_t *worker,
+struct machine_reply machine_reboot(const struct operate *operate, const json_t *node,
                                     const char *boot_id)
 {
     Ask__Question question = ASK__QUESTION__INIT;
@@ -83,7 +84,7 @@ struct machine_reply machine_reboot(const struct operate *operate, const json_t 
     reboot.boot_id = (char *)boot_id;
     question.what_case = ASK__QUESTION__WHAT_REBOOT;
     question.reboot = &reboot;
-    return query(operate, worker, &question, REBOOT_MS);
+    return query(operate, node, &question, REBOOT_MS);
 }
 
 void machine_reply_fini(struct machine_reply *reply)
@@ -101,6 +102,14 @@ json_t *machines_list(const char *program, const struct operate *operate, const 
     return response && !list ? json_array() : json_incref(list);
 }
 
+bool machines_list_has(const json_t *array, const json_t *value)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (json_equal(json_array_get(array, i), value))
+            return true;
+    return false;
+}
+
 bool listed_manager_responds(const json_t *manager)
 {
     return reply_number(manager, "silentMs") < MANAGER_SILENT_MS;
@@ -111,8 +120,8 @@ bool listed_worker_is_member(const json_t *worker)
     return !text_equals(reply_text(worker, "status"), "INACTIVE");
 }
 
-bool listed_worker_is_named(const json_t *worker, const char *name_or_id)
+bool listed_node_is_named(const json_t *node, const char *name_or_id)
 {
-    return text_equals(reply_text(worker, "name"), name_or_id) ||
-           text_equals(reply_text(worker, "id"), name_or_id);
+    return text_equals(reply_text(node, "name"), name_or_id) ||
+           text_equals(reply_text(node, "id"), name_or_id);
 }

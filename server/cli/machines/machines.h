@@ -1,6 +1,6 @@
 /*
- * What the commands of `cais machines` share. A machine is not stored anywhere: it is the workers
- * that report one boot id, and the managers at its addresses.
+ * What the commands of `cais machines` share. A machine is not stored anywhere: it is the nodes
+ * (workers and managers) that report one boot id, and the managers at its addresses.
  */
 #pragma once
 
@@ -15,14 +15,15 @@ int machines_replace_main(int argc, char **argv);
 /* ---- machine_calls.c. Workers and managers are items of ListWorkers and ListManagers. */
 
 struct machine_reply {
-    Ask__Machine *machine; /* NULL unless the worker has described it. */
+    Ask__Machine *machine; /* NULL unless the node has described it. */
     /* Why the request failed or, with `machine`, what the worker does not serve. May be NULL. */
     char *problem;
     bool is_lost; /* The request was sent, but its outcome is unknown. */
+    bool can_retry;
 };
 
-struct machine_reply machine_describe(const struct operate *operate, const json_t *worker);
-struct machine_reply machine_reboot(const struct operate *operate, const json_t *worker,
+struct machine_reply machine_describe(const struct operate *operate, const json_t *node);
+struct machine_reply machine_reboot(const struct operate *operate, const json_t *node,
                                     const char *boot_id);
 void machine_reply_fini(struct machine_reply *reply);
 
@@ -35,10 +36,11 @@ static inline void machine_reply_fini_scoped(struct machine_reply *reply)
  * frees. On failure return NULL, after printing an error unless `program` is NULL. */
 json_t *machines_list(const char *program, const struct operate *operate, const char *action,
                       const char *member);
+bool machines_list_has(const json_t *array, const json_t *value);
 
 bool listed_manager_responds(const json_t *manager);
 bool listed_worker_is_member(const json_t *worker);
-bool listed_worker_is_named(const json_t *worker, const char *name_or_id);
+bool listed_node_is_named(const json_t *node, const char *name_or_id);
 
 /* ---- readiness.c */
 

@@ -53,14 +53,6 @@ static char *check_managers(struct readiness *readiness, size_t *out_voter_count
     return NULL;
 }
 
-static bool contains(const json_t *array, const json_t *value)
-{
-    for (size_t i = 0; i < json_array_size(array); i++)
-        if (json_equal(json_array_get(array, i), value))
-            return true;
-    return false;
-}
-
 static char *check_workers(const struct readiness *readiness, const json_t *shutting_down)
 {
     json_auto_t *workers = machines_list(NULL, readiness->operate, "ListWorkers", "workers");
@@ -75,7 +67,7 @@ static char *check_workers(const struct readiness *readiness, const json_t *shut
             continue;
         if (!json_is_true(json_object_get(worker, "connected")))
             return mem_format("worker %s is not connected", name);
-        if (contains(shutting_down, json_object_get(worker, "id")))
+        if (machines_list_has(shutting_down, json_object_get(worker, "id")))
             return mem_format("worker %s is drained for a shutdown", name);
         if (reply_text(worker, "impairment"))
             return mem_format("worker %s is impaired: %s", name, reply_text(worker, "impairment"));

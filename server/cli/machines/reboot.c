@@ -28,7 +28,7 @@ enum {
 
 struct machine {
     Ask__Machine *described;
-    json_t *workers; /* The first one names the machine, and gets the request. */
+    json_t *nodes; /* Workers and managers. The first names the machine, and gets the request. */
     const char *outcome;
 };
 
@@ -43,12 +43,31 @@ struct rollout {
 
     struct machine *machines;
     size_t machine_count;
-    json_t *skipped_managers;
 };
+
+static bool is_manager(const json_t *node)
+{
+    return reply_text(node, "role") != NULL;
+}
+
+static const char *kind_of(const json_t *node)
+{
+    return is_manager(node) ? "manager" : "worker";
+}
+
+static char *node_problem(const json_t *node, const char *problem)
+{
+    return mem_format("%s %s: %s", kind_of(node), reply_text(node, "name"), problem);
+}
+
+static const json_t *first_node(const struct machine *machine)
+{
+    return json_array_get(machine->nodes, 0);
+}
 
 static const char *name_of(const struct machine *machine)
 {
-    return reply_text(json_array_get(machine->workers, 0), "name");
+    return reply_text(first_node(machine), "name");
 }
 
 static bool is_own(const struct rollout *rollout, const struct machine *machine)
@@ -66,49 +85,86 @@ static void print_progress(const struct rollout *rollout, const char *subject, c
 
 /* ---- finding the machines */
 
-static char *add_worker(struct rollout *rollout, json_t *worker)
+static char *add_node(struct rollout *rollout, json_t *node)
 {
     scope(machine_reply_fini) struct machine_reply reply =
-        machine_describe(&rollout->operate, worker);
+        machine_describe(&rollout->operate, node);
     struct machine *machine, *end;
 
     if (reply.problem)
-        return mem_format("worker %s: %s. Fix that, or use --ignore", reply_text(worker, "name"),
-                          reply.problem);
+        return mem_format("%s %s: %s. Fix that, or use --ignore", kind_of(node),
+                          reply_text(node, "name"), reply.problem);
     machine = rollout->machines =
         mem_resize(rollout->machines, rollout->machine_count + 1, sizeof *machine);
     end = machine + rollout->machine_count;
     while (machine < end && strcmp(machine->described->boot_id, reply.machine->boot_id) != 0)
         machine++;
     if (machine == end) {
-        *machine = (struct machine){steal(reply.machine), json_pack("[O]", worker), "pending"};
+        *machine = (struct machine){steal(reply.machine), json_pack("[O]", node), "pending"};
         rollout->machine_count++;
     } else if (reply.machine->can_reboot && !machine->described->can_reboot) {
         machine->described->can_reboot = true;
-        json_array_insert(machine->workers, 0, worker);
+        json_array_insert(machine->nodes, 0, node);
     } else {
-        json_array_append(machine->workers, worker);
+        json_array_append(machine->nodes, node);
     }
     return NULL;
 }
 
-/* Add the workers with this name or, if it is NULL, all that are not ignored. */
-static char *add_workers(struct rollout *rollout, const json_t *workers, const char *name)
+static bool is_at_address_of(const json_t *manager, const struct machine *machine)
+{
+    const char *text = reply_text(manager, "address");
+    struct sockaddr_storage address;
+    char host[ADDRESS_TEXT];
+
+    return text && address_parse(text, &address, NULL) == 0 &&
+           (address_is_loopback((const struct sockaddr *)&address) ||
+            text_in_array(address_host(&address, host), machine->described->addresses,
+                          machine->described->n_addresses));
+}
+
+/* Return the manager's machine, or NULL if it is not known to be among those to reboot. */
+static const struct machine *machine_of(const struct rollout *rollout, const json_t *manager)
+{
+    for (size_t i = 0; i < rollout->machine_count; i++) {
+        const struct machine *machine = &rollout->machines[i];
+
+        if (is_at_address_of(manager, machine) || machines_list_has(machine->nodes, manager))
+            return machine;
+    }
+    return NULL;
+}
+
+static char *add_all(struct rollout *rollout, const json_t *nodes)
+{
+    char *problem = NULL;
+
+    for (size_t i = 0; i < json_array_size(nodes) && !problem; i++) {
+        json_t *node = json_array_get(nodes, i);
+
+        if (!readiness_ignores(&rollout->readiness, reply_text(node, "name")) &&
+            (is_manager(node) ? !machine_of(rollout, node) : listed_worker_is_member(node)))
+            problem = add_node(rollout, node);
+    }
+    return problem || rollout->machine_count > 0 ? problem : mem_string("all machines are ignored");
+}
+
+/* Add the workers with this name or, if there is none, the manager. */
+static char *add_named(struct rollout *rollout, const json_t *nodes, const char *name)
 {
     bool is_found = false;
     char *problem = NULL;
 
-    for (size_t i = 0; i < json_array_size(workers) && !problem; i++) {
-        json_t *worker = json_array_get(workers, i);
+    for (size_t i = 0; i < json_array_size(nodes) && !problem; i++) {
+        json_t *node = json_array_get(nodes, i);
 
-        if (!listed_worker_is_member(worker) ||
-            (name ? !listed_worker_is_named(worker, name)
-                  : readiness_ignores(&rollout->readiness, reply_text(worker, "name"))))
-            continue;
-        is_found = true;
-        problem = add_worker(rollout, worker);
+        if (listed_node_is_named(node, name) &&
+            (is_manager(node) ? !is_found : listed_worker_is_member(node))) {
+            is_found = true;
+            problem = add_node(rollout, node);
+        }
     }
-    return is_found ? problem : mem_format("there is no worker %s", name ? name : "to reboot");
+    return is_found ? problem : mem_format("there is no worker or manager %s", name);
 }
 
 static void put_own_machine_last(struct rollout *rollout)
@@ -123,37 +179,39 @@ static void put_own_machine_last(struct rollout *rollout)
     }
 }
 
-static char *find_machines(struct rollout *rollout)
+static char *find_machines(struct rollout *rollout, json_t *managers)
 {
-    json_auto_t *workers = machines_list(NULL, &rollout->operate, "ListWorkers", "workers");
+    json_auto_t *nodes = machines_list(NULL, &rollout->operate, "ListWorkers", "workers");
     char *problem = NULL;
 
-    if (!workers)
+    if (!nodes)
         return mem_string(contact_problem(rollout->operate.contact));
+    json_array_extend(nodes, managers);
     if (rollout->name_count == 0)
-        problem = add_workers(rollout, workers, NULL);
+        problem = add_all(rollout, nodes);
     for (size_t i = 0; i < rollout->name_count && !problem; i++)
-        problem = add_workers(rollout, workers, rollout->names[i]);
+        problem = add_named(rollout, nodes, rollout->names[i]);
     put_own_machine_last(rollout);
     return problem;
 }
 
 /* ---- checking the plan */
 
-/* A manager whose host name is unknown here may be on any machine. */
-static bool may_host(const struct machine *machine, const json_t *manager)
+/* A manager that is known only by a host name may be on any machine. */
+static bool may_host(const struct rollout *rollout, const struct machine *machine,
+                     const json_t *manager)
 {
+    const struct machine *known = machine_of(rollout, manager);
     const char *text = reply_text(manager, "address");
     struct sockaddr_storage address;
-    char host[ADDRESS_TEXT];
 
-    return !text || address_parse(text, &address, NULL) < 0 ||
-           address_is_loopback((const struct sockaddr *)&address) ||
-           text_in_array(address_host(&address, host), machine->described->addresses,
-                         machine->described->n_addresses);
+    if (known)
+        return known == machine || is_at_address_of(manager, machine);
+    return !text || address_parse(text, &address, NULL) < 0;
 }
 
-static bool leaves_majority(const struct machine *machine, const json_t *managers)
+static bool leaves_majority(const struct rollout *rollout, const struct machine *machine,
+                            const json_t *managers)
 {
     size_t voter_count = 0, left_count = 0, i;
     const json_t *manager;
@@ -163,63 +221,58 @@ static bool leaves_majority(const struct machine *machine, const json_t *manager
         const bool votes = text_equals(reply_text(manager, "role"), "voter");
 
         voter_count += votes;
-        left_count += votes && listed_manager_responds(manager) && !may_host(machine, manager);
+        left_count +=
+            votes && listed_manager_responds(manager) && !may_host(rollout, machine, manager);
     }
     return 2 * left_count > voter_count;
 }
 
-static void note_if_skipped(struct rollout *rollout, const json_t *manager)
+static char *check_plan(const struct rollout *rollout, const json_t *managers)
 {
-    for (size_t i = 0; i < rollout->machine_count; i++)
-        if (may_host(&rollout->machines[i], manager))
-            return;
-    json_array_append(rollout->skipped_managers, json_object_get(manager, "name"));
-    print_progress(rollout, reply_text(manager, "name"),
-                   "skipped, because no worker was found on this manager's machine");
-}
-
-static char *check_plan(struct rollout *rollout)
-{
-    json_auto_t *managers = machines_list(NULL, &rollout->operate, "ListManagers", "managers");
-
-    if (!managers)
-        return mem_string(contact_problem(rollout->operate.contact));
     for (size_t i = 0; i < rollout->machine_count; i++) {
         const struct machine *machine = &rollout->machines[i];
+        const char *kind = kind_of(first_node(machine));
 
         if (!machine->described->can_reboot)
-            return mem_format("worker %s has no --reboot-command: on its machine, run `cais setup "
-                              "worker --reboot-command 'systemctl reboot'`",
-                              name_of(machine));
-        if (!rollout->operate.force && !leaves_majority(machine, managers))
+            return mem_format("%s %s has no --reboot-command: on its machine, run `cais setup %s "
+                              "--reboot-command 'systemctl reboot'`",
+                              kind, name_of(machine), kind);
+        if (!rollout->operate.force && !leaves_majority(rollout, machine, managers))
             return mem_format("the managers would have no majority while %s is down: add managers "
                               "on other machines, or use --force",
                               name_of(machine));
     }
-    for (size_t i = 0; i < json_array_size(managers) && rollout->name_count == 0; i++)
-        note_if_skipped(rollout, json_array_get(managers, i));
     return NULL;
+}
+
+static char *plan(struct rollout *rollout)
+{
+    json_auto_t *managers = machines_list(NULL, &rollout->operate, "ListManagers", "managers");
+    char *problem = managers ? find_machines(rollout, managers)
+                             : mem_string(contact_problem(rollout->operate.contact));
+
+    return problem ? problem : check_plan(rollout, managers);
 }
 
 /* ---- rebooting */
 
 static char *check_back(const struct rollout *rollout, const struct machine *machine)
 {
-    const json_t *worker;
+    const json_t *node;
     size_t i;
 
-    json_array_foreach(machine->workers, i, worker)
+    json_array_foreach(machine->nodes, i, node)
     {
         scope(machine_reply_fini) struct machine_reply reply =
-            machine_describe(&rollout->operate, worker);
-        const char *name = reply_text(worker, "name");
+            machine_describe(&rollout->operate, node);
+        const char *name = reply_text(node, "name");
 
         if (reply.problem)
-            return mem_format("worker %s: %s", name, reply.problem);
+            return node_problem(node, reply.problem);
         if (reply.machine->is_shutting_down)
-            return mem_format("worker %s is shutting down", name);
+            return mem_format("%s %s is shutting down", kind_of(node), name);
         if (strcmp(reply.machine->boot_id, machine->described->boot_id) == 0)
-            return mem_format("the machine of worker %s has not rebooted", name);
+            return mem_format("the machine of %s %s has not rebooted", kind_of(node), name);
     }
     return NULL;
 }
@@ -247,19 +300,39 @@ static char *wait_until_ready(struct rollout *rollout, const struct machine *mac
     return NULL;
 }
 
+/* The leader passes on one reboot at a time (reboot_lock.h). After a refusal another machine may be
+ * down, so the cluster is checked again. */
+static char *request_reboot(struct rollout *rollout, const struct machine *machine)
+{
+    const uint64_t deadline_ms = clock_steady_ms() + rollout->timeout_ms;
+    char *problem = NULL;
+
+    for (bool is_first = true; !problem; is_first = false) {
+        scope(machine_reply_fini) struct machine_reply reply =
+            machine_reboot(&rollout->operate, first_node(machine), machine->described->boot_id);
+
+        if (!reply.problem || (reply.is_lost && !is_own(rollout, machine)))
+            return NULL;
+        if (!reply.can_retry || clock_steady_ms() >= deadline_ms)
+            return node_problem(first_node(machine), reply.problem);
+        if (is_first)
+            print_progress(rollout, "  waiting", reply.problem);
+        problem = wait_until_ready(rollout, NULL);
+    }
+    return problem;
+}
+
 static char *reboot_machine(struct rollout *rollout, struct machine *machine)
 {
-    scope(machine_reply_fini) struct machine_reply reply = {0};
     const bool can_wait = !is_own(rollout, machine);
     char *problem;
 
     print_progress(rollout, name_of(machine),
                    can_wait ? "rebooting"
                             : "rebooting; this command runs there, so it cannot check the result");
-    reply = machine_reboot(&rollout->operate, json_array_get(machine->workers, 0),
-                           machine->described->boot_id);
-    if (reply.problem && !(reply.is_lost && can_wait))
-        return mem_format("worker %s: %s", name_of(machine), reply.problem);
+    problem = request_reboot(rollout, machine);
+    if (problem)
+        return problem;
     machine->outcome = "requested";
     problem = can_wait ? wait_until_ready(rollout, machine) : NULL;
     if (can_wait && !problem) {
@@ -271,10 +344,8 @@ static char *reboot_machine(struct rollout *rollout, struct machine *machine)
 
 static char *run(struct rollout *rollout)
 {
-    char *problem = find_machines(rollout);
+    char *problem = plan(rollout);
 
-    if (!problem)
-        problem = check_plan(rollout);
     if (!problem)
         problem = rollout->is_dry_run ? readiness_check(&rollout->readiness)
                                       : wait_until_ready(rollout, NULL);
@@ -296,8 +367,7 @@ static void print_json(const struct rollout *rollout)
         json_array_append_new(machines,
                               json_pack("{s:s, s:s}", "name", name_of(&rollout->machines[i]),
                                         "outcome", rollout->machines[i].outcome));
-    reply_print_and_free(json_pack("{s:o, s:O}", "machines", machines, "skippedManagers",
-                                   rollout->skipped_managers));
+    reply_print_and_free(json_pack("{s:o}", "machines", machines));
 }
 
 static void print_failure(const char *program, const struct rollout *rollout, const char *problem)
@@ -336,10 +406,10 @@ static void parse(int argc, char **argv, struct rollout *out)
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
-        .usage = "[WORKER...]",
-        .doc = "Reboot the machines of these workers, or of all, one at a time. Before and after "
-               "each, wait until all managers, workers, services and floating addresses are "
-               "healthy. The machine on which this command runs goes last.",
+        .usage = "[NAME...]",
+        .doc = "Reboot the machines of these workers or managers, or of all, one at a time. Before "
+               "and after each, wait until all managers, workers, services and floating addresses "
+               "are healthy. The machine on which this command runs goes last.",
         .positional = out->names,
         .max = NAMES_MAX,
     };
@@ -360,7 +430,6 @@ int machines_reboot_main(int argc, char **argv)
 
     parse(argc, argv, &rollout);
     procfs_read_boot_id(rollout.own_boot_id);
-    rollout.skipped_managers = json_array();
     problem = run(&rollout);
     if (problem)
         print_failure(argv[0], &rollout, problem);
@@ -368,10 +437,9 @@ int machines_reboot_main(int argc, char **argv)
         print_json(&rollout);
     for (size_t i = 0; i < rollout.machine_count; i++) {
         message_free(&rollout.machines[i].described->base);
-        json_decref(rollout.machines[i].workers);
+        json_decref(rollout.machines[i].nodes);
     }
     free(rollout.machines);
-    json_decref(rollout.skipped_managers);
     operate_fini(&rollout.operate);
     return problem ? EXIT_FAILED : EXIT_DONE;
 }

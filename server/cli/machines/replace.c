@@ -104,7 +104,7 @@ static bool find_workers_to_remove(struct replacement *replacement)
     json_array_foreach(workers, i, worker)
     {
         if (listed_worker_is_member(worker) &&
-            listed_worker_is_named(worker, replacement->operate.names[0]) &&
+            listed_node_is_named(worker, replacement->operate.names[0]) &&
             !add_if_dead(replacement, worker))
             return false;
     }

@@ -152,11 +152,15 @@ static int find_named_worker(struct search *search, State__Worker **out)
     return 0;
 }
 
+bool ask_is_about_machine(const Ask__Question *question)
+{
+    return question->what_case == ASK__QUESTION__WHAT_DESCRIBE ||
+           question->what_case == ASK__QUESTION__WHAT_REBOOT;
+}
+
 bool ask_is_about_worker(const Ask__Question *question)
 {
-    return question->what_case == ASK__QUESTION__WHAT_CHECK ||
-           question->what_case == ASK__QUESTION__WHAT_DESCRIBE ||
-           question->what_case == ASK__QUESTION__WHAT_REBOOT;
+    return question->what_case == ASK__QUESTION__WHAT_CHECK || ask_is_about_machine(question);
 }
 
 int ask_find(struct env *env, Ask__Question *question, char **out_worker, char **out_name,

@@ -20,6 +20,9 @@ int ask_find(struct env *env, Ask__Question *question, char **out_worker, char *
 /* Return whether the request is addressed to a worker, and names no task. */
 bool ask_is_about_worker(const Ask__Question *question);
 
+/* Return whether it is Describe or Reboot, whose `worker` may also be a manager's id. */
+bool ask_is_about_machine(const Ask__Question *question);
+
 /* Return whether `session` is the number of the worker's current registration. */
 bool is_current_worker_session(struct env *env, const char *worker_id, uint64_t session);
 

@@ -12,7 +12,7 @@ struct relay {
     struct list link;
     struct relays *relays;
     uint64_t peer;
-    uint64_t number;       /* Chosen by the manager that the operator connected to. */
+    uint64_t number;       /* Chosen by the manager that dialled. */
     bool down;             /* This is that manager, so what it sends goes down to the worker. */
     bool owes_ack;         /* The last received piece is still being handled. */
     unsigned silent_ticks; /* Ticks since the last frame from the other end. */
@@ -100,17 +100,17 @@ static struct relay *relay_new(struct relays *relays, uint64_t peer, uint64_t nu
     return relay;
 }
 
-struct byte_stream *relays_dial(struct relays *relays, uint64_t leader)
+struct byte_stream *relays_dial(struct relays *relays, uint64_t peer)
 {
     struct relay *relay;
     Peer__Relay body;
 
     if (relays->count >= RELAYS_MAX)
         return NULL;
-    relay = relay_new(relays, leader, ++relays->last_number, true);
+    relay = relay_new(relays, peer, ++relays->last_number, true);
     body = frame_of(relay);
     body.begin = true;
-    send_frame(relays, leader, &body);
+    send_frame(relays, peer, &body);
     return &relay->stream;
 }
 
@@ -165,17 +165,32 @@ void relays_receive(struct relays *relays, uint64_t from, const Peer__Relay *fra
     }
 }
 
-static void end(struct relay *relay)
+static struct relay *find_silent(struct relays *relays)
 {
-    relay->stream.is_lost = true;
-    relay->stream.owner.ended(relay->stream.owner.context);
+    list_each (link, &relays->all) {
+        struct relay *relay = list_entry(link, struct relay, link);
+
+        if (relay->silent_ticks > SILENT_TICKS && !relay->stream.is_lost)
+            return relay;
+    }
+    return NULL;
+}
+
+/* The owner of one relay may close others too, so each search starts again. */
+static void end_silent(struct relays *relays)
+{
+    for (struct relay *relay; (relay = find_silent(relays));) {
+        relay->stream.is_lost = true;
+        relay->stream.owner.ended(relay->stream.owner.context);
+    }
 }
 
 void relays_lost(struct relays *relays, uint64_t peer)
 {
     list_each (link, &relays->all)
         if (list_entry(link, struct relay, link)->peer == peer)
-            end(list_entry(link, struct relay, link));
+            list_entry(link, struct relay, link)->silent_ticks = SILENT_TICKS + 1;
+    end_silent(relays);
 }
 
 void relays_tick(struct relays *relays)
@@ -184,11 +199,10 @@ void relays_tick(struct relays *relays)
         struct relay *relay = list_entry(link, struct relay, link);
         Peer__Relay keepalive = frame_of(relay);
 
-        if (++relay->silent_ticks > SILENT_TICKS)
-            end(relay);
-        else
+        if (++relay->silent_ticks <= SILENT_TICKS)
             send_frame(relays, relay->peer, &keepalive);
     }
+    end_silent(relays);
 }
 
 struct relays *relays_new(const struct relays_config *config)

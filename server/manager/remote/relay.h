@@ -32,8 +32,8 @@ struct relays *relays_new(const struct relays_config *config);
 /* Close the remaining streams and free `relays`. Accepts NULL. */
 void relays_free(struct relays *relays);
 
-/* Start a relay to the leader. Return NULL if there are too many. The caller closes the result. */
-struct byte_stream *relays_dial(struct relays *relays, uint64_t leader);
+/* Start a relay to a manager. Return NULL if there are too many. The caller closes the result. */
+struct byte_stream *relays_dial(struct relays *relays, uint64_t peer);
 
 void relays_receive(struct relays *relays, uint64_t from, const Peer__Relay *frame);
 

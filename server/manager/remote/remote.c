@@ -61,17 +61,24 @@ static void begin_session(struct remote_broker *broker, struct byte_stream *stre
         remote_refuse(stream, "this manager is stopping, or its disk is full: try again");
 }
 
-/* Start a session relayed by another manager, which believed this one to be the leader. */
-static void on_relayed_session(void *context, struct byte_stream *stream)
+static bool is_leader(void *context)
 {
-    struct remote_broker *broker = context;
+    const struct remote_broker *broker = context;
     struct core_status status;
 
     core_status(broker->config.core, &status);
-    if (status.ready)
+    return status.ready;
+}
+
+/* The other manager believes this one to be the leader, or has a request about this machine. */
+static void on_relayed_session(void *context, struct byte_stream *stream)
+{
+    struct remote_broker *broker = context;
+
+    if (is_leader(broker))
         begin_session(broker, stream);
     else
-        remote_refuse(stream, "another manager is now the leader: try again");
+        remote_sessions_begin(broker->sessions, stream, uv_now(broker->loop));
 }
 
 static void relay_to_leader(struct remote_broker *broker, struct byte_stream *stream,
@@ -200,8 +207,6 @@ int remote_broker_open(uv_loop_t *loop, const struct remote_broker_config *confi
                                          .send = send_relay,
                                          .on_session = on_relayed_session,
                                          .context = broker};
-    const struct remote_sessions_config sessions = {loop, config->env, config->usages,
-                                                    config->managers};
     int r = local_listen(config->dir, ASK_SOCKET, BACKLOG, &broker->socket);
 
     if (r < 0) {
@@ -211,9 +216,19 @@ int remote_broker_open(uv_loop_t *loop, const struct remote_broker_config *confi
     broker->config = *config;
     broker->loop = loop;
     list_init(&broker->joined);
-    broker->sessions = remote_sessions_new(&sessions);
     broker->protect = protect_server_new(loop, config->core, config->env);
     broker->relays = relays_new(&relays);
+    broker->sessions = remote_sessions_new(&(struct remote_sessions_config){
+        .loop = loop,
+        .env = config->env,
+        .usages = config->usages,
+        .managers = config->managers,
+        .relays = broker->relays,
+        .self = config->self,
+        .reboot_command = config->reboot_command,
+        .is_leader = is_leader,
+        .context = broker,
+    });
     must_succeed(queue_open(loop, &peer_events, &broker->peer_events));
     must_succeed(uv_poll_init(loop, &broker->accept_poll, broker->socket));
     must_succeed(uv_timer_init(loop, &broker->timer));

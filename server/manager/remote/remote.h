@@ -33,6 +33,7 @@ struct remote_broker_config {
     struct usages *usages;          /* Receives workers' measurements of their tasks. */
     const char *dir;                /* The directory for the socket. */
     struct live_managers *managers; /* For the ports that workers check. May be NULL. */
+    const char *reboot_command;     /* Also borrowed. May be NULL. */
 };
 
 /* Start listening. The caller closes *out. */

@@ -1,6 +1,6 @@
 /*
- * Internals shared only by remote_sessions.c (the operators' side of sessions) and worker_streams.c
- * (the workers' calls).
+ * Internals shared only by remote_sessions.c (the operators' side of sessions), worker_streams.c
+ * (the workers' calls) and manager_sessions.c.
  */
 #pragma once
 
@@ -8,6 +8,9 @@
 #include "proto/base/list.h"
 #include "proto/worker.pb-c.h"
 #include "scheduler/view/textmap.h"
+#include "server/inspect/machine_job.h"
+#include "server/manager/consensus/members/member.h"
+#include "server/manager/remote/reboot_lock.h"
 #include "server/manager/remote/remote_sessions.h"
 #include "server/net/grpc/frame.h"
 
@@ -44,7 +47,9 @@ struct remote_session {
     struct worker_listener *listener;
     uint64_t session; /* The worker's registration when it received the request. */
 
-    struct ask_top *top; /* Set while top.h computes the response. */
+    struct ask_top *top;       /* Set while top.h computes the response. */
+    struct machine_job *job;   /* For a request about this manager's machine. */
+    struct byte_stream *relay; /* To the manager whose response is awaited, or NULL. */
 
     struct buffer down; /* Input that the worker has not read yet. More is received once it has. */
     struct grpc_call *read_input, *write_output;
@@ -58,6 +63,7 @@ struct remote_sessions {
     uint64_t swept_ms;
     uint64_t watched_ms;      /* When task usage was last requested; 0 if never. */
     struct textmap listeners; /* By worker id. */
+    struct reboot_lock reboot_lock;
 };
 
 /* remote_sessions.c */
@@ -67,6 +73,18 @@ void remote_session_free(struct remote_session *remote);
 /* Send `bytes` of any length to the operator, in pieces. No other send may be in progress. Copies
  * `bytes`. With `last`, the session ends afterwards. */
 void remote_session_notify(struct remote_session *remote, struct bytes bytes, bool last);
+
+/* End the session after sending the operator this error. Takes ownership of `problem`. */
+void remote_session_give_up(struct remote_session *remote, char *problem);
+
+/* Append an End frame. */
+void remote_pack_end(const char *problem, bool again, struct buffer *out);
+
+/* manager_sessions.c */
+
+/* Find the manager that the request names instead of a worker. */
+bool remote_session_find_manager(const struct remote_session *remote, struct member *out);
+void remote_session_route_to_manager(struct remote_session *remote, uint64_t manager_id);
 
 /* worker_streams.c */
 

@@ -26,6 +26,9 @@ void remote_session_free(struct remote_session *remote)
         remote->listener->count--;
     if (remote->top)
         ask_top_cancel(remote->top);
+    if (remote->relay)
+        remote->relay->ops->close(remote->relay);
+    machine_job_close(remote->job);
     list_remove(&remote->link);
     list_remove(&remote->listener_link);
     remote->sessions->count--;
@@ -39,7 +42,7 @@ void remote_session_free(struct remote_session *remote)
     free(remote);
 }
 
-static void pack_problem(const char *problem, bool again, struct buffer *out)
+void remote_pack_end(const char *problem, bool again, struct buffer *out)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
     Ask__End end = ASK__END__INIT;
@@ -55,12 +58,11 @@ static void send_problem(struct remote_session *remote)
 {
     scope(buffer_fini) struct buffer packed = {0};
 
-    pack_problem(remote->problem, remote->state == CONNECTED, &packed);
+    remote_pack_end(remote->problem, remote->state == CONNECTED, &packed);
     remote_session_notify(remote, (struct bytes){packed.base, packed.len}, true);
 }
 
-/* End the session after sending the operator this error. Takes ownership of `problem`. */
-static void remote_session_give_up(struct remote_session *remote, char *problem)
+void remote_session_give_up(struct remote_session *remote, char *problem)
 {
     free(remote->problem);
     remote->problem = problem;
@@ -68,6 +70,14 @@ static void remote_session_give_up(struct remote_session *remote, char *problem)
         remote_session_free(remote);
     else if (!remote->is_sending)
         send_problem(remote);
+}
+
+static void refuse_for_now(struct remote_session *remote, const char *problem)
+{
+    scope(buffer_fini) struct buffer packed = {0};
+
+    remote_pack_end(problem, true, &packed);
+    remote_session_notify(remote, (struct bytes){packed.base, packed.len}, true);
 }
 
 /* ---- operators' requests */
@@ -195,6 +205,41 @@ static bool is_for_top(const Ask__Question *question)
             !*question->worker);
 }
 
+static void route_to_manager(struct remote_session *remote, const struct member *manager)
+{
+    scope(buffer_fini) struct buffer by = {0};
+
+    add_quoted(&by, remote->question->by);
+    if (remote->question->what_case == ASK__QUESTION__WHAT_REBOOT)
+        log_info("ask.reboot_manager by=\"%s\" manager=%s", buffer_text(&by), manager->name);
+    remote_session_route_to_manager(remote, manager->id);
+}
+
+static void route(struct remote_session *remote)
+{
+    struct remote_sessions *sessions = remote->sessions;
+    const Ask__Question *question = remote->question;
+    struct member manager;
+    const bool is_for_manager =
+        ask_is_about_machine(question) && remote_session_find_manager(remote, &manager);
+    const bool leads = sessions->config.is_leader(sessions->config.context);
+    const char *refusal = NULL;
+
+    if (!leads && !(is_for_manager && manager.id == sessions->config.self))
+        refusal = "another manager is now the leader: try again";
+    else if (leads && question->what_case == ASK__QUESTION__WHAT_REBOOT)
+        refusal = reboot_lock_take(&sessions->reboot_lock, question, remote->since_ms);
+
+    if (refusal)
+        refuse_for_now(remote, refusal);
+    else if (is_for_manager)
+        route_to_manager(remote, &manager);
+    else if (is_for_top(question))
+        start_top(remote, remote->since_ms);
+    else
+        route_to_worker(remote, remote->since_ms);
+}
+
 /* Unpack a request; return NULL if the message is not one. Strings of an unpacked message are never
  * NULL, so only its kind is checked. */
 static Ask__Question *unpack_request(struct bytes message)
@@ -236,10 +281,7 @@ static void read_request(struct remote_session *remote, struct bytes piece)
                       reader->at); /* Input that arrived right after the request. */
     if (remote->down.len == 0)
         remote->stream->ops->more(remote->stream);
-    if (is_for_top(remote->question))
-        start_top(remote, remote->since_ms);
-    else
-        route_to_worker(remote, remote->since_ms);
+    route(remote);
 }
 
 static void on_stream_received(void *context, struct bytes piece)
@@ -287,6 +329,8 @@ static void on_stream_sent(void *context)
 void remote_session_notify(struct remote_session *remote, struct bytes bytes, bool last)
 {
     must(!remote->is_sending);
+    if (remote->question && ask_is_about_machine(remote->question))
+        reboot_lock_observe(&remote->sessions->reboot_lock, remote->question, bytes);
     remote->is_sending = true;
     remote->is_last = last;
     remote->up_sent = 0;
@@ -350,7 +394,7 @@ void remote_refuse(struct byte_stream *stream, const char *problem)
 {
     scope(buffer_fini) struct buffer packed = {0};
 
-    pack_problem(problem, true, &packed);
+    remote_pack_end(problem, true, &packed);
     stream->owner =
         (struct byte_stream_owner){refusal_received, on_refusal_done, on_refusal_done, stream};
     stream->ops->send(stream, (struct bytes){packed.base, packed.len});
@@ -388,6 +432,8 @@ void remote_sessions_tick(struct remote_sessions *sessions, uint64_t now_ms)
             remote_session_give_up(
                 remote, mem_format("the connection to worker %s was lost", remote->worker));
     }
+    if (!sessions->config.is_leader(sessions->config.context))
+        reboot_lock_follow(&sessions->reboot_lock, now_ms);
     if (now_ms < sessions->swept_ms + ASK_SWEEP_MS)
         return;
     sessions->swept_ms = now_ms;
@@ -417,5 +463,6 @@ void remote_sessions_free(struct remote_sessions *sessions)
         if (sessions->listeners.slots[i].key)
             worker_listener_free(sessions->listeners.slots[i].value);
     textmap_fini(&sessions->listeners);
+    reboot_lock_release(&sessions->reboot_lock);
     free(sessions);
 }

@@ -1,6 +1,6 @@
 /*
  * Operators' sessions on the leader, between the operators' streams (byte_stream.h) and the
- * workers.
+ * workers. A follower handles only requests about its own machine.
  *
  *   READING_REQUEST ──request read──> WAITING ──worker listens──> CONNECTED ──> closed
  *
@@ -13,6 +13,7 @@
 
 #include "proto/base/scope.h"
 #include "server/manager/remote/byte_stream.h"
+#include "server/manager/remote/relay.h"
 #include "server/manager/remote/usage.h"
 #include "server/net/grpc/grpc_server.h"
 #include "storage/env/env.h"
@@ -40,6 +41,11 @@ struct remote_sessions_config {
     struct env *env;                /* The tables. */
     struct usages *usages;          /* Receives workers' measurements. */
     struct live_managers *managers; /* For the ports that workers check. May be NULL. */
+    struct relays *relays;          /* To the other `managers`. */
+    uint64_t self;                  /* This manager's id. */
+    const char *reboot_command;     /* May be NULL. */
+    bool (*is_leader)(void *context);
+    void *context;
 };
 
 struct remote_sessions *remote_sessions_new(const struct remote_sessions_config *config);

@@ -10,18 +10,12 @@
 #include <uv.h>
 
 #include "proto/worker.pb-c.h"
+#include "server/inspect/machine_job.h"
 #include "server/worker/remote/remote_session.h"
 #include "server/worker/session/manager_link.h"
 
 struct remote_listener;
 struct oci_choice;
-
-/* What `cais machines` needs to know of the worker. The strings are borrowed, and may be NULL. */
-struct machine_state {
-    const char *reboot_command;
-    const char *problem; /* Why it does not serve its load balancers. */
-    bool is_shutting_down;
-};
 
 struct remote_listener_config {
     struct manager_link *link; /* All fields are borrowed until remote_listener_close(). */

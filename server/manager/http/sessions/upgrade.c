@@ -76,7 +76,7 @@ static int resolve(struct env *env, struct session_target *session_target)
     scope(text_free) char *worker_id = NULL, *worker = NULL;
     int r = ASK_TASKS_NONE;
 
-    if (question->what_case == ASK__QUESTION__WHAT_TOP)
+    if (question->what_case == ASK__QUESTION__WHAT_TOP || ask_is_about_machine(question))
         return 0;
     if (question->what_case == ASK__QUESTION__WHAT_LOGS && question->logs->list &&
         !*question->worker)
