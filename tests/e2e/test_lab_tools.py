@@ -60,6 +60,8 @@ def test_a_bad_checker_fails_its_line_and_stays_text(lab, tmp_path, hang):
         expect command ./missing                            # no
         expect command printf 'a\0\377\033[2J'              # no
         expect command echo '<script>alert(1)</script>]]>'  # no
+        expect command echo '<H2>Bad gateway</H2>'          # no
+        expect command printf '\1\2'                        # no
         expect command yes                                  # no
         """, "--report", tmp_path / "r.html", "--junit", tmp_path / "r.xml")
     assert len(output["expect command yes"]) < 1000

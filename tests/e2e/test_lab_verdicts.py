@@ -138,6 +138,16 @@ def test_a_stable_release_that_gives_errors_is_no_plain_pass(tmp_path):
     assert re.search(r"4 held, 0 did not; .*web (.* at the end|never gave)", output), output
 
 
+def test_what_never_started_is_reported_without_a_check(tmp_path):
+    _, output, result = play(tmp_path, """
+        stop w2; service absent count 1 on w2 runs sleep 600
+        service web count 1 on w1; wait until web stable
+        deploy web runs false
+        """)
+    assert result["verdict"] == "inconclusive" and "absent never gave a good answer" in output
+    assert re.search("the last deployment of web (had not finished|was rolled back)", output), output
+
+
 def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):
     status, output, result = play(tmp_path, CALLERS + """service idle count 1; wait until idle stable
         delay front back 1ms

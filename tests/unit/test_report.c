@@ -399,7 +399,7 @@ static const struct {
 TEST(a_stall_excuses_only_what_it_explains, .rows = ROWS(stalled_checks))
 {
     scope(text_free) char *text = mem_format(
-        "service web; load web 100/s; expect %s\nexpect leader", stalled_checks[_i].check);
+        "service web count 3; load web 100/s; expect %s\nexpect leader", stalled_checks[_i].check);
     const struct layout_options options = scenario->layout->options;
     json_auto_t *alone = NULL, *with_another = NULL;
 
@@ -448,6 +448,18 @@ TEST(an_order_to_every_node_is_one_fault)
                            "<title>kill every manager, 2.0 s to 4.0 s</title>");
     assert_output_contains(first_text, report, "kill w1 (line 2)");
     json_decref(report);
+}
+
+TEST(the_failing_tasks_are_those_of_the_longest_span)
+{
+    const struct service_observation samples[SAMPLES_MAX] = {
+        SAMPLE(1, 3, 3, 2), SAMPLE(500, 3, 3, 0), SAMPLE(2000, 3, 3, 1), SAMPLE(5000, 3, 3, 0)};
+    json_auto_t *report = NULL;
+
+    play(NULL);
+    record_service(samples);
+    report = report_of(result("a.lab", RUN_COMPLETE));
+    assert_output_contains(first_text, report, "for up to 3.0 s: 1 of its 3 tasks did not");
 }
 
 TEST(a_service_whose_tasks_hang_has_not_always_answered)

@@ -101,6 +101,7 @@ bool rehearsal_close(struct rehearsal *rehearsal)
     bool is_complete;
 
     play_end_loads(rehearsal);
+    play_end_deployments(rehearsal);
     json_decref(rehearsal->variables);
     history_free(rehearsal->history);
     for (size_t i = 0; i < SCENARIO_SERVICES_MAX; i++) {

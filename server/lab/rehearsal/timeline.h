@@ -39,6 +39,8 @@ struct timeline {
     size_t line_count;
     /* Indexed by service; complete when rehearse() returns. */
     struct load_stats stats[SCENARIO_SERVICES_MAX];
+    /* Likewise: why its last `deploy` did not take effect, as a static phrase, or NULL. */
+    const char *undeployed[SCENARIO_SERVICES_MAX];
 };
 
 /* Return the monotonic time. */

@@ -11,18 +11,34 @@
 #include "server/lab/report/report.h"
 #include "server/lab/report/result.h"
 
-/* Return whether a check, which has passed, needed a good response of the service. */
-static bool is_checked(const struct scenario *scenario, size_t service)
+/* Return whether the scenario checks this condition for the service. */
+static bool is_checked(const struct scenario *scenario, size_t service,
+                       enum scenario_condition condition)
 {
     for (size_t i = 0; i < scenario->step_count; i++) {
         const struct scenario_step *step = &scenario->steps[i];
         bool covers = step->service == service ||
                       (step->service == SCENARIO_ALL_SERVICES && service < step->service_count);
 
-        if (covers && step->condition == SCENARIO_ANSWERS)
+        if (covers && step->condition == condition)
             return true;
     }
     return false;
+}
+
+/* A scenario that counts the tasks has either seen them run, or expects none. */
+static bool has_never_run(const struct scenario_run *run, size_t service)
+{
+    const struct watched_service *seen = &run->watched->services[service];
+    bool is_desired = false;
+
+    for (size_t i = 0; i < seen->count; i++) {
+        if (seen->observations[i].running > 0)
+            return false;
+        is_desired |= seen->observations[i].desired > 0;
+    }
+    return is_desired && !is_checked(run->scenario, service, SCENARIO_RUNNING) &&
+           !is_checked(run->scenario, service, SCENARIO_STABLE);
 }
 
 /* Returns whether the doubt is serious. Silence or a 404 is not: the program may be no web server.
@@ -35,15 +51,15 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
         load_stats_summary(&run->timeline->stats[service], LOAD_STATS_ALL);
     const char *name = run->scenario->services[service];
     bool is_default = use->watch.kind == WATCH_DEFAULT;
-    bool is_serious =
-        load.requests > 0 || (is_default ? requests->server_errors > 0 && !use->is_called
-                                         : use->watch.kind != WATCH_OFF);
+    bool is_serious = load.requests > 0 || has_never_run(run, service) ||
+                      (is_default ? requests->server_errors > 0 && !use->is_called
+                                  : use->watch.kind != WATCH_OFF);
 
     if (is_default && use->is_created && !use->is_user_defined) /* One of the samples. */
         return false;
     if (load.answered > 0 || requests->has_worked ||
         (requests->to_balancer > requests->balancer_failed && !requests->accepts_rejections) ||
-        is_checked(run->scenario, service))
+        is_checked(run->scenario, service, SCENARIO_ANSWERS))
         return false;
     if (is_serious)
         json_array_append_new(doubts, json_sprintf("%s never gave a good answer", name));
@@ -151,6 +167,10 @@ static const char *doubt_success(const struct scenario_run *run, const json_t *r
     for (size_t i = 0; i < run->scenario->service_count; i++) {
         add_spared_load(run, i, doubts);
         add_bad_end(run, i, doubts);
+        if (run->timeline->undeployed[i])
+            json_array_append_new(doubts, json_sprintf("the last deployment of %s %s",
+                                                       run->scenario->services[i],
+                                                       run->timeline->undeployed[i]));
     }
     return is_serious ? "inconclusive" : "held";
 }

@@ -80,14 +80,19 @@ static json_t *answers_of(const struct watched *watched, size_t service)
 static json_t *partial_summary(const struct watched *watched, size_t service)
 {
     const struct watched_service *seen = &watched->services[service];
-    struct service_observation worst = {0};
+    unsigned longest_ms = watched_longest_ms(watched, service, WATCH_PARTIAL), run_ms = 0;
+    struct service_observation worst = {0}; /* Within the longest span. */
 
-    for (size_t i = 0; i < seen->count; i++)
-        if (seen->observations[i].failing > worst.failing)
-            worst = seen->observations[i];
+    for (size_t i = 0; i < seen->count && (run_ms < longest_ms || worst.failing == 0); i++) {
+        const struct service_observation *one = &seen->observations[i];
+        unsigned until_ms = i + 1 < seen->count ? one[1].at_ms : watched->end_ms;
+
+        if (run_ms == 0 || one->failing > worst.failing)
+            worst = *one;
+        run_ms = one->answer == WATCH_PARTIAL ? run_ms + until_ms - one->at_ms : 0;
+    }
     return json_sprintf("answered in part for up to %.1f s: %u of its %u tasks did not",
-                        watched_longest_ms(watched, service, WATCH_PARTIAL) / 1000.0, worst.failing,
-                        worst.running);
+                        longest_ms / 1000.0, worst.failing, worst.running);
 }
 
 /* Return a phrase that follows the service's name. Programs parse some of these. */

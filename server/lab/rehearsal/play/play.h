@@ -136,6 +136,9 @@ void play_expect(struct rehearsal *rehearsal, const struct scenario_step *step);
  * findings to `out`. */
 bool play_is_stable(struct rehearsal *rehearsal, size_t service, struct buffer *out);
 
+/* Set timeline.undeployed. */
+void play_end_deployments(struct rehearsal *rehearsal);
+
 /* ---- play_chaos.c */
 
 void play_chaos(struct rehearsal *rehearsal, const struct scenario_step *step);

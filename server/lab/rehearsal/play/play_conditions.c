@@ -302,6 +302,23 @@ static bool has_kept_deployment(struct rehearsal *rehearsal, size_t service, str
     return status && !played->is_rolled_back;
 }
 
+void play_end_deployments(struct rehearsal *rehearsal)
+{
+    for (size_t i = 0; i < rehearsal->scenario->service_count && !rehearsal->interrupted; i++) {
+        const struct played_service *played = &rehearsal->services[i];
+        json_auto_t *service =
+            played->deployed_arn
+                ? service_describe(&rehearsal->api, rehearsal->scenario->services[i])
+                : NULL;
+        scope(buffer_fini) struct buffer unused = {0};
+
+        if (service && !has_kept_deployment(rehearsal, i, &unused) && played->is_rolled_back)
+            rehearsal->timeline->undeployed[i] = "was rolled back";
+        else if (json_array_size(json_object_get(service, "deployments")) > 1)
+            rehearsal->timeline->undeployed[i] = "had not finished";
+    }
+}
+
 static bool is_rolled_back(struct rehearsal *rehearsal, const char *name, struct buffer *out)
 {
     scope(text_free) char *status = service_deployment_status(&rehearsal->api, name);

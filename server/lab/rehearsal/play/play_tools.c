@@ -1,9 +1,11 @@
 /*
  * Runs the user's own commands: checkers, loads, `exec` and `compose`.
  */
+#include <regex.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/must.h"
 #include "proto/base/safe_text.h"
 #include "proto/base/utf8.h"
 #include "server/lab/ready.h"
@@ -15,6 +17,9 @@ enum { TAIL_BYTES = 16 << 10, TAIL_LINES = 100, QUOTED_BYTES = 200, RETRY_MS = 2
 /* This program, as the parent of a tool's shell. It need not be in PATH. */
 #define CAIS         "/proc/$PPID/exe"
 #define NO_ADDRESSES "not run, because no manager reports the addresses of the services"
+
+/* Control characters that even coloured output lacks. */
+#define NOT_FOR_TERMINALS "\1\2\3\4\5\6\20\21\22\23\24\25\26\27\30\31\32\34\35\36\37\177"
 
 /* ---- output */
 
@@ -72,18 +77,30 @@ static void log_result(struct rehearsal *rehearsal, size_t step, struct buffer *
         timeline_log(rehearsal->timeline, TIMELINE_FAILED, step, "%s%s", problem, quote);
 }
 
+static bool has_html_tag(const char *text)
+{
+    regex_t tag;
+    bool is_found;
+
+    must_succeed(regcomp(&tag,
+                         "<(!doctype html|html|body|script|img |svg|iframe|[bh]r ?/?>|"
+                         "/(h[1-6]|div|span|title|table|pre|li|[abip])>)",
+                         REG_EXTENDED | REG_ICASE | REG_NOSUB));
+    is_found = regexec(&tag, text, 0, NULL, 0) == 0;
+    regfree(&tag);
+    return is_found;
+}
+
 /* A checker that prints a page or raw data has usually fetched it without checking it, as curl does
  * with an error page. Returns NULL, or a message that the caller frees. */
 static char *check_is_text(struct buffer *output)
 {
-    static const char *const tags[] = {"<!doctype html", "<html",  "<body", "<script", "<img ",
-                                       "</h1>",          "</div>", "</p>",  "</a>",    "</b>"};
-    const char *text = buffer_text(output);
-    const char *kind = utf8_length(text) < output->len ? "binary data" : NULL;
+    const char *text = buffer_text(output), *kind = NULL;
 
-    for (size_t i = 0; !kind && i < sizeof tags / sizeof *tags; i++)
-        if (strcasestr(text, tags[i]))
-            kind = "HTML";
+    if (utf8_length(text) < output->len || strpbrk(text, NOT_FOR_TERMINALS))
+        kind = "binary data";
+    else if (has_html_tag(text))
+        kind = "HTML";
     return kind ? mem_format("printed %s (if that is intended, add >/dev/null)", kind) : NULL;
 }
 
