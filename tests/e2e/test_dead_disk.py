@@ -151,7 +151,7 @@ class Disk:
         self.mount(path)
         shutil.copytree(aside, path, dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.sock", "*.pipe"))
         shutil.rmtree(aside)
-        os.sync()
+        subprocess.run(["sync", "--file-system", path], check=True)  # Other lanes' labs must keep their unsynced writes.
 
     def die(self):
         directory = os.open(self.where, os.O_RDONLY)
