@@ -65,7 +65,7 @@ def test_the_safe_setting_keeps_every_write(system, tmp_path):
 @pytest.mark.parametrize("system", PAIRS)
 def test_the_unsafe_setting_loses_acknowledged_writes(system, tmp_path):
     status, result = play(system, PAIRS[system][0], tmp_path)
-    if system == "etcd" and "unsynced" in result["summary"]:
-        pytest.skip(result["summary"])
+    if system == "etcd" and result["failed"] == 0 and json.dumps(result["statements"]).count("of unsynced pages") < 3:
+        pytest.skip(f"the lab has no disks, or the kernel had just written one back: {result['summary']}")
     assert (status, result["failed"]) == (1, 1)
     assert re.search(r"lost \d+ of \d+ acknowledged writes", result["statements"][-1]["said"][-1]["text"])

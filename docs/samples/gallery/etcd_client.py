@@ -2,22 +2,24 @@
 """Writes to etcd and reads back, through its JSON API."""
 import json
 import os
-import random
 from base64 import b64decode, b64encode
-from http.client import HTTPConnection
 from typing import Any
+from urllib.request import ProxyHandler, build_opener
 
 import writes
 
+members = os.environ["ETCD_HOSTS"].split()
+http = build_opener(ProxyHandler({}))
+
 
 def call(method: str, **fields: bytes) -> Any:
-    member = HTTPConnection(random.choice(os.environ["ETCD_HOSTS"].split()), 7400, timeout=5)
-    member.request("POST", f"/v3/kv/{method}",
-                   json.dumps({name: b64encode(value).decode() for name, value in fields.items()}))
-    response = member.getresponse()
-    if response.status != 200:
-        raise OSError(response.read())
-    return json.load(response)
+    body = json.dumps({name: b64encode(value).decode() for name, value in fields.items()}).encode()
+    for _ in range(len(members)):
+        try:
+            return json.load(http.open(f"http://{members[0]}:7400/v3/kv/{method}", body, timeout=5))
+        except OSError:
+            members.append(members.pop(0))
+    raise ConnectionError("no member accepted the request")
 
 
 def put(number: int) -> None:
