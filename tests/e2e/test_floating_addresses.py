@@ -2,6 +2,7 @@
 import asyncio
 import contextlib
 import datetime
+import http.server
 import json
 import shutil
 import signal
@@ -17,6 +18,8 @@ import harness
 import machines
 from harness import wait_until
 from test_doctor import firewall
+from test_notifications import serving
+from test_settings import Store
 
 MISSING = machines.missing() or next((f"{name} is not installed" for name in ("keepalived", "haproxy", "dig") if not shutil.which(name)), None)
 pytestmark = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
@@ -176,6 +179,21 @@ def test_the_api_and_dns_are_served_at_it(cluster):
     assert cluster.dig("NS", "elb.internal") == ["ns.elb.internal."]
     for transport in ("+notcp", "+tcp"):
         wait_until("all managers are listed", lambda: cluster.dig(transport, "managers.elb.internal") == [node.address for node in cluster.nodes])
+
+
+def test_the_registry_is_served_at_it(cluster):
+    trusted = ssl.create_default_context(cafile=cluster.site.path / "m1" / "identity" / "ca.pem")
+    with serving(http.server.ThreadingHTTPServer((TARGET[0], 0), Store)) as store:
+        cluster.site.verb("settings", "set", f"registry=http://{TARGET[0]}:{store.server_port}")
+        ecr = cluster.site.client("ecr")
+        ecr.create_repository(repositoryName="web")
+        token = ecr.get_authorization_token()["authorizationData"][0]["authorizationToken"]
+        request = urllib.request.Request(f"https://{ADDRESS}:4510/v2/web/blobs/sha256:{'0' * 64}", headers={"Authorization": f"Basic {token}"})
+        with machines.inside(cluster.office.network()):
+            blob = wait_until("a blob", lambda: urllib.request.urlopen(request, context=trusted, timeout=harness.HANG_S).read())
+        assert int(blob) == store.server_port
+        cluster.site.verb("settings", "unset", "registry")
+        store.shutdown()
 
 
 def test_a_node_does_not_hold_what_its_firewall_blocks(cluster):
