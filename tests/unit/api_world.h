@@ -382,15 +382,26 @@ static void send_request(int fd, const char *head, const char *body, size_t len)
     free(text);
 }
 
+/* Peeks first, so that the body stays in the socket. */
 static size_t read_head(int fd, struct reply *reply)
 {
+    const char *end = NULL;
     size_t len = 0;
 
-    while (len < sizeof reply->head - 1 && !strstr(reply->head, "\r\n\r\n")) {
-        if (recv(fd, reply->head + len, 1, 0) != 1)
+    while (len < sizeof reply->head - 1 && !end) {
+        char *at = reply->head + len;
+        ssize_t n = recv(fd, at, sizeof reply->head - 1 - len, MSG_PEEK);
+
+        if (n <= 0)
             return 0;
-        reply->head[++len] = '\0';
+        end = memmem(reply->head, len + (size_t)n, "\r\n\r\n", 4);
+        if (end)
+            n = end + 4 - at;
+        if (recv(fd, at, (size_t)n, MSG_WAITALL) != n)
+            return 0;
+        len += (size_t)n;
     }
+    reply->head[len] = '\0';
     return len;
 }
 
