@@ -32,6 +32,8 @@ GATE_E2E_TARGETS = ["cais", "crash_clock"]
 E2E_TARGETS = ["cais", "cais_next", "cais_faulty", "crash_inject", "crash_clock", "delivery_check"]
 CRASH_TARGETS = ["crash_record", "crash_workload", "crash_images"]
 SANITIZED = {"ASAN_OPTIONS": "verify_asan_link_order=0"}  # Some tests preload a library.
+SHORT_STACKS = {"ASAN_OPTIONS": "malloc_context_size=5"}  # Of allocations, in reports. Storing whole ones is slow.
+WAITING_BENCHMARK = "stateful"  # It waits a minute for leases to expire.
 
 
 # ---- builds
@@ -53,12 +55,13 @@ def build(run, preset, targets):
 # ---- ctest and pytest
 
 
-def ctest(run, name, preset, selection, **how):
+def ctest(run, name, preset, selection, env=None, **how):
     jobs = 2 * JOBS  # Unit tests wait for about half of their time.
     words = ["ctest", "--test-dir", run.build / preset, "-j", jobs, "--output-on-failure", "--no-tests=error",
              "--test-output-size-passed", 1 << 20, *selection]  # A suite prints its counts last.
     run.suite(name, words, "--output-junit", run.count_ctest,
-              env={"TSAN_OPTIONS": f"suppressions={ROOT / 'tests/tsan.supp'}", "CAIS_HISTORIES": str(GATE_HISTORIES)}, **how)
+              env={"TSAN_OPTIONS": f"suppressions={ROOT / 'tests/tsan.supp'}", "CAIS_HISTORIES": str(GATE_HISTORIES), **(env or {})},
+              **how)
 
 
 def ctest_targets(run, preset):
@@ -111,7 +114,7 @@ def gate(run):
     asan = run.build / "asan"
     if not build(run, "asan", ["gate", *CRASH_TARGETS, *GATE_E2E_TARGETS]):
         return
-    ctest(run, "unit tests", "asan", ["-LE", "^lint$"])
+    ctest(run, "unit tests", "asan", ["-LE", "^lint$"], SHORT_STACKS)
     run.check("power cuts, sanitized", [ROOT / "tests/crash/run", "--build", asan, "--images", GATE_POWER_CUTS], env=SANITIZED)
     with run.in_background("simulator, sanitized", [ROOT / "tests/sim/run", "--seeds", GATE_SEEDS, "--jobs", JOBS],
                            env={"CAIS_SIM_BUILD": str(asan)}):
@@ -127,14 +130,17 @@ def crashes(run):
         first = [ROOT / "tests/crash/encrypted", program] if encrypted else [ROOT / "tests/crash" / program]
         run.check(name, [*first, "--build", run.build / "release", *words])
 
+    def sweep(name, program, *words):
+        check(name, program, "--jobs", 2 * JOBS, *words)  # A manager that starts or joins mostly waits.
+
     check("power cuts", "run", "--images", POWER_CUTS)
     check("power cuts, encrypted", "run", "--images", POWER_CUTS // 4, encrypted=True)
     for mutant in ("nosync", "nometasync", "nodirsync"):
         check(f"power cuts, mutant {mutant}", "run", "--images", 500, "--mutant", mutant)
     check("failing calls", "inject")
-    check("failing calls of a manager", "inject_manager", "--most", FAILING_CALLS)
-    check("failing calls of a manager that joins", "inject_joining", "--most", FAILING_CALLS // 2)
-    check("failing calls of a manager that fetches a snapshot", "inject_joining", "--most", FAILING_CALLS // 2, "--image")
+    sweep("failing calls of a manager", "inject_manager", "--most", FAILING_CALLS)
+    sweep("failing calls of a manager that joins", "inject_joining", "--most", FAILING_CALLS // 2)
+    sweep("failing calls of a manager that fetches a snapshot", "inject_joining", "--most", FAILING_CALLS // 2, "--image")
     check("a disk that dies while the key is changed", "inject_key", "--kind", "sync", "--kind", "rename", "--most", 3)
     check("flipped bits", "flip", "--flips", FLIPS, "--wrong", FLIPS_WRONG)
     check("durable names", "names")
@@ -143,14 +149,13 @@ def crashes(run):
     check("kills, with stale reads", "kill", "--kills", KILLS, "--stale")
 
 
-def simulator(run):
+@contextlib.contextmanager
+def simulations(run, histories):
+    """They only compute, and have no limit on wall time."""
     release = run.build / "release"
-    run.check("simulator", [ROOT / "tests/sim/run", "--seeds", SEEDS, "--jobs", JOBS], env={"CAIS_SIM_BUILD": str(release)})
-    run.check("planted bugs", [ROOT / "tests/sim/mutants/run", "--build", release, "--seeds", 30,
-                               *(f"--only={name}" for name in MUTANTS)])
-    programs = ctest_targets(run, "release")["unit.histories"]
-    if build(run, "release", programs):
-        run.check("histories of services", [release / "tests" / programs[0], "histories"])
+    with (run.in_background("simulator", [ROOT / "tests/sim/run", "--seeds", SEEDS, "--jobs", JOBS], env={"CAIS_SIM_BUILD": str(release)}),
+          run.in_background("histories of services", [release / "tests" / histories, "histories"])):
+        yield
 
 
 def download_tools(run, tests):
@@ -184,9 +189,17 @@ def benchmark_says(option):
 def benchmarks(run):
     """Each at its smallest size, for its exit status only."""
     lane = [E2E / "lane"] if can_make_networks() else []
-    for name in benchmark_says("--list"):
-        run.check(f"benchmark {name}", [*lane, BENCH, name, "--smallest", "--build", run.build / "release", "--scratch", run.build / "bench"],
-                  env={"CAIS_BROWSER_TOOLS": str(run.build / "browser")})
+
+    def words(name):
+        return [*lane, BENCH, name, "--smallest", "--build", run.build / "release", "--scratch", run.build / "bench"]
+
+    with contextlib.ExitStack() as stack:
+        names = benchmark_says("--list")
+        if lane:
+            names.remove(WAITING_BENCHMARK)
+            stack.enter_context(run.in_background(f"benchmark {WAITING_BENCHMARK}", words(WAITING_BENCHMARK), niceness=0))
+        for name in names:
+            run.check(f"benchmark {name}", words(name), env={"CAIS_BROWSER_TOOLS": str(run.build / "browser")})
 
 
 def package(run):
@@ -195,11 +208,13 @@ def package(run):
         print(f"   {figure}", flush=True)
 
 
-def serial_checks(run):
+def serial_checks(run, later_files):
     crashes(run)
-    simulator(run)
+    run.check("planted bugs", [ROOT / "tests/sim/mutants/run", "--build", run.build / "release", "--seeds", 30,
+                               *(f"--only={name}" for name in MUTANTS)])
     run.check("types of the console's tests", [ROOT / "tests/console/check", run.build / "browser"])
     benchmarks(run)
+    download_tools(run, later_files)
 
 
 def beside_terraform(run, files, meanwhile):
@@ -213,22 +228,25 @@ def beside_terraform(run, files, meanwhile):
 
 def second_tier(run):
     """The gate's build is what clang-tidy reads. Crash tests use one processor, and benchmarks and end-to-end tests mostly
-    wait, so other builds, clang-tidy and the tests with Terraform run in the background."""
+    wait, so other builds, clang-tidy, the simulator and the tests with Terraform run in the background."""
     early = [file for file in second_tier_files() if uses_terraform(file) and can_make_networks()]
+    later = [file for file in second_tier_files() if file not in early]
     targets = [*E2E_TARGETS, *CRASH_TARGETS, "history_check", "sim_run", *benchmark_says("--targets")]
-    if not (run.step("packages", [ROOT / "deploy/install-deps", "--bench"]) and build(run, "asan", ["gate"])
-            and build(run, "release", targets) and configure(run, "tsan")):
+    if not (run.step("packages", [ROOT / "deploy/install-deps", "--bench"]) and build(run, "asan", ["gate"])):
+        return
+    (histories,) = ctest_targets(run, "asan")["unit.histories"]
+    if not (build(run, "release", [*targets, histories]) and configure(run, "tsan")):
         return
     with contextlib.ExitStack() as stack:
+        stack.enter_context(simulations(run, histories))
         stack.enter_context(run.in_background("clang-tidy", [ROOT / "tests/lint/clang-tidy", "--build", run.build / "asan",
                                                              "--recent", TIDY_COMMITS]))
         stack.enter_context(run.in_background("build tsan", compile_command(run, "tsan", ["threads"])))
         stack.enter_context(run.in_background("a root for the package", [ROOT / "tests/fresh/package", "--prepare"]))
         with run.in_background("build the released versions", [ROOT / "tests/released/build", run.build / "released"]):
-            beside_terraform(run, early, lambda: serial_checks(run))
-        release_e2e(run, [file for file in second_tier_files() if file not in early])
-    ctest(run, "threads", "tsan", ["-L", "^threads$"])
-    package(run)
+            beside_terraform(run, early, lambda: serial_checks(run, later))
+        release_e2e(run, later)
+    ctest(run, "threads", "tsan", ["-L", "^threads$"], meanwhile=lambda: package(run))
 
 
 def fuzz(run):
