@@ -1,4 +1,5 @@
-/* OpenSSL works on memory BIOs here, never on the socket, so no write raises SIGPIPE. */
+/* OpenSSL works on a BIO pair here, never on the socket, so no write raises SIGPIPE. The socket
+ * reads and writes the pair's buffers in place. */
 #include "server/net/channel.h"
 
 #include <arpa/inet.h>
@@ -18,7 +19,7 @@
 #include "server/net/address.h"
 #include "server/net/tcp.h"
 
-enum { READ_BYTES = 64 << 10, KEEPALIVE_S = 15 };
+enum { READ_BYTES = 64 << 10, PAIR_BYTES = 144 << 10, KEEPALIVE_S = 15 };
 
 /* ---- the socket */
 
@@ -108,27 +109,37 @@ static int receive_plain(int fd, struct buffer *out)
 
 /* ---- TLS */
 
+/* Return the socket's half of the pair. */
+static BIO *records_of(const struct channel *channel)
+{
+    return SSL_get_app_data(channel->tls);
+}
+
 /* Send the records that OpenSSL has produced. */
 static int flush(const struct channel *channel, int64_t deadline_ms)
 {
-    BIO *records = SSL_get_wbio(channel->tls);
     char *base;
-    long len = BIO_get_mem_data(records, &base);
-    int r = send_plain(channel->fd, (struct bytes){base, (size_t)len}, deadline_ms);
+    int len, r = 0;
 
-    (void)BIO_reset(records);
+    while (r == 0 && (len = BIO_nread(records_of(channel), &base, PAIR_BYTES)) > 0)
+        r = send_plain(channel->fd, (struct bytes){base, (size_t)len}, deadline_ms);
     return err_up(r);
 }
 
 /* Feed OpenSSL the records that have arrived. Outcomes: enum channel_outcome. */
 static int fill(const struct channel *channel)
 {
-    scope(buffer_fini) struct buffer records = {0};
-    int r = receive_plain(channel->fd, &records);
+    char *space;
+    const int len = BIO_nwrite0(records_of(channel), &space);
+    ssize_t n;
 
-    if (r == 0)
-        must_do(BIO_write(SSL_get_rbio(channel->tls), records.base, (int)records.len) > 0);
-    return r < 0 ? err_up(r) : r;
+    if (len <= 0)
+        return 0;
+    n = recv(channel->fd, space, (size_t)len, 0);
+    if (n < 0)
+        return errno == EAGAIN || errno == EINTR ? CHANNEL_WAIT : err_new(-errno);
+    BIO_nwrite(records_of(channel), &space, (int)n);
+    return n == 0 ? CHANNEL_END : 0;
 }
 
 static int failure(const SSL *tls)
@@ -195,12 +206,13 @@ static bool expect_host(SSL *tls, const char *host)
            (SSL_set1_host(tls, host) == 1 && SSL_set_tlsext_host_name(tls, host) == 1);
 }
 
-static BIO *new_memory(void)
+static void attach_pair(SSL *tls)
 {
-    BIO *memory = BIO_new(BIO_s_mem());
+    BIO *inner, *outer;
 
-    mem_must_have(memory);
-    return memory;
+    must_do(BIO_new_bio_pair(&inner, PAIR_BYTES, &outer, PAIR_BYTES) == 1);
+    must_do(SSL_set_app_data(tls, outer) == 1);
+    SSL_set_bio(tls, inner, inner);
 }
 
 int channel_secure(struct channel *channel, const char *host, const struct channel_trust *trust,
@@ -209,7 +221,7 @@ int channel_secure(struct channel *channel, const char *host, const struct chann
     channel->tls = new_client(trust);
     if (!channel->tls)
         return err_new(-ENOKEY);
-    SSL_set_bio(channel->tls, new_memory(), new_memory());
+    attach_pair(channel->tls);
     return expect_host(channel->tls, host) ? err_up(handshake(channel, deadline_ms))
                                            : err_new(-EINVAL);
 }
@@ -217,14 +229,17 @@ int channel_secure(struct channel *channel, const char *host, const struct chann
 /* Outcomes: enum channel_outcome. */
 static int receive_secure(const struct channel *channel, struct buffer *out)
 {
-    uint8_t bytes[READ_BYTES];
     size_t before = out->len;
     int n, r = SSL_get_shutdown(channel->tls) ? CHANNEL_END : fill(channel);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
-    while ((n = SSL_read(channel->tls, bytes, sizeof bytes)) > 0)
-        buffer_append(out, bytes, (size_t)n);
+    do { /* Space for all at once, since growing would copy. */
+        const size_t len = BIO_ctrl_pending(SSL_get_rbio(channel->tls)) + SSL3_RT_MAX_PLAIN_LENGTH;
+
+        n = SSL_read(channel->tls, buffer_extend(out, len), (int)len);
+        out->len -= len - (n > 0 ? (size_t)n : 0);
+    } while (n > 0);
     n = SSL_get_error(channel->tls, n);
     if (n != SSL_ERROR_WANT_READ && n != SSL_ERROR_ZERO_RETURN)
         return err_up(failure(channel->tls));
@@ -247,12 +262,14 @@ bool channel_is_private(const struct channel *channel)
 int channel_send(struct channel *channel, struct bytes bytes, int64_t deadline_ms)
 {
     size_t written;
+    int r = 0;
 
     if (!channel->tls)
         return err_up(send_plain(channel->fd, bytes, deadline_ms));
-    if (SSL_write_ex(channel->tls, bytes.base, bytes.len, &written) != 1)
-        return err_up(failure(channel->tls));
-    return err_up(flush(channel, deadline_ms));
+    while (r == 0 && SSL_write_ex(channel->tls, bytes.base, bytes.len, &written) != 1)
+        r = SSL_get_error(channel->tls, 0) == SSL_ERROR_WANT_WRITE ? flush(channel, deadline_ms)
+                                                                   : failure(channel->tls);
+    return err_up(r < 0 ? r : flush(channel, deadline_ms));
 }
 
 int channel_receive(struct channel *channel, struct buffer *out)
@@ -276,6 +293,8 @@ int channel_await(struct channel *channel, int64_t deadline_ms, struct buffer *o
 
 void channel_close(struct channel *channel)
 {
+    if (channel->tls)
+        BIO_free(records_of(channel));
     SSL_free(channel->tls);
     if (channel->fd >= 0)
         close(channel->fd);

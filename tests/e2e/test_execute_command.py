@@ -164,3 +164,19 @@ def test_the_plugin_exits_when_its_manager_is_lost(lab, task):
     lab.cais("kill", name)
     shell.until("timed out")
     assert shell.end() == 0
+
+
+@pytest.mark.parametrize(("target", "members"), [
+    ("Cais.ListServiceConditions", ("cluster", "names", "alarm", "loadBalancer", "after")),
+    ("AmazonEC2ContainerServiceV20141113.ExecuteCommand", ("cluster", "task", "container", "command", "interactive")),
+    ("AmazonSSM.ResumeSession", ("SessionId",)),
+])
+def test_no_malformed_or_large_member_is_a_server_error(lab, task, target, members):
+    valid = {name: value for name, value in {"task": task, "command": "true", "interactive": True, "SessionId": "s"}.items() if name in members}
+    assert lab.post(json.dumps(valid), target)[0] == 200
+    values = [None, "", " ", "\0", "\\", "%s%n", "\ud800", "arn:", f"{ECS}task/", -1, 2**63 - 1, 2**64, 0.5, True, {}, [], [None], [""], [1],
+              *("é" * length for length in (255, 512, 8192, 30000)), "a " * 8000, ["x" * 600], ["x" * 255] * 1000, ["x"] * 1001]
+    for member in members:
+        for value in values:
+            status, response = lab.post(json.dumps({**valid, member: value}), target)
+            assert status < 500, f"{member}={value!r:.40}: {response}"

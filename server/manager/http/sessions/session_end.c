@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <gnutls/gnutls.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include "storage/files/file.h"
@@ -35,11 +37,20 @@ bool session_end_receive(struct session_end *end, struct buffer *out)
     return n > 0 || may_retry(end, n);
 }
 
+static void set_cork(int fd, int is_on)
+{
+    setsockopt(fd, IPPROTO_TCP, TCP_CORK, &is_on, sizeof is_on);
+}
+
 bool session_end_flush(struct session_end *end)
 {
+    /* GnuTLS writes each record by itself, which would wake the client each time. */
+    const bool has_records = end->tls && end->out.len > TLS_RECORD_BYTES;
     size_t sent = 0;
     ssize_t n = 1;
 
+    if (has_records)
+        set_cork(end->fd, true);
     while (n > 0 && sent < end->out.len) {
         const uint8_t *rest = end->out.base + sent;
         size_t len = end->out.len - sent;
@@ -48,6 +59,8 @@ bool session_end_flush(struct session_end *end)
                      : send(end->fd, rest, len, MSG_DONTWAIT | MSG_NOSIGNAL);
         sent += n > 0 ? (size_t)n : 0;
     }
+    if (has_records)
+        set_cork(end->fd, false);
     if (sent > 0)
         buffer_consume(&end->out, sent);
     return n > 0 || may_retry(end, n);
