@@ -3,14 +3,17 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "server/base/procfs.h"
 #include "server/base/settings.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/logs/task_files.h"
 #include "server/net/local.h"
 #include "storage/files/directory.h"
+#include "storage/files/file.h"
 
 struct arguments_flag find_manager_flag(const char **dir)
 {
@@ -60,9 +63,22 @@ static bool is_listening(const char *dir, const char *socket)
     return true;
 }
 
+/* The kernel still accepts connections for a manager that a lab has paused. */
+static bool is_paused(const char *dir, const char *socket)
+{
+    scope(file_close) int fd = -1;
+    struct procfs_stat process;
+    struct ucred peer;
+
+    return local_dial(dir, socket, &fd) == 0 &&
+           getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) == 0 &&
+           procfs_read_stat(peer.pid, &process) == 0 && process.state == 'T';
+}
+
 static char *find_in(const char *dir, const char *socket)
 {
     scope(directory_close) DIR *listing = NULL;
+    scope(text_free) char *paused = NULL;
 
     if (is_listening(dir, socket))
         return mem_string(dir);
@@ -70,10 +86,14 @@ static char *find_in(const char *dir, const char *socket)
     for (const char *entry; (entry = directory_read(listing, NULL));) {
         scope(text_free) char *one = mem_format("%s/%s", dir, entry);
 
-        if (*entry != '.' && is_listening(one, socket))
+        if (*entry == '.' || !is_listening(one, socket))
+            continue;
+        if (!is_paused(one, socket))
             return steal(one);
+        if (!paused)
+            paused = steal(one);
     }
-    return NULL;
+    return steal(paused);
 }
 
 /* The manager run by this machine's systemd unit may have its directory anywhere. */

@@ -182,3 +182,12 @@ def test_mistakes_are_named_and_change_nothing(lab, search, words, status, error
     before = shown(lab, "search")["deploymentId"]
     assert error in services(lab, *words.split(), status=status).stderr
     assert shown(lab, "search")["deploymentId"] == before
+
+
+def test_commands_avoid_a_paused_manager(lab):
+    first = next(path.name for path in lab.directory.iterdir() if (path / "operator.sock").exists())
+    lab.cais("stop", first)
+    try:
+        wait_until("another one responds", lambda: lab.verb("services", "--dir", lab.directory).returncode == 0)
+    finally:
+        lab.cais("cont", first)
