@@ -24,6 +24,8 @@ static void check_workers(struct deploy *deploy)
             ? "this lab runs no containers: start it as root, or inside /usr/share/cais/rootless"
             : "no worker of the default cluster runs containers with security groups: see `cais "
               "worker --check`");
+    require_attribute(deploy, WORKER_ATTRIBUTE,
+                      "all workers with containers are of version 0.2.0 or older: upgrade them");
     if (json_object_size(deploy->plan->resources[KIND_BALANCER]) > 0)
         require_attribute(
             deploy, BALANCER_ATTRIBUTE,

@@ -149,18 +149,20 @@ static void add_service_risks(struct deploy *deploy, const struct plan_service *
 
 static void add_cluster_risks(struct deploy *deploy, json_t *risks)
 {
-    json_t *nodes = call_attributes(deploy, BALANCER_ATTRIBUTE);
+    json_t *nodes = call_attributes(deploy, BALANCER_ATTRIBUTE),
+           *usable = call_attributes(deploy, WORKER_ATTRIBUTE);
     json_t *zones = pool_pack(deploy->project, "{}"),
            *node_zones = pool_pack(deploy->project, "{}");
 
     foreach_item (worker, call_attributes(deploy, "ecs.availability-zone")) {
-        set_add(zones, text_at(worker, "value"));
+        if (array_find(usable, "targetId", text_at(worker, "targetId")))
+            set_add(zones, text_at(worker, "value"));
         if (array_find(nodes, "targetId", text_at(worker, "targetId")))
             set_add(node_zones, text_at(worker, "value"));
     }
     if (json_object_size(zones) == 1)
-        json_array_append_new(risks,
-                              json_string("everything is down: all workers are in one zone"));
+        json_array_append_new(
+            risks, json_string("everything is down: all usable workers are in one zone"));
     else if (json_object_size(node_zones) == 1 &&
              json_object_size(deploy->plan->resources[KIND_BALANCER]) > 0)
         json_array_append_new(

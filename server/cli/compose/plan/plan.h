@@ -7,10 +7,15 @@
  */
 #pragma once
 
+#include "proto/task/secret_file.h"
 #include "server/cli/compose/project.h"
 
 #define PROJECT_TAG  "compose:project"
 #define INGRESS_NAME "compose-ingress" /* The load balancer for all projects' Traefik rules. */
+
+/* Workers of 0.2.0 lack this attribute. They would set HOST and PORT, and bypass virtual addresses.
+ */
+#define WORKER_ATTRIBUTE SECRET_FILES_ATTRIBUTE
 
 enum { INGRESS_HTTP_PORT = 80, INGRESS_HTTPS_PORT = 443 };
 

@@ -219,6 +219,8 @@ void plan_placement(struct compose_plan *plan, struct plan_service *service)
     json_t *placement = take(plan, service->model, "deploy.placement");
     const json_t *per_node = take(plan, placement, "max_replicas_per_node");
 
+    append_packed(service->definition, "placementConstraints", "{s:s, s:s}", "type", "memberOf",
+                  "expression", "attribute:" WORKER_ATTRIBUTE " exists");
     foreach_item (constraint, take(plan, placement, "constraints"))
         plan_constraint(plan, service, constraint);
     foreach_item (preference, take(plan, placement, "preferences")) {
