@@ -358,6 +358,33 @@ TEST(only_an_earlier_loss_without_a_fault_excuses_a_failure, .rows = ROWS(lost_w
     json_decref(report);
 }
 
+static const struct {
+    const char *fault, *verdict;
+    size_t doubts;
+} idle_faults[] = {{"dead-disk web", "inconclusive", 1},
+                   {"dead-disk w1", "held", 1},
+                   {"dead-disk leader", "held", 0}};
+
+TEST(a_fault_that_touched_nothing_is_judged_by_its_target, .rows = ROWS(idle_faults))
+{
+    scope(text_free) char *text =
+        mem_format("service web count 3; %s; expect leader", idle_faults[_i].fault);
+    const struct layout_options options = scenario->layout->options;
+    json_auto_t *judged = NULL;
+
+    scenario_free(steal(scenario));
+    ck_assert_pstr_eq(scenario_read(text, &options, false, &scenario), NULL);
+    for (unsigned step = 0; step < 3; step++)
+        record_line(1000 * step, TIMELINE_STEP, step, "");
+    record_line(3000, TIMELINE_PASSED, 2, "m1 leads");
+    record_fault("inject", idle_faults[_i].fault, 1500, 0);
+    json_object_set_new(json_array_get(json_object_get(watched.fault_log, "faults"), 0), "touched",
+                        json_pack("{s:i}", "writes", 0));
+    judged = result("a.lab", RUN_COMPLETE);
+    ck_assert_str_eq(reply_text(judged, "verdict"), idle_faults[_i].verdict);
+    ck_assert_uint_eq(json_array_size(json_object_get(judged, "doubts")), idle_faults[_i].doubts);
+}
+
 TEST(overlapping_stalls_count_once)
 {
     stalls_add(&watched.stalls, -5, 10);
@@ -398,8 +425,9 @@ static const struct {
 
 TEST(a_stall_excuses_only_what_it_explains, .rows = ROWS(stalled_checks))
 {
-    scope(text_free) char *text = mem_format(
-        "service web count 3; load web 100/s; expect %s\nexpect leader", stalled_checks[_i].check);
+    scope(text_free) char *text =
+        mem_format("wait until web stable; load web 100/s; expect %s\nexpect leader",
+                   stalled_checks[_i].check);
     const struct layout_options options = scenario->layout->options;
     json_auto_t *alone = NULL, *with_another = NULL;
 

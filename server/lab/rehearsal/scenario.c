@@ -292,8 +292,10 @@ static void read_fault(struct reading *reading)
     for (size_t i = 0; fault && i < fault->target_count; i++) {
         if (fault->targets[i].choice == TARGET_LEADER ||
             fault->targets[i].choice == TARGET_RANDOM_MANAGER ||
-            is_manager(reading->scenario->layout, fault->targets[i].place))
+            is_manager(reading->scenario->layout, fault->targets[i].place)) {
             last_step(reading)->spares_tasks = false;
+            last_step(reading)->aims_at_manager = true;
+        }
         if (fault->targets[i].choice == TARGET_OLD && !reading->has_chosen)
             refuse_old(reading);
         reading->has_chosen |= fault->targets[i].choice != TARGET_NAMED;

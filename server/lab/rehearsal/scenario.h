@@ -148,8 +148,9 @@ struct scenario_step {
     bool one_way;
     bool kills_tasks;  /* The whole machine fails, not only the agent. */
     bool spares_tasks; /* It impairs the links of zones or workers, but not their tasks' traffic. */
-    bool aims_at_tasks; /* The fault is for the application alone. */
-    bool of_zone;       /* A node argument stands for its zone. */
+    bool aims_at_tasks;   /* The fault is for the application alone. */
+    bool aims_at_manager; /* One of its targets is a manager. */
+    bool of_zone;         /* A node argument stands for its zone. */
 
     enum scenario_condition condition;
     size_t service; /* Index into scenario.services. */

@@ -116,10 +116,10 @@ static json_t *recovery_json(struct recovery recovery)
         json_sprintf("%s %.1f s", rows[recovery.outcome].phrase, recovery.ms / 1000.0));
 }
 
-/* Return a phrase that follows "the fault in line 5", or NULL. `chaos` may well miss. */
-static json_t *doubt_of(const json_t *touched, bool is_own)
+/* Return a phrase that follows "the fault in line 5", or NULL. */
+static json_t *doubt_of(const json_t *touched, bool should_hit)
 {
-    if (is_own && touched_missed_unit(touched))
+    if (should_hit && touched_missed_unit(touched))
         return json_sprintf("touched no %s", touched_missed_unit(touched));
     return json_incref(json_object_get(touched, "doubt"));
 }
@@ -138,7 +138,8 @@ static json_t *fault_json(struct listing *listing, size_t fault, size_t *out_las
 
     for (size_t i = fault; i <= last; i++)
         touched_add_all(touched, json_object_get(json_array_get(listing->entries, i), "touched"));
-    doubt = doubt_of(touched, is_own);
+    /* `chaos` may well miss, and a manager has no tasks. */
+    doubt = doubt_of(touched, is_own && (step->aims_at_tasks || !step->aims_at_manager));
     json_object_del(touched, "doubt");
     *out_last = last;
     return json_pack("{s:i, s:o, s:o, s:I, s:o?, s:o, s:o, s:o?, s:b, s:b}", "line",
