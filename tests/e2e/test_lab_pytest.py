@@ -126,7 +126,7 @@ def test_a_failed_test_gets_its_own_report(project):
 
 
 def test_statements_build_on_each_other_and_bad_ones_change_nothing(project):
-    project.run("2 passed", r"""
+    project.run("4 passed", r"""
         def test_statements(lab):
             lab.run("watch web command true")
             lab.service("web", "count 2", within=HANG_S)
@@ -154,6 +154,17 @@ def test_statements_build_on_each_other_and_bad_ones_change_nothing(project):
             with pytest.raises(LabError, match="first statement about other"):
                 lab.run("watch other tcp")
             assert lab.report(failure="x" * 2_000_000).data["failed"] == 2
+
+        def test_rollback(lab):
+            lab.service("web", "count 1", within=HANG_S)
+            lab.run("deploy web runs ./missing")
+            lab.expect("web rolled back", within=HANG_S)
+            lab.expect("web stable", within=HANG_S)
+
+        def test_members(lab):
+            lab.service("db", "count 1 members volume watch tcp runs busybox httpd -f -p $HOST:$PORT", within=HANG_S)
+            lab.expect("every task of db answers", within=HANG_S)
+            assert lab.address("db", member=0) == (lab.variables()["DB_HOSTS"], 7400)
 
         def test_layouts():
             for layout, error in [("zones 99", "zones"), ("kill leader", "expected managers")]:
