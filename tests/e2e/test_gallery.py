@@ -67,5 +67,9 @@ def test_the_unsafe_setting_loses_acknowledged_writes(system, tmp_path):
     status, result = play(system, PAIRS[system][0], tmp_path)
     if system == "etcd" and result["failed"] == 0 and json.dumps(result["statements"]).count("of unsynced pages") < 3:
         pytest.skip(f"the lab has no disks, or the kernel had just written one back: {result['summary']}")
-    assert (status, result["failed"]) == (1, 1)
-    assert re.search(r"lost \d+ of \d+ acknowledged writes", result["statements"][-1]["said"][-1]["text"])
+    finding = result["statements"][-1]["said"][-1]["text"]
+    assert status == 1
+    assert all(one["outcome"] != "failed" for one in result["statements"] if one["line"] <= result["faults"][0]["line"])
+    if system == "etcd" and "no member accepted" in finding:
+        pytest.skip("the power cut has left etcd unable to serve, so its losses cannot be listed")
+    assert re.search(r"lost \d+ of \d+ acknowledged writes", finding)

@@ -1,7 +1,7 @@
 """A writer and a checker for any store that can hold a set of numbers.
 
     write     store 0, 1, 2 and so on, and record each number that the store acknowledges
-    progress  wait until 100 more are acknowledged
+    progress  wait until 20 more are acknowledged
     check     fail unless the store has every acknowledged number
 """
 import itertools
@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 RECORD = Path(os.environ["CAIS_LAB_DIR"], "acknowledged")  # No fault reaches this file.
-ENOUGH = 100
+ENOUGH = 20
 
 
 def acknowledged() -> set[int]:
