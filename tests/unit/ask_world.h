@@ -201,10 +201,13 @@ static bool operator_poll_frame(void)
     return has_frame = true;
 }
 
+/* Skips `caught_up`, whose place depends on when the worker's thread reads the log. */
 static void operator_receive(void)
 {
-    has_frame = false;
-    loop_until(operator_poll_frame());
+    do {
+        has_frame = false;
+        loop_until(operator_poll_frame());
+    } while (last_frame->body_case == ASK__FRAME__BODY_CAUGHT_UP);
 }
 
 /* Wait for the End frame and return its error message. */
