@@ -14,6 +14,7 @@ services:
     <<: *debian
     command: python3 /code/app.py
     environment: [VERSION]
+    expose: [8000]
     volumes: [./code:/code:ro]
     networks: [front, back]
     depends_on:
