@@ -40,7 +40,7 @@ def test_nothing_is_found_in_a_store_that_keeps_its_writes(tmp_path):
     done = cais_lab("explore", scenario(tmp_path, "store db; expect db kept its writes"), "--only=kill,deploy,dns-down", "--for=1s")
     assert done.returncode == 0, done.stdout
     assert "survived:\n  kill one of db, deploy db\nnot possible here:\n  dns-down one of db (" in done.stdout
-    assert done.stdout.endswith("nothing found in 2 runs, which covered 2 of 3 faults\n")
+    assert done.stdout.splitlines()[-1].startswith("nothing found in 2 runs, which covered 2 of 3 faults")
     assert os.listdir(tmp_path) == ["a.lab"]
 
 

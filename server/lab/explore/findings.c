@@ -66,7 +66,10 @@ static json_t *string_or_null(const char *text)
 
 json_t *findings_of(const struct search *search, enum search_verdict verdict, json_t *doubts)
 {
-    scope(text_free) char *summary = summarize(search, verdict);
+    scope(text_free) char *outcome = summarize(search, verdict);
+    scope(text_free) char *summary =
+        search->void_count > 0 ? mem_format("%s; runs not counted: %u", outcome, search->void_count)
+                               : mem_string(outcome);
     json_t *faults = json_array(), *coverage = json_array();
 
     for (size_t i = 0; i < search->found.count; i++)
