@@ -94,7 +94,7 @@ def test_it_and_the_readme_s_sample_answer_after_the_loss_of_a_zone(lab, shop, s
     (sample.path / "compose.override.yaml").write_text(
         f"services: {{web: {{image: '{servers}', ports: !override ['$PORT:80']}}, app: {{image: '{DEBIAN}'}}, db: {{image: '{servers}'}}}}")
     sample.up()
-    assert sample.get().startswith("visit 1, ")
+    assert wait_until("the sample responds", sample.get).startswith("visit 1, ")
     before = order(shop)[1]
     zone = min(set(harness.ZONES) - {shop.tasks("db")[0].zone, sample.tasks("db")[0].zone})
     lab.cais("fail-zone", zone)
