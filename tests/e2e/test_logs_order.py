@@ -96,3 +96,19 @@ def test_following_takes_in_more_new_tasks_than_a_worker_has_sessions(lab, writt
             seen.add(following.stdout.readline())
         following.terminate()
     assert seen == {f"late {task.id[-8:]} | here\n" for task in lab.tasks(service="late")}
+
+
+def test_a_dead_worker_does_not_hold_back_the_other_tasks_for_a_minute(lab, written):
+    def requests():
+        return sum("ask.began" in line and "worker=w2" in line for line in (lab.directory / "m1/log").read_text().splitlines())
+
+    ecs = lab.client()
+    ecs.register_task_definition(family="held", containerDefinitions=[{
+        "name": "main", "image": "none", "memory": 32, "command": ["sh", "-c", "echo here; exec sleep 1000"]}])
+    ecs.create_service(serviceName="held", taskDefinition="held", desiredCount=2, tags=[{"key": "cais:members", "value": "on"}])
+    wait_until("both have written", lambda: lab.verb("logs", "--dir", lab.directory, "held").stdout.count("here") == 2)
+    before = requests()
+    lab.cais("fail-zone", "b")
+    done = lab.verb("logs", "--dir", lab.directory, "held")
+    assert (done.returncode, done.stdout.count("here")) == (1, 1) and "worker w2" in done.stderr
+    assert 1 <= requests() - before <= 3

@@ -226,16 +226,19 @@ static void give_up(struct watch *watch, const struct feed *feed, const char *pr
         fail(watch, problem);
 }
 
-/* Handle a broken connection: retry, or give up after a timeout. */
+/* Handle a broken connection: retry, or give up after a timeout. That is short while the lines of
+ * other tasks wait to be sorted. */
 static void on_connection_lost(struct watch *watch, struct feed *feed, const char *problem)
 {
+    bool delays_others = watch->is_service && !follows(watch);
     uint64_t now = clock_steady_ms();
 
     watch->has_worked |= now > feed->since_ms + STEADY_MS;
-    if (watch->lost_ms == 0 || now > feed->since_ms + STEADY_MS)
+    if (watch->lost_ms == 0 || (now > feed->since_ms + STEADY_MS && !delays_others))
         watch->lost_ms = now;
     watch->retry_ms = now + RETRY_MS;
-    if (now > watch->lost_ms + (watch->has_worked ? RETRY_TIMEOUT_MS : FIRST_TIMEOUT_MS))
+    if (now > watch->lost_ms +
+                  (watch->has_worked && !delays_others ? RETRY_TIMEOUT_MS : FIRST_TIMEOUT_MS))
         give_up(watch, feed, problem);
     else
         set_state(watch, feed, WAITING);
