@@ -9,7 +9,7 @@ import container_images
 import harness
 from harness import wait_until
 
-LAB = ("--workers", "3")
+LAB = ("--workers", "3", "--relay")
 
 
 def hangs(pid):

@@ -184,7 +184,7 @@ def test_a_directory_goes_back_until_the_level_rises(old, state):
 
 def test_a_lab_is_taken_up(old, fresh_lab):
     fresh_lab.program = old
-    fresh_lab.up("--managers", "1")
+    fresh_lab.up("--managers", "1", relay=True)  # 0.1.0 has no --no-relay.
     fresh_lab.web(3)
     fresh_lab.program = NEW
     worker = next(iter(fresh_lab.workers()))
