@@ -11,6 +11,8 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "server/base/procfs.h"
+#include "storage/files/directory.h"
+#include "storage/files/file.h"
 
 int proc_identify(pid_t pid, struct proc *out)
 {
@@ -134,4 +136,21 @@ size_t proc_signal_descendants(const struct proc *proc, int signal)
     alive = proc_table_signal(&table, signal);
     proc_table_fini(&table);
     return alive;
+}
+
+/* The kernel lists children under the thread that created them. */
+void proc_each_in_tree(pid_t root, void (*each)(void *context, pid_t pid), void *context)
+{
+    scope(text_free) char *path = mem_format("/proc/%d/task", (int)root);
+    scope(directory_close) DIR *threads = opendir(path);
+
+    each(context, root);
+    for (const char *thread; (thread = directory_read(threads, NULL));) {
+        scope(text_free) char *name = mem_format("task/%s/children", thread);
+        scope(file_fclose) FILE *children = procfs_open(root, name);
+        int pid;
+
+        while (children && fscanf(children, "%d", &pid) == 1)
+            proc_each_in_tree(pid, each, context);
+    }
 }

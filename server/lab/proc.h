@@ -66,3 +66,6 @@ void proc_table_mark_descendants(struct proc_table *table, pid_t ancestor);
 
 /* Signal the marked processes. Return how many were alive, or for SIGSTOP how many were running. */
 size_t proc_table_signal(const struct proc_table *table, int signal);
+
+/* Call each(context, pid) for a process and all its descendants. */
+void proc_each_in_tree(pid_t root, void (*each)(void *context, pid_t pid), void *context);

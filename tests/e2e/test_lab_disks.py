@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -70,7 +71,25 @@ def test_full_and_dead_disks_reach_a_static_program(lab: harness.Lab, volume: pa
         wait until db stable
         {write}
         """, "--dir", lab.directory)
-    assert "refused writes cannot be counted" in result["summary"]
+    if "cannot count refused writes" not in result["summary"]:
+        assert [fault["touched"]["writes"] > 0 for fault in result["faults"]] == [True, True]
+
+
+def test_a_disk_that_nobody_writes_to_is_no_plain_pass(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "a.lab").write_text(harness.without_deadlines(f"""managers 1; zones 2; workers 2; runtime process
+        service idle count 1 on w1 volume watch off runs busybox sleep 600
+        service busy count 1 on w2 volume watch off runs busybox sh -c 'while sleep 0.1; do echo >>$DATA/log || touch refused; done'
+        wait until every service stable
+        dead-disk idle
+        dead-disk busy
+        wait until command test -e refused
+        """))
+    output = subprocess.run([harness.CAIS, "lab", "run", "a.lab"], cwd=tmp_path, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                            timeout=4 * harness.HANG_S, env={**os.environ, "TMPDIR": str(tmp_path)}).stdout
+    if "cannot count refused writes" in output:
+        pytest.skip("the kernel has no tracepoints for system calls")
+    assert "2 held, 0 did not; inconclusive: the fault in line 5 touched no write" in output, output
+    assert re.search(r"it touched [1-9]\d* write", output), output
 
 
 @pytest.mark.parametrize("cut, restore", [("kill w2 --tasks", "start w2"), ("fail-zone b", "restore-zone b"), ("inject outage w2", "heal")])

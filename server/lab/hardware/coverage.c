@@ -43,6 +43,24 @@ static size_t count_bystanders(const struct fault *fault, const struct lab_inven
     return count;
 }
 
+static void count_process(void *calls, pid_t pid)
+{
+    failed_calls_add(calls, pid);
+}
+
+/* Later tasks and the commands of `cais exec` descend from the agent. */
+static void count_calls(struct coverage *coverage, const struct fault *fault,
+                        const struct daemon *daemon, size_t node)
+{
+    failed_calls_add(&coverage->failed_calls, supervisor_pid(daemon->supervisor, node));
+    for (size_t i = 0; i < daemon->inventory.count; i++) {
+        const struct lab_task *task = &daemon->inventory.tasks[i];
+
+        if (task->node == node && target_has_task(&fault->targets[0], task))
+            proc_each_in_tree(task->supervisor.pid, count_process, &coverage->failed_calls);
+    }
+}
+
 /* The library is preferred, because it spares other tasks and can be undone while a program runs.
  * But it misses some calls of every program, so a disk is also filled if that harms nobody else. */
 static struct reach reach_task(struct coverage *coverage, const struct fault *fault,
@@ -65,8 +83,9 @@ static struct reach reach_task(struct coverage *coverage, const struct fault *fa
     } else if (missed || (coverage->use == COVERAGE_FILLS &&
                           count_bystanders(fault, &daemon->inventory, task->node) == 0)) {
         buffer_append_format(&coverage->reported, "%s ", task->id);
+        if (!coverage->disks[task->node])
+            count_calls(coverage, fault, daemon, task->node);
         coverage->disks[task->node] = reach.has_some = true;
-        coverage->disk_tasks++;
     }
     return reach;
 }
@@ -128,7 +147,9 @@ char *coverage_begin(struct coverage *coverage, enum coverage_disks use, struct 
     scope(text_free) char *why = NULL;
     struct counts counts = {0};
 
-    *coverage = (struct coverage){.use = use, .disks = mem_new_array(bool, layout->node_count)};
+    *coverage = (struct coverage){.use = use,
+                                  .disks = mem_new_array(bool, layout->node_count),
+                                  .failed_calls.is_full = use == COVERAGE_FILLS};
     for (size_t i = 0; i < layout->node_count && !target_is_of_tasks(target); i++)
         if (target->nodes[i] && supervisor_pid(daemon->supervisor, i) > 0)
             count_node(&counts, fault, layout->nodes[i].name,
@@ -183,5 +204,6 @@ void coverage_end(struct coverage *coverage, struct fault *fault)
         fault_report(fault, "not reached, as was found later: %s", coverage->late);
     free(coverage->late);
     free(coverage->disks);
+    failed_calls_fini(&coverage->failed_calls);
     buffer_fini(&coverage->reported);
 }

@@ -10,6 +10,7 @@
 
 #include "proto/base/bytes.h"
 #include "server/lab/faults/fault.h"
+#include "server/lab/hardware/failed_calls.h"
 
 /* What the fault can do to a disk. */
 enum coverage_disks { COVERAGE_NO_DISKS, COVERAGE_FILLS, COVERAGE_SHUTS_DOWN };
@@ -17,9 +18,9 @@ enum coverage_disks { COVERAGE_NO_DISKS, COVERAGE_FILLS, COVERAGE_SHUTS_DOWN };
 struct coverage {
     size_t nodes, tasks; /* Those that were reached at the start. */
     enum coverage_disks use;
-    bool *disks;            /* Indexed by node: the fault breaks its disk. */
-    size_t disk_tasks;      /* The tasks for which those were chosen. */
-    bool has_missed_volume; /* A task that is not reached has a shared volume. */
+    bool *disks;                      /* Indexed by node: the fault breaks its disk. */
+    struct failed_calls failed_calls; /* Of the tasks for which those were chosen. */
+    bool has_missed_volume;           /* A task that is not reached has a shared volume. */
     /* IDs of the tasks that were reported as unreachable at the start, or got a broken disk. */
     struct buffer reported;
     size_t next; /* The inventory index at which coverage_poll() continues. */

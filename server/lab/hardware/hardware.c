@@ -200,11 +200,11 @@ static uint64_t hits_of(const struct hardware *hardware, const struct defect *de
                                                : DEFECT_HIT_SLOW);
 }
 
-/* The kernel does not count the writes that a file system refuses. */
 void hardware_count(const struct hardware *hardware, const struct defect *defect, json_t *tally)
 {
     const struct coverage *coverage = &defect->coverage;
-    uint64_t hits = hits_of(hardware, defect) - defect->earlier_hits;
+    uint64_t hits = hits_of(hardware, defect) - defect->earlier_hits +
+                    failed_calls_total(&coverage->failed_calls);
 
     if (coverage->nodes > 0)
         touched_add(tally, TOUCHED_NODES, coverage->nodes);
@@ -212,12 +212,10 @@ void hardware_count(const struct hardware *hardware, const struct defect *defect
         touched_add(tally, TOUCHED_TASKS, coverage->tasks);
         return;
     }
-    if (hits > 0 || coverage->disk_tasks == 0)
+    if (hits > 0 || !coverage->failed_calls.is_incomplete)
         touched_add(tally, TOUCHED_WRITES, hits);
-    if (coverage->disk_tasks > 0)
-        touched_add(tally, TOUCHED_TASKS, coverage->disk_tasks);
-    if (coverage->disk_tasks > 0 && hits == 0 && defect->is_full)
-        touched_doubt(tally, "filled a disk on which refused writes cannot be counted");
+    else
+        touched_doubt(tally, "broke a disk, but this machine cannot count refused writes");
     if (coverage->has_missed_volume)
         touched_doubt(tally, "did not reach a program that has a volume");
 }

@@ -28,36 +28,14 @@ static bool find_program(pid_t pid, struct stat *out)
     return stat(path, out) == 0;
 }
 
-static void walk_below(const struct walk *walk, pid_t parent);
-
-static void walk_from(const struct walk *walk, pid_t pid)
+static void visit(void *context, pid_t pid)
 {
+    const struct walk *walk = context;
     struct stat program;
 
     if (find_program(pid, &program) &&
         (program.st_dev != walk->cais.st_dev || program.st_ino != walk->cais.st_ino))
         walk->each(walk->context, pid);
-    walk_below(walk, pid);
-}
-
-static void walk_children(const struct walk *walk, pid_t parent, const char *thread)
-{
-    scope(text_free) char *name = mem_format("task/%s/children", thread);
-    scope(file_fclose) FILE *children = procfs_open(parent, name);
-    int pid;
-
-    while (children && fscanf(children, "%d", &pid) == 1)
-        walk_from(walk, pid);
-}
-
-/* The kernel lists children under the thread that created them. */
-static void walk_below(const struct walk *walk, pid_t parent)
-{
-    scope(text_free) char *path = mem_format("/proc/%d/task", (int)parent);
-    scope(directory_close) DIR *threads = opendir(path);
-
-    for (const char *thread; (thread = directory_read(threads, NULL));)
-        walk_children(walk, parent, thread);
 }
 
 void reach_each_program(const struct lab_task *task, void (*each)(void *context, pid_t pid),
@@ -66,7 +44,7 @@ void reach_each_program(const struct lab_task *task, void (*each)(void *context,
     struct walk walk = {.each = each, .context = context};
 
     if (find_program(task->supervisor.pid, &walk.cais))
-        walk_below(&walk, task->supervisor.pid);
+        proc_each_in_tree(task->supervisor.pid, visit, &walk);
 }
 
 /* ---- the library */
@@ -174,7 +152,7 @@ static void check_containers(const struct lab_task *task, struct reach *reach)
     if (!find_program(task->supervisor.pid, &walk.cais))
         return;
     for (size_t i = 0; i < task->program_count; i++)
-        walk_from(&walk, task->programs[i]);
+        proc_each_in_tree(task->programs[i], visit, &walk);
 }
 
 struct reach reach_of(const struct lab_task *task)
