@@ -12,7 +12,6 @@
 enum {
     API_TIMEOUT_MS = 500,
     PROBE_TIMEOUT_MS = 1000,
-    STARTING_MS = 2000, /* Grace period for a task's first answer. */
     BALANCER_STARTING_MS = 10 * 1000,
     FIND_INTERVAL_MS = 2000, /* Interval between lookups of the load balancer. */
     TASKS_PER_POLL = 12,
@@ -146,7 +145,7 @@ static void choose_tasks(const struct service_watch *watch, bool answering, size
 static void note_task(struct service_watch *watch, struct known_task *task, bool is_answered)
 {
     if (!is_answered && task->state == TASK_STARTING &&
-        timeline_now_ms() - task->listed_ms < STARTING_MS)
+        timeline_now_ms() - task->listed_ms < SERVICE_WATCH_STARTING_MS)
         return;
     task->state = is_answered ? TASK_ANSWERS : TASK_FAILS;
     watch->requests.to_tasks++;
@@ -243,6 +242,8 @@ static void judge_tasks(struct service_watch *watch, struct round *round)
 
     choose_measure(watch, round);
     requests->ends_in_errors = false;
+    for (size_t i = 0; i < watch->tasks.count && watch->how.kind == WATCH_DEFAULT; i++)
+        requests->has_worked |= !watch->tasks.all[i].address && watch->tasks.all[i].is_healthy;
     for (size_t i = 0; i < round->task_count; i++) {
         const struct service_task *task = &watch->tasks.all[round->tasks[i]];
         struct http_check_target *target = &round->targets[i];

@@ -51,6 +51,8 @@ struct watch_requests {
     char path[LOAD_PATH_SIZE]; /* As in struct scenario_watch. */
 };
 
+enum { SERVICE_WATCH_STARTING_MS = 2000 }; /* Grace period for a task's first answer. */
+
 struct service_watch;
 
 /* Borrows the arguments until service_watch_free(). `dir` is the lab's, or NULL if tasks have no

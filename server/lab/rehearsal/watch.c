@@ -243,6 +243,15 @@ static unsigned record_service(struct watch *watch, size_t service)
     return MAX(sleep_ms, ready_backoff_ms(watch->scenario->layout, observation.at_ms - from_ms));
 }
 
+/* A scenario may end before the first task has had its time to answer. */
+static bool awaits_first_answer(const struct watch *watch, size_t service)
+{
+    const struct watched_service *seen = &watch->watched.services[service];
+
+    return seen->observations[seen->count - 1].starting > 0 &&
+           !service_watch_requests(watch->services[service]).has_worked;
+}
+
 static void watch_service(void *context)
 {
     const struct watcher *watcher = context;
@@ -251,7 +260,12 @@ static void watch_service(void *context)
     do
         sleep_ms = record_service(watcher->watch, watcher->service);
     while (!sleep_or_stop(watcher->watch, sleep_ms));
-    record_service(watcher->watch, watcher->service);
+    sleep_ms = record_service(watcher->watch, watcher->service);
+    for (int64_t until_ms = timeline_now_ms() + SERVICE_WATCH_STARTING_MS;
+         timeline_now_ms() < until_ms && awaits_first_answer(watcher->watch, watcher->service);) {
+        uv_sleep(sleep_ms);
+        sleep_ms = record_service(watcher->watch, watcher->service);
+    }
 }
 
 struct watch *watch_new(const char *dir, const char *endpoint, const struct scenario *scenario,

@@ -26,18 +26,23 @@ static bool is_checked(const struct scenario *scenario, size_t service,
     return false;
 }
 
+static bool was_desired(const struct watched_service *seen)
+{
+    for (size_t i = 0; i < seen->count; i++)
+        if (seen->observations[i].desired > 0)
+            return true;
+    return false;
+}
+
 /* A scenario that counts the tasks has either seen them run, or expects none. */
 static bool has_never_run(const struct scenario_run *run, size_t service)
 {
     const struct watched_service *seen = &run->watched->services[service];
-    bool is_desired = false;
 
-    for (size_t i = 0; i < seen->count; i++) {
+    for (size_t i = 0; i < seen->count; i++)
         if (seen->observations[i].running > 0)
             return false;
-        is_desired |= seen->observations[i].desired > 0;
-    }
-    return is_desired && !is_checked(run->scenario, service, SCENARIO_RUNNING) &&
+    return was_desired(seen) && !is_checked(run->scenario, service, SCENARIO_RUNNING) &&
            !is_checked(run->scenario, service, SCENARIO_STABLE);
 }
 
@@ -63,7 +68,7 @@ static bool add_silence(const struct scenario_run *run, size_t service, json_t *
         return false;
     if (is_serious)
         json_array_append_new(doubts, json_sprintf("%s never gave a good answer", name));
-    else if (requests->to_tasks + requests->server_errors > 0)
+    else if (is_default && was_desired(&run->watched->services[service]))
         json_array_append_new(
             doubts,
             json_sprintf(
@@ -89,25 +94,6 @@ static void add_bad_end(const struct scenario_run *run, size_t service, json_t *
     else if (last->starting > 0 && last->starting == last->running)
         json_array_append_new(doubts, json_sprintf("no new task of %s had answered yet at the end",
                                                    run->scenario->services[service]));
-}
-
-/* The relay sees only the connections that tasks and load balancers open. */
-static void add_spared_load(const struct scenario_run *run, size_t service, json_t *doubts)
-{
-    const struct scenario *scenario = run->scenario;
-
-    if (!run->timeline->stats[service].is_direct ||
-        layout_has_containers(&scenario->layout->options))
-        return;
-    for (size_t i = 0; i < scenario->step_count; i++) {
-        if (!text_starts_with(scenario->steps[i].text, "isolate "))
-            continue;
-        json_array_append_new(doubts,
-                              json_sprintf("the isolate in line %u spared the load, which went "
-                                           "directly to the processes of %s",
-                                           scenario->steps[i].line, scenario->services[service]));
-        return;
-    }
 }
 
 /* Add the serious doubts of faults, or the others; of equal ones, the first. Returns whether there
@@ -165,7 +151,6 @@ static const char *doubt_success(const struct scenario_run *run, const json_t *r
     if (run->scenario->service_count > 0)
         add_faults(result, false, doubts);
     for (size_t i = 0; i < run->scenario->service_count; i++) {
-        add_spared_load(run, i, doubts);
         add_bad_end(run, i, doubts);
         if (run->timeline->undeployed[i])
             json_array_append_new(doubts, json_sprintf("the last deployment of %s %s",
