@@ -47,7 +47,7 @@ DEFECTS = {
     "only-errors": Defect("shop", "kill one of front; wait 2s", "longest gap"),
     "single-zone": Defect("shop", lasting("outage zone:a"), "longest gap", ("back count 3", "back count 3 in a")),
     "single-task": Defect("shop", lasting("pause one of front"), "longest gap", ("front count 3", "front count 1")),
-    "split-brain": Defect("seats", lasting("isolate zone:b"), "sold twice"),
+    "split-brain": Defect("seats", lasting("cut all zone:b"), "sold twice"),
     "forgets-votes": Defect("seats", then_stable("deploy seats"), "sold twice"),
 }
 

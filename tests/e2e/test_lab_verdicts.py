@@ -99,6 +99,42 @@ def test_isolate_cuts_tasks_off(tmp_path):
     assert re.search(r"it touched [1-9]\d* connections?, [1-9]\d* links? between nodes", output)
 
 
+def test_isolate_cuts_off_the_scenarios_own_clients(tmp_path):
+    (tmp_path / "client.py").write_text("""import os, pathlib, socket, time
+held = socket.create_connection((os.environ["WEB_HOST"], int(os.environ["WEB_PORT"])))
+os.system("busybox wget -qO- -Y off $WEB_URL && touch accepted")
+while not os.path.exists("isolated"):
+    time.sleep(0.05)
+held.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
+pathlib.Path("answer").write_bytes(held.recv(100))
+time.sleep(600)
+""")
+    _, output, _ = play(tmp_path, """
+        service web count 1 runs python3 app.py 200
+        wait until every task answers
+        load web command python3 client.py
+        wait until command test -e accepted
+        isolate web
+        expect command touch isolated
+        expect command curl -sm1 --noproxy '*' $WEB_URL   # no
+        exec web -- busybox wget -qO- -Y off $WEB_URL
+        expect command test ! -e answer
+        heal
+        wait until command grep 200 answer
+        expect command curl -s --noproxy '*' $WEB_URL
+        """)
+    assert re.search(r"it touched [1-9]\d* connection", output), output
+
+
+def test_a_service_that_was_only_stable_is_no_plain_pass(tmp_path):
+    _, _, result = play(tmp_path, """
+        service mute count 1 runs sleep 600
+        service web count 1 runs busybox httpd -f -p $HOST:$PORT -h . ; watch web /app.py
+        wait until every service stable
+        """)
+    assert [doubt.partition(" (")[0] for doubt in result["doubts"]] == ["mute was not seen to work"]
+
+
 def test_a_cut_says_that_it_spared_the_tasks(tmp_path):
     status, output, _ = play(tmp_path, CALLERS + """cut w2 m1
         cut zone:b

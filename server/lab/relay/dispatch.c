@@ -15,7 +15,7 @@
 #include "proto/task/task_network.h"
 #include "server/base/log.h"
 #include "server/lab/relay/callers.h"
-#include "server/lab/relay/port_table.h"
+#include "server/lab/relay/isolation.h"
 #include "server/lab/relay/sockets.h"
 #include "server/lab/relay/tap.h"
 #include "server/lab/traffic/traffic.h"
@@ -28,7 +28,6 @@ struct dispatch {
     uv_poll_t poll;
     uv_timer_t sweep;
     struct callers *callers;
-    struct port_table *ports;
     uint64_t netns; /* Network namespace cookie of this process. */
     struct log_quota quota;
 };
@@ -86,7 +85,8 @@ static int record_listener(struct intercept *intercept)
             getsockname(intercept->socket, &entry.at.any, &size) < 0)
             return err_new(-errno);
     }
-    return err_up(port_table_add(intercept->dispatch->ports, &entry));
+    isolation_add(intercept->dispatch->options.board, &entry, intercept->socket);
+    return err_up(port_table_add(intercept->dispatch->options.ports, &entry));
 }
 
 /* ---- connect() */
@@ -140,7 +140,8 @@ static struct traffic_peer callee_at(const struct intercept *intercept, union en
 {
     const struct layout *layout = intercept->dispatch->options.layout;
     unsigned zone = layout->nodes[intercept->caller->peer.node].zone;
-    const struct traffic_peer *known = port_table_find(intercept->dispatch->ports, target, zone);
+    const struct traffic_peer *known =
+        port_table_find(intercept->dispatch->options.ports, target, zone);
 
     target = endpoint_unmapped(target);
     if (known && is_local(target))
@@ -175,8 +176,11 @@ static int relay_connection(struct intercept *intercept)
     if (!is_unconnected(intercept->socket) || !read_target(intercept, &call.target))
         return 0;
     callee = callee_at(intercept, call.target);
-    if (traffic_path_of(&caller, &callee) != TRAFFIC_PROCESSES ||
-        traffic_peer_equals(&caller, &callee))
+    if (traffic_peer_equals(&caller, &callee)) {
+        socket_pass_isolation(intercept->socket);
+        return 0;
+    }
+    if (traffic_path_of(&caller, &callee) != TRAFFIC_PROCESSES)
         return 0;
     /* It would defer the SYN. */
     socket_set_option(intercept->socket, IPPROTO_TCP, TCP_FASTOPEN_CONNECT, 0);
@@ -305,7 +309,10 @@ static void on_new_tap(uv_poll_t *poll, int status, int events)
 
 static void sweep(uv_timer_t *timer)
 {
-    port_table_sweep(timer->data);
+    const struct dispatch_options *options = timer->data;
+
+    port_table_sweep(options->ports);
+    isolation_update(options->board, options->ports);
 }
 
 void dispatch_start(uv_loop_t *loop, const struct dispatch_options *options)
@@ -314,12 +321,11 @@ void dispatch_start(uv_loop_t *loop, const struct dispatch_options *options)
 
     dispatch->options = *options;
     dispatch->callers = callers_new(options->layout, options->dir);
-    dispatch->ports = port_table_new(options->layout);
     dispatch->netns = netns_of(options->socket);
     must_do(uv_poll_init(loop, &dispatch->poll, options->socket) == 0);
     dispatch->poll.data = dispatch;
     uv_poll_start(&dispatch->poll, UV_READABLE, on_new_tap);
     uv_timer_init(loop, &dispatch->sweep);
-    dispatch->sweep.data = dispatch->ports;
+    dispatch->sweep.data = &dispatch->options;
     uv_timer_start(&dispatch->sweep, sweep, SWEEP_MS, SWEEP_MS);
 }

@@ -8,12 +8,14 @@
 #include <uv.h>
 
 #include "server/lab/layout.h"
+#include "server/lab/relay/port_table.h"
 #include "server/lab/relay/switchboard.h"
 
 struct dispatch_options {
     const struct layout *layout;
     const char *dir;
     struct switchboard *board;
+    struct port_table *ports;
     int socket; /* From tap_listen(). */
 };
 

@@ -83,6 +83,14 @@ int port_table_add(struct port_table *table, const struct port_entry *entry)
     return 0;
 }
 
+void port_table_each(struct port_table *table,
+                     void (*each)(void *context, struct port_entry *entry), void *context)
+{
+    for (size_t i = 0; i < BUCKETS; i++)
+        list_each (link, &table->buckets[i])
+            each(context, &list_entry(link, struct row, link)->entry);
+}
+
 void port_table_sweep(struct port_table *table)
 {
     for (size_t i = 0; i < BUCKETS; i++) {

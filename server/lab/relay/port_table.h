@@ -15,6 +15,11 @@ struct port_entry {
     bool is_v6_only;
     struct traffic_peer peer;
     struct proc owner;
+    struct {
+        unsigned key;   /* Of the rule that isolates the port, or 0. */
+        uint64_t drops; /* Packets that its sockets had dropped at the last update. */
+        bool is_counted;
+    } isolation;
 };
 
 struct port_table;
@@ -25,6 +30,9 @@ void port_table_free(struct port_table *table);
 
 /* Copies `entry`. Returns -ENOSPC if the table has PORT_TABLE_MAX entries. */
 int port_table_add(struct port_table *table, const struct port_entry *entry);
+
+void port_table_each(struct port_table *table,
+                     void (*each)(void *context, struct port_entry *entry), void *context);
 
 /* Remove the entries whose owner has exited. */
 void port_table_sweep(struct port_table *table);

@@ -15,6 +15,7 @@
 #include "proto/task/short_id.h"
 #include "server/base/low_latency.h"
 #include "server/lab/relay/dispatch.h"
+#include "server/lab/relay/isolation.h"
 #include "server/lab/relay/tap.h"
 #include "storage/files/file.h"
 
@@ -66,6 +67,7 @@ struct server {
     uv_loop_t loop;
     const struct layout *layout;
     struct switchboard *board;
+    struct port_table *ports;
     uv_poll_t channel;
     uv_signal_t children;
 };
@@ -86,12 +88,13 @@ static bool serve_request(struct server *server)
         !recv_all(CHANNEL_FD, buffer_extend(&bytes, request.size), request.size))
         return false;
     conditions = conditions_unpack(server->layout, (struct bytes){bytes.base, bytes.len});
+    if (request.resets)
+        count = switchboard_reset(server->board, conditions);
+    else if (!request.counted_key)
+        switchboard_set(server->board, steal(conditions));
+    isolation_update(server->board, server->ports);
     if (request.counted_key)
         count = switchboard_touched(server->board, request.counted_key);
-    else if (request.resets)
-        count = switchboard_reset(server->board, conditions);
-    else
-        switchboard_set(server->board, steal(conditions));
     conditions_free(conditions);
     return send_all(CHANNEL_FD, &count, sizeof count);
 }
@@ -106,6 +109,7 @@ static void on_request(uv_poll_t *poll, int status, int events)
     uv_poll_stop(poll);
     shutdown(CHANNEL_FD, SHUT_RDWR);
     switchboard_set(server->board, empty_conditions(server->layout));
+    isolation_update(server->board, server->ports);
 }
 
 static void reap(uv_signal_t *handle, int signal)
@@ -131,14 +135,16 @@ static void keep_only(int channel, int taps)
 
 static _Noreturn void serve(const struct layout *layout, const char *dir)
 {
-    struct server server = {.layout = layout, .channel.data = &server};
+    struct server server = {
+        .layout = layout, .ports = port_table_new(layout), .channel.data = &server};
     int r = uv_loop_init(&server.loop);
 
     if (r == 0)
         r = switchboard_open(&server.loop, empty_conditions(layout), &server.board);
     if (!send_all(CHANNEL_FD, &r, sizeof r) || r < 0)
         _exit(1);
-    dispatch_start(&server.loop, &(struct dispatch_options){layout, dir, server.board, TAPS_FD});
+    dispatch_start(&server.loop,
+                   &(struct dispatch_options){layout, dir, server.board, server.ports, TAPS_FD});
     must_do(uv_poll_init(&server.loop, &server.channel, CHANNEL_FD) == 0);
     fcntl(CHANNEL_FD, F_SETFL, 0); /* Blocking, so that a request is always read to its end. */
     uv_poll_start(&server.channel, UV_READABLE, on_request);

@@ -1,6 +1,7 @@
 #include "server/lab/relay/sockets.h"
 
 #include <errno.h>
+#include <netinet/ip.h>
 #include <poll.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
@@ -20,6 +21,12 @@ int socket_option(int fd, int level, int name)
 void socket_set_option(int fd, int level, int name, int value)
 {
     setsockopt(fd, level, name, &value, sizeof value);
+}
+
+void socket_pass_isolation(int fd)
+{
+    socket_set_option(fd, IPPROTO_IP, IP_TTL, MAXTTL);
+    socket_set_option(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, MAXTTL);
 }
 
 union endpoint socket_name(int fd)
@@ -45,6 +52,7 @@ int socket_dial(const union endpoint *from, const union endpoint *to)
 
     if (fd < 0)
         return -errno;
+    socket_pass_isolation(fd);
     if (from && endpoint_port(from))
         socket_set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1);
     else if (from)

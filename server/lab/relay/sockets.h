@@ -18,6 +18,9 @@ struct foreign_socket {
 int socket_option(int fd, int level, int name);
 void socket_set_option(int fd, int level, int name, int value);
 
+/* Let this socket's packets reach isolated tasks (isolation.h). Dialled sockets do. */
+void socket_pass_isolation(int fd);
+
 /* Return a socket's local address (unmapped), and its inode. */
 union endpoint socket_name(int fd);
 ino_t socket_inode(int fd);

@@ -294,18 +294,23 @@ static void advance(struct wire *wire)
 
 /* ---- counting */
 
+void switchboard_count(struct switchboard *board, unsigned key)
+{
+    if (key >= board->touched_count)
+        board->touched = mem_resize(board->touched, (size_t)key + 1, sizeof *board->touched);
+    while (key >= board->touched_count)
+        board->touched[board->touched_count++] = 0;
+    board->touched[key]++;
+}
+
 /* Keys increase, except that a flapping link returns with its old one. It then counts the wire only
  * if it has no other. */
 static void count_for_key(void *context, unsigned key)
 {
     struct wire *wire = context;
-    struct switchboard *board = wire->board;
 
-    if (key >= board->touched_count)
-        board->touched = mem_resize(board->touched, (size_t)key + 1, sizeof *board->touched);
-    while (key >= board->touched_count)
-        board->touched[board->touched_count++] = 0;
-    board->touched[key] += key > wire->counted_key || board->touched[key] == 0;
+    if (key > wire->counted_key || switchboard_touched(wire->board, key) == 0)
+        switchboard_count(wire->board, key);
     if (key > wire->counted_key)
         wire->counted_key = key;
 }
@@ -403,6 +408,11 @@ void switchboard_set(struct switchboard *board, struct conditions *conditions)
                 advance(wire);
         }
     }
+}
+
+const struct conditions *switchboard_conditions(const struct switchboard *board)
+{
+    return board->conditions;
 }
 
 size_t switchboard_reset(struct switchboard *board, const struct conditions *which)

@@ -42,8 +42,14 @@ bool switchboard_peer(const struct switchboard *board, int socket, union endpoin
 /* Takes ownership of `conditions`. They also apply to open connections. */
 void switchboard_set(struct switchboard *board, struct conditions *conditions);
 
+/* The result is valid until switchboard_set(). */
+const struct conditions *switchboard_conditions(const struct switchboard *board);
+
 /* Reset the open connections that these conditions would cut. Returns how many. */
 size_t switchboard_reset(struct switchboard *board, const struct conditions *which);
 
 /* Return to how many connections the rules with this key have applied, at least. */
 size_t switchboard_touched(const struct switchboard *board, unsigned key);
+
+/* Add a connection to that number. */
+void switchboard_count(struct switchboard *board, unsigned key);

@@ -204,6 +204,17 @@ void conditions_each(const struct conditions *conditions, const struct traffic_p
     }
 }
 
+unsigned conditions_isolation(const struct conditions *conditions, const struct traffic_peer *peer)
+{
+    list_each (link, &conditions->entries) {
+        const struct entry *entry = list_entry(link, struct entry, link);
+
+        if (entry->rule.isolates && end_matches(entry->rule.a, peer))
+            return entry->key;
+    }
+    return 0;
+}
+
 bool conditions_are_clear(const struct conditions *conditions)
 {
     return list_is_empty(&conditions->entries) && latencies_are_none(&conditions->latencies);

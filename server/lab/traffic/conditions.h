@@ -47,6 +47,7 @@ struct traffic_rule {
     bool one_way;       /* Applies only to traffic from A to B. */
     bool affects_tasks; /* Applies to tasks, load balancers and the outside. */
     bool affects_links; /* Applies to managers and agents. */
+    bool isolates;      /* Also cuts plain processes off from clients without a tap. */
     struct impairment impairment;
     /* If set, replaces the lab's latencies, and all other fields are unused. */
     const struct latencies *latencies;
@@ -94,6 +95,9 @@ void conditions_remove(struct conditions *conditions, unsigned key);
 void conditions_each(const struct conditions *conditions, const struct traffic_peer *from,
                      const struct traffic_peer *to, bool either_way,
                      void (*visit)(void *context, unsigned key), void *context);
+
+/* Return the key of the oldest rule that isolates this peer, or 0. */
+unsigned conditions_isolation(const struct conditions *conditions, const struct traffic_peer *peer);
 
 /* Return whether no traffic at all is impaired. */
 bool conditions_are_clear(const struct conditions *conditions);

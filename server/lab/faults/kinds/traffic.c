@@ -149,7 +149,7 @@ static void read_isolate(struct fault *fault, struct words *words, const struct 
 
     rule->a = (struct rule_end){RULE_TARGET, fault_read_target(fault, words, layout)};
     rule->affects_links = is_of_nodes(rule->a);
-    rule->affects_tasks = fault->needs_relay = rule->impairment.cut = true;
+    rule->isolates = rule->affects_tasks = fault->needs_relay = rule->impairment.cut = true;
 }
 
 static void read_reset(struct fault *fault, struct words *words, const struct layout *layout)
