@@ -23,6 +23,7 @@
 #include "server/base/flags.h"
 #include "server/base/options.h"
 #include "server/cli/cli_command.h"
+#include "server/cli/contact/aws_profile.h"
 #include "server/cli/logs/task_files.h"
 #include "server/cli/reply.h"
 #include "server/lab/containers.h"
@@ -482,6 +483,18 @@ static void print_traffic(const struct layout_options *options, const char *why_
         printf("  traffic   faults cannot affect the connections of processes: %s\n", why_no_relay);
 }
 
+static void print_other_region(const struct up *up)
+{
+    struct aws_profile profile;
+
+    aws_profile_read(NULL, &profile);
+    if (profile.region && strcmp(profile.region, up->options.region) != 0)
+        printf("  region    %s, but your AWS settings name %s: its stacks need a new lab with "
+               "--region %s\n",
+               up->options.region, profile.region, profile.region);
+    aws_profile_fini(&profile);
+}
+
 static void print_result(const struct up *up, double seconds)
 {
     const struct layout_options *o = &up->options;
@@ -500,11 +513,13 @@ static void print_result(const struct up *up, double seconds)
     print_tasks(up);
     print_network(up);
     print_traffic(o, up->why_no_relay);
+    print_other_region(up);
     printf("\n"
            "Any key works, because the lab does not check signatures:\n\n"
            "  export AWS_ACCESS_KEY_ID=cais AWS_SECRET_ACCESS_KEY=cais\n"
            "  export AWS_DEFAULT_REGION=%s\n"
-           "  aws --endpoint-url http://%s:%u ecs list-clusters\n",
+           "  aws --endpoint-url http://%s:%u ecs list-clusters\n\n"
+           "`cais lab env` prints the settings for Terraform and the SDKs.\n",
            o->region, o->api_host, o->api_port);
     print_next_step(up);
 }

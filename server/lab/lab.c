@@ -56,6 +56,7 @@ int lab_main(int argc, char **argv)
     static const struct cli_command commands[] = {
         {"up", "[OPTION...]", "start a new lab, or restart a stopped one", up_main},
         {"status", "[--json]", "show the nodes, the leader and active faults", lab_status_main},
+        {"env", "[--terraform]", "point Terraform, the aws CLI and SDKs at the lab", lab_env_main},
         {"serve", "NAME -- PROGRAM", "run a program as a service behind one address", serve_main},
         {"open", "SERVICE", "give a service an address", open_main},
         {"faults", "[--json]", "list the fault kinds and which work on this machine", faults_main},

@@ -28,6 +28,9 @@ int down_main(int argc, char **argv);
 /* `status`: see server/lab/status.h. */
 int lab_status_main(int argc, char **argv);
 
+/* `env`: print the settings for AWS's tools. */
+int lab_env_main(int argc, char **argv);
+
 /* `faults`: list the fault kinds (server/lab/faults/fault.h). */
 int faults_main(int argc, char **argv);
 

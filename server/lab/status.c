@@ -81,6 +81,18 @@ static json_t *worker_json(const struct daemon *daemon, size_t node)
     return one;
 }
 
+static void add_regions(const struct daemon *daemon, json_t *status)
+{
+    json_object_set_new(status, "region", json_string(daemon->layout->options.region));
+    for (size_t i = 0; i < daemon->layout->node_count; i++) {
+        const char *other =
+            daemon->layout->nodes[i].manager ? front_health(daemon->front, i)->other_region : "";
+
+        if (*other)
+            json_object_set_new(status, "other_region", json_string(other));
+    }
+}
+
 json_t *status_of(const struct daemon *daemon)
 {
     const struct layout *layout = daemon->layout;
@@ -104,6 +116,7 @@ json_t *status_of(const struct daemon *daemon)
                        (json_int_t)front_term(daemon->front), "managers", managers, "workers",
                        workers, "faults", faults);
     must(status);
+    add_regions(daemon, status);
     if (leader != FRONT_NONE)
         json_object_set_new(
             status, "workers_awaited",
@@ -199,6 +212,7 @@ void status_print(const json_t *status, FILE *to)
 {
     const json_t *faults = json_object_get(status, "faults"), *fault;
     const char *leader = reply_text(status, "leader");
+    const char *other = reply_text(status, "other_region");
     size_t i;
 
     fprintf(to, "%s: leader %s, term %" JSON_INTEGER_FORMAT "\n\n", reply_text(status, "endpoint"),
@@ -211,4 +225,9 @@ void status_print(const json_t *status, FILE *to)
     if (json_array_size(faults) > 0)
         fputs("\nfaults\n", to);
     json_array_foreach(faults, i, fault) print_fault(fault, to);
+    if (other)
+        fprintf(to,
+                "\nA client has signed requests for %s, but this lab's zones and ARNs are in %s.\n"
+                "Use that region (`cais lab env`), or start a new lab with --region %s.\n",
+                other, reply_text(status, "region"), other);
 }

@@ -23,6 +23,8 @@ static const char *const indirect[] = {"role_arn", "credential_process", "sso_se
 struct search {
     const char *name;
     struct aws_profile *out;
+    void (*each)(void *context, const char *name); /* Called for every profile; may be NULL. */
+    void *context;
     bool is_found;
     const char *indirect; /* The indirect setting that the profile has, or NULL. */
     char *unreadable;     /* Error message if a file could not be read, or NULL. */
@@ -102,15 +104,17 @@ static const char *variable(const char *name)
 static void parse_section(struct search *search, char *head)
 {
     const size_t word = strlen("profile");
-    bool has_prefix;
+    bool has_prefix, is_profile;
 
     head[strcspn(head, "]")] = '\0';
     head = trim(head);
     has_prefix = search->is_config && strncmp(head, "profile", word) == 0 &&
                  isspace((unsigned char)head[word]);
     head = has_prefix ? strip_value(head + word) : head;
-    search->is_inside = strcmp(head, search->name) == 0 &&
-                        (has_prefix || !search->is_config || strcmp(head, "default") == 0);
+    is_profile = has_prefix || !search->is_config || strcmp(head, "default") == 0;
+    if (is_profile && search->each)
+        search->each(search->context, head);
+    search->is_inside = is_profile && strcmp(head, search->name) == 0;
     search->is_found |= search->is_inside;
     search->nested_at = SIZE_MAX;
 }
@@ -127,6 +131,8 @@ static void parse_setting(struct search *search, const char *name, const char *v
         set_string(&found->token, value);
     else if (strcasecmp(name, "ca_bundle") == 0)
         set_string(&search->out->ca_bundle, value);
+    else if (strcasecmp(name, "region") == 0)
+        set_string(&search->out->region, value);
     for (size_t i = 0; i < sizeof indirect / sizeof *indirect; i++)
         if (strcasecmp(name, indirect[i]) == 0)
             search->indirect = search->indirect == indirect[0] ? indirect[0] : indirect[i];
@@ -195,6 +201,14 @@ static void read_file(struct search *search, const char *path_variable, const ch
     }
     parse_lines(search, path, in, &found);
     adopt_key(search->out, &found);
+}
+
+static void read_files(struct search *search)
+{
+    search->is_config = true;
+    read_file(search, "AWS_CONFIG_FILE", "~/.aws/config");
+    search->is_config = false;
+    read_file(search, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
 }
 
 /* ---- variables */
@@ -274,19 +288,29 @@ void aws_profile_read(const char *name, struct aws_profile *out)
     const char *named = name                      ? name
                         : variable("AWS_PROFILE") ? variable("AWS_PROFILE")
                                                   : variable("AWS_DEFAULT_PROFILE");
-    struct search search = {.name = named ? named : "default", .out = out, .is_config = true};
+    struct search search = {.name = named ? named : "default", .out = out};
     char *bundle;
 
     *out = (struct aws_profile){0};
-    read_file(&search, "AWS_CONFIG_FILE", "~/.aws/config");
-    search.is_config = false;
-    read_file(&search, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
+    read_files(&search);
     out->problem = !name && read_variables(out) ? key_error(out, "AWS_ACCESS_KEY_ID")
                                                 : profile_error(&search, named != NULL);
+    read_variable("AWS_DEFAULT_REGION", &out->region);
+    read_variable("AWS_REGION", &out->region);
     read_variable("AWS_CA_BUNDLE", &out->ca_bundle);
     bundle = out->ca_bundle;
     out->ca_bundle = bundle ? expand_home(bundle) : NULL;
     free(bundle);
+    free(search.unreadable);
+}
+
+void aws_profile_each(void (*each)(void *context, const char *name), void *context)
+{
+    struct aws_profile unused = {0};
+    struct search search = {.name = "", .out = &unused, .each = each, .context = context};
+
+    read_files(&search);
+    aws_profile_fini(&unused);
     free(search.unreadable);
 }
 
@@ -296,5 +320,6 @@ void aws_profile_fini(struct aws_profile *profile)
     wipe(&profile->secret);
     wipe(&profile->token);
     wipe(&profile->ca_bundle);
+    wipe(&profile->region);
     wipe(&profile->problem);
 }

@@ -12,9 +12,13 @@
 struct aws_profile {
     char *key, *secret, *token;
     char *ca_bundle;
+    char *region;
     char *problem; /* Why there is no key, and what to do. NULL if `key` and `secret` are set. */
 };
 
 /* `name` is a profile name, or NULL. */
 void aws_profile_read(const char *name, struct aws_profile *out);
 void aws_profile_fini(struct aws_profile *profile);
+
+/* Call `each` with the name of every profile, once for each file that has it. */
+void aws_profile_each(void (*each)(void *context, const char *name), void *context);

@@ -71,6 +71,7 @@ bool probe_parse(const char *body, size_t len, struct health *out)
     json_t *json = json_loadb(body, len, JSON_REJECT_DUPLICATES, NULL);
     const char *role = json_string_value(json_object_get(json, "role"));
     const char *member = json_string_value(json_object_get(json, "member"));
+    const char *region = json_string_value(json_object_get(json, "other_region"));
     const json_t *leader = json_object_get(json, "leader");
     const json_t *term = json_object_get(json, "term");
     bool is_valid = role && strlen(role) < PROBE_ROLE_SIZE && json_is_integer(leader) &&
@@ -86,6 +87,7 @@ bool probe_parse(const char *body, size_t len, struct health *out)
             .workers_awaited = (size_t)json_integer_value(json_object_get(json, "workers_awaited")),
         };
         snprintf(out->role, sizeof out->role, "%s", role);
+        snprintf(out->other_region, sizeof out->other_region, "%s", region ? region : "");
         if (member && strlen(member) < sizeof out->member)
             snprintf(out->member, sizeof out->member, "%s", member);
     }

@@ -27,6 +27,7 @@ struct health {
     size_t workers_awaited;
     char role[PROBE_ROLE_SIZE];   /* leader, follower or candidate. */
     char member[PROBE_ROLE_SIZE]; /* voter, standby or none; "" if not reported. */
+    char other_region[32];        /* A wrong region that a client has signed for, or "". */
 };
 
 struct probe_options {

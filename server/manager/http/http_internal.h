@@ -60,7 +60,8 @@ struct api {
     char *_Atomic region;               /* The cluster's region; NULL until it has been read. */
     atomic_uint_fast64_t region_log_ms; /* No region mismatch is logged before this time. */
 
-    pthread_mutex_t lock; /* Guards the fields below. */
+    pthread_mutex_t lock;  /* Guards the fields below. */
+    char other_region[32]; /* The region of the last logged mismatch, or "". */
     struct list
         pending_calls; /* List of struct pending_call: in the core, with an exchange waiting. */
     /* List of struct http_exchange: completed by the core, not yet resumed. */
@@ -210,6 +211,8 @@ Command__Problem *login_problem(const struct http_exchange *exchange, const char
 
 /* region.c: log a request that is signed for a region other than the cluster's. Rate-limited. */
 void region_log_mismatch(const struct http_exchange *exchange);
+/* Return the region of the last logged mismatch, or "". The caller frees the result. */
+char *region_last_mismatch(struct api *api);
 /* Return the problem's text with a note on the region mismatch, if that may be its cause; otherwise
  * NULL. The caller frees the result. */
 char *region_explain(const struct http_exchange *exchange, const Command__Problem *problem);

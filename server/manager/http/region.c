@@ -1,5 +1,6 @@
 /* Handles requests that are signed for a region other than the cluster's. They are served, but the
  * ARNs and zones that the sender expects do not exist, so the mismatch is pointed out. */
+#include <stdio.h>
 #include <string.h>
 
 #include "proto/base/text.h"
@@ -67,10 +68,25 @@ void region_log_mismatch(const struct http_exchange *exchange)
     const char *own = NULL;
     scope(text_free) char *other = now_ms < next_ms ? NULL : other_region(exchange, &own);
 
-    if (other && atomic_compare_exchange_strong(&exchange->api->region_log_ms, &next_ms,
-                                                now_ms + LOG_EVERY_MS))
-        log_warning("api.other_region action=%s signed=\"%s\" region=%s", exchange->operation->name,
-                    other, own);
+    if (!other || !atomic_compare_exchange_strong(&exchange->api->region_log_ms, &next_ms,
+                                                  now_ms + LOG_EVERY_MS))
+        return;
+    log_warning("api.other_region action=%s signed=\"%s\" region=%s", exchange->operation->name,
+                other, own);
+    pthread_mutex_lock(&exchange->api->lock);
+    snprintf(exchange->api->other_region, sizeof exchange->api->other_region, "%.*s",
+             (int)strspn(other, "abcdefghijklmnopqrstuvwxyz0123456789-"), other);
+    pthread_mutex_unlock(&exchange->api->lock);
+}
+
+char *region_last_mismatch(struct api *api)
+{
+    char *region;
+
+    pthread_mutex_lock(&api->lock);
+    region = mem_string(api->other_region);
+    pthread_mutex_unlock(&api->lock);
+    return region;
 }
 
 char *region_explain(const struct http_exchange *exchange, const Command__Problem *problem)

@@ -65,6 +65,7 @@ static void add_number(struct buffer *out, const char *member, uint64_t number)
 enum MHD_Result answer_status(struct http_exchange *exchange)
 {
     const struct api_config *config = &exchange->api->config;
+    scope(text_free) char *other_region = region_last_mismatch(exchange->api);
     struct core_status status;
     struct buffer body = {0};
 
@@ -87,6 +88,8 @@ enum MHD_Result answer_status(struct http_exchange *exchange)
     add_number(&body, "last_index", status.last_index);
     add_number(&body, "commit_index", status.commit_index);
     add_number(&body, "workers_awaited", status.workers_awaited);
+    if (*other_region)
+        add_text(&body, "other_region", other_region);
     add_number(&body, "certificate_ends", (uint64_t)status.certificate_ends_s);
     buffer_append_format(&body, "\"applied_index\":%" PRIu64 "}\n", status.applied_index);
     return answer_text(exchange, MHD_HTTP_OK, "application/json", &body);

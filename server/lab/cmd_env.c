@@ -1,0 +1,282 @@
+/*
+ * `cais lab env`: prints the settings that point AWS's tools at a lab, and hide the user's real
+ * keys from them.
+ */
+#include <argp.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "server/base/options.h"
+#include "server/cli/cli_command.h"
+#include "server/cli/contact/aws_profile.h"
+#include "server/cli/no_lab.h"
+#include "server/cli/reply.h"
+#include "server/lab/lab_commands.h"
+#include "server/lab/lab_dir.h"
+#include "storage/files/file.h"
+
+#define DUMMY_KEY  "cais"
+#define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+
+enum { NAMES_MAX = 32, CREDENTIALS_BYTES_MAX = 1 << 20 };
+
+struct names {
+    const char *items[NAMES_MAX];
+    size_t count;
+};
+
+struct invocation {
+    const char *dir;
+    bool terraform, json;
+    struct names profiles, aliases;
+};
+
+static bool consists_of(const char *text, const char *allowed)
+{
+    return *text && !text[strspn(text, allowed)];
+}
+
+/* ---- profiles */
+
+static void add_profile(void *credentials, const char *name)
+{
+    scope(text_free) char *head = mem_format("[%s]\n", name);
+
+    if (*name && !strstr(buffer_text(credentials), head))
+        buffer_append_format(credentials, "%saws_access_key_id = %s\naws_secret_access_key = %s\n",
+                             head, DUMMY_KEY, DUMMY_KEY);
+}
+
+/* A stack that names a profile bypasses the key in the environment, so each profile gets a
+ * namesake with a dummy key. Earlier ones stay, since other shells may use them. */
+static int write_credentials(const char *path, const struct names *profiles)
+{
+    scope(buffer_fini) struct buffer credentials = {0};
+    scope(text_free) char *temporary = mem_format("%s.%d", path, (int)getpid());
+    int r = file_read(path, CREDENTIALS_BYTES_MAX, &credentials);
+
+    if (r < 0 && r != -ENOENT)
+        return r;
+    add_profile(&credentials, "default");
+    aws_profile_each(add_profile, &credentials);
+    for (size_t i = 0; i < profiles->count; i++)
+        add_profile(&credentials, profiles->items[i]);
+    return file_replace_via(path, temporary, text_bytes(buffer_text(&credentials)), 0600,
+                            FILE_NO_SYNC);
+}
+
+/* ---- variables */
+
+/* Return an object with the variables to set, and null for those to unset. */
+static json_t *variables_new(const char *endpoint, const char *region, const char *credentials)
+{
+    const struct {
+        const char *name, *value;
+    } rows[] = {
+        {"AWS_ENDPOINT_URL", endpoint},       {"AWS_REGION", region},
+        {"AWS_DEFAULT_REGION", region},       {"AWS_ACCESS_KEY_ID", DUMMY_KEY},
+        {"AWS_SECRET_ACCESS_KEY", DUMMY_KEY}, {"AWS_SHARED_CREDENTIALS_FILE", credentials},
+        {"AWS_CONFIG_FILE", "/dev/null"},     {"AWS_EC2_METADATA_DISABLED", "true"},
+    };
+    /* Prefixes of the variables that lead to other keys or endpoints. */
+    static const char *const conflicting[] = {
+        "AWS_PROFILE",       "AWS_DEFAULT_PROFILE",
+        "AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN",
+        "AWS_CREDENTIAL_",   "AWS_ROLE_",
+        "AWS_WEB_IDENTITY_", "AWS_CONTAINER_",
+        "AWS_ENDPOINT_URL_", "AWS_IGNORE_CONFIGURED_",
+        "AWS_USE_",
+    };
+    json_t *variables = json_object();
+
+    for (char **entry = environ; *entry; entry++) {
+        scope(text_free) char *name = mem_format("%.*s", (int)strspn(*entry, WORD_CHARS), *entry);
+
+        for (size_t i = 0; i < sizeof conflicting / sizeof *conflicting; i++)
+            if (text_starts_with(name, conflicting[i]))
+                json_object_set_new(variables, name, json_null());
+    }
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        json_object_set_new(variables, rows[i].name, reply_string(rows[i].value));
+    return variables;
+}
+
+static void print_assignment(const char *name, const char *value)
+{
+    const char *quote = !value || consists_of(value, WORD_CHARS "-.:/") ? "" : "'";
+
+    if (!value) {
+        printf("unset %s\n", name);
+        return;
+    }
+    printf("export %s=%s", name, quote);
+    for (; *value; value++)
+        printf(*value == '\'' ? "'\\%c'" : "%c", *value);
+    printf("%s\n", quote);
+}
+
+/* Takes ownership of `variables`. */
+static void print_variables(json_t *variables, bool as_json)
+{
+    const char *name;
+    json_t *value;
+
+    if (as_json)
+        reply_print(variables);
+    else
+        json_object_foreach(variables, name, value)
+            print_assignment(name, json_string_value(value));
+    json_decref(variables);
+}
+
+/* ---- Terraform's override file */
+
+/* `alias` is NULL for the default provider. */
+static void print_provider(const char *endpoint, const char *alias)
+{
+    /* The names that all providers from 3.74 on accept. */
+    static const char *const services[] = {
+        "acm",
+        "applicationautoscaling",
+        "autoscaling",
+        "cloudtrail",
+        "cloudwatch",
+        "cloudwatchevents",
+        "cloudwatchlogs",
+        "codedeploy",
+        "ec2",
+        "ecr",
+        "ecs",
+        "efs",
+        "elb",
+        "elbv2",
+        "fis",
+        "iam",
+        "kms",
+        "rds",
+        "route53",
+        "s3",
+        "secretsmanager",
+        "servicediscovery",
+        "sns",
+        "sqs",
+        "ssm",
+        "sts",
+    };
+
+    printf("\nprovider \"aws\" {\n");
+    if (alias)
+        printf("  alias      = \"%s\"\n", alias);
+    printf("  profile    = \"\"\n"
+           "  access_key = \"" DUMMY_KEY "\"\n"
+           "  secret_key = \"" DUMMY_KEY "\"\n"
+           "  endpoints {\n");
+    for (size_t i = 0; i < sizeof services / sizeof *services; i++)
+        printf("    %-22s = \"%s\"\n", services[i], endpoint);
+    printf("    # For aws_scheduler_* with provider 4; its early versions refuse the name.\n"
+           "    # scheduler = \"%s\"\n"
+           "  }\n"
+           "}\n",
+           endpoint);
+}
+
+static void print_override(const char *endpoint, const struct names *aliases)
+{
+    printf("terraform {\n  backend \"local\" {}\n}\n");
+    print_provider(endpoint, NULL);
+    for (size_t i = 0; i < aliases->count; i++)
+        print_provider(endpoint, aliases->items[i]);
+}
+
+/* ---- the command */
+
+static void add_name(struct names *names, const char *name, struct argp_state *state)
+{
+    if (!consists_of(name, WORD_CHARS "-.@+/: "))
+        argp_error(state, "invalid name: %s", name);
+    else if (names->count == NAMES_MAX)
+        argp_error(state, "at most %d profiles and %d aliases can be named", NAMES_MAX, NAMES_MAX);
+    else
+        names->items[names->count++] = name;
+}
+
+static error_t parse(int key, char *text, struct argp_state *state)
+{
+    struct invocation *invocation = state->input;
+
+    switch (key) {
+    case 'd':
+        invocation->dir = text;
+        return 0;
+    case 'j':
+        invocation->json = true;
+        return 0;
+    case 't':
+        invocation->terraform = true;
+        return 0;
+    case 'p':
+    case 'a':
+        add_name(key == 'p' ? &invocation->profiles : &invocation->aliases, text, state);
+        return 0;
+    case ARGP_KEY_END:
+        if (invocation->terraform && (invocation->json || invocation->profiles.count > 0))
+            argp_error(state, "--terraform cannot be combined with --json or --profile");
+        if (!invocation->terraform && invocation->aliases.count > 0)
+            argp_error(state, "--alias needs --terraform");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static int print_settings(const char *program, const char *dir, const struct layout_options *lab,
+                          const struct invocation *invocation)
+{
+    scope(text_free) char *endpoint = mem_format("http://%s:%u", lab->api_host, lab->api_port);
+    scope(text_free) char *credentials = mem_format("%s/aws-credentials", dir);
+    int r = invocation->terraform ? 0 : write_credentials(credentials, &invocation->profiles);
+
+    if (r < 0)
+        return cli_failed(program, "cannot write %s: %s", credentials, strerror(-r));
+    if (invocation->terraform)
+        print_override(endpoint, &invocation->aliases);
+    else
+        print_variables(variables_new(endpoint, lab->region, credentials), invocation->json);
+    return EXIT_DONE;
+}
+
+int lab_env_main(int argc, char **argv)
+{
+    static const struct argp_option flags[] = {
+        {"dir", 'd', "DIR", 0, "The lab's directory (default as for `cais lab up`)", 0},
+        {"profile", 'p', "NAME", 0, "Also define this profile, besides those in ~/.aws", 0},
+        {"json", 'j', NULL, 0, "Print JSON, with null for variables to unset", 0},
+        {"terraform", 't', NULL, 0,
+         "Print a lab_override.tf instead: local state, a dummy key, and the endpoints, which "
+         "providers before version 5 do not read from the environment",
+         0},
+        {"alias", 'a', "NAME", 0, "With --terraform: also override this provider alias", 0},
+        {0},
+    };
+    static const struct argp argp = {
+        .options = flags,
+        .parser = parse,
+        .doc = "Print the variables that point Terraform, the aws CLI and the SDKs at the lab. "
+               "Use it as: eval \"$(cais lab env)\""};
+    struct invocation invocation = {0};
+    scope(record_free) struct record *record = NULL;
+    scope(text_free) char *dir = NULL, *no_lab = NULL;
+
+    options_parse(&argp, argc, argv, 0, &invocation);
+    dir = lab_dir_path(argv[0], invocation.dir);
+    if (!dir)
+        return EXIT_FAILED;
+    if (record_load(dir, &record) == 0)
+        return print_settings(argv[0], dir, &record->options, &invocation);
+    no_lab = no_lab_message(dir);
+    if (!invocation.json)
+        puts("false"); /* With no output, `eval ... && terraform apply` would go on, to AWS. */
+    return cli_failed(argv[0], "%s", no_lab);
+}
