@@ -11,6 +11,7 @@
 #include "proto/network/cidr.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/connect.h"
+#include "server/api/ecs/deployment/traffic.h"
 #include "server/api/render.h"
 
 /* State of a scan over an ECS service's tasks. */
@@ -20,7 +21,8 @@ struct task_scan {
     const char *cluster;
     uint64_t endpoint_seq; /* The registry, if it is a Service Connect endpoint; otherwise 0. */
     State__Worker *worker; /* Cache of the last worker read, since many tasks share one. */
-    State__ServiceRevision *revision; /* Cache of the last revision read. */
+    State__ServiceRevision *revision;   /* Cache of the last revision read. */
+    State__ServiceDeployment *shifting; /* The deployment that shifts the calls, or NULL. */
     struct endpoints *out;
 };
 
@@ -28,7 +30,7 @@ struct task_scan {
 static void add_endpoint(struct endpoints *out, Discovery__Instance *instance, bool is_healthy)
 {
     out->items = mem_resize(out->items, out->count + 1, sizeof *out->items);
-    out->items[out->count++] = (struct endpoint){instance, is_healthy};
+    out->items[out->count++] = (struct endpoint){instance, is_healthy, .traffic = 1};
 }
 
 /* Takes ownership of `value`. */
@@ -143,6 +145,19 @@ static int load_revision(struct task_scan *task_scan, struct txn *txn, uint64_t 
     return r < 0 ? err_up(r) : 0;
 }
 
+/* A service's first revision gets all calls from the start. */
+static void set_traffic(struct endpoint *endpoint, const State__ServiceDeployment *shifting,
+                        uint64_t deployment_seq)
+{
+    struct traffic traffic;
+
+    if (!shifting || !traffic_of(shifting, deployment_seq, &traffic) ||
+        shifting->shift->source_seq == 0)
+        return;
+    endpoint->traffic = traffic.production;
+    endpoint->is_green = deployment_seq == shifting->deployment_seq;
+}
+
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
     struct task_scan *task_scan = context;
@@ -166,6 +181,8 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     add_endpoint(task_scan->out, instance_of(task_scan, task, status),
                  (status->health == STATE__HEALTH_STATE__HEALTH_NONE && !status->silent) ||
                      status->health == STATE__HEALTH_STATE__HEALTH_HEALTHY);
+    set_traffic(&task_scan->out->items[task_scan->out->count - 1], task_scan->shifting,
+                task->deployment_seq);
     return WALK_CONTINUE;
 }
 
@@ -183,7 +200,12 @@ static int add_service(struct txn *txn, const State__Settings *settings, uint64_
         return r < 0 ? err_up(r) : 0;
     task_scan.service = service;
     task_scan.cluster = cluster->name;
-    r = table_tasks_of_service(txn, service_seq, 0, each_task, &task_scan);
+    if (endpoint_seq && service->shifting_deployment_seq)
+        r = table_service_deployment(txn, service_seq, service->shifting_deployment_seq,
+                                     &task_scan.shifting);
+    if (r >= 0)
+        r = table_tasks_of_service(txn, service_seq, 0, each_task, &task_scan);
+    service_deployment_record_free(task_scan.shifting);
     worker_record_free(task_scan.worker);
     service_revision_record_free(task_scan.revision);
     return err_up(r);

@@ -14,6 +14,10 @@
 struct endpoint {
     Discovery__Instance *instance; /* For a task: its id, address and location. */
     bool is_healthy;               /* True unless a health check reports otherwise. */
+    /* For Service Connect: the relative share of calls for the task's revision, and whether a
+     * deployment is shifting them to it. */
+    uint32_t traffic;
+    bool is_green;
 };
 
 struct endpoints {

@@ -12,6 +12,8 @@
 
 #define invalid(a, ...) apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, __VA_ARGS__)
 
+enum { LEVEL_SHIFTS_CALLS = 3 };
+
 /* ---- namespaces */
 
 /* Copy a string into the command's memory, for use as one of its members. */
@@ -104,11 +106,16 @@ int connect_normalize_removal(struct apply *a, const Ecs__CreateServiceRequest *
 int connect_check_rollouts(struct apply *a, const Ecs__CreateServiceRequest *spec)
 {
     const Ecs__DeploymentConfiguration *rollouts = spec->deployment_configuration;
+    uint32_t level;
+    int r;
 
     if (!connect_is_on(spec))
         return 0;
     if (service_is_external(spec) || service_is_code_deploy(spec))
         return invalid(a, "Service Connect needs the deployment controller ECS.");
+    r = apply_level(a, &level);
+    if (r < 0 || level >= LEVEL_SHIFTS_CALLS)
+        return err_up(r);
     if (spec->service_connect_configuration->n_services > 0 && rollouts && rollouts->has_strategy &&
         rollouts->strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,

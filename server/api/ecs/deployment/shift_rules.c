@@ -5,6 +5,7 @@
 
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
+#include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/listener/forward_share.h"
 #include "server/api/kit/tables_write.h"
@@ -16,6 +17,7 @@ struct group_choice {
     State__Shift *shift;                  /* NULL for a rolling deployment. */
     const State__ServiceRevision *source; /* The revision being replaced, or NULL. */
     State__ServiceRevision *target;
+    bool may_start_in_place; /* No revision serves yet, and no hook holds the traffic back. */
 };
 
 /* Return the ARN in the form that rules use; a request may have a different region and account. The
@@ -101,11 +103,34 @@ static int find_source(const struct group_choice *b, const char *rule, const cha
     return 0;
 }
 
+/* A first revision joins the group that the rule forwards to, if nothing else is in it. The rules
+ * then stay as their owner wrote them, and Terraform finds no drift. */
+static int starts_in_place(const struct group_choice *b, const char *rule, const char *source,
+                           const char *target, bool *out)
+{
+    enum { LEVEL_STARTS_IN_PLACE = 3 };
+    scope(target_group_record_free) State__TargetGroup *group = NULL;
+    scope(forward_fini) struct forward forward = {0};
+    uint32_t level;
+    int r = apply_level(b->a, &level);
+
+    if (r < 0 || level < LEVEL_STARTS_IN_PLACE)
+        return err_up(r);
+    r = forward_find(b->a->txn, rule, &forward);
+    if (r == 0)
+        r = table_target_group_by_arn(b->a->txn, source, &group);
+    *out = r == 0 && group->n_targets == 0 && forward_has_share(&forward, source, target, 0);
+    for (size_t i = 0; *out && i < group->n_service_seqs; i++)
+        *out = group->service_seqs[i] == b->target->service_seq;
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int choose_group(const struct group_choice *b, const Ecs__LoadBalancer *balancer)
 {
     const Ecs__AdvancedConfiguration *advanced = balancer->advanced_configuration;
     scope(text_free) char *first = NULL, *other = NULL, *source = NULL;
     const char *target;
+    bool in_place = false;
     int r = canonical_arn(b->a, balancer->target_group_arn, &first);
 
     if (r == 0 && advanced)
@@ -120,7 +145,11 @@ static int choose_group(const struct group_choice *b, const Ecs__LoadBalancer *b
         return 0;
     }
     target = strcmp(source, first) == 0 ? other : first;
-    ADD(b->target, target_group_arns, mem_string(target));
+    if (b->may_start_in_place && (strcmp(source, first) == 0 || strcmp(source, other) == 0))
+        r = starts_in_place(b, advanced->production_listener_rule, source, target, &in_place);
+    ADD(b->target, target_group_arns, mem_string(in_place ? source : target));
+    if (r < 0 || in_place)
+        return err_up(r);
     r = add_rules(b, advanced->production_listener_rule, false, source, target);
     if (r == 0)
         r = add_rules(b, advanced->test_listener_rule, true, source, target);
@@ -175,6 +204,9 @@ int shift_rules_begin(struct apply *a, const State__Service *service, uint64_t d
     r = table_service_revision(a->txn, service->seq, service->completed_deployment_seq, &source);
     b.source = source;
     b.target = target;
+    b.may_start_in_place = shift && shift->source_seq == 0 &&
+                           !service_is_code_deploy(service->spec) &&
+                           service->spec->deployment_configuration->n_lifecycle_hooks == 0;
     for (size_t i = 0; r >= 0 && i < service->spec->n_load_balancers; i++)
         r = choose_group(&b, service->spec->load_balancers[i]);
     if (r >= 0)

@@ -13,6 +13,7 @@
 #include "server/api/cloudmap/endpoints.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
+#include "server/api/ecs/connect/targets.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/render.h"
 #include "server/manager/guard.h"
@@ -103,7 +104,8 @@ struct resolution {
     char *instance_id; /* The requested instance; NULL for all instances of the service. */
     const Discovery__Instance **found;
     size_t count;
-    size_t answer_count; /* How many of them are in the answer. */
+    size_t answer_count;            /* How many of them are in the answer. */
+    struct connect_targets targets; /* For Service Connect: `found`, with weights. */
 };
 
 static void resolution_fini(struct resolution *resolution)
@@ -316,9 +318,9 @@ static ldns_rr *address_record(const Discovery__Instance *instance, ldns_rr_type
 
 /* Returns NULL if the instance has no known port, or its id is not valid in a DNS name. */
 static ldns_rr *srv_record(const Discovery__Instance *instance, const char *owner,
-                           const char *target, uint32_t ttl_s)
+                           const char *target, uint16_t weight, uint32_t ttl_s)
 {
-    uint16_t numbers[SRV_NUMBERS] = {1, 1, discovery_port(instance)};
+    uint16_t numbers[SRV_NUMBERS] = {1, weight, discovery_port(instance)};
     ldns_rdf *name =
         numbers[2] != 0 && discovery_name_is_valid(target) ? ldns_dname_new_frm_str(target) : NULL;
     ldns_rr *record;
@@ -369,13 +371,16 @@ static char *target_name(const struct resolution *resolution, const Discovery__I
 
 /* A Service Connect proxy gets only one address per target, because HAProxy uses the first one that
  * it reads and its task may have no IPv6. */
-static bool push_srv(const struct resolution *resolution, ldns_pkt *answer,
-                     const Discovery__Instance *instance, uint32_t ttl_s)
+static bool push_srv(const struct resolution *resolution, ldns_pkt *answer, size_t at,
+                     uint32_t ttl_s)
 {
+    const Discovery__Instance *instance = resolution->found[at];
+    uint16_t weight = at < resolution->targets.count ? resolution->targets.weights[at] : 1;
     scope(text_free) char *target = target_name(resolution, instance);
     bool has_ipv4;
 
-    if (!push(answer, LDNS_SECTION_ANSWER, srv_record(instance, resolution->name, target, ttl_s)))
+    if (!push(answer, LDNS_SECTION_ANSWER,
+              srv_record(instance, resolution->name, target, weight, ttl_s)))
         return false;
     has_ipv4 = push(answer, LDNS_SECTION_ADDITIONAL,
                     address_record(instance, LDNS_RR_TYPE_A, target, ttl_s));
@@ -419,7 +424,7 @@ static void push_instances(const struct resolution *resolution, ldns_pkt *answer
                 is_enough = push(answer, LDNS_SECTION_ANSWER,
                                  address_record(instance, types[i].type, resolution->name, ttl_s));
             else if (!resolution->instance_id)
-                is_enough = push_srv(resolution, answer, instance, ttl_s);
+                is_enough = push_srv(resolution, answer, at, ttl_s);
             is_enough &= wants_one_instance(resolution);
         }
     }
@@ -588,20 +593,19 @@ static int find_balancer(struct resolution *resolution)
     return 0;
 }
 
-/* Keep only the instances that the proxies of this share call. The set is stable while no instance
- * is added or removed. */
-static void keep_share(struct resolution *resolution, uint8_t share)
+/* Find the instances that the proxies of this share call. */
+static int find_share(struct resolution *resolution, uint8_t share)
 {
-    const Discovery__Instance **all = resolution->found;
-    size_t first = share * resolution->count / CONNECT_SHARES;
-    size_t count =
-        resolution->count < CONNECT_TARGETS_MAX ? resolution->count : CONNECT_TARGETS_MAX;
+    const struct endpoints *endpoints;
+    int r = read_endpoints(resolution, &endpoints);
 
-    resolution->found = mem_new_array(const Discovery__Instance *, count + 1);
-    for (size_t i = 0; i < count; i++)
-        resolution->found[i] = all[(first + i) % resolution->count];
-    resolution->count = count;
-    free(all);
+    if (r != 0)
+        return render_up(r);
+    connect_targets_choose(endpoints, share, &resolution->targets);
+    resolution->found = mem_new_array(const Discovery__Instance *, CONNECT_TARGETS_MAX);
+    for (size_t i = 0; i < resolution->targets.count; i++)
+        resolution->found[resolution->count++] = resolution->targets.instances[i];
+    return 0;
 }
 
 /* Configure an endpoint's registry for SRV records with a TTL of 0. */
@@ -646,12 +650,11 @@ static int find_targets(struct resolution *resolution)
     }
     resolution->zone_record = connect_zone();
     r = table_get(resolution->txn, &registry_table, key_number(seq), &resolution->registry);
-    if (r == 0)
-        r = resolution->registry->owner_seq ? find_instances(resolution) : TABLE_ABSENT;
+    if (r == 0 && resolution->registry->owner_seq)
+        r = resolution->instance_id ? find_instances(resolution) : find_share(resolution, share);
     if (r != 0 || resolution->count == 0)
         return r < 0 ? err_up(r) : TABLE_ABSENT;
     offer_targets(resolution->registry);
-    keep_share(resolution, share);
     return 0;
 }
 
