@@ -17,13 +17,14 @@ extern const struct api_definition ec2_api;
 validate_operation validate_listing, validate_describe_addresses_attribute; /* In describe/. */
 validate_operation validate_change;                                         /* In change/. */
 validate_operation validate_describe_vpc_attribute;
-validate_operation validate_describe_availability_zones;
+validate_operation validate_describe_availability_zones, validate_describe_regions;
 validate_operation validate_describe_network_interfaces;
 
 /* Renderers: fill the response from the tables (render.h). */
 int render_listing(struct render *render);
 int render_describe_vpc_attribute(struct render *render);
 int render_describe_availability_zones(struct render *render);
+int render_describe_regions(struct render *render);
 int render_describe_network_interfaces(struct render *render);
 
 command_builder build_change_network;
@@ -40,7 +41,7 @@ struct filter_names {
     size_t count;
 };
 
-extern const struct filter_names zone_filters;
+extern const struct filter_names zone_filters, region_filters;
 
 /* Refuse filter names that are not in `known`. Tag filters are always accepted. */
 void check_filters(struct check *check, const struct filter_names *known, size_t count,

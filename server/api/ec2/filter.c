@@ -14,6 +14,10 @@ static const char *const zone_filter_names[] = {
 
 const struct filter_names zone_filters = NAMES(zone_filter_names);
 
+static const char *const region_filter_names[] = {"region-name", "opt-in-status"};
+
+const struct filter_names region_filters = NAMES(region_filter_names);
+
 static bool is_tag_filter(const char *name)
 {
     return strncmp(name, "tag:", 4) == 0 || strcmp(name, "tag-key") == 0;

@@ -32,6 +32,8 @@ static const struct operation operations[] = {
     {OPERATION(DescribeAvailabilityZones, describe_availability_zones),
      validate_describe_availability_zones, render_describe_availability_zones,
      .kind = OPERATION_READS},
+    {OPERATION(DescribeRegions, describe_regions), validate_describe_regions,
+     render_describe_regions, .kind = OPERATION_READS},
     {OPERATION(DescribeNetworkInterfaces, describe_network_interfaces),
      validate_describe_network_interfaces, render_describe_network_interfaces,
      .kind = OPERATION_READS},

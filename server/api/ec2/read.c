@@ -62,6 +62,27 @@ int render_describe_vpc_attribute(struct render *render)
     return finish_request(render, &check);
 }
 
+/* ---- DescribeRegions */
+
+int render_describe_regions(struct render *render)
+{
+    const Ec2__DescribeRegionsRequest *request = render->request;
+    Ec2__DescribeRegionsResponse *response = render->response;
+    const char *name = render->settings->region, *status = "opt-in-not-required";
+
+    if (is_requested(name, request->n_region_name, request->region_name) &&
+        filters_pass(&region_filters, (const char *[]){name, status}, request->n_filter,
+                     request->filter)) {
+        Ec2__Region *region = mem_new(Ec2__Region);
+
+        ec2__region__init(region);
+        region->region_name = mem_string(name);
+        region->opt_in_status = mem_string(status);
+        ADD(response, region_info, region);
+    }
+    return finish_request(render, &(struct check){0});
+}
+
 /* ---- DescribeAvailabilityZones */
 
 static Ec2__AvailabilityZone *zone_new(const State__Settings *settings, const char *name)

@@ -13,6 +13,14 @@ void validate_describe_availability_zones(struct check *check, const void *messa
     check_filters(check, &zone_filters, request->n_filter, request->filter);
 }
 
+void validate_describe_regions(struct check *check, const void *message)
+{
+    const Ec2__DescribeRegionsRequest *request = message;
+
+    check_count(check, "RegionNames", request->n_region_name, IDS_MAX);
+    check_filters(check, &region_filters, request->n_filter, request->filter);
+}
+
 void validate_describe_vpc_attribute(struct check *check, const void *message)
 {
     const Ec2__DescribeVpcAttributeRequest *request = message;

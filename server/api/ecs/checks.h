@@ -31,6 +31,9 @@ void check_provider_strategy(struct check *check, size_t count,
 void check_capacity_choice(struct check *check, size_t count,
                            Ecs__CapacityProviderStrategyItem *const *items, bool has_launch_type);
 void check_providers(struct check *check, size_t count, char *const *names);
+/* A cluster's default strategy may lack weights. Only its use is then refused. */
+void check_default_strategy(struct check *check, size_t count,
+                            Ecs__CapacityProviderStrategyItem *const *items);
 
 /* Check the target groups of a service's tasks (validate_balancers.c). */
 void check_load_balancers(struct check *check, size_t count, Ecs__LoadBalancer *const *balancers);

@@ -5,11 +5,15 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/limits/names.h"
+#include "server/api/ssm/public.h"
 
 char *parameter_arn(const State__Settings *settings, const char *name)
 {
-    return mem_format("arn:aws:ssm:%s:%s:parameter%s%s", settings->region, settings->account,
+    const char *account = text_starts_with(name, PUBLIC_PARAMETERS) ? "" : settings->account;
+
+    return mem_format("arn:aws:ssm:%s:%s:parameter%s%s", settings->region, account,
                       *name == '/' ? "" : "/", name);
 }
 

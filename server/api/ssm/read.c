@@ -9,6 +9,7 @@
 #include "server/api/kit/paging.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/names.h"
+#include "server/api/ssm/public.h"
 #include "server/api/ssm/tables.h"
 
 enum { DESCRIBE_PAGE_SIZE = 50, VALUES_PAGE_SIZE = 10 }; /* Default page sizes. */
@@ -74,6 +75,23 @@ static Parameters__Parameter *parameter_new(const struct render *render, const c
     return parameter;
 }
 
+/* Return a record for a public parameter, or NULL. The caller frees the result. */
+static State__Parameter *public_record(const char *name)
+{
+    char *value = parameter_name_is_valid(name) ? public_parameter_value(name) : NULL;
+    State__Parameter *record;
+
+    if (!value)
+        return NULL;
+    record = mem_new(State__Parameter);
+    state__parameter__init(record);
+    record->name = mem_string(name);
+    record->type = mem_string(PARAMETER_STRING);
+    record->value = value;
+    record->version = 1;
+    return record;
+}
+
 /* Look up a NAME or ARN with an optional :VERSION. *out stays NULL if there is no such parameter.
  * *out_old is set if the parameter exists but that version does not. */
 static int find(struct render *render, const char *reference, bool with_decryption,
@@ -87,7 +105,9 @@ static int find(struct render *render, const char *reference, bool with_decrypti
     State__ParameterVersion version;
     int r = parameter_find(render->txn, text, &record);
 
-    if (r != 0)
+    if (r > 0)
+        record = public_record(path ? text + (path - reference) : text);
+    if (!record)
         return r < 0 ? err_up(r) : 0;
     *out_old =
         !find_version(record, colon ? strtoull(colon + 1, NULL, 10) : record->version, &version);

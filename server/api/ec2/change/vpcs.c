@@ -1,4 +1,5 @@
 /* VPCs and subnets, with their CIDR blocks and attributes. */
+#include "proto/base/endian.h"
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/rules.h"
@@ -229,7 +230,19 @@ static int assign_block(struct ec2_change *c, Vpc__Resource *subnet, const char 
     return 0;
 }
 
-/* A zone's id equals its name. If the request names no zone, the first one is used. */
+/* Adjacent blocks get different zones, in whichever order Terraform creates them. */
+static char *zone_of_block(const struct inventory *inventory, const char *block)
+{
+    enum { LEVEL_SPREADS_SUBNETS = 3 };
+    const struct zones *zones = &inventory->zones;
+    struct cidr cidr;
+
+    if (inventory->settings->level < LEVEL_SPREADS_SUBNETS || !cidr_parse(block, &cidr))
+        return zones->names[0];
+    return zones->names[((be32_get(cidr.bytes) & UINT16_MAX) >> (32 - cidr.prefix)) % zones->count];
+}
+
+/* A zone's id equals its name. */
 static int assign_zone(struct ec2_change *c, Vpc__Resource *subnet,
                        const Ec2__CreateSubnetRequest *request)
 {
@@ -246,7 +259,7 @@ static int assign_zone(struct ec2_change *c, Vpc__Resource *subnet,
                              "Value (" QUOTED ") for parameter availabilityZone is invalid: no "
                              "worker is in that zone. DescribeAvailabilityZones lists the zones.",
                              zone);
-    subnet->zone = is_given(zone) ? zone : zones->names[0];
+    subnet->zone = is_given(zone) ? zone : zone_of_block(c->inventory, request->cidr_block);
     return 0;
 }
 

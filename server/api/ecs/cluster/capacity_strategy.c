@@ -36,6 +36,24 @@ int strategy_check(struct apply *a, const State__Cluster *cluster, struct strate
     return 0;
 }
 
+int strategy_check_usable(struct apply *a, struct strategy strategy)
+{
+    enum { LEVEL_CHECKS_WEIGHTS = 3 };
+    uint32_t level;
+    int r;
+
+    if (strategy.count < 2)
+        return 0;
+    for (size_t i = 0; i < strategy.count; i++)
+        if (strategy.items[i]->weight > 0)
+            return 0;
+    r = apply_level(a, &level);
+    if (r < 0 || level < LEVEL_CHECKS_WEIGHTS)
+        return err_up(r);
+    return invalid(a, "No capacity provider in the cluster's default strategy has a weight greater "
+                      "than 0. Specify a launchType or a capacityProviderStrategy.");
+}
+
 int providers_check(struct apply *a, const State__Cluster *cluster)
 {
     const struct strategy defaults = {cluster->n_default_strategy, cluster->default_strategy};
@@ -89,6 +107,7 @@ int service_choose_capacity(struct apply *a, const State__Cluster *cluster,
     if (requested.count == 0 && !request->has_launch_type && !daemon_requested(request)) {
         request->n_capacity_provider_strategy = cluster->n_default_strategy;
         request->capacity_provider_strategy = cluster->default_strategy;
+        return out_up(strategy_check_usable(a, strategy_choose(requested, false, cluster)));
     }
     return out_up(strategy_check(a, cluster, requested));
 }

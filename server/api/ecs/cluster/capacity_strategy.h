@@ -22,6 +22,9 @@ int providers_check(struct apply *a, const State__Cluster *cluster);
 /* Refuse if a strategy names providers that are not associated with the cluster. */
 int strategy_check(struct apply *a, const State__Cluster *cluster, struct strategy strategy);
 
+/* Refuse to launch tasks by a cluster's default strategy that has no weights. */
+int strategy_check_usable(struct apply *a, struct strategy strategy);
+
 /* Find the provider in the strategy that uses this pool. *out is borrowed from the strategy, and
  * stays NULL if there is none. */
 int strategy_provider_of(struct txn *txn, struct strategy strategy, const char *pool,

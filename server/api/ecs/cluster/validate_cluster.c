@@ -69,8 +69,8 @@ void validate_create_cluster(struct check *check, const void *message)
     check_configuration(check, request->configuration);
     check_connect_defaults(check, request->service_connect_defaults);
     check_providers(check, request->n_capacity_providers, request->capacity_providers);
-    check_provider_strategy(check, request->n_default_capacity_provider_strategy,
-                            request->default_capacity_provider_strategy);
+    check_default_strategy(check, request->n_default_capacity_provider_strategy,
+                           request->default_capacity_provider_strategy);
 }
 
 /* For a malformed ARN here, ECS returns its ARN library's exception. */

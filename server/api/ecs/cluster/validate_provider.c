@@ -34,10 +34,10 @@ static void check_repeated(struct check *check, size_t position,
                             items[i]->capacity_provider);
 }
 
-void check_provider_strategy(struct check *check, size_t count,
-                             Ecs__CapacityProviderStrategyItem *const *items)
+void check_default_strategy(struct check *check, size_t count,
+                            Ecs__CapacityProviderStrategyItem *const *items)
 {
-    size_t bases = 0, fargates = 0, weights = 0;
+    size_t bases = 0, fargates = 0;
 
     check_count(check, "capacityProviderStrategy", count, LIMIT_PROVIDERS);
     for (size_t i = 0; i < count && !check->problem; i++) {
@@ -46,7 +46,6 @@ void check_provider_strategy(struct check *check, size_t count,
             return;
         check_repeated(check, i, items);
         bases += items[i]->has_base_count && items[i]->base_count > 0;
-        weights += items[i]->has_weight && items[i]->weight > 0;
         fargates += provider_is_fargate(items[i]->capacity_provider);
     }
     if (bases > 1)
@@ -56,6 +55,16 @@ void check_provider_strategy(struct check *check, size_t count,
         check_parameter(check, "A capacity provider strategy cannot contain a mix of capacity "
                                "providers using Auto Scaling groups and Fargate providers. Specify "
                                "one or the other and try again.");
+}
+
+void check_provider_strategy(struct check *check, size_t count,
+                             Ecs__CapacityProviderStrategyItem *const *items)
+{
+    size_t weights = 0;
+
+    check_default_strategy(check, count, items);
+    for (size_t i = 0; i < count; i++)
+        weights += items[i]->has_weight && items[i]->weight > 0;
     if (count > 1 && weights == 0)
         check_parameter(check, "At least one capacity provider in a capacity provider strategy "
                                "must have a weight greater than 0.");
@@ -204,6 +213,6 @@ void validate_put_cluster_capacity_providers(struct check *check, const void *me
 
     check_cluster(check, request->cluster);
     check_providers(check, request->n_capacity_providers, request->capacity_providers);
-    check_provider_strategy(check, request->n_default_capacity_provider_strategy,
-                            request->default_capacity_provider_strategy);
+    check_default_strategy(check, request->n_default_capacity_provider_strategy,
+                           request->default_capacity_provider_strategy);
 }

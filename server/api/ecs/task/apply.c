@@ -201,6 +201,8 @@ static int check_compatibility(struct apply *a, const State__Cluster *cluster,
                                       request->launch_type, definition);
 
     if (r == 0)
+        r = strategy_check_usable(a, strategy_of(cluster, request));
+    if (r == 0)
         r = network_check_definition(a, request->network_configuration, definition);
     return out_up(r);
 }
