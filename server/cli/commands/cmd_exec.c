@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "proto/base/bytes.h"
@@ -23,7 +24,10 @@
 
 enum {
     ARGS_MAX = 1000,
-    UNREAD_INPUT_BYTES = 60 << 10, /* Maximum input that has been sent but not yet read. */
+    INPUT_CHUNK_BYTES = 60 << 10,
+    /* Maximum input that has been sent but not yet read: one chunk travels while another is read.
+     */
+    UNREAD_INPUT_BYTES = 2 * INPUT_CHUNK_BYTES,
     RETRY_MS = 300,
     RECONNECT_TIMEOUT_MS =
         25000, /* Slightly less than the time the remote command waits for a reconnect. */
@@ -68,8 +72,9 @@ static void send_bytes(struct session *session, const uint8_t *base, size_t len)
 
 static void send_input(struct session *session)
 {
-    uint8_t chunk[UNREAD_INPUT_BYTES];
-    ssize_t n = read(STDIN_FILENO, chunk, sizeof chunk - session->sent.len);
+    uint8_t chunk[INPUT_CHUNK_BYTES];
+    ssize_t n =
+        read(STDIN_FILENO, chunk, MIN(sizeof chunk, UNREAD_INPUT_BYTES - session->sent.len));
 
     if (n < 0 && (errno == EINTR || errno == EAGAIN))
         return;
@@ -167,8 +172,9 @@ static void resend_input(struct session *session, const Ask__Reached *reached)
     if (reached->taken > session->consumed)
         handle_consumed(session, reached->taken - session->consumed);
     arrived = reached->input > session->consumed ? reached->input - session->consumed : 0;
-    if (arrived < session->sent.len)
-        send_bytes(session, session->sent.base + arrived, session->sent.len - (size_t)arrived);
+    for (; arrived < session->sent.len; arrived += INPUT_CHUNK_BYTES)
+        send_bytes(session, session->sent.base + arrived,
+                   MIN(session->sent.len - arrived, INPUT_CHUNK_BYTES));
     if (!session->stdin_open)
         send_bytes(session, NULL, 0);
     send_signal(session, SIGWINCH);

@@ -17,7 +17,7 @@
 #include "server/worker/runtime/task_dir.h"
 
 enum {
-    MAX_QUEUED_BYTES = 128 << 10, /* Limit of unread input: twice what an operator may send. */
+    MAX_QUEUED_BYTES = 128 << 10, /* Limit of unread input (ask.proto). */
     TICK_MS = 200,                /* Length of the ticks that the following constants count. */
     DRAIN_TICKS = 2, /* Time to wait for output from processes that the command left behind. */
     KILL_TICKS = 10, /* Time from SIGHUP to SIGKILL. */
