@@ -126,6 +126,20 @@ time.sleep(600)
     assert re.search(r"it touched [1-9]\d* connection", output), output
 
 
+def test_an_isolated_load_balancer_node_serves_nobody(tmp_path):
+    (tmp_path / "ask").write_text("seq 12 | xargs -P12 -I@ curl -sm$2 --noproxy '*' -o /dev/null -w '%{http_code}\\n' $1 | grep -c 200")
+    play(tmp_path, """
+        service lost count 1 in b stays balanced; service kept count 1 in a balanced
+        wait until command sh ask $LOST_URL 9 | grep 12 && sh ask $KEPT_URL 9 | grep 12
+        isolate zone:b
+        expect command sh ask $LOST_URL 1   # no
+        expect command sh ask $KEPT_URL 20 | grep 12
+        heal
+        wait until command test $(ss -Hltn src $LOST_HOST:$LOST_PORT | wc -l) = 2
+        wait until command sh ask $LOST_URL 9 | grep 12
+        """)
+
+
 def test_a_service_that_was_only_stable_is_no_plain_pass(tmp_path):
     _, _, result = play(tmp_path, """
         service mute count 1 runs sleep 600

@@ -75,6 +75,10 @@ static bool end_matches(struct rule_end end, const struct traffic_peer *peer)
 static bool ends_match(const struct traffic_rule *rule, const struct traffic_peer *a,
                        const struct traffic_peer *b)
 {
+    /* A load balancer's clients may be anywhere, so it must not serve an isolated task even nearby.
+     */
+    if (rule->isolates && b->kind == TRAFFIC_PEER_BALANCER)
+        return end_matches(rule->a, a);
     return end_matches(rule->a, a) &&
            (rule->b.kind == RULE_OTHERS ? !end_matches(rule->a, b) : end_matches(rule->b, b));
 }

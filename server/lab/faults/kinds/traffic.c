@@ -4,14 +4,19 @@
 #include "server/lab/traffic/traffic.h"
 
 #include <ctype.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "proto/base/mem.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
 #include "server/lab/filters/filters.h"
 #include "server/lab/traffic/quantity.h"
+#include "server/net/local.h"
+#include "server/worker/balancer/haproxy/master_request.h"
+#include "storage/files/file.h"
 
 enum { FLAP_MS = 2000, FLAP_MIN_MS = 200, FLAP_MAX_MS = 60 * 60 * 1000 };
 
@@ -265,6 +270,52 @@ static bool maintain_flap(struct fault *fault, struct daemon *daemon)
     return !problem;
 }
 
+static void signal_haproxy(const struct daemon *daemon, size_t node, int signal)
+{
+    scope(text_free) char *worker = daemon_node_dir(daemon, node);
+    scope(text_free) char *dir = mem_format("%s/balancer", worker);
+    scope(file_close) int fd = -1;
+    struct ucred master;
+
+    if (local_dial(dir, MASTER_SOCKET, &fd) == 0 &&
+        getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &master, &(socklen_t){sizeof master}) == 0 &&
+        master.pid > 0)
+        kill(master.pid, signal);
+}
+
+/* Clients would leave an isolated load balancer node by DNS or a floating address. A lab's nodes
+ * share an address instead, so HAProxy must stop listening there: SIGTTOU does that until SIGTTIN.
+ */
+static bool update_listeners(struct fault *fault, struct daemon *daemon)
+{
+    const struct target *target = &fault->targets[0];
+
+    for (size_t i = 0; i < daemon->layout->node_count && !target_is_of_tasks(target); i++) {
+        const struct traffic_peer balancer = {.kind = TRAFFIC_PEER_BALANCER, .node = i};
+
+        if (target->nodes[i])
+            signal_haproxy(daemon, i,
+                           conditions_isolation(traffic_conditions(daemon->traffic), &balancer)
+                               ? SIGTTOU
+                               : SIGTTIN);
+    }
+    return true;
+}
+
+static char *begin_isolate(struct fault *fault, struct daemon *daemon)
+{
+    char *problem = begin_rule(fault, daemon);
+
+    update_listeners(fault, daemon);
+    return problem;
+}
+
+static void end_isolate(struct fault *fault, struct daemon *daemon)
+{
+    end_rule(fault, daemon);
+    update_listeners(fault, daemon);
+}
+
 const struct fault_kind fault_delay = {
     .name = "delay",
     .usage = "[tasks|all] A [B] 80ms [jitter 10ms] [loss 5%] [one-way]",
@@ -301,9 +352,10 @@ const struct fault_kind fault_isolate = {
     .filters = FAULT_FILTERS_TOO,
     .limitations = fault_traffic_limitations,
     .read = read_isolate,
-    .begin = begin_rule,
+    .begin = begin_isolate,
+    .maintain = update_listeners,
     .count = count_rule,
-    .end = end_rule,
+    .end = end_isolate,
 };
 
 const struct fault_kind fault_reset = {
