@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "proto/base/base64.h"
 #include "proto/base/mem.h"
@@ -191,6 +192,15 @@ static bool put_real(struct reader *reader, const struct value *value, const str
     return true;
 }
 
+/* ECS reads a port mapping's protocol loosely, and published task definitions rely on that. */
+static const char *transport_protocol(const char *text)
+{
+    if (strcasecmp(text, "tcp") == 0 || strcasecmp(text, "http") == 0 ||
+        strcasecmp(text, "https") == 0)
+        return "tcp";
+    return strcasecmp(text, "udp") == 0 ? "udp" : text;
+}
+
 static bool put_enum(struct reader *reader, const ProtobufCEnumDescriptor *type,
                      const struct value *value, const struct place *place, int *out)
 {
@@ -198,7 +208,10 @@ static bool put_enum(struct reader *reader, const ProtobufCEnumDescriptor *type,
 
     if (value->kind != VALUE_TEXT)
         return reader_refuse_type(reader, "string", place);
-    known = json_name_value(type, value->text);
+    if (type == &ecs__transport_protocol__value__descriptor)
+        known = json_name_value(type, transport_protocol(value->text));
+    else
+        known = json_name_value(type, value->text);
     if (!known)
         return refuse_enum(reader, type, value->text, place);
     *out = known->value;
