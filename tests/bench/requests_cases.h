@@ -86,6 +86,7 @@ static const struct request_case {
      "ReleaseAddress CreateNatGateway",
      "{'allocation_id':'$made'}",
      {{"ec2:AllocateAddress", NULL, "made", "AllocationId"}}},
+    {"ec2", "DetachVpnGateway", NULL, {{"ec2:AttachVpnGateway"}}},
     {"ec2", "ReplaceRoute DeleteRoute", NULL, {{"ec2:CreateRoute"}}},
     {"ec2", "ReplaceNetworkAclEntry DeleteNetworkAclEntry", NULL, {{"ec2:CreateNetworkAclEntry"}}},
     {"ec2", "AuthorizeSecurityGroupEgress", NULL, {{"ec2:RevokeSecurityGroupEgress"}}},

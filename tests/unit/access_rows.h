@@ -103,6 +103,7 @@ static const struct access_row codedeploy_rows[] = {
 
 static const struct access_row ec2_rows[] = {
     {"DescribeVpcs DescribeSubnets DescribeInternetGateways DescribeEgressOnlyInternetGateways "
+     "DescribeVpnGateways "
      "DescribeAddresses DescribeNatGateways DescribeRouteTables DescribeSecurityGroups "
      "DescribeSecurityGroupRules DescribeNetworkAcls DescribeTags DescribeAddressesAttribute "
      "DescribeAvailabilityZones DescribeNetworkInterfaces",
@@ -134,6 +135,11 @@ static const struct access_row ec2_rows[] = {
      AWS("ec2") "egress-only-internet-gateway/* " AWS("ec2") "vpc/*", .tagged = TAGGED},
     {"DeleteEgressOnlyInternetGateway", AWS("ec2") "egress-only-internet-gateway/*", TAGGED,
      .members = "{'egress_only_internet_gateway_id':'$egress'}"},
+    {"CreateVpnGateway", AWS("ec2") "vpn-gateway/*", .tagged = UNTAGGED},
+    {"AttachVpnGateway DetachVpnGateway", AWS("ec2") "vpn-gateway/* " AWS("ec2") "vpc/*", TAGGED,
+     .members = "{'vpn_gateway_id':'$vpn'}"},
+    {"DeleteVpnGateway", AWS("ec2") "vpn-gateway/*", TAGGED,
+     .members = "{'vpn_gateway_id':'$vpn'}"},
     {"AllocateAddress", AWS("ec2") "elastic-ip/*", .tagged = UNTAGGED},
     {"ReleaseAddress", AWS("ec2") "elastic-ip/*", .tagged = TAGGED},
     {"DisassociateAddress", "*", UNTAGGED, .members = "{'association_id':'eipassoc-1'}"},

@@ -399,6 +399,7 @@ static const struct fixture {
     {"ec2:AttachInternetGateway", "{'vpc_id':'$vpc','internet_gateway_id':'$gateway'}", NULL, NULL},
     {"ec2:CreateEgressOnlyInternetGateway", IN_VPC, "egress",
      "EgressOnlyInternetGateway.EgressOnlyInternetGatewayId"},
+    {"ec2:CreateVpnGateway", NULL, "vpn", "VpnGateway.VpnGatewayId"},
     {"ec2:AllocateAddress", NULL, "address", "AllocationId"},
     {"ec2:CreateNatGateway", "{'subnet_id':'$subnet','allocation_id':'$address'}", "nat",
      "NatGateway.NatGatewayId"},
@@ -409,7 +410,8 @@ static const struct fixture {
      "firewall", "GroupId"},
     {"ec2:CreateNetworkAcl", IN_VPC, "acl", "NetworkAcl.NetworkAclId"},
     {"ec2:CreateTags",
-     "{'resource_id':['$vpc','$subnet','$gateway','$egress','$address','$nat','$table','$firewall',"
+     "{'resource_id':['$vpc','$subnet','$gateway','$egress','$vpn','$address','$nat','$table','$"
+     "firewall',"
      "'$acl']}",
      NULL, NULL},
 };

@@ -585,6 +585,8 @@ static const struct {
      "{\"InternetGatewayId\":\"@internet_gateway_id\",\"VpcId\":\"@vpc_id\"}"},
     {"ec2.DetachInternetGateway",
      "{\"InternetGatewayId\":\"@internet_gateway_id\",\"VpcId\":\"@vpc_id\"}"},
+    {"ec2.AttachVpnGateway", "{\"VpnGatewayId\":\"@vpn_gateway_id\",\"VpcId\":\"@vpc_id\"}"},
+    {"ec2.DetachVpnGateway", "{\"VpnGatewayId\":\"@vpn_gateway_id\",\"VpcId\":\"@vpc_id\"}"},
     {"ec2.CreateEgressOnlyInternetGateway", "{\"VpcId\":\"@vpc_id\"}"},
     {"ec2.CreateNatGateway", "{\"SubnetId\":\"@subnet_id\",\"AllocationId\":\"@allocation_id\"}"},
     {"ec2.CreateRouteTable", "{\"VpcId\":\"@vpc_id\"}"},

@@ -550,6 +550,29 @@ TEST(routes_say_who_gets_out)
     expect_ok("DeleteInternetGateway&InternetGatewayId=$igw");
 }
 
+TEST(a_vpn_gateway_is_attached_to_one_vpc_and_gets_no_routes)
+{
+    make_vpc();
+    expect_refused("CreateVpnGateway&Type=ipsec.1&AmazonSideAsn=65535", "InvalidParameterValue");
+    save_id("vpn", "<vpnGatewayId>", "CreateVpnGateway&Type=ipsec.1&AmazonSideAsn=4200000000");
+    save_id("second", "<vpnGatewayId>", "CreateVpnGateway&Type=ipsec.1");
+    expect_contains("AttachVpnGateway&VpnGatewayId=$vpn&VpcId=$vpc", "<state>attached<");
+    expect_ok("AttachVpnGateway&VpnGatewayId=$vpn&VpcId=$vpc");
+    expect_refused("AttachVpnGateway&VpnGatewayId=$second&VpcId=$vpc",
+                   "VpnGatewayAttachmentLimitExceeded");
+    expect_contains("DescribeVpnGateways&Filter.1.Name=attachment.vpc-id&Filter.1.Value.1=$vpc",
+                    "<amazonSideAsn>4200000000<");
+    save_id("routes", "<routeTableId>", "CreateRouteTable&VpcId=$vpc");
+    expect_refused("CreateRoute&RouteTableId=$routes&DestinationCidrBlock=0.0.0.0/0&GatewayId=$vpn",
+                   "InvalidParameterValue");
+    expect_refused("DeleteVpnGateway&VpnGatewayId=$vpn", "IncorrectState");
+    expect_refused("DetachVpnGateway&VpnGatewayId=$second&VpcId=$vpc",
+                   "InvalidVpnGatewayAttachment.NotFound");
+    expect_ok("DetachVpnGateway&VpnGatewayId=$vpn&VpcId=$vpc");
+    expect_ok("DeleteVpnGateway&VpnGatewayId=$vpn");
+    expect_refused("DescribeVpnGateways&VpnGatewayId.1=$vpn", "InvalidVpnGatewayID.NotFound");
+}
+
 TEST(an_address_stays_with_its_nat_gateway)
 {
     make_vpc();

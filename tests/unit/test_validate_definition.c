@@ -282,6 +282,16 @@ TEST(a_task_definition_needs_a_family_and_a_container)
     assert_validation(type, "{}", CLIENT, "Family should not be null or empty.");
     assert_validation(type, "{'family':'a:b'}", CLIENT, "Family contains invalid characters.");
     assert_validation(type, "{'family':'web'}", CLIENT, "Container list cannot be empty.");
+    assert_validation(type,
+                      "{'family':'web','ephemeralStorage':{'sizeInGiB':21},'containerDefinitions':["
+                      "{'name':'a','image':'a','memory':8}]}",
+                      FINE, NULL);
+    assert_validation(
+        type,
+        "{'family':'web','ephemeralStorage':{'sizeInGiB':201},'containerDefinitions':"
+        "[{'name':'a','image':'a','memory':8}]}",
+        PARAMETER,
+        "Invalid ephemeralStorage.sizeInGiB: 201. The value should be between 21 and 200.");
     assert_validation(type, "{'family':'web','containerDefinitions':[{}]}", CLIENT,
                       "Container.name should not be null or empty.");
     assert_validation(type,

@@ -18,6 +18,7 @@ static const struct operation operations[] = {
     {LISTING(DescribeSubnets, describe_subnets)},
     {LISTING(DescribeInternetGateways, describe_internet_gateways)},
     {LISTING(DescribeEgressOnlyInternetGateways, describe_egress_only_internet_gateways)},
+    {LISTING(DescribeVpnGateways, describe_vpn_gateways)},
     {LISTING(DescribeAddresses, describe_addresses)},
     {LISTING(DescribeNatGateways, describe_nat_gateways)},
     {LISTING(DescribeRouteTables, describe_route_tables)},

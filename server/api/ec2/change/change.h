@@ -33,6 +33,10 @@
       KIND_EGRESS_GATEWAY, true)                                                                   \
     X(DeleteEgressOnlyInternetGateway, delete_egress_only_internet_gateway, NULL, KIND_NONE,       \
       false)                                                                                       \
+    X(CreateVpnGateway, create_vpn_gateway, check_create_vpn_gateway, KIND_VPN_GATEWAY, true)      \
+    X(AttachVpnGateway, attach_vpn_gateway, NULL, KIND_NONE, false)                                \
+    X(DetachVpnGateway, detach_vpn_gateway, NULL, KIND_NONE, false)                                \
+    X(DeleteVpnGateway, delete_vpn_gateway, NULL, KIND_NONE, false)                                \
     X(AllocateAddress, allocate_address, check_allocate_address, KIND_ADDRESS, true)               \
     X(ReleaseAddress, release_address, NULL, KIND_NONE, false)                                     \
     X(DisassociateAddress, disassociate_address, NULL, KIND_NONE, false)                           \
@@ -171,7 +175,7 @@ void check_only(struct check *check, const char *member, const char *text, const
 #define OPTIONAL(message, member) ((message)->has_##member ? &(message)->member : NULL)
 
 validate_operation check_create_vpc, check_modify_vpc_attribute, check_associate_vpc_cidr_block,
-    check_create_subnet, check_associate_subnet_cidr_block, check_allocate_address,
-    check_create_nat_gateway, check_route, check_delete_route, check_create_security_group,
-    check_permissions, check_modify_security_group_rules, check_entry,
+    check_create_subnet, check_associate_subnet_cidr_block, check_create_vpn_gateway,
+    check_allocate_address, check_create_nat_gateway, check_route, check_delete_route,
+    check_create_security_group, check_permissions, check_modify_security_group_rules, check_entry,
     check_delete_network_acl_entry, check_create_tags, check_delete_tags;

@@ -62,6 +62,16 @@ static const struct filter_path egress_gateway_filters[] = {
     {NULL, NULL},
 };
 
+static const struct filter_path vpn_gateway_filters[] = {
+    {"vpn-gateway-id", "vpn_gateway_id"},
+    {"state", "state"},
+    {"type", "type"},
+    {"availability-zone", "availability_zone"},
+    {"attachment.vpc-id", "attachments.vpc_id"},
+    {"attachment.state", "attachments.state"},
+    {NULL, NULL},
+};
+
 static const struct filter_path address_filters[] = {
     {"allocation-id", "allocation_id"},
     {"association-id", "association_id"},
@@ -160,6 +170,7 @@ const struct listing_row listings[] = {
      internet_gateway_filters},
     {&ec2__describe_egress_only_internet_gateways_request__descriptor, KIND_EGRESS_GATEWAY,
      egress_gateway_filters},
+    {&ec2__describe_vpn_gateways_request__descriptor, KIND_VPN_GATEWAY, vpn_gateway_filters},
     {&ec2__describe_addresses_request__descriptor, KIND_ADDRESS, address_filters},
     {&ec2__describe_addresses_attribute_request__descriptor, KIND_ADDRESS, address_filters},
     {&ec2__describe_nat_gateways_request__descriptor, KIND_NAT_GATEWAY, nat_gateway_filters},

@@ -126,6 +126,21 @@ static void *egress_gateway_view(struct inventory *inventory, const Vpc__Resourc
     return view;
 }
 
+static void *vpn_gateway_view(struct inventory *inventory, const Vpc__Resource *gateway)
+{
+    Ec2__VpnGateway *view = VIEW(inventory, vpn_gateway);
+
+    view->vpn_gateway_id = gateway->id;
+    view->state = UNCONST("available");
+    view->type = UNCONST("ipsec.1");
+    view->availability_zone = *gateway->zone ? gateway->zone : NULL;
+    SET(view, amazon_side_asn, gateway->asn);
+    if (*gateway->vpc_id)
+        APPEND(inventory, view, attachments, attachment_view(inventory, gateway, "attached"));
+    SHOW_TAGS(view, gateway);
+    return view;
+}
+
 static void *address_view(struct inventory *inventory, const Vpc__Resource *address)
 {
     const Vpc__Resource *gateway =
@@ -236,6 +251,7 @@ void *view_of(struct inventory *inventory, const Vpc__Resource *resource)
         [KIND_SUBNET] = subnet_view,
         [KIND_INTERNET_GATEWAY] = internet_gateway_view,
         [KIND_EGRESS_GATEWAY] = egress_gateway_view,
+        [KIND_VPN_GATEWAY] = vpn_gateway_view,
         [KIND_ADDRESS] = address_view,
         [KIND_NAT_GATEWAY] = nat_gateway_view,
         [KIND_ROUTE_TABLE] = table_view,

@@ -19,6 +19,8 @@ const struct kind_row kinds[KIND_COUNT] = {
     [KIND_EGRESS_GATEWAY] = {"eigw-", "egress-only-internet-gateway",
                              "egress-only internet gateway", "egress_only_internet_gateway_id",
                              "InvalidGatewayID.NotFound", "ResourceLimitExceeded", 50},
+    [KIND_VPN_GATEWAY] = {"vgw-", "vpn-gateway", "virtual private gateway", "vpn_gateway_id",
+                          "InvalidVpnGatewayID.NotFound", "VpnGatewayLimitExceeded", 50},
     [KIND_ADDRESS] = {"eipalloc-", "elastic-ip", "allocation", "allocation_id",
                       "InvalidAllocationID.NotFound", "AddressLimitExceeded", 250},
     [KIND_NAT_GATEWAY] = {"nat-", "natgateway", "NAT gateway", "nat_gateway_id",

@@ -14,9 +14,10 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 
+enum { EPHEMERAL_GIB_MIN = 21, EPHEMERAL_GIB_MAX = 200 };
+
 static const char *const unsupported_fields[] = {
     "proxy_configuration",
-    "ephemeral_storage",
 };
 
 static void check_container_name(struct check *check, const char *name)
@@ -271,6 +272,9 @@ void validate_register_task_definition(struct check *check, const void *message)
     check_volumes(check, request);
     check_containers(check, request);
     check_size(check, request);
+    if (request->ephemeral_storage)
+        check_range(check, "ephemeralStorage.sizeInGiB", true,
+                    request->ephemeral_storage->size_in_gib, EPHEMERAL_GIB_MIN, EPHEMERAL_GIB_MAX);
     check_share(check, request);
     for (size_t i = 0; i < request->n_requires_compatibilities; i++)
         check_compatibility(check, request, request->requires_compatibilities[i]);
