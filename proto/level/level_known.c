@@ -225,6 +225,10 @@ static const struct level_row rows[] = {
     {&ecr__tag_resource_request__descriptor, NULL, 2},
     {&ecr__untag_resource_request__descriptor, NULL, 2},
     {&ecr__record_image_request__descriptor, NULL, 2},
+    {&state__repository__descriptor, "scan_on_push", 3},
+    {&state__repository__descriptor, "policy", 3},
+    {&state__repository__descriptor, "lifecycle_policy", 3},
+    {&state__repository__descriptor, "kms_key", 3},
     {&command__change_logs__descriptor, NULL, 2},
     {&logs__create_log_group_request__descriptor, NULL, 2},
     {&logs__delete_log_group_request__descriptor, NULL, 2},
@@ -446,6 +450,7 @@ static const struct level_row refused[] = {
     /* Only used together with a metric that 0.1.0 refuses. */
     {&scaling__predefined_metric_specification__descriptor, "resource_label", 2},
     {&ecs__deployment_controller_type__value__descriptor, "CODE_DEPLOY", 2},
+    {&ecr__image_scanning_configuration__descriptor, "scan_on_push", 3},
     {&ecs__container_definition__descriptor, "firelens_configuration", 2},
     {&ecs__log_driver__value__descriptor, "awsfirelens", 2},
     {&ecs__volume__descriptor, "efs_volume_configuration", 2},

@@ -144,9 +144,8 @@ static bool has_globs(const struct condition *condition)
                                      condition->comparison->type == OPERAND_BINARY);
 }
 
-static void each_key(const struct condition *condition, policy_key_seen *seen, void *context)
+static void each_variable(const struct condition *condition, policy_key_seen *seen, void *context)
 {
-    seen(context, condition->key);
     for (size_t n = 0; n < condition->count && has_globs(condition); n++)
         glob_each_key(&condition->operands[n].glob, seen, context);
 }
@@ -178,12 +177,18 @@ static bool parse_tests(struct policy_parser *parser, const char *name, json_t *
         struct condition *condition = &items[(*count)++];
 
         *condition = shape;
-        condition->key = policy_parser_copy(parser, key);
-        if (!key_is_known(key))
+        parser->needs_level_3 |= !key_is_known(key);
+        /* The default policy of a topic has this older name. */
+        condition->key = strcasecmp(key, "aws:SourceOwner") == 0 ? "aws:SourceAccount"
+                                                                 : policy_parser_copy(parser, key);
+        if (!key_is_valid(key))
             return refuse(parser, "there is no condition key \"%.128s\"", key);
         if (!parse_values(parser, name, values, condition))
             return false;
-        each_key(condition, key_record_unsupported, &condition->unsupported);
+        each_variable(condition, key_record_unsupported, &condition->unsupported);
+        if (key_is_unsupported(condition->key) &&
+            !(parser->kind == POLICY_TRUST && key_is_claim(key)))
+            condition->unsupported = condition->key;
     }
     return true;
 }
@@ -209,8 +214,10 @@ bool conditions_parse(struct policy_parser *parser, json_t *json, struct conditi
 
 void conditions_each_key(const struct conditions *conditions, policy_key_seen *seen, void *context)
 {
-    for (size_t i = 0; i < conditions->count; i++)
-        each_key(&conditions->items[i], seen, context);
+    for (size_t i = 0; i < conditions->count; i++) {
+        seen(context, conditions->items[i].key);
+        each_variable(&conditions->items[i], seen, context);
+    }
 }
 
 const char *conditions_unsupported_key(const struct conditions *conditions)
@@ -219,6 +226,30 @@ const char *conditions_unsupported_key(const struct conditions *conditions)
         if (conditions->items[i].unsupported)
             return conditions->items[i].unsupported;
     return NULL;
+}
+
+static bool limits_callers(const struct condition *condition)
+{
+    static const char *const keys[] = {
+        "aws:PrincipalAccount", "aws:PrincipalArn", "aws:PrincipalOrgID", "aws:SourceAccount",
+        "aws:SourceArn",        "aws:SourceVpc",    "aws:SourceVpce",     "aws:userid"};
+    const struct comparison *comparison = condition->comparison;
+
+    if (!comparison || comparison->type != OPERAND_TEXT || comparison->is_negated ||
+        condition->if_exists || condition->quantifier == ALL_VALUES)
+        return false;
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (strcasecmp(condition->key, keys[i]) == 0)
+            return true;
+    return false;
+}
+
+bool conditions_limit_callers(const struct conditions *conditions)
+{
+    for (size_t i = 0; i < conditions->count; i++)
+        if (limits_callers(&conditions->items[i]))
+            return true;
+    return false;
 }
 
 /* ---- evaluation */
@@ -278,18 +309,18 @@ static bool holds(const struct condition *condition, const struct policy_request
 /* Requests to other services do not have the key in AWS either. */
 static bool is_undecidable(const struct condition *condition, const struct policy_request *request)
 {
-    return condition->unsupported &&
-           key_belongs_to_service(condition->unsupported, request->action) &&
+    return condition->unsupported && key_may_apply(condition->unsupported, request->action) &&
            !key_in_request(request, condition->unsupported);
 }
 
 bool conditions_hold(const struct conditions *conditions, const struct policy_request *request,
-                     bool fail_closed)
+                     bool is_deny)
 {
     for (size_t i = 0; i < conditions->count; i++) {
         const struct condition *condition = &conditions->items[i];
+        bool fails_closed = !request->lenient && is_undecidable(condition, request);
 
-        if (!(fail_closed && is_undecidable(condition, request)) && !holds(condition, request))
+        if (!(fails_closed ? is_deny : holds(condition, request)))
             return false;
     }
     return true;

@@ -23,7 +23,10 @@ void conditions_each_key(const struct conditions *conditions, policy_key_seen *s
 /* Return the first unsupported key that the conditions name (keys.h), or NULL. Borrowed. */
 const char *conditions_unsupported_key(const struct conditions *conditions);
 
-/* Return whether all conditions hold for the request. With `fail_closed`, a condition that cannot
- * be decided because its key is unsupported counts as holding. */
+/* Return whether a StringEquals condition names the callers, their account or their network. */
+bool conditions_limit_callers(const struct conditions *conditions);
+
+/* Return whether all conditions hold for the request. A condition that cannot be decided because
+ * its key is unsupported holds in a Deny, and fails in an Allow. */
 bool conditions_hold(const struct conditions *conditions, const struct policy_request *request,
-                     bool fail_closed);
+                     bool is_deny);

@@ -57,7 +57,7 @@ static const char *const global[] = {
 };
 
 /* The S3 keys that Cais can determine for a request (server/api/s3). The others concern what only
- * the store knows, such as an object's tags, so a Deny with one would deny nothing. */
+ * the store knows, such as an object's tags. */
 static const char *const s3_keys[] = {
     "ResourceAccount",
     "VersionId",
@@ -81,6 +81,7 @@ static const char *const s3_keys[] = {
 static const char *const served[] = {
     "acm",
     "application-autoscaling",
+    "autoscaling",
     "cais",
     "cloudtrail",
     "cloudwatch",
@@ -88,11 +89,15 @@ static const char *const served[] = {
     "ec2",
     "ecr",
     "ecs",
+    "elasticfilesystem",
     "elasticloadbalancing",
     "events",
     "fis",
     "iam",
+    "kms",
     "logs",
+    "rds",
+    "route53",
     "scheduler",
     "secretsmanager",
     "servicediscovery",
@@ -216,6 +221,24 @@ bool key_is_known(const char *name)
            is_in(global, sizeof global / sizeof *global, colon + 1);
 }
 
+bool key_is_valid(const char *name)
+{
+    const char *colon = strchr(name, ':');
+
+    return colon && colon != name && colon[1] && strcspn(name, " *?$") > (size_t)(colon - name);
+}
+
+bool key_is_claim(const char *name)
+{
+    return strcspn(name, "./") < strcspn(name, ":");
+}
+
+bool key_may_apply(const char *name, const char *action)
+{
+    return key_belongs_to_service(name, action) || key_belongs_to_service(name, "aws") ||
+           key_is_claim(name);
+}
+
 bool key_belongs_to_service(const char *name, const char *action)
 {
     size_t len = strcspn(action, ":");
@@ -228,7 +251,7 @@ bool key_is_unsupported(const char *name)
     for (size_t i = 0; i < sizeof served / sizeof *served; i++)
         if (key_belongs_to_service(name, served[i]))
             return !is_in(supported, sizeof supported / sizeof *supported, name);
-    return false;
+    return !key_is_known(name);
 }
 
 void key_record_unsupported(void *context, const char *key)

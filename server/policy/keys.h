@@ -8,12 +8,17 @@
 
 #include "server/policy/policy.h"
 
-/* Return whether a document may name this key: one of AWS's global keys, an S3 key that Cais
+/* Return whether a condition may test this key, which only needs the form PREFIX:NAME. */
+bool key_is_valid(const char *name);
+/* Return whether a variable may name this key: one of AWS's global keys, an S3 key that Cais
  * supports, or any key of another service. */
 bool key_is_known(const char *name);
+/* Return whether a key is a claim of an identity provider, such as gitlab.com:sub. */
+bool key_is_claim(const char *name);
+/* Return whether a request for this action might have the key in AWS. */
+bool key_may_apply(const char *name, const char *action);
 
-/* Return whether a known key belongs to a service that Cais serves, but is never set in requests
- * here. */
+/* Return whether AWS might set a key in requests that Cais serves, although Cais does not. */
 bool key_is_unsupported(const char *name);
 /* A policy_key_seen callback that stores the first unsupported key in *context, a const char *. */
 void key_record_unsupported(void *context, const char *key);

@@ -7,7 +7,11 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
+
+/* The description of a policy that can be attached, but has no effect. */
+#define MANAGED_POLICY_INERT "Allows nothing in Cais, which lacks what this policy is for"
 
 struct managed_policy {
     const char *arn;         /* "arn:aws:iam::aws:policy/service-role/NAME" */
@@ -19,8 +23,11 @@ struct managed_policy {
 
 size_t managed_policy_count(void);
 
-/* Policies are sorted by name. `index` must be less than managed_policy_count(). */
+/* `index` must be less than managed_policy_count(). */
 const struct managed_policy *managed_policy_at(size_t index);
 
 /* Return NULL if no policy has this ARN. */
 const struct managed_policy *managed_policy_find(const char *arn);
+
+/* Return whether this is a built-in policy that older managers lack. `arn` may be NULL. */
+bool managed_policy_needs_level_3(const char *arn);

@@ -17,7 +17,7 @@
  * An API call that affects several resources, or needs several actions, is several policy requests,
  * and each must be allowed. The operator may do everything and is never evaluated.
  *
- * Anything unrecognized in a document is refused when it is parsed: a condition is never skipped.
+ * Unrecognized syntax is refused, and unsupported keys fail closed: a condition is never skipped.
  */
 #pragma once
 
@@ -45,6 +45,9 @@ enum policy_outcome {
  * message for the user that says what was refused and where. The caller frees either. Parsing takes
  * a hundred times as long as a decision, so cache the result. */
 int policy_parse(struct bytes text, enum policy_kind kind, struct policy **out, char **out_error);
+/* Like policy_parse() with POLICY_RESOURCE, but a statement without a Resource applies to whatever
+ * the policy is attached to, as in ECR. */
+int policy_parse_attached(struct bytes text, struct policy **out, char **out_error);
 void policy_free(struct policy *policy);
 
 /* Call `seen` for each condition key that a document names, including in variables. Keys may
@@ -53,9 +56,16 @@ typedef void policy_key_seen(void *context, const char *key);
 void policy_each_key(const struct policy *policy, policy_key_seen *seen, void *context);
 
 /* Return the first unsupported condition key of a served service that the document names, or NULL.
- * Borrowed from the policy. New documents with such a key are refused. Stored ones are still
- * parsed, and in a Deny such a condition holds for all actions of the key's service. */
+ * Borrowed from the policy. For actions of the key's service, such a condition holds in a Deny and
+ * fails in an Allow. */
 const char *policy_unsupported_key(const struct policy *policy, bool in_deny_only);
+/* The same for variables in Resource. These cannot fail closed, so new documents must have none. */
+const char *policy_unsupported_variable(const struct policy *policy);
+
+/* Return whether managers below level 3 cannot parse the document. */
+bool policy_needs_level_3(const struct policy *policy);
+/* Return whether a resource's policy allows something to everybody. */
+bool policy_is_public(const struct policy *policy);
 
 /* Return the first unique id in a Principal that stands for a deleted user or role, or NULL.
  * Borrowed. */
@@ -71,7 +81,7 @@ struct policy_principal {
      * service. */
     const char *arn;
     const char *role;    /* The ARN of a session's role; NULL for others. */
-    const char *service; /* "ecs-tasks.amazonaws.com"; NULL for users and sessions. */
+    const char *service; /* "ecs-tasks.amazonaws.com", an OIDC provider's ARN, or NULL. */
 };                       /* All NULL means an anonymous caller, which "*" matches. */
 
 /* A request's context key, such as aws:SourceIp, ecs:cluster or aws:RequestTag/team. All values are

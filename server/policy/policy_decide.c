@@ -64,7 +64,7 @@ static enum consent applies(const struct statement *statement, enum policy_kind 
     if (kind != POLICY_IDENTITY)
         consent = principals_match(&statement->principals, &request->principal);
     if (consent == CONSENT_NONE ||
-        !conditions_hold(&statement->conditions, request, statement->is_deny && !request->lenient))
+        !conditions_hold(&statement->conditions, request, statement->is_deny))
         return CONSENT_NONE;
     return consent;
 }

@@ -170,12 +170,15 @@ static bool check_pair(struct policy_parser *parser, const json_t *json, const c
 }
 
 static bool check_elements(struct policy_parser *parser, const json_t *json,
-                           const struct statement *statement)
+                           struct statement *statement)
 {
+    bool omits_resource = parser->is_resource_optional && statement->resources.count == 0;
+
+    statement->resources.is_except |= omits_resource; /* Everything except nothing. */
     if (!json_object_get(json, "Effect"))
         return refuse(parser, "Effect is missing");
     if (!check_pair(parser, json, "Action", true) ||
-        !check_pair(parser, json, "Resource", parser->kind != POLICY_TRUST) ||
+        !check_pair(parser, json, "Resource", parser->kind != POLICY_TRUST && !omits_resource) ||
         !check_pair(parser, json, "Principal", parser->kind != POLICY_IDENTITY))
         return false;
     if (statement->principals.is_except && parser->kind == POLICY_TRUST)
@@ -282,21 +285,35 @@ static size_t count_chars(struct bytes text)
     return count;
 }
 
-int policy_parse(struct bytes text, enum policy_kind kind, struct policy **out, char **out_error)
+static int parse_with(struct policy_parser parser, struct bytes text, struct policy **out,
+                      char **out_error)
 {
     scope(policy_free) struct policy *policy = mem_new(struct policy);
-    struct policy_parser parser = {.kind = kind, .arena = &policy->arena};
     scope(json_decref) json_t *json = load(&parser, text);
 
     policy->arena.block_bytes = ARENA_BLOCK;
-    policy->kind = kind;
+    parser.arena = &policy->arena;
+    policy->kind = parser.kind;
     policy->chars = count_chars(text);
     if (!json || !parse_document(&parser, json, policy)) {
         *out_error = parser.error;
         return POLICY_MALFORMED;
     }
+    policy->needs_level_3 = parser.needs_level_3;
     *out = steal(policy);
     return 0;
+}
+
+int policy_parse(struct bytes text, enum policy_kind kind, struct policy **out, char **out_error)
+{
+    return parse_with((struct policy_parser){.kind = kind}, text, out, out_error);
+}
+
+int policy_parse_attached(struct bytes text, struct policy **out, char **out_error)
+{
+    const struct policy_parser parser = {.kind = POLICY_RESOURCE, .is_resource_optional = true};
+
+    return parse_with(parser, text, out, out_error);
 }
 
 void policy_free(struct policy *policy)
@@ -317,16 +334,44 @@ void policy_each_key(const struct policy *policy, policy_key_seen *seen, void *c
     }
 }
 
-const char *policy_unsupported_key(const struct policy *policy, bool in_deny_only)
+const char *policy_unsupported_variable(const struct policy *policy)
 {
     const char *key = NULL;
 
-    if (!in_deny_only)
-        policy_each_key(policy, key_record_unsupported, &key);
+    for (size_t i = 0; i < policy->count; i++)
+        for (size_t n = 0; n < policy->statements[i].resources.count; n++)
+            glob_each_key(&policy->statements[i].resources.items[n], key_record_unsupported, &key);
+    return key;
+}
+
+const char *policy_unsupported_key(const struct policy *policy, bool in_deny_only)
+{
+    const char *key = in_deny_only ? NULL : policy_unsupported_variable(policy);
+
     for (size_t i = 0; i < policy->count && !key; i++)
-        if (policy->statements[i].is_deny)
+        if (policy->statements[i].is_deny || !in_deny_only)
             key = conditions_unsupported_key(&policy->statements[i].conditions);
     return key;
+}
+
+bool policy_needs_level_3(const struct policy *policy)
+{
+    return policy->needs_level_3;
+}
+
+bool policy_is_public(const struct policy *policy)
+{
+    static const struct policy_principal anonymous;
+
+    for (size_t i = 0; i < policy->count; i++) {
+        const struct statement *statement = &policy->statements[i];
+
+        if (!statement->is_deny &&
+            principals_match(&statement->principals, &anonymous) != CONSENT_NONE &&
+            !conditions_limit_callers(&statement->conditions))
+            return true;
+    }
+    return false;
 }
 
 const char *policy_deleted_principal(const struct policy *policy)

@@ -9,10 +9,12 @@ enum { ACCOUNT_CHARS = 12 };
 
 enum principal_kind {
     EVERYBODY,
-    ACCOUNT, /* `text` is its id. */
-    ENTITY,  /* A user, role or session; `text` is its ARN. */
-    SERVICE, /* `text` is its name. */
-    DELETED, /* A deleted user or role, which matches nobody; `text` is its unique id. */
+    ACCOUNT,  /* `text` is its id. */
+    ENTITY,   /* A user, role or session; `text` is its ARN. */
+    SERVICE,  /* `text` is its name. */
+    DELETED,  /* A deleted user or role, which matches nobody; `text` is its unique id. */
+    PROVIDER, /* An identity provider; `text` is its ARN. */
+    FOREIGN,  /* A kind of caller that Cais does not have, which matches nobody. */
 };
 
 struct principal {
@@ -48,6 +50,23 @@ static bool begins_with(const char *text, const char *beginning)
     return strncmp(text, beginning, len) == 0 && text[len];
 }
 
+static bool parse_foreign(struct policy_parser *parser, const char *text, struct principal *out)
+{
+    *out = (struct principal){FOREIGN, policy_parser_copy(parser, text)};
+    parser->needs_level_3 = true;
+    return (*text && !strpbrk(text, "*?")) ||
+           refuse(parser, "Principal \"%.128s\" must be a name without wildcards", text);
+}
+
+static bool parse_federated(struct policy_parser *parser, const char *text, struct principal *out)
+{
+    if (!parse_foreign(parser, text, out))
+        return false;
+    if (begins_with(text, "arn:"))
+        out->kind = PROVIDER;
+    return true;
+}
+
 static bool parse_aws(struct policy_parser *parser, const char *text, struct principal *out)
 {
     const char *account, *rest;
@@ -79,6 +98,9 @@ static bool parse_aws(struct policy_parser *parser, const char *text, struct pri
     rest = skip_account(text, "sts", &account);
     if (rest && begins_with(rest, "assumed-role/") && strchr(rest + strlen("assumed-role/"), '/'))
         return true;
+    if ((rest && begins_with(rest, "federated-user/")) ||
+        begins_with(text, "arn:aws:iam::cloudfront:user/"))
+        return parse_foreign(parser, text, out);
     return refuse(parser,
                   "Principal \"%.128s\" must be an account, or the ARN of a user, role or session",
                   text);
@@ -89,22 +111,40 @@ static bool parse_service(struct policy_parser *parser, const char *text, struct
     static const char domain[] = ".amazonaws.com";
     size_t len = strlen(text);
 
+    if (strstr(text, ".amazonaws.com.cn"))
+        return parse_foreign(parser, text, out);
     *out = (struct principal){SERVICE, policy_parser_copy(parser, text)};
     return (len > strlen(domain) && strcmp(text + len - strlen(domain), domain) == 0 &&
             !strpbrk(text, "*?")) ||
            refuse(parser, "Service \"%.128s\" must have the form ecs-tasks.amazonaws.com", text);
 }
 
+typedef bool principal_parser(struct policy_parser *parser, const char *text,
+                              struct principal *out);
+
+static principal_parser *parser_of(const char *type)
+{
+    if (strcmp(type, "AWS") == 0)
+        return parse_aws;
+    if (strcmp(type, "Service") == 0)
+        return parse_service;
+    if (strcmp(type, "Federated") == 0)
+        return parse_federated;
+    return strcmp(type, "CanonicalUser") == 0 ? parse_foreign : NULL;
+}
+
 /* Parse the principals of one type into `items`, of which *count are used. */
 static bool parse_type(struct policy_parser *parser, const char *type, json_t *json,
                        struct principal *items, size_t *count)
 {
-    bool is_aws = strcmp(type, "AWS") == 0;
+    principal_parser *parse = parser_of(type);
     size_t more;
 
-    if (!is_aws && strcmp(type, "Service") != 0)
-        return refuse(parser, "Principal may only have AWS and Service; \"%.64s\" is not supported",
-                      type);
+    if (!parse)
+        return refuse(
+            parser,
+            "Principal may only have AWS, Service, Federated and CanonicalUser, not \"%.64s\"",
+            type);
     if (!policy_parser_count(parser, type, json, &more))
         return false;
     for (size_t i = 0; i < more; i++) {
@@ -112,7 +152,7 @@ static bool parse_type(struct policy_parser *parser, const char *type, json_t *j
 
         if (!text)
             return refuse(parser, "%s of Principal must be a string or a list of strings", type);
-        if (!(is_aws ? parse_aws : parse_service)(parser, text, &items[(*count)++]))
+        if (!parse(parser, text, &items[(*count)++]))
             return false;
     }
     return true;
@@ -181,8 +221,9 @@ static bool is_same(const char *text, const char *other)
 static enum consent consent_of(const struct principal *named, const struct policy_principal *caller)
 {
     switch (named->kind) {
-    case EVERYBODY:
-        return CONSENT_DIRECT;
+    case EVERYBODY: /* This can deny the users of an identity provider, but never admits them. */
+        return caller->service && begins_with(caller->service, "arn:") ? CONSENT_ACCOUNT
+                                                                       : CONSENT_DIRECT;
     case ACCOUNT:
         return caller->arn && is_in_account(caller->arn, named->text) ? CONSENT_ACCOUNT
                                                                       : CONSENT_NONE;
@@ -191,8 +232,10 @@ static enum consent consent_of(const struct principal *named, const struct polic
             return CONSENT_ROLE;
         return is_same(named->text, caller->arn) ? CONSENT_DIRECT : CONSENT_NONE;
     case SERVICE:
+    case PROVIDER:
         return is_same(named->text, caller->service) ? CONSENT_DIRECT : CONSENT_NONE;
     case DELETED:
+    case FOREIGN:
         break;
     }
     return CONSENT_NONE;

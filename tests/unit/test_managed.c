@@ -23,8 +23,8 @@ TEST(each_is_a_policy_under_its_arn)
         ck_assert_uint_gt(strlen(managed->description), 0);
         ck_assert_uint_le(policy_chars(policy), 6144);
         ck_assert_ptr_null(policy_unsupported_key(policy, false));
-        if (i > 0)
-            ck_assert_str_lt(managed_policy_at(i - 1)->name, managed->name);
+        for (size_t n = 0; n < i; n++)
+            ck_assert_str_ne(managed_policy_at(n)->name, managed->name);
     }
     ck_assert_ptr_null(managed_policy_find("arn:aws:iam::aws:policy/Nobody"));
 }
@@ -41,10 +41,12 @@ TEST(the_page_lists_them)
     for (size_t i = 0; i < managed_policy_count(); i++) {
         const struct managed_policy *managed = managed_policy_at(i);
         bool is_for_services = strcmp(managed->path, "/service-role/") == 0;
-        scope(text_free) char *row = mem_format("| `%s%s` | %s |\n", is_for_services ? "s/" : "",
-                                                managed->name, managed->description);
+        scope(text_free) char *row =
+            mem_format("| `%s%s` | %s |\n", is_for_services ? "s/" : managed->path + 1,
+                       managed->name, managed->description);
 
-        ck_assert_msg(strstr(page, row), "missing: %s", row);
+        ck_assert_msg(strstr(page, row) || strcmp(managed->description, MANAGED_POLICY_INERT) == 0,
+                      "missing: %s", row);
     }
 }
 
@@ -79,6 +81,9 @@ static const struct {
      "ecs:CreateAction=RunTask", true},
     {AWS "service-role/AmazonEC2ContainerServiceEventsRole", "ecs:TagResource", ANYTHING, "",
      false},
+    {AWS "AmazonS3ReadOnlyAccess", "s3:GetObject", ANYTHING, "", true},
+    {AWS "AmazonS3ReadOnlyAccess", "s3:PutObject", ANYTHING, "", false},
+    {AWS "AmazonDynamoDBFullAccess", "sns:Publish", ANYTHING, "", false},
     {AWS "AmazonSQSReadOnlyAccess", "sqs:ReceiveMessage", QUEUE, "", false},
 };
 

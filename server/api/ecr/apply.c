@@ -69,6 +69,8 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
     text_set(&record->name, name);
     record->created_ms = a->now_ms;
     record->immutable = repository_is_immutable(request->image_tag_mutability);
+    record->scan_on_push = request->image_scanning_configuration &&
+                           request->image_scanning_configuration->scan_on_push;
     r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
                  request->n_tags);
     if (r != 0)

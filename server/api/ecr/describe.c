@@ -35,6 +35,7 @@ Ecr__Repository *repository_describe(const State__Settings *settings,
     out->image_scanning_configuration = mem_new(Ecr__ImageScanningConfiguration);
     ecr__image_scanning_configuration__init(out->image_scanning_configuration);
     out->image_scanning_configuration->has_scan_on_push = true;
+    out->image_scanning_configuration->scan_on_push = record->scan_on_push;
     out->encryption_configuration = mem_new(Ecr__EncryptionConfiguration);
     ecr__encryption_configuration__init(out->encryption_configuration);
     out->encryption_configuration->encryption_type = mem_string("AES256");

@@ -28,13 +28,6 @@ static void check_arn(struct check *check, const char *arn)
             arn ? arn : "");
 }
 
-static void check_scanning(struct check *check, const void *message)
-{
-    if (((const Ecr__ImageScanningConfiguration *)message)->scan_on_push)
-        check_parameter(check, "imageScanningConfiguration.scanOnPush is not supported by Cais, "
-                               "which does not scan images: it must be false.");
-}
-
 /* ---- images */
 
 void validate_record_image(struct check *check, const void *message)
@@ -93,7 +86,6 @@ const struct field_rule repository_rules[] = {
      .error = BAD_MUTABILITY},
     {"image_tag_mutability", .choices = CHOICES("", "MUTABLE", "IMMUTABLE"),
      .error = BAD_MUTABILITY},
-    {"image_scanning_configuration", .check = check_scanning},
     {"encryption_configuration", .rules = encryption_rules},
     {"tags", .tags = true},
     {"tag_keys", .max = LIMIT_TAGS},

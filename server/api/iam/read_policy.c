@@ -297,10 +297,14 @@ static int list_stored(struct policies *policies)
 static void list_aws(struct policies *policies)
 {
     const char *after = policies->page.after;
+    bool has_started = *after != MARK_AWS;
 
-    for (size_t i = 0; i < managed_policy_count() && !policies->page.more; i++)
-        if (*after != MARK_AWS || strcmp(managed_policy_at(i)->name, after + 1) > 0)
+    for (size_t i = 0; i < managed_policy_count() && !policies->page.more; i++) {
+        if (has_started)
             list_policy(policies, &(struct found){.aws = managed_policy_at(i)});
+        else
+            has_started = text_equals(managed_policy_at(i)->name, after + 1);
+    }
 }
 
 int render_list_policies(struct render *render)

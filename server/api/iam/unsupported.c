@@ -18,6 +18,7 @@
 #include "server/api/sqs/errors.h"
 #include "server/api/sqs/tables.h"
 #include "server/api/text.h"
+#include "server/policy/managed.h"
 
 /* Return NULL if the document is absent or malformed. The caller frees the result. */
 static struct policy *parse(const char *document, enum policy_kind kind)
@@ -25,23 +26,32 @@ static struct policy *parse(const char *document, enum policy_kind kind)
     scope(text_free) char *error = NULL;
     struct policy *policy = NULL;
 
-    if (text_or(document, NULL))
+    if (!text_or(document, NULL))
+        return NULL;
+    if (kind == POLICY_RESOURCE)
+        policy_parse_attached(text_bytes(document), &policy, &error);
+    else
         policy_parse(text_bytes(document), kind, &policy, &error);
     return policy;
 }
 
 /* ---- new policies */
 
+#define NEEDS_UPGRADE "requires that all managers run version 0.3 or later."
+
 /* Return NULL if the document may be stored, or an error message that the caller frees. */
-static char *refusal(const char *document, enum policy_kind kind)
+static char *refusal(const char *document, enum policy_kind kind, uint32_t level)
 {
     scope(policy_free) struct policy *policy = parse(document, kind);
-    const char *key = policy ? policy_unsupported_key(policy, false) : NULL;
+    const char *key = policy ? policy_unsupported_variable(policy) : NULL;
     const char *id = policy ? policy_deleted_principal(policy) : NULL;
 
     if (key)
         return mem_format(
-            "The condition key \"%.128s\" is not supported: Cais never sets it in a request.", key);
+            "The variable \"%.128s\" is not supported: Cais never sets it in a request.", key);
+    if (policy && level < LEVEL_STRICT_POLICIES &&
+        (policy_needs_level_3(policy) || policy_unsupported_key(policy, false)))
+        return mem_string("A principal or condition key of this policy " NEEDS_UPGRADE);
     return id ? mem_format("Invalid principal in policy: \"%.128s\" is the unique id of a deleted "
                            "user or role. Specify an ARN.",
                            id)
@@ -49,57 +59,63 @@ static char *refusal(const char *document, enum policy_kind kind)
 }
 
 /* Check every entry, because a form may repeat a name. */
-static char *attributes_refusal(Ecs__MapEntry *const *entries, size_t count)
+static char *attributes_refusal(Ecs__MapEntry *const *entries, size_t count, uint32_t level)
 {
     char *error = NULL;
 
     for (size_t i = 0; i < count && !error; i++)
         if (text_same(entries[i]->key, "Policy"))
-            error = refusal(entries[i]->value, POLICY_RESOURCE);
+            error = refusal(entries[i]->value, POLICY_RESOURCE, level);
     return error;
 }
 
-#define ATTRIBUTES_REFUSAL(type, request)                                                          \
+#define ATTRIBUTES_REFUSAL(type, request, level)                                                   \
     attributes_refusal(((const type *)(request))->attributes,                                      \
-                       ((const type *)(request))->n_attributes)
+                       ((const type *)(request))->n_attributes, level)
 
-static Command__Problem *queue_policy_problem(const ProtobufCMessage *request)
+static Command__Problem *queue_policy_problem(const ProtobufCMessage *request, uint32_t level)
 {
     scope(text_free) char *error = NULL;
 
     if (request->descriptor == &sqs__create_queue_request__descriptor)
-        error = ATTRIBUTES_REFUSAL(Sqs__CreateQueueRequest, request);
+        error = ATTRIBUTES_REFUSAL(Sqs__CreateQueueRequest, request, level);
     if (request->descriptor == &sqs__set_queue_attributes_request__descriptor)
-        error = ATTRIBUTES_REFUSAL(Sqs__SetQueueAttributesRequest, request);
+        error = ATTRIBUTES_REFUSAL(Sqs__SetQueueAttributesRequest, request, level);
     return error ? queue_problem(SQS_ATTRIBUTE_VALUE, "Invalid value for the parameter Policy: %s",
                                  error)
                  : NULL;
 }
 
-Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request)
+Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request, uint32_t level)
 {
     const ProtobufCMessageDescriptor *type = request->descriptor;
     Command__ErrorCode code = COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY;
     scope(text_free) char *error = NULL;
 
+    if (level < LEVEL_STRICT_POLICIES &&
+        (managed_policy_needs_level_3(access_text_in(request, "policy_arn")) ||
+         managed_policy_needs_level_3(access_text_in(request, "permissions_boundary"))))
+        return problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+                           "This AWS managed policy " NEEDS_UPGRADE);
     if (type == &sns__create_topic_request__descriptor) {
-        error = ATTRIBUTES_REFUSAL(Sns__CreateTopicRequest, request);
+        error = ATTRIBUTES_REFUSAL(Sns__CreateTopicRequest, request, level);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
     } else if (type == &sns__set_topic_attributes_request__descriptor) {
         if (text_same(access_text_in(request, "attribute_name"), "Policy"))
-            error = refusal(access_text_in(request, "attribute_value"), POLICY_RESOURCE);
+            error = refusal(access_text_in(request, "attribute_value"), POLICY_RESOURCE, level);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
     } else if (type == &sts__assume_role_request__descriptor) {
-        error = refusal(access_text_in(request, "policy"), POLICY_IDENTITY);
+        error = refusal(access_text_in(request, "policy"), POLICY_IDENTITY, level);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT;
     } else if (type == &iam__create_role_request__descriptor) {
-        error = refusal(access_text_in(request, "assume_role_policy_document"), POLICY_TRUST);
+        error =
+            refusal(access_text_in(request, "assume_role_policy_document"), POLICY_TRUST, level);
     } else if (type == &iam__update_assume_role_policy_request__descriptor) {
-        error = refusal(access_text_in(request, "policy_document"), POLICY_TRUST);
+        error = refusal(access_text_in(request, "policy_document"), POLICY_TRUST, level);
     } else {
-        error = refusal(access_text_in(request, "policy_document"), POLICY_IDENTITY);
+        error = refusal(access_text_in(request, "policy_document"), POLICY_IDENTITY, level);
     }
-    return error ? problem_new(code, "%s", error) : queue_policy_problem(request);
+    return error ? problem_new(code, "%s", error) : queue_policy_problem(request, level);
 }
 
 /* ---- stored policies */

@@ -1,6 +1,6 @@
 /*
- * Policies with an unsupported condition key (server/policy/keys.h). New ones are refused, and
- * stored ones are reported to the operator.
+ * Policies that Cais cannot evaluate in full (server/policy/keys.h). New ones are refused unless
+ * all managers fail closed on them, and stored ones are reported to the operator.
  */
 #pragma once
 
@@ -10,7 +10,7 @@
 /* Check the policy that a valid request of any API would store. Return NULL if it is acceptable or
  * there is none, or else a problem that the caller frees. This is separate from validation, which
  * apply repeats for queues. */
-Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request);
+Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request, uint32_t level);
 
 /* `owner` is such as "user ann" or "queue jobs". `denies` is true if the key is in a Deny
  * statement. */

@@ -89,20 +89,6 @@ static void check_path_prefix(struct check *check, const struct member *member)
 
 /* ---- policies */
 
-/* Builds the problem directly, because the list is too long for check_refuse(). */
-static void refuse_aws_policy(struct check *check, const char *arn)
-{
-    scope(buffer_fini) struct buffer known = {0};
-
-    for (size_t i = 0; i < managed_policy_count(); i++)
-        buffer_append_format(&known, "%s%s", i > 0 ? ", " : "", managed_policy_at(i)->name);
-    if (!check->problem)
-        check->problem = problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                                     "Policy %.200s does not exist or is not attachable. Available "
-                                     "AWS-managed policies: %s.",
-                                     arn, buffer_text(&known));
-}
-
 /* Accept an account's policy, or an AWS-managed policy that Cais has. */
 static void check_policy_arn(struct check *check, const struct member *member)
 {
@@ -115,7 +101,10 @@ static void check_policy_arn(struct check *check, const struct member *member)
                      " is not valid: a policy ARN must be arn:aws:iam::ACCOUNT:policy/NAME.",
                      member->text);
     } else if (is_aws_policy(member->text) && !managed_policy_find(member->text)) {
-        refuse_aws_policy(check, member->text);
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+                     "Policy %.200s does not exist or is not attachable. `aws iam list-policies "
+                     "--scope AWS` lists those that Cais has.",
+                     member->text);
     }
 }
 

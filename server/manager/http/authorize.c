@@ -97,7 +97,10 @@ static struct policy *read_policy(const char *document, enum policy_kind kind)
     scope(text_free) char *error = NULL;
     struct policy *policy = NULL;
 
-    policy_parse(text_bytes(document), kind, &policy, &error);
+    if (kind == POLICY_RESOURCE)
+        policy_parse_attached(text_bytes(document), &policy, &error);
+    else
+        policy_parse(text_bytes(document), kind, &policy, &error);
     return policy;
 }
 

@@ -87,7 +87,6 @@ int operation_read(const struct operation *operation, enum api_protocol protocol
                    ProtobufCMessage **out, Command__Problem **out_problem)
 {
     scope(message_free) ProtobufCMessage *request = NULL;
-    Command__Problem *unsupported;
     int r;
 
     if (protocols[protocol].parse(operation, http, &request, out_problem) == JSON_REFUSED)
@@ -105,11 +104,6 @@ int operation_read(const struct operation *operation, enum api_protocol protocol
         *out = steal(request);
     if (r != 0)
         return RENDER_PROBLEM;
-    unsupported = unsupported_policy_problem(request);
-    if (unsupported) {
-        *out_problem = unsupported;
-        return RENDER_PROBLEM;
-    }
     if (request->descriptor == &ecs__update_service_request__descriptor)
         cleared_fields_mark((Ecs__UpdateServiceRequest *)request);
     if (request->descriptor == &ecs__register_task_definition_request__descriptor)
@@ -197,6 +191,18 @@ static void mark_empty_lists(const struct api *api, ProtobufCMessage *request)
         empty_lists_record((Ecs__RegisterTaskDefinitionRequest *)request);
 }
 
+/* Few requests depend on the cluster's level, so it is only read for those. */
+static Command__Problem *check_new_policy(const struct api *api, const ProtobufCMessage *request)
+{
+    scope(problem_free) Command__Problem *at_lowest_level = unsupported_policy_problem(request, 0);
+    struct core_status status;
+
+    if (!at_lowest_level)
+        return NULL;
+    api->config.handle.status(api->config.handle.core, &status);
+    return unsupported_policy_problem(request, status.level);
+}
+
 static void authenticate_and_parse(void *context)
 {
     struct request_check *request_check = context;
@@ -218,6 +224,8 @@ static void authenticate_and_parse(void *context)
         report_cluster_first(request_check);
     else if (request_check->request && request_check->caller.kind == CALLER_USER)
         iam_default_to_caller(request_check->request, request_check->caller.name);
+    if (!request_check->problem && request_check->request)
+        request_check->problem = check_new_policy(exchange->api, request_check->request);
     if (request_check->request)
         mark_empty_lists(exchange->api, request_check->request);
     if (request_check->request && exchange->operation->api == &queue_api)
