@@ -125,7 +125,11 @@ struct txn;
     X(CERTIFICATE_ORDER, certificate_order) /* id -> state.CertificateOrder */                     \
     X(ISSUER_KEYS, issuer_keys)             /* "*" -> state.IssuerKeys */                          \
     X(CLUSTER_SETTINGS, cluster_settings)   /* "*" -> operator.StoredSettings */                   \
-    X(VIRTUAL_SERVICE, virtual_service)     /* service seq -> network.VirtualService */
+    X(VIRTUAL_SERVICE, virtual_service)     /* service seq -> network.VirtualService */            \
+    X(FILE_SYSTEM, file_system)             /* id -> fs.FileSystem */                              \
+    X(ACCESS_POINT, access_point)           /* id -> fs.AccessPoint */                             \
+    X(MOUNT_TARGET, mount_target)           /* id -> fs.MountTarget */                             \
+    X(BUCKET_SETTING, bucket_setting)       /* bucket, name -> bucket.Setting */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

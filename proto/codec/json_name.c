@@ -65,6 +65,11 @@ static const struct irregular_name event_members[] = {
     {NULL, NULL},
 };
 
+static const struct irregular_name file_system_members[] = {
+    {"transition_to_ia", "TransitionToIA"},
+    {NULL, NULL},
+};
+
 static const struct irregular_name schedule_members[] = {
     {"enable_ecs_managed_tags", "EnableECSManagedTags"},
     {NULL, NULL},
@@ -105,6 +110,7 @@ static const struct spelling spellings[] = {
     {"cloudwatch", .irregular = alarm_members},
     {"discovery", .irregular = discovery_members},
     {"ec2", .irregular = network_members},
+    {"efs", .irregular = file_system_members},
     {"elbv2", .irregular = balancing_members},
     {"events", .irregular = event_members},
     {"iam", .irregular = identity_members},

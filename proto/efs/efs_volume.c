@@ -16,6 +16,11 @@ bool efs_id_is_valid(const char *id, const char *prefix)
            strncmp(id, prefix, strlen(prefix)) == 0;
 }
 
+bool efs_id_is_pooled(const char *id)
+{
+    return efs_id_is_valid(id, EFS_POOLED) && strlen(id) == EFS_POOLED_CHARS;
+}
+
 char *efs_path_normalize(const char *path)
 {
     scope(buffer_fini) struct buffer normal = {0};
@@ -84,6 +89,10 @@ void efs_attributes_of(const Ecs__RegisterTaskDefinitionRequest *spec, struct ef
 
         if (!efs || !efs->file_system_id)
             continue;
+        if (efs_id_is_pooled(efs->file_system_id)) {
+            add(out, EFS_POOL, efs_wants_encryption(efs) ? EFS_ENCRYPTED : NULL);
+            continue;
+        }
         add(out, efs->file_system_id, efs_wants_encryption(efs) ? EFS_ENCRYPTED : NULL);
         if (efs_wants_iam(efs))
             add(out, efs->file_system_id, EFS_ANY_ROLE);

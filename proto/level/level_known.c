@@ -16,6 +16,7 @@
 #include "proto/ecr.pb-c.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/elbv2.pb-c.h"
+#include "proto/file_system.pb-c.h"
 #include "proto/iam.pb-c.h"
 #include "proto/level/level.h"
 #include "proto/level/version.h"
@@ -389,6 +390,31 @@ static const struct level_row rows[] = {
     {&ec2__detach_vpn_gateway_request__descriptor, NULL, 3},
     {&ec2__delete_vpn_gateway_request__descriptor, NULL, 3},
     {&command__change_volume__descriptor, NULL, 3},
+    {&command__change_bucket__descriptor, NULL, 3},
+    {&bucket__setting__descriptor, NULL, 3},
+    {&command__change_file_system__descriptor, NULL, 3},
+    {&efs__create_file_system_request__descriptor, NULL, 3},
+    {&efs__update_file_system_request__descriptor, NULL, 3},
+    {&efs__delete_file_system_request__descriptor, NULL, 3},
+    {&efs__put_lifecycle_configuration_request__descriptor, NULL, 3},
+    {&efs__put_backup_policy_request__descriptor, NULL, 3},
+    {&efs__put_file_system_policy_request__descriptor, NULL, 3},
+    {&efs__delete_file_system_policy_request__descriptor, NULL, 3},
+    {&efs__create_access_point_request__descriptor, NULL, 3},
+    {&efs__delete_access_point_request__descriptor, NULL, 3},
+    {&efs__create_mount_target_request__descriptor, NULL, 3},
+    {&efs__delete_mount_target_request__descriptor, NULL, 3},
+    {&efs__modify_mount_target_security_groups_request__descriptor, NULL, 3},
+    {&efs__tag_resource_request__descriptor, NULL, 3},
+    {&efs__untag_resource_request__descriptor, NULL, 3},
+    {&efs__lifecycle_policy__descriptor, NULL, 3},
+    {&efs__backup_policy__descriptor, NULL, 3},
+    {&efs__posix_user__descriptor, NULL, 3},
+    {&efs__creation_info__descriptor, NULL, 3},
+    {&efs__root_directory__descriptor, NULL, 3},
+    {&fs__file_system__descriptor, NULL, 3},
+    {&fs__access_point__descriptor, NULL, 3},
+    {&fs__mount_target__descriptor, NULL, 3},
     {&command__expire_leases__descriptor, NULL, 3},
     {&command__remove_task_definitions__descriptor, NULL, 3},
     {&command__change_address__descriptor, NULL, 3},

@@ -110,6 +110,9 @@ static char *file_system_hint(const char *missing)
 {
     if (!strstr(missing, EFS_ATTRIBUTE))
         return mem_string("");
+    if (strstr(missing, EFS_ATTRIBUTE EFS_POOL))
+        return mem_string("File systems of the EFS API need `cais worker --file-system-pool`, with "
+                          "an encrypted connection for transitEncryption. ");
     return mem_format("Workers have the file systems that `cais worker --file-system "
                       "fs-ID=HOST:/EXPORT` names%s.%s%s ",
                       strstr(missing, EFS_ATTRIBUTE EFS_ACCESS_POINT)

@@ -164,6 +164,7 @@ static const struct tagging {
 } taggings[] = {
     {"acm:AddTagsToCertificate", NULL, NULL},
     {"ecs:TagResource", NULL, "ecs:CreateAction"},
+    {"elasticfilesystem:TagResource", NULL, "elasticfilesystem:CreateAction"},
     {"elasticloadbalancing:AddTags", NULL, "elasticloadbalancing:CreateAction"},
     {"iam:TagPolicy", "CreatePolicy", NULL},
     {"iam:TagRole", "CreateRole", NULL},

@@ -8,6 +8,7 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecs/api.h"
+#include "server/api/efs/api.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/eventbridge_scheduler/api.h"
 #include "server/api/events/api.h"
@@ -26,7 +27,7 @@ const struct api_definition *const apis[] = {
     &sts_api,      &ec2_api,      &balancing_api,  &certificates_api, &code_deploy_api,
     &registry_api, &identity_api, &trail_api,      &cloudwatch_api,   &notification_api,
     &logs_api,     &queue_api,    &events_api,     &scheduler_api,    &fis_api,
-    &operator_api,
+    &efs_api,      &operator_api,
 };
 
 const size_t api_count = sizeof apis / sizeof *apis;

@@ -35,6 +35,7 @@ static const char *const variables[] = {
     "CAIS_KILL_ROUNDS",
     "CAIS_LAB_DIR",
     "CAIS_LAB_MEMBER",
+    "CAIS_LAB_WEED",
     "CAIS_LOGS",
     "CAIS_MEMBER",
     "CAIS_MEMBER_HOSTS",

@@ -4,6 +4,7 @@
  */
 #include <argp.h>
 #include <errno.h>
+#include <netdb.h>
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
@@ -29,7 +30,7 @@ struct names {
 
 struct invocation {
     const char *dir;
-    bool terraform, json;
+    bool terraform, json, is_provider_3;
     struct names profiles, aliases;
 };
 
@@ -69,16 +70,49 @@ static int write_credentials(const char *path, const struct names *profiles)
 
 /* ---- variables */
 
+/* Clients of S3 Control put the account in front of the host, which therefore must be a name. The
+ * caller frees the result. */
+static char *s3_control_endpoint(const char *endpoint)
+{
+    return text_starts_with(endpoint, "http://127.0.0.1:")
+               ? mem_format("http://localhost%s", strrchr(endpoint, ':'))
+               : mem_string(endpoint);
+}
+
+/* Only a lab with its own store is checked, so that others never wait for a resolver. */
+static void check_s3_control(const char *dir, const char *account)
+{
+    scope(text_free) char *store = mem_format("%s/s3", dir),
+                          *host = mem_format("%s.localhost", account);
+    struct addrinfo *found;
+
+    if (access(store, F_OK) < 0)
+        return;
+    if (getaddrinfo(host, NULL, NULL, &found) == 0)
+        freeaddrinfo(found);
+    else
+        fprintf(stderr,
+                "note: for buckets, version 6 of Terraform's AWS provider needs this line in "
+                "/etc/hosts: 127.0.0.1 %s\n",
+                host);
+}
+
 /* Return an object with the variables to set, and null for those to unset. */
 static json_t *variables_new(const char *endpoint, const char *region, const char *credentials)
 {
+    scope(text_free) char *s3_control = s3_control_endpoint(endpoint);
     const struct {
         const char *name, *value;
     } rows[] = {
-        {"AWS_ENDPOINT_URL", endpoint},       {"AWS_REGION", region},
-        {"AWS_DEFAULT_REGION", region},       {"AWS_ACCESS_KEY_ID", DUMMY_KEY},
-        {"AWS_SECRET_ACCESS_KEY", DUMMY_KEY}, {"AWS_SHARED_CREDENTIALS_FILE", credentials},
-        {"AWS_CONFIG_FILE", "/dev/null"},     {"AWS_EC2_METADATA_DISABLED", "true"},
+        {"AWS_ENDPOINT_URL", endpoint},
+        {"AWS_REGION", region},
+        {"AWS_DEFAULT_REGION", region},
+        {"AWS_ACCESS_KEY_ID", DUMMY_KEY},
+        {"AWS_SECRET_ACCESS_KEY", DUMMY_KEY},
+        {"AWS_SHARED_CREDENTIALS_FILE", credentials},
+        {"AWS_CONFIG_FILE", "/dev/null"},
+        {"AWS_EC2_METADATA_DISABLED", "true"},
+        {"AWS_ENDPOINT_URL_S3_CONTROL", s3_control},
     };
     /* Prefixes of the variables that lead to other keys or endpoints. */
     static const char *const conflicting[] = {
@@ -134,7 +168,7 @@ static void print_variables(json_t *variables, bool as_json)
 /* ---- Terraform's override file */
 
 /* `alias` is NULL for the default provider. */
-static void print_provider(const char *endpoint, const char *alias)
+static void print_provider(const char *endpoint, const char *alias, bool is_provider_3)
 {
     /* The names that all providers from 3.74 on accept. */
     static const char *const services[] = {
@@ -165,6 +199,7 @@ static void print_provider(const char *endpoint, const char *alias)
         "ssm",
         "sts",
     };
+    scope(text_free) char *s3_control = s3_control_endpoint(endpoint);
 
     printf("\nprovider \"aws\" {\n");
     if (alias)
@@ -172,9 +207,12 @@ static void print_provider(const char *endpoint, const char *alias)
     printf("  profile    = \"\"\n"
            "  access_key = \"" DUMMY_KEY "\"\n"
            "  secret_key = \"" DUMMY_KEY "\"\n"
-           "  endpoints {\n");
+           "\n  %s = true\n"
+           "  endpoints {\n",
+           is_provider_3 ? "s3_force_path_style" : "s3_use_path_style");
     for (size_t i = 0; i < sizeof services / sizeof *services; i++)
         printf("    %-22s = \"%s\"\n", services[i], endpoint);
+    printf("    %-22s = \"%s\"\n", "s3control", s3_control);
     printf("    # For aws_scheduler_* with provider 4; its early versions refuse the name.\n"
            "    # scheduler = \"%s\"\n"
            "  }\n"
@@ -182,12 +220,14 @@ static void print_provider(const char *endpoint, const char *alias)
            endpoint);
 }
 
-static void print_override(const char *endpoint, const struct names *aliases)
+static void print_override(const char *endpoint, const struct invocation *invocation)
 {
+    const struct names *aliases = &invocation->aliases;
+
     printf("terraform {\n  backend \"local\" {}\n}\n");
-    print_provider(endpoint, NULL);
+    print_provider(endpoint, NULL, invocation->is_provider_3);
     for (size_t i = 0; i < aliases->count; i++)
-        print_provider(endpoint, aliases->items[i]);
+        print_provider(endpoint, aliases->items[i], invocation->is_provider_3);
 }
 
 /* ---- the command */
@@ -216,6 +256,9 @@ static error_t parse(int key, char *text, struct argp_state *state)
     case 't':
         invocation->terraform = true;
         return 0;
+    case '3':
+        invocation->terraform = invocation->is_provider_3 = true;
+        return 0;
     case 'p':
     case 'a':
         add_name(key == 'p' ? &invocation->profiles : &invocation->aliases, text, state);
@@ -241,9 +284,10 @@ static int print_settings(const char *program, const char *dir, const struct lay
     if (r < 0)
         return cli_failed(program, "cannot write %s: %s", credentials, strerror(-r));
     if (invocation->terraform)
-        print_override(endpoint, &invocation->aliases);
+        print_override(endpoint, invocation);
     else
         print_variables(variables_new(endpoint, lab->region, credentials), invocation->json);
+    check_s3_control(dir, lab->account);
     return EXIT_DONE;
 }
 
@@ -257,6 +301,7 @@ int lab_env_main(int argc, char **argv)
          "Print a lab_override.tf instead: local state, a dummy key, and the endpoints, which "
          "providers before version 5 do not read from the environment",
          0},
+        {"provider-3", '3', NULL, 0, "Like --terraform, for version 3 of the AWS provider", 0},
         {"alias", 'a', "NAME", 0, "With --terraform: also override this provider alias", 0},
         {0},
     };

@@ -19,6 +19,7 @@
 #include "server/lab/lab_dir.h"
 #include "server/lab/launch.h"
 #include "server/lab/machine.h"
+#include "server/lab/object_store.h"
 #include "server/lab/orders.h"
 #include "server/lab/spares.h"
 
@@ -55,6 +56,7 @@ static void close_all(struct daemon *daemon)
     traffic_close(daemon->traffic);
     control_close(daemon->control);
     hardware_close(daemon->hardware);
+    object_store_close(daemon->object_store);
     front_close(daemon->front);
     fabric_close(daemon->fabric);
     daemon->control = NULL;
@@ -284,6 +286,9 @@ static char *start_lab(struct daemon *daemon)
 
     if (r < 0)
         return failure("the control socket", r);
+    r = object_store_open(&daemon->loop, daemon->dir, &daemon->object_store);
+    if (r < 0)
+        return failure("the S3 store (CAIS_LAB_WEED)", r);
     r = fabric_open(daemon->layout, daemon->faults, uv_hrtime(), &daemon->fabric);
     if (r < 0)
         return failure("the fabric", r);

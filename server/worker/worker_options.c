@@ -219,6 +219,8 @@ static void add_file_system(struct argp_state *state, struct worker_options *out
         add_efs_attribute(state, out, id, EFS_ENCRYPTED);
     if (setting->admits_any_role)
         add_efs_attribute(state, out, id, EFS_ANY_ROLE);
+    if (setting->is_encrypted_at_rest)
+        add_efs_attribute(state, out, id, EFS_AT_REST);
 }
 
 static void add_file_systems(struct argp_state *state, struct worker_options *out)
@@ -231,6 +233,8 @@ static void add_file_systems(struct argp_state *state, struct worker_options *ou
         settings_error(state, "--lab-file-systems: \"%s\" is not an absolute path", all->lab);
     if (all->lab)
         add_built_in(out, EFS_ANY_ATTRIBUTE, NULL);
+    if (all->pool.file_system)
+        add_file_system(state, out, &all->pool);
     for (size_t i = 0; i < all->count; i++)
         add_file_system(state, out, &all->items[i]);
     for (size_t i = 0; i < all->access_point_count; i++) {
@@ -481,6 +485,14 @@ static void parse_file_system(struct argp_state *state, const char *value)
     fail_on_problem(state, "--file-system", file_system_settings_add(&out->file_systems, value));
 }
 
+static void parse_file_system_pool(struct argp_state *state, const char *value)
+{
+    struct worker_options *out = state->input;
+
+    fail_on_problem(state, "--file-system-pool",
+                    file_system_settings_set_pool(&out->file_systems, value));
+}
+
 static void parse_access_point(struct argp_state *state, const char *value)
 {
     struct worker_options *out = state->input;
@@ -595,6 +607,10 @@ const struct flag worker_flags[] = {
      "map an EFS fileSystemId to an NFS HOST:/EXPORT, or to a directory where a shared file system "
      "is mounted; options follow after commas; may be repeated",
      .set = parse_file_system},
+    {"file-system-pool", "SOURCE",
+     "where file systems of the EFS API are stored, each in a directory; the same on all workers, "
+     "and written as for --file-system [none]",
+     .set = parse_file_system_pool},
     {"access-point", "fsap-ID=fs-ID:/PATH",
      "map an accessPointId to a path; user=UID:GID, create=MODE and owner=UID:GID follow after "
      "commas; may be repeated",

@@ -16,8 +16,9 @@ UNSERVED = [
     ("ec2", "run_instances", {"MinCount": 1, "MaxCount": 1}, "InvalidAction", "Cais does not serve ec2:RunInstances."),
     ("dynamodb", "list_tables", {}, "UnknownOperationException", "Cais does not serve dynamodb:ListTables."),
     ("lambda", "list_functions", {}, "UnknownOperationException", "Cais does not serve lambda: GET /2015-03-31/functions/"),
-    ("s3", "list_buckets", {}, "NotImplemented", "Cais does not serve s3. It forwards requests to your own store: "
-     "cais manager --s3 URL --s3-keys FILE."),
+    ("s3", "list_buckets", {}, "NotImplemented", "Cais does not serve s3 without a store, and this lab found none. Install SeaweedFS "
+     "(micromamba install -c conda-forge seaweedfs, or from github.com/seaweedfs/seaweedfs/releases), put its program weed in PATH, "
+     "and run cais lab down and cais lab up. For a store of your own, see cais manager --s3 URL --s3-keys FILE."),
     ("route53", "list_hosted_zones", {}, "InvalidAction", "Cais does not serve route53."),
 ]
 

@@ -42,7 +42,7 @@ static void print_needs(const struct s3_request *request, struct buffer *out)
     struct access access = {.subject = request, .settings = &settings};
 
     settings.account = (char *)"000000000000";
-    ck_assert_int_eq(access_s3(&access), 0);
+    s3_declare_needs(&access);
     for (const struct access_need *need = access.needs; need; need = need->next) {
         buffer_append_format(out, "%s%s %s", out->len ? ", " : "", need->action, need->resource);
         for (size_t i = 0; i < need->key_count; i++)
@@ -151,7 +151,7 @@ TEST(conditions_know_the_headers)
     ck_assert_int_eq(s3_read(&http, &request, &refusal), 0);
     for (size_t i = 0; i < S3_KEY_HEADERS; i++)
         request.key_header_values[i] = mem_string("x");
-    ck_assert_int_eq(access_s3(&access), 0);
+    s3_declare_needs(&access);
     ck_assert_uint_eq(access.needs->key_count, S3_KEY_HEADERS + 3);
     for (size_t i = 0; i < access.needs->key_count; i++) {
         ck_assert_msg(key_is_known(access.needs->keys[i].name), "%s", access.needs->keys[i].name);
@@ -166,8 +166,8 @@ static const struct {
     const char *method, *uri, *header;
     const char *code, *substring;
 } refused[] = {
-    {"GET", "/b-1?acl", NULL, "NotImplemented", "GET on a bucket with ?acl"},
-    {"PUT", "/b-1?policy", NULL, "NotImplemented", "PUT on a bucket with ?policy"},
+    {"GET", "/b-1?inventory", NULL, "NotImplemented", "GET on a bucket with ?inventory"},
+    {"PUT", "/b-1?website", NULL, "NotImplemented", "PUT on a bucket with ?website"},
     {"PUT", "/b-1/k?acl", NULL, "NotImplemented", "PUT on an object with ?acl"},
     {"GET", "/b-1/k?list-type=2&torrent", NULL, "NotImplemented", "?list-type"},
     {"POST", "/b-1/k?select&select-type=2", NULL, "NotImplemented", "POST on an object"},

@@ -17,6 +17,7 @@
 #include "server/api/operator/sessions.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/tables.h"
+#include "server/api/s3/api.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/read.h"
 #include "server/api/volumes/validate_job.h"
@@ -97,6 +98,9 @@ static const struct operation operations[] = {
     {&operator_api, "RecordImage", &ecr__record_image_request__descriptor,
      &ecr__record_image_response__descriptor, validate_record_image, render_managed,
      .kind = OPERATION_CHANGES, .grows = true, .reach = REACH_SOCKET},
+    {&operator_api, "RecordBucketSetting", &bucket__setting__descriptor,
+     &bucket__record_setting_response__descriptor, validate_bucket_setting, render_managed,
+     .kind = OPERATION_CHANGES, .reach = REACH_SOCKET},
     {OPERATION(GetCost, get_cost), .kind = OPERATION_READS_LOCAL, .validate = validate_get_cost,
      .render = render_get_cost, .finding = &operator__cost_finding__descriptor},
     {READ(GetPrices, get_prices), .render = render_get_prices},
@@ -133,6 +137,7 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CHANGE_VOLUME, apply_change_volume},
     {COMMAND__COMMAND__BODY_CHANGE_ADDRESS, apply_change_address},
     {COMMAND__COMMAND__BODY_CHANGE_SETTINGS, apply_change_settings},
+    {COMMAND__COMMAND__BODY_CHANGE_BUCKET, apply_change_bucket},
 };
 
 const struct api_definition operator_api = {
@@ -145,7 +150,7 @@ const struct api_definition operator_api = {
     API_ROWS(commands, command_count),
     API_TABLES(&join_token_table, &zone_table, &prices_table, &backups_table, &access_key_table,
                &volume_table, &volume_copy_table, &member_slot_table, &floating_address_table,
-               &stored_settings_table),
+               &stored_settings_table, &bucket_setting_table),
     .rules = operator_rules,
     .check = check_volume_tables,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,

@@ -2,7 +2,7 @@
  * for a copy also on the source. */
 #include <string.h>
 
-#include "server/api/s3/api.h"
+#include "server/api/s3/settings.h"
 
 /* Require an action on arn:aws:s3:::BUCKET/KEY. S3 ARNs have neither region nor account. */
 static struct access_need *need(struct access *access, const char *action, const char *bucket,
@@ -28,6 +28,12 @@ static void put_request_keys(struct access *access, const struct s3_request *req
         if (request->key_header_values[i])
             access_key(access, all, access_text(access, "s3:%s", s3_key_headers[i]),
                        request->key_header_values[i]);
+    for (size_t i = 0; i < request->bucket_tags.count; i++) {
+        const struct s3_tag *tag = &request->bucket_tags.items[i];
+
+        access_key(access, all, "aws:TagKeys", tag->key);
+        access_key(access, all, access_text(access, "aws:RequestTag/%s", tag->key), tag->value);
+    }
 }
 
 static const char *action_of(const struct s3_operation *row, const char *version)
@@ -67,6 +73,8 @@ static void need_all(struct access *access)
     access_key(access, added, "s3:max-keys", request->max_keys);
     if (request->tags)
         need(access, "s3:PutObjectTagging", request->name.bucket, request->name.key);
+    if (row->plan == S3_CREATE_BUCKET && request->bucket_tags.count > 0)
+        need(access, "s3:TagResource", request->name.bucket, NULL);
     if (row->copies) {
         access_key(access, added, "s3:x-amz-copy-source",
                    access_text(access, "%s/%s", request->source.bucket, request->source.key));
@@ -103,9 +111,39 @@ static void need_aliases(struct access *access)
     }
 }
 
-int access_s3(struct access *access)
+/* Attach a bucket's policy to the needs that concern the bucket or its objects. */
+static int add_policy(struct access *access, const char *bucket)
+{
+    const char *arn = access_text(access, "arn:aws:s3:::%s", bucket), *policy;
+    scope(text_free) char *document = NULL;
+    size_t len = strlen(arn);
+    int r = s3_setting_get(access->txn, bucket, S3_POLICY, &document);
+
+    if (!document)
+        return err_up(r);
+    policy = access_text(access, "%s", document);
+    for (struct access_need *need = access->needs; need; need = need->next)
+        if (strcspn(need->resource, "/") == len && strncmp(need->resource, arn, len) == 0)
+            need->resource_policy = policy;
+    return 0;
+}
+
+void s3_declare_needs(struct access *access)
 {
     need_all(access);
     need_aliases(access);
-    return 0;
+}
+
+/* A policy that has outlived its bucket has no say in who creates the next one. */
+int access_s3(struct access *access)
+{
+    const struct s3_request *request = access->subject;
+    int r = 0;
+
+    s3_declare_needs(access);
+    if (request->name.bucket && request->row->plan != S3_CREATE_BUCKET)
+        r = add_policy(access, request->name.bucket);
+    if (r == 0 && request->source.bucket)
+        r = add_policy(access, request->source.bucket);
+    return err_up(r);
 }

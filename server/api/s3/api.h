@@ -11,13 +11,26 @@
 #pragma once
 
 #include "proto/wire/rest.h"
+#include "server/api/kit/table.h"
 #include "server/api/operation.h"
+
+/* How the gateway serves an operation. All but the first take several steps (gateway/s3_bucket.h).
+ */
+enum s3_plan {
+    S3_FORWARD,
+    S3_CREATE_BUCKET,
+    S3_DELETE_BUCKET,
+    S3_GET_SETTING, /* See settings.h. */
+    S3_CHANGE_SETTING,
+    S3_LIST_TAGS, /* S3 Control's form of the tags that the store holds. */
+    S3_CHANGE_TAGS,
+};
 
 /* An S3 operation: a row of s3_operations. */
 struct s3_operation {
     struct operation operation;
     const char *method;
-    enum s3_level { S3_SERVICE, S3_BUCKET, S3_OBJECT } level; /* What its path names. */
+    enum s3_level { S3_SERVICE, S3_BUCKET, S3_OBJECT, S3_CONTROL } level; /* What its path names. */
     const char *selector; /* The query parameter that identifies the operation, or NULL. */
     const char *action;   /* The IAM action. */
     /* The IAM action if the request names a version. NULL means `action`. */
@@ -25,6 +38,7 @@ struct s3_operation {
     const char *parameters; /* Other allowed query parameters, separated by spaces. */
     bool copies;            /* It copies from x-amz-copy-source. */
     bool buffers_body;      /* Its body is read by s3_read_body() before it is forwarded. */
+    enum s3_plan plan;
 };
 
 extern const struct s3_operation s3_operations[];
@@ -38,6 +52,18 @@ struct s3_refusal {
 };
 
 void s3_refusal_fini(struct s3_refusal *refusal);
+
+/* Set *out, and evaluate to S3_REFUSED. */
+#define s3_refuse(out, code, status, ...)                                                          \
+    (*(out) = (struct s3_refusal){(code), (status), mem_format(__VA_ARGS__)}, S3_REFUSED)
+
+/* See tags.h. All zeroes is an empty set. */
+struct s3_tags {
+    struct s3_tag {
+        char *key, *value; /* A NULL value means that the tag is to be removed. */
+    } * items;
+    size_t count;
+};
 
 struct s3_name {
     char *bucket, *key, *version; /* Each is NULL if absent. */
@@ -57,7 +83,9 @@ struct s3_request {
     char *copy_source;                       /* The copy source header for the store, or NULL. */
     struct s3_name *objects;                 /* The objects of DeleteObjects, without buckets. */
     size_t object_count;
-    struct buffer body; /* The body for the store, if the operation has `buffers_body`. */
+    struct buffer body;         /* The body for the store, if the operation has `buffers_body`. */
+    struct s3_tags bucket_tags; /* The changes of CreateBucket, TagResource and UntagResource. */
+    char *acl;                  /* The header x-amz-acl, or NULL. */
 };
 
 void s3_request_fini(struct s3_request *request);
@@ -102,6 +130,13 @@ bool s3_header_is_ignorable(const char *name, const char *value);
 
 /* access.c: access->subject is a struct s3_request. */
 access_collector access_s3;
+/* The same without the buckets' policies, so it reads no tables. */
+void s3_declare_needs(struct access *access);
+
+/* The operator API's RecordBucketSetting, with which the gateway stores a setting. */
+extern const struct record_table bucket_setting_table;
+validate_operation validate_bucket_setting;
+command_applier apply_change_bucket;
 
 /* names.c */
 /* Return whether `key` is a safe object name. If `is_prefix`, it may end anywhere. */

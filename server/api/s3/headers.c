@@ -41,6 +41,7 @@ static const struct {
     {"x-amz-storage-class", S3_HEADER_FORWARDED, NULL},
     {"x-amz-tagging", S3_HEADER_FORWARDED, NULL},
     {"x-amz-tagging-directive", S3_HEADER_FORWARDED, NULL},
+    {"x-amz-transition-default-minimum-object-size", S3_HEADER_FORWARDED, NULL},
     /* The signature and the body's encoding. */
     {"x-amz-content-sha256", S3_HEADER_DROPPED, NULL},
     {"x-amz-copy-source", S3_HEADER_DROPPED, NULL},
@@ -53,11 +54,16 @@ static const struct {
     {"x-amz-checksum-", S3_HEADER_DROPPED, NULL},
     {"x-amz-sdk-checksum-algorithm", S3_HEADER_DROPPED, NULL},
     /* There is a single account, which owns and pays for everything. */
-    {"x-amz-acl", S3_HEADER_DROPPED, "private bucket-owner-read bucket-owner-full-control"},
+    {"x-amz-acl", S3_HEADER_DROPPED,
+     "private bucket-owner-read bucket-owner-full-control log-delivery-write"},
     {"x-amz-object-ownership", S3_HEADER_DROPPED, "BucketOwnerEnforced"},
     {"x-amz-optional-object-attributes", S3_HEADER_DROPPED, NULL},
     {"x-amz-request-payer", S3_HEADER_DROPPED, NULL},
     {"x-amz-bucket-object-lock-enabled", S3_HEADER_DROPPED, "false False"},
+    /* Nothing can lock out the operator, and nobody may bypass the store's own locks. */
+    {"x-amz-confirm-remove-self-bucket-access", S3_HEADER_DROPPED, NULL},
+    {"x-amz-bypass-governance-retention", S3_HEADER_DROPPED, NULL},
+    {"x-amz-bucket-namespace", S3_HEADER_DROPPED, "global"},
 };
 
 static bool name_matches(const char *name, const char *known_name)
@@ -80,6 +86,7 @@ static bool is_listed(const char *value, const char *list)
 static bool is_owner_header(const char *name)
 {
     return strcasecmp(name, "x-amz-expected-bucket-owner") == 0 ||
+           strcasecmp(name, "x-amz-account-id") == 0 ||
            strcasecmp(name, "x-amz-source-expected-bucket-owner") == 0;
 }
 

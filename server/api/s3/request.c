@@ -3,8 +3,12 @@
 #include <strings.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/wire/form.h"
 #include "server/api/s3/api.h"
+#include "server/api/s3/tags.h"
+
+#define CONTROL_PATH "/v20180820/"
 
 enum { KEY_LENGTH_MAX = 1024, PARAMETERS_MAX = 24 };
 
@@ -30,6 +34,7 @@ struct parser {
     struct s3_refusal *refusal;
     struct parameter parameters[PARAMETERS_MAX];
     size_t parameter_count;
+    bool is_control;
 };
 
 static void name_fini(struct s3_name *name)
@@ -53,6 +58,8 @@ void s3_request_fini(struct s3_request *request)
     for (size_t i = 0; i < request->object_count; i++)
         name_fini(&request->objects[i]);
     free(request->objects);
+    s3_tags_fini(&request->bucket_tags);
+    free(request->acl);
     buffer_fini(&request->body);
     *request = (struct s3_request){0};
 }
@@ -110,6 +117,20 @@ static int read_name(const struct parser *parser, struct bytes path, struct s3_n
         return 0;
     out->key = form_decode((struct bytes){slash + 1, (size_t)(end - slash - 1)}, false);
     return check_key(parser, out->key);
+}
+
+/* Parse the path of a request to S3 Control. */
+static int read_control_name(const struct parser *parser, struct bytes path, struct s3_name *out)
+{
+    static const char prefix[] = CONTROL_PATH "tags/arn:aws:s3:::";
+    scope(text_free) char *text = form_decode(path, false);
+
+    if (!text || !text_starts_with(text, prefix))
+        return s3_refuse(parser->refusal, "NotImplemented", 501,
+                         "Of S3 Control, Cais supports only the tags of buckets, not %.100s",
+                         text ? text : "this path");
+    out->bucket = mem_string(text + strlen(prefix));
+    return check_bucket(parser, out->bucket);
 }
 
 static void append_name(const struct s3_name *name, struct buffer *out)
@@ -172,6 +193,9 @@ static int read_parameter(struct parser *parser, struct bytes text)
                       mem_format("Cais accepts %.100s only as a header, not in a presigned URL's "
                                  "query: sign the header and send it with the request.",
                                  name));
+    if (parser->is_control && text_equals(parser->http->method, "DELETE") &&
+        text_equals(name, "tagKeys"))
+        return s3_tags_put(&parser->out->bucket_tags, value, NULL, parser->refusal);
     if (find(parser, name) || parser->parameter_count == PARAMETERS_MAX)
         return refuse(
             parser, "InvalidArgument", 400,
@@ -259,7 +283,10 @@ static int refuse_unknown(const struct parser *parser, const char *parameter)
 static int find_row(struct parser *parser)
 {
     const struct s3_name *name = &parser->out->name;
-    enum s3_level level = name->key ? S3_OBJECT : name->bucket ? S3_BUCKET : S3_SERVICE;
+    enum s3_level level = parser->is_control ? S3_CONTROL
+                          : name->key        ? S3_OBJECT
+                          : name->bucket     ? S3_BUCKET
+                                             : S3_SERVICE;
 
     for (size_t i = 0; i < s3_operation_count && !parser->out->row; i++)
         if (row_matches(parser, &s3_operations[i], level))
@@ -355,7 +382,8 @@ static int read_all(struct parser *parser)
     const char *uri = parser->http->uri;
     struct s3_request *out = parser->out;
     size_t path = strcspn(uri, "?");
-    int r = read_name(parser, (struct bytes){uri, path}, &out->name);
+    int r = (parser->is_control ? read_control_name : read_name)(parser, (struct bytes){uri, path},
+                                                                 &out->name);
 
     if (r == 0)
         r = read_query(parser, uri + path + (uri[path] == '?'));
@@ -373,6 +401,7 @@ static int read_all(struct parser *parser)
     for (size_t i = 0; i < S3_KEY_HEADERS; i++)
         out->key_header_values[i] =
             mem_string(parser->http->header(parser->http->context, s3_key_headers[i], 0));
+    out->acl = mem_string(parser->http->header(parser->http->context, "x-amz-acl", 0));
     out->name.version = copy_value(parser, "versionId");
     out->prefix = copy_value(parser, "prefix");
     out->delimiter = copy_value(parser, "delimiter");
@@ -383,7 +412,11 @@ static int read_all(struct parser *parser)
 
 int s3_read(const struct http_request *http, struct s3_request *out, struct s3_refusal *out_refusal)
 {
-    struct parser parser = {.http = http, .out = out, .refusal = out_refusal};
+    struct parser parser = {.http = http,
+                            .out = out,
+                            .refusal = out_refusal,
+                            .is_control = text_starts_with(http->uri, CONTROL_PATH) &&
+                                          http->header(http->context, "x-amz-account-id", 0)};
     int r = read_all(&parser);
 
     for (size_t i = 0; i < parser.parameter_count; i++) {

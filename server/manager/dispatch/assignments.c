@@ -16,6 +16,7 @@
 #include "proto/task/task_requires.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ecs/task/task_role.h"
+#include "server/api/efs/grants.h"
 #include "server/api/iam/names.h"
 #include "server/api/state/tables.h"
 #include "server/manager/dispatch/connect_orders.h"
@@ -399,9 +400,14 @@ static int add_volumes(struct assembly *all, const State__Task *task,
                        Worker__Assignment *assignment)
 {
     size_t at = find_definition(all->response, task);
+    int r;
 
     if (at == all->response->n_definitions)
         return 0;
+    r = efs_grants_add(all->core->txn, all->settings, all->response->definitions[at]->spec,
+                       assignment);
+    if (r < 0)
+        return err_up(r);
     return err_up(existing_volumes_add(all->core->txn, task, all->response->definitions[at]->spec,
                                        assignment));
 }

@@ -43,9 +43,15 @@ static bool has_policies(const struct caller *caller)
     return caller->kind == CALLER_USER || caller->kind == CALLER_ROLE;
 }
 
+/* Return whether this is an unsigned request to S3, which only a bucket's policy can allow. */
+static bool is_public_request(const struct authorization *authorization)
+{
+    return authorization->caller->kind == CALLER_ANONYMOUS && authorization->exchange->service;
+}
+
 static bool needs_policy_check(const struct authorization *authorization)
 {
-    return has_policies(authorization->caller) ||
+    return has_policies(authorization->caller) || is_public_request(authorization) ||
            authorization->exchange->operation->access == access_assume_role;
 }
 
@@ -144,6 +150,8 @@ static void evaluate_needs(struct authorization *authorization, const struct pri
         set.identity = principal->policies;
         set.identity_count = principal->policy_count;
         set.boundary = principal->boundary.policy ? &principal->boundary : NULL;
+    } else if (is_public_request(authorization)) {
+        authorization->principal = (struct policy_principal){0};
     } else {
         everything = read_policy(all->document, POLICY_IDENTITY);
         own = (struct policy_named){everything, all->arn};

@@ -38,6 +38,8 @@ enum MHD_Result answer_with(struct http_exchange *exchange, unsigned status,
     MHD_add_response_header(response, "x-amzn-RequestId", exchange->id);
     if (exchange->service)
         MHD_add_response_header(response, "Content-Security-Policy", SANDBOX);
+    if (exchange->service && exchange->service->add_headers)
+        exchange->service->add_headers(exchange, response);
     answer_count(exchange, status);
     if (gateway_defer_response(exchange, status, response))
         return MHD_YES;

@@ -111,7 +111,8 @@ void request_keys(struct access *access, const struct http_exchange *exchange,
 {
     struct MHD_Connection *connection = exchange->connection;
 
-    put_key(access, "aws:PrincipalAccount", access->settings->account);
+    if (exchange->caller.kind != CALLER_ANONYMOUS)
+        put_key(access, "aws:PrincipalAccount", access->settings->account);
     put_key(access, "aws:PrincipalIsAWSService", "false");
     put_key(access, "aws:RequestedRegion", access->settings->region);
     put_key(access, "aws:ResourceAccount", access->settings->account);

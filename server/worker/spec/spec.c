@@ -7,6 +7,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/task_definition.h"
@@ -406,17 +407,21 @@ static char *set_proxy(Supervise__Spec *spec)
 static char *set_file_systems(const struct spec_source *spec_source, Supervise__Spec *spec)
 {
     static const struct file_system_settings none;
+    const struct file_system_settings *settings =
+        spec_source->file_systems ? spec_source->file_systems : &none;
     const Ecs__RegisterTaskDefinitionRequest *definition = spec_source->definition;
 
     for (size_t i = 0; i < definition->n_volumes; i++) {
+        const Ecs__Volume *volume = definition->volumes[i];
         Supervise__FileSystem *found;
         char *problem;
 
-        if (!definition->volumes[i]->efs_volume_configuration)
+        if (!volume->efs_volume_configuration)
             continue;
-        problem = file_system_settings_resolve(spec_source->file_systems ? spec_source->file_systems
-                                                                         : &none,
-                                               definition->volumes[i], &found);
+        problem = efs_id_is_pooled(volume->efs_volume_configuration->file_system_id)
+                      ? file_system_settings_resolve_pooled(settings, volume,
+                                                            spec_source->assignment, &found)
+                      : file_system_settings_resolve(settings, volume, &found);
         if (problem)
             return problem;
         spec->file_systems = mem_resize(spec->file_systems, spec->n_file_systems + 1, sizeof found);

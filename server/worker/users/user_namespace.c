@@ -115,14 +115,23 @@ int user_ns_create_for_files(uint32_t first, const uint32_t *high_ids, size_t co
     return err_up(create_namespace(&map, &map, out_fd));
 }
 
+static void map_single(uint32_t id, uint32_t machine_id, bool keeps_others, struct buffer *map)
+{
+    buffer_append_format(map, "%u %u 1\n", id, machine_id);
+    if (keeps_others && id > 0)
+        buffer_append_format(map, "0 0 %u\n", id < ID_RANGE_SIZE ? id : ID_RANGE_SIZE);
+    if (keeps_others && id + 1 < ID_RANGE_SIZE)
+        buffer_append_format(map, "%u %u %u\n", id + 1, id + 1, ID_RANGE_SIZE - id - 1);
+}
+
 int user_ns_create_single(uint32_t uid, uint32_t gid, uint32_t machine_uid, uint32_t machine_gid,
-                          int *out_fd)
+                          bool keeps_others, int *out_fd)
 {
     scope(buffer_fini) struct buffer users = {0};
     scope(buffer_fini) struct buffer groups = {0};
 
-    buffer_append_format(&users, "%u %u 1", uid, machine_uid);
-    buffer_append_format(&groups, "%u %u 1", gid, machine_gid);
+    map_single(uid, machine_uid, keeps_others, &users);
+    map_single(gid, machine_gid, keeps_others, &groups);
     return err_up(create_namespace(&users, &groups, out_fd));
 }
 

@@ -21,9 +21,10 @@ int user_ns_create(uint32_t first, int *out_fd);
  * Maps those `high_ids` to the ids 65520 and up. */
 int user_ns_create_for_files(uint32_t first, const uint32_t *high_ids, size_t count, int *out_fd);
 
-/* Like user_ns_create(), with a single user and group. */
+/* Like user_ns_create(), with a single user and group. With `keeps_others`, all other ids below
+ * 65536 map to themselves, and the machine's ids must be above those. */
 int user_ns_create_single(uint32_t uid, uint32_t gid, uint32_t machine_uid, uint32_t machine_gid,
-                          int *out_fd);
+                          bool keeps_others, int *out_fd);
 
 /* Create a network namespace that belongs to the user namespace `user_ns`. The caller closes
  * *out_fd, which is close-on-exec. */

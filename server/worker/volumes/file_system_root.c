@@ -104,18 +104,18 @@ static int set_permissions(int dir, const Supervise__User *owner, uint32_t mode)
 
 /* Open a subdirectory of `dir`, creating it first if configured. Returns a descriptor or -errno. */
 static int open_subdir(const Supervise__FileSystem *file_system, int dir, const char *name,
-                       bool is_last)
+                       bool is_first, bool is_last)
 {
+    bool is_top = is_first && file_system->is_pooled, creates = is_top || file_system->creates;
     int next = openat(dir, name, DIRECTORY | O_NOFOLLOW), r = 0;
 
-    if (next < 0 && errno == ENOENT && file_system->creates &&
-        (mkdirat(dir, name, 0) == 0 || errno == EEXIST))
+    if (next < 0 && errno == ENOENT && creates && (mkdirat(dir, name, 0) == 0 || errno == EEXIST))
         next = openat(dir, name, DIRECTORY | O_NOFOLLOW);
     if (next < 0)
         return -errno;
-    if (file_system->creates)
-        r = is_last ? set_permissions(next, file_system->owner, file_system->mode)
-                    : set_permissions(next, NULL, 0755);
+    if (creates)
+        r = is_last && !is_top ? set_permissions(next, file_system->owner, file_system->mode)
+                               : set_permissions(next, NULL, 0755);
     if (r < 0)
         close(next);
     return r < 0 ? r : next;
@@ -123,6 +123,8 @@ static int open_subdir(const Supervise__FileSystem *file_system, int dir, const 
 
 static const char *describe_error(const Supervise__FileSystem *file_system, int error)
 {
+    if (error == ENOENT && file_system->is_pooled)
+        return "it does not exist: create it, or use an access point with CreationInfo";
     if (error == ENOENT && *file_system->access_point)
         return "it does not exist: create it, or give --access-point the option create=750";
     if (error == ENOENT)
@@ -156,7 +158,7 @@ char *file_system_root_open(const Supervise__FileSystem *file_system, const char
         scope(file_close) int before = dir;
         const char *name = strsep(&rest, "/");
 
-        dir = open_subdir(file_system, before, name, !rest);
+        dir = open_subdir(file_system, before, name, name == path + 1, !rest);
     }
     if (dir < 0)
         return mem_format("root directory %s: %s", file_system->root,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/efs/efs_volume.h"
 
@@ -113,6 +114,8 @@ static char *set_source(Supervise__FileSystem *file_system, const char *text)
     } else if (export && export[2] != '/' && (isalnum((unsigned char)*text) || *text == '[')) {
         file_system->source = mem_string(text);
         file_system->options = mem_string("retry=0"); /* The service does the retrying. */
+    } else if (strcmp(file_system->id, EFS_POOL) == 0) {
+        return mem_format("\"%s\" is neither HOST:/EXPORT nor an absolute path", text);
     } else {
         return mem_format(
             "\"%s\" is neither HOST:/EXPORT nor an absolute path: write %s=HOST:/EXPORT "
@@ -152,6 +155,8 @@ static char *add_option(struct file_system_setting *setting, const char *option)
         setting->is_encrypted = true;
     } else if (strcmp(option, EFS_ANY_ROLE) == 0) {
         setting->admits_any_role = true;
+    } else if (strcmp(option, EFS_AT_REST) == 0 && strcmp(file_system->id, EFS_POOL) == 0) {
+        setting->is_encrypted_at_rest = true;
     } else if (timeout) {
         if (!parse_number(timeout, 10, '\0', TIMEOUT_MAX_S, &file_system->timeout_s) ||
             file_system->timeout_s == 0)
@@ -187,6 +192,26 @@ static bool options_encrypt(const char *options)
     return !strcmp(transport, "tls") || !strcmp(transport, "mtls") || !strcmp(flavor, "krb5p");
 }
 
+static char *parse_source_and_options(char *rest, struct file_system_setting *setting)
+{
+    char *problem = set_source(setting->file_system, next_word(&rest, ","));
+
+    while (!problem && rest)
+        problem = add_option(setting, next_word(&rest, ","));
+    setting->is_encrypted |= options_encrypt(setting->file_system->options);
+    return problem;
+}
+
+char *file_system_settings_set_pool(struct file_system_settings *settings, const char *text)
+{
+    scope(text_free) char *copy = mem_string(text);
+
+    file_system_free(settings->pool.file_system);
+    settings->pool = (struct file_system_setting){.file_system = file_system_new()};
+    settings->pool.file_system->id = mem_string(EFS_POOL);
+    return parse_source_and_options(copy, &settings->pool);
+}
+
 static size_t index_of(const struct file_system_settings *settings, const char *id)
 {
     size_t i = 0;
@@ -207,12 +232,9 @@ char *file_system_settings_add(struct file_system_settings *settings, const char
     file_system->id = mem_string(next_word(&rest, "="));
     problem = check_id(file_system->id, EFS_FILE_SYSTEM);
     if (!problem)
-        problem = set_source(file_system, next_word(&rest, ","));
-    while (!problem && rest)
-        problem = add_option(&setting, next_word(&rest, ","));
+        problem = parse_source_and_options(rest, &setting);
     if (problem)
         return problem;
-    setting.is_encrypted |= options_encrypt(file_system->options);
     at = index_of(settings, file_system->id);
     if (at == settings->count)
         settings->items = mem_resize(settings->items, ++settings->count, sizeof setting);
@@ -309,6 +331,7 @@ void file_system_settings_fini(struct file_system_settings *settings)
         file_system_free(settings->items[i].file_system);
     for (size_t i = 0; i < settings->access_point_count; i++)
         file_system_free(settings->access_points[i]);
+    file_system_free(settings->pool.file_system);
     free(settings->items);
     free(settings->access_points);
 }
@@ -386,4 +409,80 @@ char *file_system_settings_resolve(const struct file_system_settings *settings,
     if (!problem)
         *out = steal(file_system);
     return problem;
+}
+
+/* ---- file systems of the EFS API */
+
+static char *check_pool(const struct file_system_settings *settings,
+                        const Ecs__EFSVolumeConfiguration *efs, const Fs__Grant *grant)
+{
+    const struct file_system_setting *pool = &settings->pool;
+
+    if (*grant->problem)
+        return mem_format("volume %s (%s): %s", grant->volume, efs->file_system_id, grant->problem);
+    if (!pool->file_system)
+        return settings->lab ? NULL : mem_string("this worker has no --file-system-pool");
+    if (efs_wants_encryption(efs) && !pool->is_encrypted)
+        return mem_string("transitEncryption: this worker's --file-system-pool has none of the "
+                          "options xprtsec=tls, sec=krb5p and " EFS_ENCRYPTED);
+    if (grant->encrypted && !pool->is_encrypted_at_rest)
+        return mem_format("%s is encrypted, but this worker's --file-system-pool does not have the "
+                          "option " EFS_AT_REST,
+                          efs->file_system_id);
+    return NULL;
+}
+
+static Supervise__User *user_of(const Efs__PosixUser *posix)
+{
+    Supervise__User user = SUPERVISE__USER__INIT;
+
+    if (!posix)
+        return NULL;
+    user.uid = (uint32_t)posix->uid;
+    user.gid = (uint32_t)posix->gid;
+    return user_copy(&user);
+}
+
+static char *resolve_grant(const struct file_system_settings *settings,
+                           const Ecs__EFSVolumeConfiguration *efs, const Fs__Grant *grant,
+                           Supervise__FileSystem **out)
+{
+    const Supervise__FileSystem *pool = settings->pool.file_system;
+    scope(text_free) char *root = efs_path_normalize(grant->root);
+    char *problem =
+        root ? check_pool(settings, efs, grant) : mem_string("a root directory is not valid");
+    Supervise__FileSystem *file_system;
+
+    if (problem)
+        return problem;
+    file_system = pool ? (Supervise__FileSystem *)message_copy(&pool->base) : file_system_new();
+    if (!pool)
+        file_system->source = mem_format("%s/" EFS_POOL, settings->lab);
+    message_set_text(&file_system->id, mem_string(efs->file_system_id));
+    message_set_text(&file_system->volume, mem_string(grant->volume));
+    message_set_text(&file_system->root, mem_format("/%s%s", efs->file_system_id, root));
+    if (efs_access_point(efs))
+        message_set_text(&file_system->access_point, mem_string(efs_access_point(efs)));
+    file_system->is_pooled = true;
+    file_system->creates = grant->owner != NULL;
+    file_system->owner = user_of(grant->owner);
+    file_system->mode = grant->mode;
+    file_system->user = user_of(grant->user);
+    file_system->read_only = grant->read_only;
+    file_system->squashes_root = grant->squashes_root;
+    *out = file_system;
+    return NULL;
+}
+
+char *file_system_settings_resolve_pooled(const struct file_system_settings *settings,
+                                          const Ecs__Volume *volume,
+                                          const Worker__Assignment *assignment,
+                                          Supervise__FileSystem **out)
+{
+    const Ecs__EFSVolumeConfiguration *efs = volume->efs_volume_configuration;
+
+    for (size_t i = 0; i < assignment->n_file_systems; i++)
+        if (text_equals(volume->name, assignment->file_systems[i]->volume))
+            return resolve_grant(settings, efs, assignment->file_systems[i], out);
+    return mem_format("the managers have not granted access to %s", efs->file_system_id);
 }

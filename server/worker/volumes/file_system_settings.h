@@ -6,6 +6,9 @@
  *   --file-system fs-1=/DIRECTORY,OPTION...       a directory that the host has already mounted
  *       encrypted, any-role, start-timeout=SECONDS; for a directory: mount=/MOUNT_POINT
  *
+ *   --file-system-pool SOURCE,OPTION...           holds the file systems of the EFS API
+ *       the options above, and encrypted-at-rest
+ *
  *   --access-point fsap-1=fs-1:/PATH,OPTION...
  *       user=UID:GID, create=MODE, owner=UID:GID
  *
@@ -24,6 +27,7 @@ struct file_system_setting {
     Supervise__FileSystem *file_system;
     bool is_encrypted;
     bool admits_any_role;
+    bool is_encrypted_at_rest; /* Only for the pool. */
 };
 
 /* All zeroes is an empty set. */
@@ -34,12 +38,14 @@ struct file_system_settings {
     size_t access_point_count;
     /* Borrowed. Unlisted ids are subdirectories of this one; NULL: they are errors. */
     const char *lab;
+    struct file_system_setting pool; /* Its file_system is NULL if there is none. */
 };
 
 /* Add the value of a flag, replacing an earlier one with the same id. */
 char *file_system_settings_add(struct file_system_settings *settings, const char *text);
 char *file_system_settings_add_access_point(struct file_system_settings *settings,
                                             const char *text);
+char *file_system_settings_set_pool(struct file_system_settings *settings, const char *text);
 void file_system_settings_fini(struct file_system_settings *settings);
 
 /* Return the file system with this id, or NULL. */
@@ -49,6 +55,12 @@ file_system_settings_find(const struct file_system_settings *settings, const cha
 /* Resolve a volume with an efsVolumeConfiguration on this worker. The caller frees *out. */
 char *file_system_settings_resolve(const struct file_system_settings *settings,
                                    const Ecs__Volume *volume, Supervise__FileSystem **out);
+
+/* The same for a file system of the EFS API, on the terms in the task's assignment. */
+char *file_system_settings_resolve_pooled(const struct file_system_settings *settings,
+                                          const Ecs__Volume *volume,
+                                          const Worker__Assignment *assignment,
+                                          Supervise__FileSystem **out);
 
 static inline bool file_system_is_export(const Supervise__FileSystem *file_system)
 {

@@ -15,6 +15,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "server/worker/users/id_range.h"
 #include "server/worker/users/user_namespace.h"
 #include "server/worker/volumes/file_system_root.h"
 #include "server/worker/volumes/file_system_settings.h"
@@ -23,6 +24,7 @@
 enum {
     CLONE_TREE = OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE,
     GRACE_MS = 1000, /* Time for the probing process to stop its own `mount`. */
+    NOBODY = 65534,
 };
 
 /* Prefix an error with the volume's name. Takes ownership of `problem`. */
@@ -48,11 +50,13 @@ static char *stop_mount_propagation(void)
 }
 
 /* Make the host's `user` appear as `owner` on a tree that is not attached yet. */
-static int map_user(int tree, const Supervise__User *owner, const Supervise__User *user)
+static int map_user(int tree, const Supervise__User *owner, const Supervise__User *user,
+                    bool maps_others)
 {
     scope(file_close) int user_ns = -1;
     struct mount_attr map = {.attr_set = MOUNT_ATTR_IDMAP};
-    int r = user_ns_create_single(owner->uid, owner->gid, user->uid, user->gid, &user_ns);
+    int r =
+        user_ns_create_single(owner->uid, owner->gid, user->uid, user->gid, maps_others, &user_ns);
 
     if (r < 0)
         return r;
@@ -73,7 +77,7 @@ static bool maps_ids(int root)
     static const Supervise__User same = SUPERVISE__USER__INIT;
     scope(file_close) int tree = open_tree(root, "", CLONE_TREE);
 
-    return tree >= 0 && map_user(tree, &same, &same) == 0;
+    return tree >= 0 && map_user(tree, &same, &same, false) == 0;
 }
 
 static char *probe(const Supervise__Spec *spec, const Supervise__FileSystem *file_system,
@@ -152,6 +156,9 @@ static char *prepare_and_probe(const Supervise__Spec *spec, Supervise__FileSyste
     if (!*spec->runtime && file_system_is_export(file_system))
         return mem_string("only containers can mount an export: specify an image, or mount it on "
                           "the machine and give --file-system that directory");
+    if (!*spec->runtime && file_system->read_only)
+        return mem_string("elasticfilesystem:ClientWrite is not allowed, and only containers can "
+                          "have a read-only volume: specify an image");
     if ((mkdir("volumes", 0700) < 0 && errno != EEXIST) ||
         (*spec->runtime ? mkdir(mount_path, 0700) : symlink(root, mount_path)) < 0)
         return failure(mount_path);
@@ -192,7 +199,20 @@ static char *wrong_user_error(const Supervise__FileSystem *file_system, const ch
 
     return mem_format("container %s runs as %u:%u, and cannot act as the user of %s here: give it "
                       "\"user\": \"%u:%u\"",
-                      container, uid, gid, file_system->access_point, user->uid, user->gid);
+                      container, uid, gid,
+                      *file_system->access_point ? file_system->access_point
+                                                 : "a client without root access",
+                      user->uid, user->gid);
+}
+
+/* Return the user as whom a container with this uid acts, or NULL if it keeps its own ids. */
+static Supervise__User *effective_user(const Supervise__FileSystem *file_system, uint32_t uid)
+{
+    static const Supervise__User nobody = {PROTOBUF_C_MESSAGE_INIT(&supervise__user__descriptor),
+                                           .uid = NOBODY, .gid = NOBODY};
+    bool is_root = (file_system->user ? file_system->user->uid : uid) == 0;
+
+    return is_root && file_system->squashes_root ? (Supervise__User *)&nobody : file_system->user;
 }
 
 char *file_systems_assign(const Supervise__Spec *spec, const struct volumes *volumes, uint32_t uid,
@@ -208,18 +228,20 @@ char *file_systems_assign(const Supervise__Spec *spec, const struct volumes *vol
     if (spec->n_file_systems)
         container->file_systems = mem_new_array(Supervise__FileSystemMount *, spec->n_file_systems);
     for (size_t i = 0; i < spec->n_file_systems; i++) {
-        Supervise__FileSystem *file_system = spec->file_systems[i];
-        const Supervise__User *user = file_system->user;
+        Supervise__FileSystem own = *spec->file_systems[i], *file_system = &own;
+        Supervise__User *user = effective_user(file_system, uid);
         scope(text_free) char *path = mem_format("%s/volumes/%s", dir, file_system->volume);
         Supervise__FileSystemMount use = SUPERVISE__FILE_SYSTEM_MOUNT__INIT;
         bool read_only;
 
         if (!is_used(volumes, path, &read_only))
             continue;
+        own.user = user;
         use.file_system = file_system;
         use.target = path;
-        use.read_only = read_only;
+        use.read_only = read_only || file_system->read_only;
         use.mapped = user && (user->uid != uid || user->gid != gid) ? &acting : NULL;
+        use.maps_others = file_system->is_pooled && first_id >= ID_RANGE_SIZE;
         if (use.mapped && !file_system->maps_ids)
             return describe_volume_error(file_system,
                                          wrong_user_error(file_system, container->name, uid, gid));
@@ -245,7 +267,7 @@ static char *mount_one(const Supervise__FileSystemMount *use, const char *task_i
     tree = open_tree(root, "", CLONE_TREE);
     if (tree < 0)
         return failure("open_tree");
-    r = use->mapped ? map_user(tree, use->file_system->user, use->mapped) : 0;
+    r = use->mapped ? map_user(tree, use->file_system->user, use->mapped, use->maps_others) : 0;
     if (r < 0)
         return mem_format("map the access point's user: %s", strerror(-r));
     if (mount_setattr(tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &limits, sizeof limits) < 0)

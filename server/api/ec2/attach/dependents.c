@@ -7,6 +7,7 @@
 #include "proto/network/worker_groups.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/efs/tables.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/kit/peek.h"
 
@@ -90,6 +91,18 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
                : WALK_CONTINUE;
 }
 
+static int search_mount_targets(struct search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->txn, &mount_target_table);
+    const Fs__MountTarget *target;
+
+    while (!search->found && scan_next(&scan, &target))
+        if (text_equals(target->subnet_id, search->id) ||
+            text_in_array(search->id, target->group_ids, target->n_group_ids))
+            (void)found(search, "mount target", target->id);
+    return err_up(scan.error);
+}
+
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
     struct search *search = context;
@@ -120,6 +133,8 @@ int dependent_find(struct txn *txn, const char *id, char **out)
         r = table_services(txn, 0, 0, each_service, &search);
     if (r == 0 && !search.found)
         r = table_attached_tasks(txn, each_task, &search);
+    if (r == 0 && !search.found)
+        r = search_mount_targets(&search);
     if (r == 0 && !search.found && security_group_is_aws_id(id))
         r = table_workers_containing(txn, id, each_worker, &search);
     if (r == 0)

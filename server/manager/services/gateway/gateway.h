@@ -37,6 +37,8 @@ struct gateway_service {
     enum MHD_Result (*finish)(struct http_exchange *exchange);
     /* Free exchange->service_state, which the service owns. */
     void (*end)(struct http_exchange *exchange);
+    /* Add headers to each of its responses. May be NULL. */
+    void (*add_headers)(const struct http_exchange *exchange, struct MHD_Response *response);
 };
 
 /* Called by http_server.c when the request headers have arrived. Return false if the request is for

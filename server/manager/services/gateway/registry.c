@@ -623,4 +623,4 @@ static bool matches(const struct http_exchange *exchange)
 }
 
 const struct gateway_service registry_gateway = {
-    .matches = matches, .begin = begin, .on_body = on_body, .finish = finish, .end = end};
+    .matches = matches, .begin = begin, .on_body = on_body, .finish = finish, .end = end, NULL};

@@ -1,12 +1,10 @@
 #include "server/manager/services/gateway/s3.h"
 
 #include <ctype.h>
-#include <openssl/evp.h>
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/base/base64.h"
 #include "proto/base/err.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
@@ -23,9 +21,14 @@
 #include "server/manager/http/authorize.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/services/gateway/s3_body.h"
+#include "server/manager/services/gateway/s3_bucket.h"
+#include "server/manager/services/gateway/s3_checksum.h"
 #include "server/manager/services/gateway/s3_store.h"
+#include "server/manager/services/gateway/s3_web.h"
 
-enum { HEADERS_MAX = 64, MD5_BYTES = 16 };
+#define REGION_HEADER "x-amz-bucket-region"
+
+enum { HEADERS_MAX = 64 };
 
 /* A request that is forwarded to the store. Stored in exchange->service_state. */
 struct proxied {
@@ -37,6 +40,7 @@ struct proxied {
     struct buffer buffered; /* The buffered body, if authorization depends on it. */
     bool is_checked;        /* The body is complete and has been verified. */
     struct bytes last;      /* The body's last byte, until it is forwarded. */
+    struct s3_steps steps;  /* For an operation that is not simply forwarded. */
 };
 
 /* ---- responses */
@@ -44,15 +48,18 @@ struct proxied {
 static enum MHD_Result answer_error(struct http_exchange *exchange, unsigned status,
                                     const char *code, const char *text)
 {
+    bool is_control =
+        MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "x-amz-account-id");
     struct buffer body = {0};
 
     record_answer(exchange, code, text);
     buffer_append_format(&body,
-                         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>%s</Code>"
+                         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n%s<Error><Code>%s</Code>"
                          "<Message>",
-                         code);
+                         is_control ? "<ErrorResponse>" : "", code);
     xml_print_text(text, &body);
-    buffer_append_format(&body, "</Message><RequestId>%s</RequestId></Error>\n", exchange->id);
+    buffer_append_format(&body, "</Message><RequestId>%s</RequestId></Error>%s\n", exchange->id,
+                         is_control ? "</ErrorResponse>" : "");
     return answer_text(exchange, status, "text/xml", &body);
 }
 
@@ -99,7 +106,8 @@ static bool is_signature_v2(const struct http_exchange *exchange)
 
 static bool matches(const struct http_exchange *exchange)
 {
-    return is_signature_v2(exchange) || protocol_is_signed_for(exchange, "s3");
+    return is_signature_v2(exchange) || protocol_is_signed_for(exchange, "s3") ||
+           s3_web_matches(exchange);
 }
 
 /* Input and output of the guarded work that parses and authenticates the request. */
@@ -238,6 +246,14 @@ static bool is_allowed(struct http_exchange *exchange, enum MHD_Result *out_resu
     return !problem;
 }
 
+static enum MHD_Result answer_preflight(struct http_exchange *exchange)
+{
+    if (!s3_web_allows_origin(exchange))
+        return answer_error(exchange, 403, "AccessForbidden",
+                            "CORSResponse: no CORS rule of the bucket allows this request.");
+    return answer_text(exchange, MHD_HTTP_OK, "text/xml", &(struct buffer){0});
+}
+
 static enum MHD_Result begin(struct http_exchange *exchange)
 {
     struct proxied *proxied = mem_new(struct proxied);
@@ -245,10 +261,19 @@ static enum MHD_Result begin(struct http_exchange *exchange)
     enum MHD_Result result = MHD_YES;
 
     exchange->service_state = proxied;
+    if (!exchange->settings->gateway.s3 && exchange->api->config.lab_panel)
+        return answer_error(exchange, 400, "NotImplemented",
+                            "Cais does not serve s3 without a store, and this lab found none. "
+                            "Install SeaweedFS (micromamba install -c conda-forge seaweedfs, or "
+                            "from github.com/seaweedfs/seaweedfs/releases), put its program weed "
+                            "in PATH, and run cais lab down and cais lab up. For a store of your "
+                            "own, see cais manager --s3 URL --s3-keys FILE.");
     if (!exchange->settings->gateway.s3)
         return answer_error(exchange, 400, "NotImplemented",
                             "Cais does not serve s3. It forwards requests to your own store: cais "
                             "manager --s3 URL --s3-keys FILE.");
+    if (strcmp(exchange->method, MHD_HTTP_METHOD_OPTIONS) == 0)
+        return answer_preflight(exchange);
     if (is_signature_v2(exchange))
         return answer_error(exchange, 400, "InvalidRequest",
                             "The authorization mechanism you have provided is not supported. "
@@ -269,6 +294,10 @@ static enum MHD_Result begin(struct http_exchange *exchange)
         problem_free(auth_check.problem);
         return result;
     }
+    if (exchange->caller.kind == CALLER_ANONYMOUS &&
+        !s3_web_may_be_public(exchange, proxied->request.name.bucket))
+        return answer_error(exchange, 403, "AccessDenied",
+                            "The request is not signed, and the bucket has RestrictPublicBuckets.");
     if (collect_headers(exchange, proxied, &result) && !proxied->request.row->buffers_body)
         is_allowed(exchange, &result);
     return result;
@@ -377,14 +406,6 @@ static enum MHD_Result on_body(struct http_exchange *exchange, const char *data,
 
 /* ---- end of the request */
 
-static void append_md5(struct bytes body, struct buffer *out)
-{
-    uint8_t md5[MD5_BYTES];
-
-    if (EVP_Digest(body.base, body.len, md5, NULL, EVP_md5(), NULL) == 1)
-        base64_append((struct bytes){md5, sizeof md5}, out);
-}
-
 /* Forward a buffered (and possibly rewritten) body with its MD5, which stores require. */
 static bool forward_buffered(struct http_exchange *exchange, struct proxied *proxied,
                              enum MHD_Result *out_result)
@@ -395,7 +416,7 @@ static bool forward_buffered(struct http_exchange *exchange, struct proxied *pro
     canonical_hash(&payload, body);
     if (body.len > 0) {
         buffer_append_text(&line, "content-md5: ");
-        append_md5(body, &line);
+        s3_append_md5(body, &line);
         add_header(proxied, mem_string(buffer_text(&line)));
     }
     if (!forward_to_store(exchange, proxied, buffer_text(&payload), (int64_t)body.len, out_result))
@@ -411,7 +432,7 @@ static bool md5_matches(const struct http_exchange *exchange, struct bytes body)
                                                        MHD_HTTP_HEADER_CONTENT_MD5);
     scope(buffer_fini) struct buffer md5 = {0};
 
-    append_md5(body, &md5);
+    s3_append_md5(body, &md5);
     return !expected || strcmp(expected, buffer_text(&md5)) == 0;
 }
 
@@ -432,7 +453,8 @@ static bool authorize_buffered(struct http_exchange *exchange, struct proxied *p
         *out_result = answer_refused(exchange, &refusal);
         return false;
     }
-    return is_allowed(exchange, out_result) && forward_buffered(exchange, proxied, out_result);
+    return is_allowed(exchange, out_result) && (proxied->request.row->plan != S3_FORWARD ||
+                                                forward_buffered(exchange, proxied, out_result));
 }
 
 /* Verify the complete body. Return false if the request was refused and a response was sent. */
@@ -472,6 +494,62 @@ static void record_outcome(struct http_exchange *exchange, unsigned status)
     record_answer(exchange, code, code ? "The store has refused it." : NULL);
 }
 
+static enum MHD_Result continue_steps(struct http_exchange *exchange, struct proxied *proxied)
+{
+    struct s3_steps *steps = &proxied->steps;
+
+    switch (s3_steps_continue(steps, exchange, &proxied->request)) {
+    case S3_STEPS_WAITING:
+        return MHD_YES;
+    case S3_STEPS_CLOSED:
+        return MHD_NO;
+    case S3_STEPS_DONE:
+        break;
+    }
+    if (steps->refusal.code)
+        return answer_refused(exchange, &steps->refusal);
+    if (steps->status == MHD_HTTP_UNAUTHORIZED || steps->status == MHD_HTTP_FORBIDDEN)
+        return answer_store_refusal(exchange, steps->status);
+    record_outcome(exchange, steps->status);
+    return answer_text(exchange, steps->status,
+                       *buffer_text(&steps->body) == '{' ? "application/json" : "text/xml",
+                       &steps->body);
+}
+
+static enum MHD_Result answer_store_lacks(struct http_exchange *exchange, struct proxied *proxied)
+{
+    bool has_transition = strstr(buffer_text(&proxied->request.body), "Transition>");
+    scope(text_free) char *text = mem_format(
+        "The store does not support %s%s.", operation_action(exchange->operation),
+        has_transition ? " with Transition or NoncurrentVersionTransition" : " in this form");
+
+    return answer_error(exchange, MHD_HTTP_NOT_IMPLEMENTED, "NotImplemented", text);
+}
+
+/* Clients sign for a bucket's region, so it is the cluster's and not the store's. */
+static void add_response_headers(const struct http_exchange *exchange,
+                                 struct MHD_Response *response)
+{
+    const struct s3_request *request = exchange->subject;
+    scope(settings_record_free) State__Settings *settings =
+        request && request->row->level == S3_BUCKET ? read_settings(exchange) : NULL;
+
+    if (settings)
+        MHD_add_response_header(response, REGION_HEADER, settings->region);
+    if (request && request->row->plan == S3_CREATE_BUCKET)
+        MHD_add_response_header(response, MHD_HTTP_HEADER_LOCATION, request->uri);
+    s3_web_add_headers(exchange, response);
+}
+
+static bool is_passed_on(void *context, const char *name, const char *value,
+                         struct buffer *replacement)
+{
+    (void)context;
+    (void)value;
+    (void)replacement;
+    return strcasecmp(name, REGION_HEADER) != 0 && strcasestr(name, "Access-Control-") != name;
+}
+
 static enum MHD_Result answer(struct http_exchange *exchange, struct proxied *proxied)
 {
     unsigned status;
@@ -487,8 +565,10 @@ static enum MHD_Result answer(struct http_exchange *exchange, struct proxied *pr
     status = relay_status(proxied->relay);
     if (status == MHD_HTTP_UNAUTHORIZED || status == MHD_HTTP_FORBIDDEN)
         return answer_store_refusal(exchange, status);
+    if (status == MHD_HTTP_NOT_IMPLEMENTED && proxied->request.row->buffers_body)
+        return answer_store_lacks(exchange, proxied);
     record_outcome(exchange, status);
-    return answer_with(exchange, status, relay_response(proxied->relay, NULL, NULL));
+    return answer_with(exchange, status, relay_response(proxied->relay, is_passed_on, NULL));
 }
 
 static enum MHD_Result finish(struct http_exchange *exchange)
@@ -499,6 +579,8 @@ static enum MHD_Result finish(struct http_exchange *exchange)
 
     if (!proxied->is_checked && !check_body(exchange, proxied, &result))
         return result;
+    if (proxied->request.row->plan != S3_FORWARD)
+        return continue_steps(exchange, proxied);
     while (proxied->last.len > 0) {
         if (!relay_space(proxied->relay, &room))
             return MHD_NO;
@@ -520,6 +602,7 @@ static void end(struct http_exchange *exchange)
     if (!proxied)
         return;
     relay_free(proxied->relay);
+    s3_steps_fini(&proxied->steps);
     s3_body_free(proxied->body);
     for (size_t i = 0; i < proxied->header_count; i++)
         free((char *)(uintptr_t)proxied->headers[i].base);
@@ -529,4 +612,5 @@ static void end(struct http_exchange *exchange)
     free(proxied);
 }
 
-const struct gateway_service s3_gateway = {matches, begin, on_body, finish, end};
+const struct gateway_service s3_gateway = {matches, begin, on_body,
+                                           finish,  end,   add_response_headers};

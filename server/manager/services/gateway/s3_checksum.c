@@ -107,3 +107,11 @@ void s3_checksum_fini(struct s3_checksum *checksum)
     EVP_MD_CTX_free(checksum->digest);
     *checksum = (struct s3_checksum){0};
 }
+
+void s3_append_md5(struct bytes body, struct buffer *out)
+{
+    uint8_t md5[16];
+
+    if (EVP_Digest(body.base, body.len, md5, NULL, EVP_md5(), NULL) == 1)
+        base64_append((struct bytes){md5, sizeof md5}, out);
+}

@@ -26,3 +26,6 @@ void s3_checksum_add(struct s3_checksum *checksum, struct bytes bytes);
  * once. */
 bool s3_checksum_matches(struct s3_checksum *checksum, const char *expected);
 void s3_checksum_fini(struct s3_checksum *checksum);
+
+/* Append the value of Content-MD5 for a body. */
+void s3_append_md5(struct bytes body, struct buffer *out);

@@ -99,6 +99,9 @@ enum relay_state {
 };
 
 enum relay_state relay_await(struct relay *relay);
+/* Like relay_await(), but also wait for the response's body, and append it to `out`. It fails if
+ * that grows beyond RELAY_FLOW_BYTES. */
+enum relay_state relay_await_body(struct relay *relay, struct buffer *out);
 unsigned relay_status(const struct relay *relay);
 const char *relay_failure(const struct relay *relay);
 

@@ -1,0 +1,29 @@
+/*
+ * Operations and commands of Amazon EFS. A file system is a directory in the pool that workers
+ * share
+ * (--file-system-pool). Managers store only its record, and decide who may mount it (grants.h).
+ */
+#pragma once
+
+#include "server/api/kit/rules.h"
+#include "server/api/operation.h"
+
+extern const struct api_definition efs_api;
+extern const struct field_rule efs_rules[];
+
+/* These render the resource that the request names, or that apply has created for it. */
+int render_file_system(struct render *render);
+int render_file_system_lifecycle(struct render *render);
+int render_file_system_backup(struct render *render);
+int render_file_system_policy(struct render *render);
+int render_access_point(struct render *render);
+int render_mount_target(struct render *render);
+int render_mount_target_groups(struct render *render);
+int render_efs_tags(struct render *render);
+
+int render_file_systems(struct render *render);
+int render_access_points(struct render *render);
+int render_mount_targets(struct render *render);
+
+command_applier apply_change_file_system;
+access_collector access_efs, access_create_file_system;

@@ -1,0 +1,17 @@
+/*
+ * Decides whether a starting task may mount its file systems of the EFS API, and on what terms.
+ *
+ * Workers mount the pool themselves, so no packet passes a mount target. Instead, its security
+ * groups and the file system's policy are evaluated here, each time that a task is ordered to
+ * start.
+ */
+#pragma once
+
+#include "proto/worker.pb-c.h"
+#include "storage/env/env.h"
+
+/* Add a grant, which may be a refusal, for each such volume of the definition. The assignment must
+ * already have its overrides and attachment. `definition` may be NULL. */
+int efs_grants_add(struct txn *txn, const State__Settings *settings,
+                   const Ecs__RegisterTaskDefinitionRequest *definition,
+                   Worker__Assignment *assignment);

@@ -1,0 +1,87 @@
+#include "server/api/s3/tags.h"
+
+#include "server/api/text.h"
+
+enum { TAGS_MAX = 50, KEY_BYTES = 128, VALUE_BYTES = 256 };
+
+void s3_tags_fini(struct s3_tags *tags)
+{
+    for (size_t i = 0; i < tags->count; i++) {
+        free(tags->items[i].key);
+        free(tags->items[i].value);
+    }
+    free(tags->items);
+}
+
+static struct s3_tag *find(const struct s3_tags *tags, const char *key)
+{
+    for (size_t i = 0; i < tags->count; i++)
+        if (strcmp(tags->items[i].key, key) == 0)
+            return &tags->items[i];
+    return NULL;
+}
+
+int s3_tags_put(struct s3_tags *tags, const char *key, const char *value,
+                struct s3_refusal *out_refusal)
+{
+    struct s3_tag *tag;
+
+    if (!key || !*key || strlen(key) > KEY_BYTES || (value && strlen(value) > VALUE_BYTES))
+        return s3_refuse(out_refusal, "InvalidTag", 400,
+                         "A tag's key must have 1 to %d bytes, and its value at most %d.",
+                         KEY_BYTES, VALUE_BYTES);
+    tag = find(tags, key);
+    if (!tag && tags->count == TAGS_MAX)
+        return s3_refuse(out_refusal, "InvalidTag", 400, "A bucket must have at most %d tags.",
+                         TAGS_MAX);
+    if (!tag) {
+        tags->items = mem_resize(tags->items, tags->count + 1, sizeof *tag);
+        tag = &tags->items[tags->count++];
+        *tag = (struct s3_tag){.key = mem_string(key)};
+    }
+    free(tag->value);
+    tag->value = mem_string(value);
+    return 0;
+}
+
+int s3_tags_read(const struct s3_document *document, const char *path, struct s3_tags *tags,
+                 struct s3_refusal *out_refusal)
+{
+    scope(text_free) char *key = mem_format("%s/Key", path);
+    scope(text_free) char *value = mem_format("%s/Value", path);
+    int r = 0;
+
+    for (struct s3_document tag = {0}; r == 0 && s3_document_next(document, path, &tag);)
+        r = s3_tags_put(tags, s3_document_text(&tag, key),
+                        text_or(s3_document_text(&tag, value), ""), out_refusal);
+    return r;
+}
+
+static void print_tag(const struct s3_tag *tag, struct buffer *out)
+{
+    buffer_append_text(out, "<Tag>");
+    s3_print_element("Key", tag->key, out);
+    s3_print_element("Value", tag->value, out);
+    buffer_append_text(out, "</Tag>");
+}
+
+int s3_tags_merge(const char *tagging, const struct s3_tags *changes, struct buffer *out,
+                  struct s3_refusal *out_refusal)
+{
+    const struct s3_schema schema =
+        S3_SCHEMA("Tagging", "TagSet", "TagSet/Tag", "TagSet/Tag/Key", "TagSet/Tag/Value");
+    scope(s3_document_fini) struct s3_document document = {0};
+    struct s3_tags tags = {0};
+    int r = tagging ? s3_document_read(tagging, &schema, &document, out_refusal) : 0;
+
+    if (r == 0)
+        r = s3_tags_read(&document, "TagSet/Tag", &tags, out_refusal);
+    for (size_t i = 0; i < changes->count && r == 0; i++)
+        if (changes->items[i].value || find(&tags, changes->items[i].key))
+            r = s3_tags_put(&tags, changes->items[i].key, changes->items[i].value, out_refusal);
+    for (size_t i = 0; i < tags.count && r == 0; i++)
+        if (tags.items[i].value)
+            print_tag(&tags.items[i], out);
+    s3_tags_fini(&tags);
+    return r;
+}

@@ -1,0 +1,294 @@
+#include "server/manager/services/gateway/s3_bucket.h"
+
+#include "proto/base/must.h"
+#include "proto/base/text.h"
+#include "proto/sigv4/canonical.h"
+#include "server/api/s3/settings.h"
+#include "server/api/s3/tags.h"
+#include "server/base/log.h"
+#include "server/manager/consensus/core/visibility.h"
+#include "server/manager/services/gateway/s3_checksum.h"
+#include "server/manager/services/gateway/s3_store.h"
+
+/* A step returns 0 to go on, -errno, S3_REFUSED, or one of these. */
+enum step_outcome { STEP_ANSWERED = S3_REFUSED + 1, STEP_SUSPENDED, STEP_CLOSED };
+typedef int step(struct s3_steps *s);
+
+/* ---- calls to the store */
+
+static int call_store(struct s3_steps *s, const char *method, const char *query, const char *text)
+{
+    scope(text_free) char *uri = mem_format("/%s%s", s->request->name.bucket, query);
+    scope(buffer_fini) struct buffer payload = {0}, md5 = {0};
+    struct bytes body = text_bytes(text), header;
+    struct s3_store_request request = {.method = method,
+                                       .uri = uri,
+                                       .headers = &header,
+                                       .header_count = body.len > 0,
+                                       .length = (int64_t)body.len};
+
+    if (body.len > RELAY_FLOW_BYTES)
+        return s3_refuse(&s->refusal, "MaxMessageLengthExceeded", 400,
+                         "Your request was too large.");
+    canonical_hash(&payload, body);
+    request.payload = buffer_text(&payload);
+    buffer_append_text(&md5, "content-md5: ");
+    s3_append_md5(body, &md5);
+    header = text_bytes(buffer_text(&md5));
+    s->relay =
+        s3_store_forward(s->exchange->settings->gateway.s3, s->exchange->connection, &request);
+    if (!s->relay)
+        return s3_refuse(&s->refusal, "SlowDown", 503, "Please reduce your request rate.");
+    if (body.len > 0)
+        relay_put(s->relay, body.base, body.len);
+    relay_end_body(s->relay);
+    buffer_clear(&s->body);
+    return 0;
+}
+
+static int await_store(struct s3_steps *s)
+{
+    switch (relay_await_body(s->relay, &s->body)) {
+    case RELAY_WAITING:
+        return STEP_SUSPENDED;
+    case RELAY_FAILED:
+        return s3_refuse(&s->refusal, "ServiceUnavailable", 503, "%s", relay_failure(s->relay));
+    case RELAY_ANSWERED:
+        break;
+    }
+    s->status = relay_status(s->relay);
+    relay_free(steal(s->relay));
+    if (s->is_optional &&
+        (s->status < MHD_HTTP_INTERNAL_SERVER_ERROR || s->status == MHD_HTTP_NOT_IMPLEMENTED))
+        return 0;
+    /* The next step decides what it means that something is missing. */
+    return s->status < MHD_HTTP_MULTIPLE_CHOICES || s->status == MHD_HTTP_NOT_FOUND ? 0
+                                                                                    : STEP_ANSWERED;
+}
+
+static int find_bucket(struct s3_steps *s)
+{
+    return call_store(s, "HEAD", "", "");
+}
+
+static int require_bucket(struct s3_steps *s)
+{
+    if (s->status != MHD_HTTP_NOT_FOUND)
+        return 0;
+    return s3_refuse(&s->refusal, "NoSuchBucket", 404, "The specified bucket does not exist");
+}
+
+static int probe_bucket(struct s3_steps *s)
+{
+    s->is_optional = true;
+    return find_bucket(s);
+}
+
+static int probe_objects(struct s3_steps *s)
+{
+    s->is_optional = true;
+    return call_store(s, "GET", "?max-keys=1&versions=", "");
+}
+
+/* SeaweedFS deletes a bucket with its objects. Its option against that also counts the directories
+ * that deleted objects have left. */
+static int require_empty(struct s3_steps *s)
+{
+    if (s->status != MHD_HTTP_OK || !strstr(buffer_text(&s->body), "<Key>"))
+        return 0;
+    return s3_refuse(&s->refusal, "BucketNotEmpty", 409,
+                     "The bucket you tried to delete is not empty");
+}
+
+static int forward(struct s3_steps *s)
+{
+    return call_store(s, s->request->row->method, "", "");
+}
+
+/* ---- calls to the core */
+
+/* Copies `setting`. Without one, the call only waits until this manager's tables are current. */
+static int call_core(struct s3_steps *s, const Bucket__Setting *setting)
+{
+    s->is_in_core = true;
+    return exchange_submit(s->exchange, operation_of_request(&bucket__setting__descriptor),
+                           setting ? message_copy(&setting->base) : NULL, false, NULL)
+               ? STEP_SUSPENDED
+               : STEP_CLOSED;
+}
+
+static int await_core(struct s3_steps *s)
+{
+    const struct call *call;
+    const Command__Problem *problem;
+
+    if (s->exchange->state != EXCHANGE_RETURNED)
+        return s->exchange->state == EXCHANGE_WAITING ? STEP_SUSPENDED : STEP_CLOSED;
+    s->is_in_core = false;
+    call = &s->exchange->pending->call;
+    problem = call->result ? call->result->problem : NULL;
+    if (problem && problem_status(problem->code) < 500)
+        return s3_refuse(&s->refusal, "InvalidRequest", 400, "%s", problem->text);
+    if (problem || call->outcome != CALL_DONE)
+        return s3_refuse(&s->refusal, "ServiceUnavailable", 503, "%s",
+                         problem ? problem->text
+                                 : "The managers have no leader, or are busy. Try again.");
+    return 0;
+}
+
+static int catch_up(struct s3_steps *s)
+{
+    return call_core(s, NULL);
+}
+
+/* ---- settings */
+
+static int answer_setting(struct s3_steps *s)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(s->exchange->api->config.env, &txn);
+
+    return render_up(r < 0 ? r : s3_setting_render(txn, s->request, &s->body, &s->refusal));
+}
+
+static int check_setting(struct s3_steps *s)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(s->exchange->api->config.env, &txn);
+
+    return render_up(r < 0 ? r : s3_setting_check(txn, s->request, &s->refusal));
+}
+
+static int store_setting(struct s3_steps *s)
+{
+    Bucket__Setting setting = BUCKET__SETTING__INIT;
+
+    setting.bucket = s->request->name.bucket;
+    setting.name = (char *)s->request->row->selector;
+    setting.document = (char *)buffer_text(&s->request->body);
+    s->status = *setting.document ? MHD_HTTP_OK : MHD_HTTP_NO_CONTENT;
+    return call_core(s, &setting);
+}
+
+/* A bucket without settings needs no command, so this also works below their level. */
+static int remove_settings(struct s3_steps *s)
+{
+    Bucket__Setting all = BUCKET__SETTING__INIT;
+    scope(txn_abort) struct txn *txn = NULL;
+    size_t count = 0;
+    int r = read_stale(s->exchange->api->config.env, &txn);
+
+    all.bucket = s->request->name.bucket;
+    if (r == 0)
+        r = table_count(txn, &bucket_setting_table, key_under(all.bucket), &count);
+    return count > 0 ? call_core(s, &all) : err_up(r);
+}
+
+static int remove_orphans(struct s3_steps *s)
+{
+    return s->status == MHD_HTTP_NOT_FOUND ? remove_settings(s) : 0;
+}
+
+/* ---- tags */
+
+static int fetch_tags(struct s3_steps *s)
+{
+    return call_store(s, "GET", "?tagging=", "");
+}
+
+static const char *fetched_tags(struct s3_steps *s)
+{
+    return s->status == MHD_HTTP_OK ? buffer_text(&s->body) : NULL;
+}
+
+static int answer_tags(struct s3_steps *s)
+{
+    scope(buffer_fini) struct buffer tags = {0};
+    int r = s3_tags_merge(fetched_tags(s), &s->request->bucket_tags, &tags, &s->refusal);
+
+    s->status = MHD_HTTP_OK;
+    buffer_clear(&s->body);
+    buffer_append_format(&s->body,
+                         "<ListTagsForResourceResult><Tags>%s</Tags></ListTagsForResourceResult>",
+                         buffer_text(&tags));
+    return r;
+}
+
+static int store_tags(struct s3_steps *s, const char *before)
+{
+    scope(buffer_fini) struct buffer tags = {0};
+    scope(text_free) char *tagging = NULL;
+
+    if (s3_tags_merge(before, &s->request->bucket_tags, &tags, &s->refusal) != 0)
+        return S3_REFUSED;
+    if (tags.len == 0)
+        return call_store(s, "DELETE", "?tagging=", "");
+    tagging = mem_format("<Tagging xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
+                         "<TagSet>%s</TagSet></Tagging>",
+                         buffer_text(&tags));
+    return call_store(s, "PUT", "?tagging=", tagging);
+}
+
+static int change_tags(struct s3_steps *s)
+{
+    return store_tags(s, fetched_tags(s));
+}
+
+static int tag_new_bucket(struct s3_steps *s)
+{
+    return s->request->bucket_tags.count > 0 ? store_tags(s, NULL) : 0;
+}
+
+/* ---- plans */
+
+#define STEPS(...) ((step *const[]){__VA_ARGS__, NULL})
+
+static step *const *const plans[] = {
+    [S3_CREATE_BUCKET] = STEPS(catch_up, probe_bucket, remove_orphans, forward, tag_new_bucket),
+    [S3_DELETE_BUCKET] = STEPS(catch_up, probe_objects, require_empty, forward, remove_settings),
+    [S3_GET_SETTING] = STEPS(find_bucket, require_bucket, catch_up, answer_setting),
+    [S3_CHANGE_SETTING] =
+        STEPS(find_bucket, require_bucket, catch_up, check_setting, store_setting),
+    [S3_LIST_TAGS] = STEPS(find_bucket, require_bucket, fetch_tags, answer_tags),
+    [S3_CHANGE_TAGS] = STEPS(find_bucket, require_bucket, fetch_tags, change_tags),
+};
+
+static int advance(struct s3_steps *s)
+{
+    step *const *plan = plans[s->request->row->plan];
+
+    must(plan);
+    if (s->relay)
+        return await_store(s);
+    if (s->is_in_core)
+        return await_core(s);
+    s->is_optional = false;
+    return plan[s->next_index] ? plan[s->next_index++](s) : STEP_ANSWERED;
+}
+
+enum s3_steps_state s3_steps_continue(struct s3_steps *steps, struct http_exchange *exchange,
+                                      struct s3_request *request)
+{
+    int r = 0;
+
+    steps->exchange = exchange;
+    steps->request = request;
+    while (r == 0)
+        r = advance(steps);
+    if (r < 0) {
+        log_error("api.render_failed action=%s error=\"%s\" trace=\"%s\"",
+                  exchange->operation->name, strerror(-r), err_trace());
+        (void)s3_refuse(&steps->refusal, "InternalError", 500,
+                        "The state of this manager could not be read.");
+    }
+    if (r == STEP_SUSPENDED)
+        return S3_STEPS_WAITING;
+    return r == STEP_CLOSED ? S3_STEPS_CLOSED : S3_STEPS_DONE;
+}
+
+void s3_steps_fini(struct s3_steps *steps)
+{
+    relay_free(steps->relay);
+    s3_refusal_fini(&steps->refusal);
+    buffer_fini(&steps->body);
+}

@@ -1,0 +1,39 @@
+/*
+ * Operations on a bucket that involve both the store and the cluster's state, or several requests
+ * to the store. Each enum s3_plan is a list of steps, and each step starts at most one call.
+ *
+ * Only the store knows which buckets exist. Settings outlive their bucket if a manager fails in
+ * DeleteBucket or the bucket is deleted in the store itself, so CreateBucket removes such settings
+ * first.
+ */
+#pragma once
+
+#include "server/api/s3/api.h"
+#include "server/manager/http/http_internal.h"
+
+/* The progress of one request. It starts as all zeroes. */
+struct s3_steps {
+    /* The result: a refusal if its code is set, and otherwise a status and a body. Between steps,
+     * those are the store's last response. */
+    struct s3_refusal refusal;
+    unsigned status;
+    struct buffer body;
+
+    struct http_exchange *exchange;
+    struct s3_request *request;
+    size_t next_index;
+    struct relay *relay; /* The request to the store that is in flight, or NULL. */
+    bool is_optional;    /* The steps go on if the store denies or lacks that request. */
+    bool is_in_core;     /* A call to the core is in flight. */
+};
+
+enum s3_steps_state {
+    S3_STEPS_DONE,
+    S3_STEPS_WAITING, /* The connection is suspended. Call again when it resumes. */
+    S3_STEPS_CLOSED,  /* The API is closing. */
+};
+
+/* Execute an authorized request whose body has been read. */
+enum s3_steps_state s3_steps_continue(struct s3_steps *steps, struct http_exchange *exchange,
+                                      struct s3_request *request);
+void s3_steps_fini(struct s3_steps *steps);

@@ -1,0 +1,190 @@
+"""A lab starts its own S3 store on first use, and the settings of buckets act."""
+import http.client
+import io
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+
+import botocore.auth
+import botocore.awsrequest
+import botocore.credentials
+import botocore.exceptions
+import object_store
+import pytest
+
+import harness
+from harness import wait_until
+
+pytestmark = object_store.needed
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    made = harness.Lab(tmp_path_factory.mktemp("lab") / "lab")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PATH", f"{object_store.INSTALLED / 'bin'}:{os.environ['PATH']}")
+        patch.delenv("CAIS_LAB_WEED", raising=False)
+        try:
+            made.up("--managers", "3", "--workers", "1", "--zones", "1", "--runtime", "process")
+            assert store_pids(made) == []
+            yield made
+        finally:
+            made.cais("down", "--purge", check=False)
+
+
+@pytest.fixture
+def s3(lab):
+    return lab.client(service="s3")
+
+
+def store_pids(lab):
+    started = re.findall(r"lab.store_started pid=(\d+)", (lab.directory / "lab.log").read_text())
+    return [int(pid) for pid in started if os.path.exists(f"/proc/{pid}/exe")]
+
+
+def refusal(call, **request):
+    with pytest.raises(botocore.exceptions.ClientError) as raised:
+        call(**request)
+    return "{Code}: {Message}".format(**raised.value.response["Error"])
+
+
+def send(lab, method, path, headers=None, body="", signed=False):
+    request = botocore.awsrequest.AWSRequest(method, lab.endpoint + path, headers=headers, data=body.encode())
+    if signed:
+        botocore.auth.S3SigV4Auth(botocore.credentials.Credentials("any", "key"), "s3", "us-east-1").add_auth(request)
+    connection = http.client.HTTPConnection("127.0.0.1", lab.port, timeout=harness.HANG_S)
+    try:
+        connection.request(method, path, body or None, dict(request.headers))
+        response = connection.getresponse()
+        return response.status, response.read().decode(), response.headers
+    finally:
+        connection.close()
+
+
+def policy(*rows):
+    return json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": effect, "Principal": {"AWS": who}, "Action": "s3:*", "Resource": f"arn:aws:s3:::{what}"} for effect, who, what in rows]})
+
+
+def test_the_store_listens_only_on_loopback(lab, s3):
+    s3.list_buckets()
+    (pid,) = store_pids(lab)
+    sockets = subprocess.run(["ss", "-Hltunp"], check=True, capture_output=True, text=True).stdout.splitlines()
+    assert {line.split()[4].rpartition(":")[0] for line in sockets if f"pid={pid}," in line} == {"127.0.0.1"}
+
+
+def test_a_bucket_policy_allows_and_denies_and_goes_with_its_bucket(lab, s3):
+    iam = lab.client(service="iam")
+    arn = iam.create_user(UserName="ann")["User"]["Arn"]
+    key = iam.create_access_key(UserName="ann")["AccessKey"]
+    ann = harness.session(aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"]).client("s3", endpoint_url=lab.endpoint)
+    document = policy(("Allow", arn, "*"), ("Deny", "*", "shared/secret"))
+    assert "NoSuchBucket:" in refusal(s3.put_bucket_policy, Bucket="shared", Policy=document)
+    for bucket in ("shared", "shared-not"):
+        s3.create_bucket(Bucket=bucket)
+        s3.put_object(Bucket=bucket, Key="secret")
+    assert "AccessDenied" in refusal(ann.put_object, Bucket="shared", Key="a/b")
+
+    first, second = (lab.client(api=lab.managers()[name]["api"], service="s3") for name in lab.followers())
+    first.put_bucket_policy(Bucket="shared", Policy=document)
+    assert second.get_bucket_policy(Bucket="shared")["Policy"] == document
+    ann.put_object(Bucket="shared", Key="a/b")
+    assert "explicit deny" in refusal(ann.get_object, Bucket="shared", Key="secret")
+    for source in ("shared/secret", "shared-not/secret"):
+        assert "AccessDenied" in refusal(ann.copy_object, Bucket="shared", Key="copy", CopySource=source)
+
+    assert "BucketNotEmpty" in refusal(s3.delete_bucket, Bucket="shared")
+    assert "BucketAlready" in refusal(s3.create_bucket, Bucket="shared")
+    assert s3.get_bucket_policy(Bucket="shared")["Policy"] == document
+    s3.delete_objects(Bucket="shared", Delete={"Objects": [{"Key": "a/b"}, {"Key": "secret"}]})
+    s3.delete_bucket(Bucket="shared")
+    s3.create_bucket(Bucket="shared")
+    assert "NoSuchBucketPolicy" in refusal(s3.get_bucket_policy, Bucket="shared")
+
+
+def test_unsigned_reads_need_a_public_policy_and_no_block(lab, s3):
+    s3.create_bucket(Bucket="site")
+    for key in ("open/page", "closed"):
+        s3.put_object(Bucket="site", Key=key, Body=b"text")
+    public = policy(("Allow", "*", "site/open/*"), ("Allow", "000000000000", "site/*"))
+    assert "BlockPublicPolicy" in refusal(s3.put_bucket_policy, Bucket="site", Policy=public)
+    s3.delete_public_access_block(Bucket="site")
+    s3.put_bucket_policy(Bucket="site", Policy=public)
+    assert send(lab, "GET", "/site/open/page")[:2] == (200, "text")
+    for method, path in (("GET", "/site/closed"), ("GET", "/site"), ("GET", "/site?policy"), ("DELETE", "/site/open/page")):
+        assert send(lab, method, path)[0] == 403, path
+    s3.put_public_access_block(Bucket="site", PublicAccessBlockConfiguration={"RestrictPublicBuckets": True})
+    assert send(lab, "GET", "/site/open/page")[0] == 403
+
+
+def test_cors_rules_answer_browsers(lab, s3):
+    s3.create_bucket(Bucket="uploads")
+    s3.put_bucket_cors(Bucket="uploads", CORSConfiguration={"CORSRules": [
+        {"AllowedOrigins": ["https://*.example.com"], "AllowedMethods": ["PUT"], "AllowedHeaders": ["content-*"], "ExposeHeaders": ["ETag"]}]})
+    page = {"Origin": "https://app.example.com"}
+    preflight = {**page, "Access-Control-Request-Method": "PUT", "Access-Control-Request-Headers": "Content-Type, content-md5"}
+    status, _, headers = send(lab, "OPTIONS", "/uploads/a", preflight)
+    assert (status, headers["Access-Control-Allow-Origin"]) == (200, page["Origin"])
+    for name in preflight:
+        assert send(lab, "OPTIONS", "/uploads/a", {**preflight, name: "other"})[0] == 403
+    assert send(lab, "PUT", "/uploads/a", page, "text", signed=True)[2]["Access-Control-Expose-Headers"] == "ETag"
+    assert "Access-Control-Allow-Origin" not in send(lab, "GET", "/uploads/a", page, signed=True)[2]
+
+
+def test_s3_control_has_the_same_tags(lab, s3):
+    def control(method, query="", body=""):
+        return send(lab, method, "/v20180820/tags/arn%3Aaws%3As3%3A%3A%3Atagged" + query, {"x-amz-account-id": "000000000000"}, body, signed=True)
+
+    def tags(root, *keys):
+        return f"<{root}><Tags>{''.join(f'<Tag><Key>{key}</Key><Value>1</Value></Tag>' for key in keys)}</Tags></{root}>"
+
+    assert control("GET")[0] == 404
+    assert send(lab, "PUT", "/tagged", body=tags("CreateBucketConfiguration", "a", "b"), signed=True)[0] == 200
+    control("POST", body=tags("TagResourceRequest", "c"))
+    assert {tag["Key"] for tag in s3.get_bucket_tagging(Bucket="tagged")["TagSet"]} == set("abc")
+    assert "at most 50" in control("POST", body=tags("TagResourceRequest", *range(48)))[1]
+    control("DELETE", "?tagKeys=a&tagKeys=c")
+    assert control("GET")[1] == tags("ListTagsForResourceResult", "b")
+    control("DELETE", "?tagKeys=b")
+    assert control("GET")[1] == tags("ListTagsForResourceResult")
+
+
+def encryption(**default):
+    return {"ServerSideEncryptionConfiguration": {"Rules": [{"ApplyServerSideEncryptionByDefault": default}]}}
+
+
+def test_other_settings_are_refused_by_name(s3):
+    s3.create_bucket(Bucket="plain")
+    cold = {"Status": "Enabled", "Filter": {}, "Transitions": [{"Days": 30, "StorageClass": "GLACIER"}]}
+    for name, call, request in (
+            ("public-read", s3.put_bucket_acl, {"ACL": "public-read"}),
+            ("MalformedPolicy", s3.put_bucket_policy, {"Policy": "{}"}),
+            ("20 KiB", s3.put_bucket_policy, {"Policy": " " * 30000}),
+            ("website", s3.put_bucket_website, {"WebsiteConfiguration": {}}),
+            ("Transition", s3.put_bucket_lifecycle_configuration, {"LifecycleConfiguration": {"Rules": [cold]}}),
+            ("KMSMasterKeyID", s3.put_bucket_encryption, encryption(SSEAlgorithm="aws:kms", KMSMasterKeyID="mine"))):
+        assert name in refusal(call, Bucket="plain", **request)
+
+
+def test_encrypted_objects_survive_the_store_and_nothing_outlives_the_lab(lab, s3):
+    text = os.urandom(4096)
+    s3.create_bucket(Bucket="safe")
+    s3.put_bucket_encryption(Bucket="safe", **encryption(SSEAlgorithm="AES256"))
+    s3.put_object(Bucket="safe", Key="small", Body=text)
+    s3.copy_object(Bucket="safe", Key="copy", CopySource="safe/small")
+    s3.upload_fileobj(io.BytesIO(text * 2100), "safe", "parts")
+    stored = b"".join(path.read_bytes() for path in (lab.directory / "s3").glob("safe_*.dat"))
+    assert len(stored) > len(text) * 2100 and stored.count(text[:64]) == 0
+
+    os.kill(*store_pids(lab), signal.SIGKILL)
+    wait_until("the store has exited", lambda: not store_pids(lab))
+    for key, count in (("small", 1), ("copy", 1), ("parts", 2100)):
+        assert s3.get_object(Bucket="safe", Key=key)["Body"].read().count(text) == count, key
+
+    ports = re.findall(r"(\w+)\.port\.grpc=(\d+)", (lab.directory / "s3" / "options").read_text())
+    lab.cais("down")
+    assert store_pids(lab) == []
+    assert [pathlib.Path(f"/tmp/seaweedfs-{server}-grpc-{port}.sock").exists() for server, port in ports] == [False] * 4
