@@ -129,7 +129,9 @@ struct txn;
     X(FILE_SYSTEM, file_system)             /* id -> fs.FileSystem */                              \
     X(ACCESS_POINT, access_point)           /* id -> fs.AccessPoint */                             \
     X(MOUNT_TARGET, mount_target)           /* id -> fs.MountTarget */                             \
-    X(BUCKET_SETTING, bucket_setting)       /* bucket, name -> bucket.Setting */
+    X(BUCKET_SETTING, bucket_setting)       /* bucket, name -> bucket.Setting */                   \
+    X(DASHBOARD, dashboard)                 /* name -> state.Dashboard */                          \
+    X(OIDC_PROVIDER, oidc_provider)         /* name -> state.OidcProvider */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

@@ -35,9 +35,16 @@ static const struct irregular_name network_members[] = {
 };
 
 static const struct irregular_name identity_members[] = {
-    {"aws_service_name", "AWSServiceName"},       {"mfa_devices", "MFADevices"},
-    {"ssh_public_key_id", "SSHPublicKeyId"},      {"ssh_public_keys", "SSHPublicKeys"},
-    {"virtual_mfa_devices", "VirtualMFADevices"}, {NULL, NULL},
+    {"client_id", "ClientID"},
+    {"client_id_list", "ClientIDList"},
+    {"provider_arn", "OpenIDConnectProviderArn"},
+    {"provider_list", "OpenIDConnectProviderList"},
+    {"aws_service_name", "AWSServiceName"},
+    {"mfa_devices", "MFADevices"},
+    {"ssh_public_key_id", "SSHPublicKeyId"},
+    {"ssh_public_keys", "SSHPublicKeys"},
+    {"virtual_mfa_devices", "VirtualMFADevices"},
+    {NULL, NULL},
 };
 
 static const struct irregular_name alarm_members[] = {
@@ -76,6 +83,8 @@ static const struct irregular_name schedule_members[] = {
 };
 
 static const struct irregular_name certificate_members[] = {{"oid", "OID"}, {NULL, NULL}};
+static const struct irregular_name key_members[] = {{"aws_account_id", "AWSAccountId"},
+                                                    {NULL, NULL}};
 static const struct irregular_name arn_members[] = {{"arn", "ARN"}, {NULL, NULL}};
 static const struct irregular_name no_members[] = {{NULL, NULL}};
 
@@ -114,6 +123,7 @@ static const struct spelling spellings[] = {
     {"elbv2", .irregular = balancing_members},
     {"events", .irregular = event_members},
     {"iam", .irregular = identity_members},
+    {"kms", .irregular = key_members},
     {"parameters", .irregular = arn_members},
     {"scaling", arn_members, .ends_in_arn = true},
     {"scheduler", .irregular = schedule_members},

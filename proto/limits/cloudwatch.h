@@ -11,3 +11,7 @@
 #define LIMIT_ALARM_RULE_STEPS    500u
 /* Metrics that a manager stores samples for; each unit counts separately. */
 #define LIMIT_METRICS             200000
+
+#define LIMIT_DASHBOARD_BYTES   262144u
+#define LIMIT_DASHBOARD_WIDGETS 500u
+#define LIMIT_DASHBOARDS_PAGE   100u /* Also per deletion. */

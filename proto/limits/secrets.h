@@ -20,3 +20,5 @@
 /* Total size of the values of a parameter's older versions. */
 #define LIMIT_PARAMETER_HISTORY_BYTES  65536u
 #define LIMIT_SECRETS_SENT_BYTES       (2u << 20) /* Sent to a worker in one response. */
+
+#define LIMIT_SECRET_POLICY_BYTES 20480u

@@ -217,6 +217,11 @@ struct access_need *access_add_alternative(struct access *access, struct access_
     return other;
 }
 
+void access_resource_policy(struct access *access, struct access_need *need, const char *document)
+{
+    need->resource_policy = *document ? access_text(access, "%s", document) : NULL;
+}
+
 const struct access_need *access_decide(const struct access_need *need,
                                         const struct policy_set *set,
                                         struct policy_request *question,

@@ -96,6 +96,9 @@ struct access_need *access_action(struct access *access, const char *action, con
 struct access_need *access_add_alternative(struct access *access, struct access_need *need,
                                            const char *action, const char *resource);
 
+/* Let the resource's own policy allow or deny a need. Copies `document`; "" means no policy. */
+void access_resource_policy(struct access *access, struct access_need *need, const char *document);
+
 /* Require iam:PassRole for a role that is passed to a service. `role` is an ARN or name; NULL and
  * "" mean no role. */
 int access_pass_role(struct access *access, const char *role, const char *service);

@@ -90,7 +90,7 @@ static const struct member_key {
     {"ssm:Policies", "PutParameter", "", "false"},
     {"ssm:Recursive", "GetParametersByPath", "recursive", "false"},
     {"sts:ExternalId", "AssumeRole", "external_id", NULL},
-    {"sts:RoleSessionName", "AssumeRole", "role_session_name", NULL},
+    {"sts:RoleSessionName", "AssumeRole AssumeRoleWithWebIdentity", "role_session_name", NULL},
 };
 
 static void put_member_keys(struct access *access)
@@ -166,6 +166,7 @@ static const struct tagging {
     {"ecs:TagResource", NULL, "ecs:CreateAction"},
     {"elasticfilesystem:TagResource", NULL, "elasticfilesystem:CreateAction"},
     {"elasticloadbalancing:AddTags", NULL, "elasticloadbalancing:CreateAction"},
+    {"iam:TagOpenIDConnectProvider", "CreateOpenIDConnectProvider", NULL},
     {"iam:TagPolicy", "CreatePolicy", NULL},
     {"iam:TagRole", "CreateRole", NULL},
     {"iam:TagUser", "CreateUser", NULL},

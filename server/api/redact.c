@@ -124,6 +124,10 @@ static const struct {
     {"fis.StopCondition", "source"},
     {"fis.Target", "selection_mode"},
     {"fis.TemplateAction", "start_after"},
+    {"ecr.PutLifecyclePolicyRequest", "lifecycle_policy_text"},
+    {"ecr.SetRepositoryPolicyRequest", "policy_text"},
+    {"iam.CreateOpenIdConnectProviderRequest", "client_id_list"},
+    {"iam.CreateOpenIdConnectProviderRequest", "url"},
     {"operator.AddAddressRequest", "address"},
     {"operator.FloatingAddress", "address"},
     {"operator.MoveVolumeRequest", "worker"},
@@ -139,6 +143,10 @@ static const struct {
     {"scheduler.UpdateScheduleRequest", "schedule_expression"},
     {"scheduler.UpdateScheduleRequest", "state"},
     {"secrets.Tag", "value"},
+    {"secrets.PutResourcePolicyRequest", "resource_policy"},
+    {"sts.AssumeRoleWithWebIdentityResponse", "audience"},
+    {"sts.AssumeRoleWithWebIdentityResponse", "provider"},
+    {"sts.AssumeRoleWithWebIdentityResponse", "subject_from_web_identity_token"},
 };
 
 static int compare(const void *name, const void *row)

@@ -5,6 +5,7 @@ import { backupsPage } from './pages/backups.js';
 import { balancerPage, balancersPage } from './pages/balancers.js';
 import { certificatesPage } from './pages/certificates.js';
 import { costPage } from './pages/cost.js';
+import { dashboardPage, dashboardsPage } from './pages/dashboards.js';
 import { eventsPage } from './pages/events.js';
 import { inventoryPage } from './pages/inventory.js';
 import { labPage } from './pages/lab.js';
@@ -38,6 +39,7 @@ export const SECTIONS = [
     { path: 'inventory', title: 'Inventory', list: inventoryPage },
     { path: 'events', title: 'Events', list: eventsPage },
     { path: 'metrics', title: 'Metrics', list: metricsPage },
+    { path: 'dashboards', title: 'Dashboards', list: dashboardsPage, item: dashboardPage, segments: 1 },
     { path: 'alarms', title: 'Alarms', list: alarmsPage, item: alarmPage, segments: 1 },
     { path: 'cost', title: 'Cost', list: costPage },
     { path: 'backups', title: 'Backups', list: backupsPage },

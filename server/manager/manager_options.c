@@ -105,6 +105,11 @@ const struct flag manager_flags[] = {
      "the API's address in repository URIs, the same on all managers "
      "[ACCOUNT.dkr.ecr.REGION.amazonaws.com]",
      FIELD(registry_name)},
+    {"oidc-issuers", "URLS",
+     "OpenID Connect issuers whose tokens may assume roles, separated by commas [none]",
+     FIELD(oidc_issuers)},
+    {"oidc-authority", "FILE", "PEM certificates to verify those issuers with [this machine's]",
+     FIELD(oidc_authority)},
     {"s3", "URL",
      "an S3-compatible store, such as http://10.0.0.7:8333: S3 requests are forwarded to it if "
      "policies allow them [S3 is not served]",

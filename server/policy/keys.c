@@ -94,7 +94,6 @@ static const char *const served[] = {
     "events",
     "fis",
     "iam",
-    "kms",
     "logs",
     "rds",
     "route53",

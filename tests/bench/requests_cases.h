@@ -66,6 +66,10 @@ static const struct request_case {
 
     {"cloudwatch", "PutCompositeAlarm",
      .members = "{'alarm_name':'new','alarm_rule':'OK(hot) OR OK(a1)'}"},
+    {"cloudwatch",
+     "GetDashboard DeleteDashboards ListDashboards",
+     NULL,
+     {{"cloudwatch:PutDashboard"}}},
     {"cloudwatch", "DeleteAlarms", .members = "{'alarm_names':['c1']}"},
     {"cloudwatch", "SetAlarmState", .members = "{'state_value':'ALARM'}"},
 
@@ -97,6 +101,8 @@ static const struct request_case {
     {"ec2", "DeleteSubnet", "{'subnet_id':'$made'}", {NEW_SUBNET}},
 
     {"ecr", "CreateRepository", .members = "{'repository_name':'new'}"},
+    {"ecr", "GetRepositoryPolicy DeleteRepositoryPolicy", NULL, {{"ecr:SetRepositoryPolicy"}}},
+    {"ecr", "GetLifecyclePolicy DeleteLifecyclePolicy", NULL, {{"ecr:PutLifecyclePolicy"}}},
     {"ecr", "DeleteRepository", .members = "{'force':true}"},
 
     {"ecs", "CreateService", .members = "{'service_name':'new'}"},
@@ -157,6 +163,8 @@ static const struct request_case {
     {"iam", "CreateUser CreateGroup CreateRole CreatePolicy",
      .members = "{'user_name':'new','group_name':'new','role_name':'new','policy_name':'new'}"},
     {"iam", "DeleteUser", .members = "{'user_name':'trusted'}"},
+    {"iam", "CreateOpenIDConnectProvider",
+     .members = "{'url':'https://new.test','client_id_list':['c']}"},
     {"iam", "UpdateUser", .members = "{'user_name':'trusted','new_user_name':'new'}"},
     {"iam", "UpdateUser", .members = "{'user_name':'u1','new_user_name':'new'}"},
     {"iam", "UpdateGroup", .members = "{'group_name':'g0','new_group_name':'new'}"},

@@ -327,6 +327,16 @@ const stories = {
         await assertAccessible(page);
     },
 
+    async dashboard(page, { console: url, markup }) {
+        await page.goto(url);
+        await goTo(page, 'Dashboards');
+        await page.getByRole('group', { name: 'Dashboards' }).getByRole('link', { name: 'shop' }).click();
+        for (const text of [markup, /most\s*42/, /twice\s*84/, 'Sum of none > 1', 'no alarm gone', 'does not draw log', 'are invalid'])
+            await see(page, text);
+        assert.equal(await page.locator('main img').count(), 0);
+        await assertAccessible(page);
+    },
+
     async other_origin(page, { elsewhere, panel }) {
         await page.goto(elsewhere);
         const answered = page.waitForResponse(`${panel}/order`);

@@ -147,6 +147,17 @@ def test_a_service_that_answers_errors_is_found_by_its_alarm_and_shows_what_chan
     browsing.result()
 
 
+def test_a_dashboard_draws_its_widgets(browse, cluster):
+    cluster.client(service="cloudwatch").put_dashboard(DashboardName="shop", DashboardBody=json.dumps({"widgets": [
+        {"type": "text", "width": 24, "properties": {"markdown": f"# Shop\n{MARKUP}"}},
+        {"type": "metric", "width": 12, "properties": {"title": "Orders", "period": 60, "metrics": [
+            ["shop", "orders", "kind", MARKUP, {"id": "orders", "visible": False}], ["...", {"stat": "Maximum", "label": "most"}],
+            [".", "refunds"], [{"expression": "orders * 2", "label": "twice"}]]}},
+        {"type": "alarm", "width": 12, "properties": {"title": "Watched", "alarms": [f"arn:aws:cloudwatch:us-east-1:0:alarm:{MARKUP}", "gone"]}},
+        {"type": "log", "properties": {"title": {"tag": "img", "attributes": {}, "children": []}}}, {"properties": {"metrics": 1}}]}))
+    browse("dashboard", cluster.endpoint, markup=MARKUP)
+
+
 def test_a_crash_loop_is_one_line(browse, cluster):
     ecs = cluster.client()
     define(ecs, "loop", "sh", "-c", "echo process $$ gives up >&2; exit 1")

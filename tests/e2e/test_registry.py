@@ -158,3 +158,13 @@ def test_images_are_pulled_as_the_execution_role(hub):
     define(hub, f"{address}/job:v1", executionRoleArn=role["Arn"])
     status, said = outcome()
     assert status == "RUNNING", said
+
+
+def test_a_repositorys_policy_also_denies_a_task_without_a_role(hub):
+    ecr = hub.lab.client(service="ecr")
+    ecr.create_repository(repositoryName="closed")
+    assert hub.push(hub.own, "closed:v1") == ""
+    ecr.set_repository_policy(repositoryName="closed", policyText=json.dumps({"Statement": {"Effect": "Deny", "Principal": "*", "Action": "ecr:*"}}))
+    ecs = define(hub, f"{OWN_NAME}/closed:v1")
+    [placed] = wait_until("a place", lambda: ecs.run_task(taskDefinition="web")["tasks"])
+    assert "CannotPull" in wait_until("it stops", lambda: ecs.describe_tasks(tasks=[placed["taskArn"]])["tasks"][0].get("stoppedReason"))

@@ -6,6 +6,12 @@
 
 #include "tests/unit/access_world.h"
 
+#define SOME_POLICY                                                                                \
+    "'{`Statement`:{`Effect`:`Allow`,`Principal`:`*`,`Action`:`none:*`,`Resource`:`*`}}'"
+#define SOME_LIFECYCLE                                                                             \
+    "'{`rules`:[{`rulePriority`:1,`action`:{`type`:`expire`},`selection`:{`tagStatus`:`any`,`"     \
+    "countType`:`imageCountMoreThan`,`countNumber`:9}}]}'"
+
 enum { UNTAGGED, TAGGED };
 
 struct access_row {
@@ -78,6 +84,11 @@ static const struct access_row cloudtrail_rows[] = {
 };
 
 static const struct access_row cloudwatch_rows[] = {
+    {"PutDashboard GetDashboard DeleteDashboards", "arn:aws:cloudwatch::000000000000:dashboard/web",
+     UNTAGGED,
+     .members =
+         "{'dashboard_name':'web','dashboard_names':['web'],'dashboard_body':'{`widgets`:[]}'}"},
+    {"ListDashboards", "*", .tagged = UNTAGGED},
     {"PutMetricAlarm PutCompositeAlarm DeleteAlarms SetAlarmState EnableAlarmActions "
      "DisableAlarmActions DescribeAlarms DescribeAlarmHistory TagResource UntagResource "
      "ListTagsForResource",
@@ -170,6 +181,13 @@ static const struct access_row ec2_rows[] = {
 };
 
 static const struct access_row ecr_rows[] = {
+    {"SetRepositoryPolicy GetRepositoryPolicy DeleteRepositoryPolicy PutLifecyclePolicy "
+     "GetLifecyclePolicy DeleteLifecyclePolicy PutImageScanningConfiguration "
+     "DescribeImageScanFindings",
+     AWS("ecr") "repository/web", TAGGED,
+     .members =
+         "{'policy_text':" SOME_POLICY ",'lifecycle_policy_text':" SOME_LIFECYCLE
+         ",'image_scanning_configuration':{'scan_on_push':true},'image_id':{'image_tag':'t1'}}"},
     {"CreateRepository DeleteRepository DescribeRepositories PutImageTagMutability TagResource "
      "UntagResource ListTagsForResource ListImages DescribeImages",
      AWS("ecr") "repository/web", .tagged = TAGGED},
@@ -291,6 +309,14 @@ static const struct access_row fis_rows[] = {
 };
 
 static const struct access_row iam_rows[] = {
+    {"CreateOpenIDConnectProvider DeleteOpenIDConnectProvider GetOpenIDConnectProvider "
+     "AddClientIDToOpenIDConnectProvider RemoveClientIDFromOpenIDConnectProvider "
+     "UpdateOpenIDConnectProviderThumbprint TagOpenIDConnectProvider UntagOpenIDConnectProvider "
+     "ListOpenIDConnectProviderTags",
+     IAM_ARN "oidc-provider/ci.test", TAGGED,
+     .members = "{'url':'https://ci.test','client_id':'c','provider_arn':'" IAM_ARN
+                "oidc-provider/ci.test'}"},
+    {"ListOpenIDConnectProviders", "*", .tagged = UNTAGGED},
     {"CreateUser UpdateUser DeleteUser GetUser PutUserPolicy DeleteUserPolicy AttachUserPolicy "
      "DetachUserPolicy GetUserPolicy ListUserPolicies ListAttachedUserPolicies TagUser UntagUser "
      "ListUserTags PutUserPermissionsBoundary DeleteUserPermissionsBoundary CreateAccessKey "
@@ -321,6 +347,11 @@ static const struct access_row iam_rows[] = {
      "*", .tagged = UNTAGGED},
 };
 
+static const struct access_row kms_rows[] = {
+    {"DescribeKey", AWS("kms") "key/*", .tagged = UNTAGGED},
+    {"ListAliases", "*", .tagged = UNTAGGED},
+};
+
 static const struct access_row logs_rows[] = {
     {"CreateLogGroup DeleteLogGroup PutRetentionPolicy DeleteRetentionPolicy TagLogGroup "
      "UntagLogGroup ListTagsLogGroup PutMetricFilter DeleteMetricFilter DescribeMetricFilters "
@@ -345,6 +376,7 @@ static const struct access_row scheduler_rows[] = {
 };
 
 static const struct access_row secretsmanager_rows[] = {
+    {"PutResourcePolicy", "$secret", TAGGED, .members = "{'resource_policy':" SOME_POLICY "}"},
     {"CreateSecret PutSecretValue UpdateSecret DeleteSecret RestoreSecret TagResource "
      "UntagResource GetSecretValue DescribeSecret ListSecretVersionIds GetResourcePolicy "
      "DeleteResourcePolicy",
@@ -405,6 +437,8 @@ static const struct access_row ssm_rows[] = {
 };
 
 static const struct access_row sts_rows[] = {
+    /* Only the trust policy counts: tests/e2e/test_web_identity.py. */
+    {"AssumeRoleWithWebIdentity", NULL, UNTAGGED, .members = "{'web_identity_token':'a.b.c'}"},
     {"AssumeRole", IAM_ARN "role/web", .tagged = TAGGED},
     {"GetCallerIdentity GetSessionToken", NULL, .tagged = UNTAGGED},
 };
@@ -511,6 +545,7 @@ static const struct access_api {
      "user/"
      "ann','action_names':['ecs:RunTask'],'policy_input_list':['$allow'],'aws_service_name':'ecs."
      "amazonaws.com','deletion_task_id':'task/x'}"},
+    {"kms", WITH_COUNT(kms_rows), NULL, "{'key_id':'alias/aws/ssm'}"},
     {"logs", WITH_COUNT(logs_rows), "TagResource",
      "{'log_group_name':'web','resource_arn':'" AWS(
          "logs") "log-group:web','retention_in_days':7,'filter_name':'f','filter_pattern':'a','"

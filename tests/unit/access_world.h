@@ -317,6 +317,7 @@ static const struct fixture {
 } fixtures[] = {
     {"iam:CreateUser", "{'user_name':'ann'}", NULL, NULL},
     {"iam:CreateAccessKey", "{'user_name':'ann'}", "key", "AccessKey.AccessKeyId"},
+    {"iam:CreateOpenIDConnectProvider", "{'url':'https://ci.test'}", NULL, NULL},
     {"iam:CreateGroup", "{'group_name':'crew'}", NULL, NULL},
     {"iam:CreateRole", "{'role_name':'web','assume_role_policy_document':'$trust'}", NULL, NULL},
     {"iam:CreateRole", "{'role_name':'fetch','assume_role_policy_document':'$trust'}", NULL, NULL},

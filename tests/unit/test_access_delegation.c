@@ -501,18 +501,24 @@ static const char *const policy_operations[][2] = {
     {"sns:SetTopicAttributes", "$resource"},
 };
 
-TEST(a_new_policy_with_an_unsupported_key_is_refused)
+TEST(a_new_policy_with_an_unsupported_key_is_refused_until_all_managers_fail_closed)
 {
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_access_at(LEVEL_STRICT_POLICIES - 1);
     set_unsupported_documents();
     for (size_t i = 0; i < ROWS(policy_operations); i++) {
         scope(json_decref) json_t *members = policy_members(policy_operations[i][1]);
         scope(json_decref) json_t *answer =
             send_as(&administrator, operation_called(policy_operations[i][0]), members);
 
-        ck_assert_msg(strstr(error_text(answer), "\"ecs:gateway\" is not supported"), "%s: %s",
-                      policy_operations[i][0], error_text(answer));
+        ck_assert_msg(strstr(error_text(answer), "version 0.3") ||
+                          strstr(error_text(answer), "variable \"ecs:gateway\""),
+                      "%s: %s", policy_operations[i][0], error_text(answer));
     }
+    refused_as(&administrator, "iam:AttachUserPolicy",
+               "{'user_name':'eve','policy_arn':'arn:aws:iam::aws:policy/AWSDenyAll'}",
+               "version 0.3");
+    refused_as(&administrator, "sqs:CreateQueue",
+               "{'queue_name':'q','attributes':{'KmsMasterKeyId':'alias/aws/sqs'}}", "version 0.3");
     eve_may("{'Effect':'Allow','Action':'*','Resource':'*','Condition':{'StringEquals':{'kms:"
             "ViaService':'s'}}}");
     close_access();
@@ -541,6 +547,29 @@ static void note_policy(void *context, const char *owner, const char *policy, co
                         bool denies)
 {
     buffer_append_format(context, "%s, %s, %s, %d; ", owner, policy, key, denies);
+}
+
+#define ALL_IF(effect, test, key)                                                                  \
+    "{'Effect':'" effect "','Action':'*','Resource':'*','Condition':{'" test "':{'" key            \
+    "':'true'}}}"
+
+TEST(an_unsupported_key_fails_closed)
+{
+    static const char *const statements[] = {
+        ALL_IF("Allow", "StringNotEquals", "ecs:gateway"),
+        ALL_IF("Allow", "StringEqualsIfExists", "aws:NewKey"),
+        ALL_IF("Allow", "Null", "ci.test:sub"),
+        ALL_IF("Allow", "Null", "aws:SourceVpc") "," ALL_IF("Deny", "Bool", "aws:NewKey"),
+    };
+
+    open_access_at(LEVEL_STRICT_POLICIES);
+    for (size_t i = 0; i < ROWS(statements); i++) {
+        eve_may("%s", statements[i]);
+        refused_as(&eve, "ecs:ListClusters", NULL, "not authorized");
+    }
+    eve_may(ALL_IF("Allow", "StringNotEquals", "s3:ExistingObjectTag/a"));
+    call_ok_as(&eve, "ecs:ListClusters", NULL);
+    close_access();
 }
 
 TEST(a_stored_deny_with_an_unsupported_key_denies_in_its_service_and_is_reported)

@@ -137,13 +137,14 @@ TEST(what_no_registry_does_is_refused_by_name)
                 "'Web' must have 2 to 255 lower-case letters");
     ecr_refused("CreateRepository", "{\"repositoryName\":\"a..b\"}", "InvalidParameterException",
                 "lower-case letters and digits");
-    ecr_refused("CreateRepository",
-                "{\"repositoryName\":\"web\",\"imageScanningConfiguration\":{\"scanOnPush\":true}}",
-                "InvalidParameterException", "scanOnPush");
+    ecr_refused(
+        "CreateRepository",
+        "{\"repositoryName\":\"web\",\"encryptionConfiguration\":{\"kmsKey\":\"alias/mine\"}}",
+        "InvalidParameterException", "kmsKey");
     ecr_refused("CreateRepository",
                 "{\"repositoryName\":\"web\",\"encryptionConfiguration\":{\"encryptionType\":"
-                "\"KMS\"}}",
-                "InvalidParameterException", "encryptionType 'KMS'");
+                "\"KMS_DSSE\"}}",
+                "InvalidParameterException", "encryptionType 'KMS_DSSE'");
     ecr_refused("CreateRepository",
                 "{\"repositoryName\":\"web\",\"imageTagMutability\":\"MUTABLE_WITH_EXCLUSION\"}",
                 "InvalidParameterException", "MUTABLE or IMMUTABLE");

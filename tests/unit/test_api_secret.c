@@ -241,7 +241,7 @@ static const struct {
     {"GetSecretValue", "{}", "InvalidParameterException", "SecretId can not be blank."},
     {"CreateSecret", "{\"Name\":\"a b\"}", "InvalidParameterException", "Invalid name."},
     {"CreateSecret", "{\"Name\":\"a\",\"KmsKeyId\":\"k\"}", "InvalidParameterException",
-     "KmsKeyId is not supported by Cais."},
+     "KmsKeyId is not supported: Cais has no KMS keys, and only accepts alias/aws/secretsmanager."},
     {"CreateSecret", "{\"Name\":\"a\",\"AddReplicaRegions\":[{\"Region\":\"r\"}]}",
      "InvalidParameterException", "AddReplicaRegions is not supported by Cais."},
     {"CreateSecret", "{\"Name\":\"a\",\"ClientRequestToken\":\"short\"}",

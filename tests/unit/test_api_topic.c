@@ -106,7 +106,7 @@ TEST(what_cais_does_without_is_refused_by_name)
         {"CreateTopic&Name=web&Attributes.entry.1.key=FifoTopic&Attributes.entry.1.value=true", 400,
          "no FIFO topics"},
         {"CreateTopic&Name=web&Attributes.entry.1.key=KmsMasterKeyId&Attributes.entry.1.value=k",
-         400, "KmsMasterKeyId: Cais does not support"},
+         400, "KmsMasterKeyId: Cais has no KMS keys"},
         {"CreateTopic&Name=web&Attributes.entry.1.key=Colour&Attributes.entry.1.value=red", 400,
          "Colour: there is no such attribute"},
         {"CreateTopic&Name=web&Attributes.entry.1.key=HTTPSuccessFeedbackSampleRate"

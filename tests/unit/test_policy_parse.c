@@ -49,8 +49,8 @@ static const struct {
     const char *text;
 } bad[] = {
     {"Line 1, column 0: '[' or '{' expected near end of file", POLICY_IDENTITY, ""},
-    {"Statement 1: there is no condition key \"s3:ExistingObjectTag/a\"", POLICY_IDENTITY,
-     DENY(RUN ",'Condition':{'StringEquals':{'s3:ExistingObjectTag/a':'b'}}")},
+    {"Statement 1: there is no condition key \"ExistingObjectTag/a\"", POLICY_IDENTITY,
+     DENY(RUN ",'Condition':{'StringEquals':{'ExistingObjectTag/a':'b'}}")},
     {"A policy must be a JSON object", POLICY_IDENTITY, "[]"},
     {"A policy needs a Statement", POLICY_IDENTITY, "{}"},
     {"A policy needs a Statement", POLICY_IDENTITY, "{'Statement':[]}"},
@@ -96,9 +96,8 @@ static const struct {
      ALLOW("'Action':'sts:AssumeRole','Principal':'*','Resource':'*'")},
     {"Statement 1: Action \"*\": a trust policy may only have sts: actions, such as sts:AssumeRole",
      POLICY_TRUST, ALLOW("'Action':'*','Principal':'*'")},
-    {"Statement 1: Principal may only have AWS and Service; \"Federated\" is not supported",
-     POLICY_TRUST,
-     ALLOW("'Action':'sts:AssumeRole','Principal':{'Federated':'accounts.google.com'}")},
+    {"Statement 1: Principal may only have AWS, Service, Federated and CanonicalUser, not \"Web\"",
+     POLICY_TRUST, ALLOW("'Action':'sts:AssumeRole','Principal':{'Web':'accounts.google.com'}")},
     {"Statement 1: Principal \"arn:aws:iam::000000000000:user/*\": a wildcard must stand alone",
      POLICY_TRUST,
      ALLOW("'Action':'sts:AssumeRole','Principal':{'AWS':'arn:aws:iam::" ACCOUNT ":user/*'}")},
@@ -108,8 +107,8 @@ static const struct {
      ALLOW(RUN ",'Condition':{'StringEqual':{'aws:username':'ann'}}")},
     {"Statement 1: there is no condition operator \"NullIfExists\"", POLICY_IDENTITY,
      ALLOW(RUN ",'Condition':{'NullIfExists':{'aws:username':'true'}}")},
-    {"Statement 1: there is no condition key \"aws:SourceAdress\"", POLICY_IDENTITY,
-     ALLOW(RUN ",'Condition':{'IpAddress':{'aws:SourceAdress':'::1'}}")},
+    {"Statement 1: there is no condition key \"aws:\"", POLICY_IDENTITY,
+     ALLOW(RUN ",'Condition':{'IpAddress':{'aws:':'::1'}}")},
     {"Statement 1: IpAddress of aws:SourceIp: \"10.0.0.0/33\": an address or a range was expected, "
      "like 203.0.113.0/24",
      POLICY_IDENTITY, ALLOW(RUN ",'Condition':{'IpAddress':{'aws:SourceIp':'10.0.0.0/33'}}")},

@@ -49,7 +49,7 @@ static const struct {
     {"SetQueueAttributes", SET_TO("'QueueArn':'x'"), "InvalidAttributeName"},
     {"SetQueueAttributes", SET_TO("'DelaySeconds':'901'"), "from 0 to 900"},
     {"SetQueueAttributes", SET_TO("'DelaySeconds':'-1'"), "InvalidAttributeValue"},
-    {"SetQueueAttributes", SET_TO("'KmsMasterKeyId':'alias/a'"), "KMS is not supported"},
+    {"SetQueueAttributes", SET_TO("'KmsMasterKeyId':'alias/a'"), "no KMS keys"},
     {"SetQueueAttributes", SET_TO("'Policy':'{'"), "InvalidAttributeValue"},
     {"GetQueueAttributes", Q ",'AttributeNames':['Size']", "InvalidAttributeName"},
     {"ListQueues", "'NextToken':'x'", "NextToken"},

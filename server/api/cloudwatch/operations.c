@@ -2,6 +2,7 @@
 #include "proto/metrics.pb-c.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
+#include "server/api/cloudwatch/dashboards/api.h"
 #include "server/api/operation.h"
 
 #define OPERATION(Name, name)                                                                      \
@@ -34,6 +35,14 @@ static const struct operation operations[] = {
      .render = render_describe_alarms_for_metric},
     {READ(DescribeAlarmHistory, describe_alarm_history), .render = render_describe_alarm_history,
      .access = access_alarms},
+    {OPERATION(PutDashboard, put_dashboard), validate_put_dashboard, render_managed,
+     .kind = OPERATION_CHANGES, .access = access_dashboards, .grows = true,
+     .complete = complete_put_dashboard},
+    {OPERATION(DeleteDashboards, delete_dashboards), validate_delete_dashboards, render_managed,
+     .kind = OPERATION_CHANGES, .access = access_dashboards},
+    {READ(GetDashboard, get_dashboard), .validate = validate_get_dashboard,
+     .render = render_get_dashboard, .access = access_dashboards},
+    {READ(ListDashboards, list_dashboards), .render = render_list_dashboards},
     {CHANGE(TagResource, tag_resource)},
     {CHANGE(UntagResource, untag_resource)},
     {READ(ListTagsForResource, list_tags_for_resource), .render = render_list_tags_of_alarm,
@@ -63,6 +72,8 @@ static const struct error_row errors[] = {
     {"DescribeAlarmHistory", COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "InvalidNextToken"},
     {"SetAlarmState", COMMAND__ERROR_CODE__ERROR_SERIALIZATION, "InvalidFormatFault"},
     {"SetAlarmState", COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "ResourceNotFound"},
+    {"GetDashboard", COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "DashboardNotFoundError"},
+    {"PutDashboard", COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "DashboardInvalidInputError"},
     {NULL, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "ResourceNotFoundException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED, "LimitExceededFault"},
     {"GetMetricData", COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "InvalidNextToken"},
@@ -80,11 +91,14 @@ static const struct error_row errors[] = {
 };
 
 static const struct error_status statuses[] = {
+    {"DashboardNotFoundError", 404},
     {"ResourceNotFound", 404},
     {"ResourceNotFoundException", 404},
 };
 
 static const struct query_error query_errors[] = {
+    {"DashboardNotFoundError", "ResourceNotFound"},
+    {"DashboardInvalidInputError", "InvalidParameterInput"},
     {"InvalidParameterValueException", "InvalidParameterValue"},
     {"InvalidParameterCombinationException", "InvalidParameterCombination"},
     {"MissingRequiredParameterException", "MissingParameter"},
@@ -96,6 +110,7 @@ static const struct query_error query_errors[] = {
 
 static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CHANGE_ALARM, apply_change_alarm},
+    {COMMAND__COMMAND__BODY_CHANGE_DASHBOARD, apply_change_dashboard},
 };
 
 const struct api_definition cloudwatch_api = {
@@ -109,9 +124,10 @@ const struct api_definition cloudwatch_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(query_errors, query_error_count),
     API_ROWS(commands, command_count),
-    API_TABLES(&alarm_table, &alarm_event_table),
+    API_TABLES(&alarm_table, &alarm_event_table, &dashboard_table),
     .rules = alarm_rules,
     .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
+    .bad_token = "The NextToken is invalid.",
     .check = check_alarm_parents,
     .readable = true,
 };

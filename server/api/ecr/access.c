@@ -14,8 +14,10 @@ int access_repository_action(struct access *access, const char *action, const ch
         access_action(access, action, access_arn(access, "ecr", "repository/%s", name));
     int r = table_get(access->txn, &repository_table, key_text(name), &record);
 
-    if (r == 0)
+    if (r == 0) {
         ACCESS_TAGS(access, need, record);
+        access_resource_policy(access, need, record->policy);
+    }
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -20,6 +20,8 @@ int render_describe_repositories(struct render *render);
 int render_list_tags_of_repository(struct render *render);
 int render_list_images(struct render *render);
 int render_describe_images(struct render *render);
+int render_repository_policy(struct render *render); /* Also the lifecycle policy. */
+int render_scan_findings(struct render *render);
 
 /* Apply a command from the Raft log to the tables (state/apply_internal.h). */
 command_applier apply_change_repository;

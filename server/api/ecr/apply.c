@@ -13,6 +13,7 @@
 #include "server/api/kit/tags.h"
 #include "server/api/state/deletions.h"
 #include "server/api/state/quota.h"
+#include "server/api/text.h"
 
 static int invalid(struct apply *a, const char *text)
 {
@@ -71,6 +72,10 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
     record->immutable = repository_is_immutable(request->image_tag_mutability);
     record->scan_on_push = request->image_scanning_configuration &&
                            request->image_scanning_configuration->scan_on_push;
+    if (request->encryption_configuration &&
+        text_equals(request->encryption_configuration->encryption_type, "KMS"))
+        text_set(&record->kms_key,
+                 text_or(request->encryption_configuration->kms_key, "alias/aws/ecr"));
     r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
                  request->n_tags);
     if (r != 0)
@@ -109,7 +114,7 @@ static int delete_repository(struct apply *a, const Ecr__DeleteRepositoryRequest
     return r < 0 ? err_up(r) : err_up(table_del(a->txn, &repository_table, record));
 }
 
-/* ---- PutImageTagMutability, TagResource, UntagResource */
+/* ---- settings, policies and tags */
 
 static int put_mutability(struct apply *a, const Ecr__PutImageTagMutabilityRequest *request)
 {
@@ -130,6 +135,52 @@ static int put_mutability(struct apply *a, const Ecr__PutImageTagMutabilityReque
     return err_up(table_put(a->txn, &repository_table, record));
 }
 
+static int put_scanning(struct apply *a, const Ecr__PutImageScanningConfigurationRequest *request)
+{
+    Ecr__PutImageScanningConfigurationResponse response =
+        ECR__PUT_IMAGE_SCANNING_CONFIGURATION_RESPONSE__INIT;
+    Ecr__ImageScanningConfiguration *scanning = request->image_scanning_configuration;
+    scope(repository_record_free) State__Repository *record = NULL;
+    const State__Settings *settings;
+    int r = find(a, request->registry_id, request->repository_name, &record);
+
+    if (r == 0)
+        r = apply_settings(a, &settings);
+    if (r != 0)
+        return out_up(r);
+    record->scan_on_push = scanning && scanning->scan_on_push;
+    response.registry_id = settings->account;
+    response.repository_name = record->name;
+    response.image_scanning_configuration = scanning;
+    apply_answer(a, &response.base);
+    return err_up(table_put(a->txn, &repository_table, record));
+}
+
+/* Set the repository or lifecycle policy, or delete it if `document` is NULL. */
+static int set_policy(struct apply *a, const ProtobufCMessage *request, const char *document)
+{
+    scope(message_free) ProtobufCMessage *response =
+        message_new(operation_of_request(request->descriptor)->response);
+    scope(repository_record_free) State__Repository *record = NULL;
+    const State__Settings *settings;
+    char **policy;
+    int r = find(a, field_text(request, "registry_id"), field_text(request, "repository_name"),
+                 &record);
+
+    if (r == 0)
+        r = apply_settings(a, &settings);
+    if (r != 0)
+        return out_up(r);
+    policy = repository_policy_for(record, response);
+    if (!document && !**policy)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+                            REPOSITORY_POLICY_ABSENT, record->name);
+    repository_policy_describe(settings, record->name, text_or(document, *policy), response);
+    apply_answer(a, response);
+    text_set(policy, document);
+    return err_up(table_put(a->txn, &repository_table, record));
+}
+
 static int change_tags(struct apply *a, const ProtobufCMessage *request)
 {
     static const struct api_resource kind = {.too_many_tags = "TooManyTagsException"};
@@ -141,7 +192,7 @@ static int change_tags(struct apply *a, const ProtobufCMessage *request)
     return r != 0 ? out_up(r) : err_up(table_put(a->txn, &repository_table, record));
 }
 
-/* ---- RecordImage */
+/* ---- RecordImage, ExpireImage */
 
 static void drop_tag(State__RepositoryImage *image, const char *tag)
 {
@@ -191,6 +242,9 @@ static int find_image(struct apply *a, const Ecr__RecordImageRequest *request,
              request->image_manifest_media_type ? request->image_manifest_media_type : "");
     image->size = request->has_image_size_in_bytes ? (uint64_t)request->image_size_in_bytes : 0;
     image->pushed_ms = a->now_ms;
+    text_set(&image->subject, request->subject);
+    for (size_t i = 0; i < request->n_children; i++)
+        ADD(image, children, mem_string(request->children[i]));
     return 0;
 }
 
@@ -243,6 +297,22 @@ static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
                                key_texts(repository->name, image->digest), image));
 }
 
+static int expire_image(struct apply *a, const Ecr__ExpireImageRequest *request)
+{
+    scope(repository_image_record_free) State__RepositoryImage *image = NULL;
+    const char *name = request->repository_name, *digest = request->image_digest;
+    int r;
+
+    if (!name || !repository_name_is_valid(name) || !digest || !image_digest_is_valid(digest))
+        return invalid(a, "The repository name or image digest is missing or invalid.");
+    r = table_repository_image(a->txn, name, digest, &image);
+    for (size_t i = 0; r == 0 && i < image->n_tags; i++)
+        r = table_del_at(a->txn, &repository_image_table, key_texts(name, image->tags[i]));
+    if (r == 0)
+        r = table_del_at(a->txn, &repository_image_table, key_texts(name, digest));
+    return r < 0 ? err_up(r) : 0;
+}
+
 int apply_change_repository(struct apply *a, const void *message)
 {
     const Command__ChangeRepository *body = message;
@@ -260,6 +330,20 @@ int apply_change_repository(struct apply *a, const void *message)
         return out_up(change_tags(a, &body->untag_resource->base));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_RECORD_IMAGE:
         return out_up(record_image(a, body->record_image));
+    case COMMAND__CHANGE_REPOSITORY__REQUEST_SET_REPOSITORY_POLICY:
+        return out_up(set_policy(a, &body->set_repository_policy->base,
+                                 body->set_repository_policy->policy_text));
+    case COMMAND__CHANGE_REPOSITORY__REQUEST_DELETE_REPOSITORY_POLICY:
+        return out_up(set_policy(a, &body->delete_repository_policy->base, NULL));
+    case COMMAND__CHANGE_REPOSITORY__REQUEST_PUT_LIFECYCLE_POLICY:
+        return out_up(set_policy(a, &body->put_lifecycle_policy->base,
+                                 body->put_lifecycle_policy->lifecycle_policy_text));
+    case COMMAND__CHANGE_REPOSITORY__REQUEST_DELETE_LIFECYCLE_POLICY:
+        return out_up(set_policy(a, &body->delete_lifecycle_policy->base, NULL));
+    case COMMAND__CHANGE_REPOSITORY__REQUEST_PUT_IMAGE_SCANNING_CONFIGURATION:
+        return out_up(put_scanning(a, body->put_image_scanning_configuration));
+    case COMMAND__CHANGE_REPOSITORY__REQUEST_EXPIRE_IMAGE:
+        return out_up(expire_image(a, body->expire_image));
     default:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER,
                             "The command has an unknown request type.");

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/codec/message.h"
 #include "server/api/ecr/names.h"
 
 bool registry_is_own(const State__Settings *settings, const char *registry_id)
@@ -38,6 +39,25 @@ Ecr__Repository *repository_describe(const State__Settings *settings,
     out->image_scanning_configuration->scan_on_push = record->scan_on_push;
     out->encryption_configuration = mem_new(Ecr__EncryptionConfiguration);
     ecr__encryption_configuration__init(out->encryption_configuration);
-    out->encryption_configuration->encryption_type = mem_string("AES256");
+    out->encryption_configuration->encryption_type =
+        mem_string(*record->kms_key ? "KMS" : "AES256");
+    out->encryption_configuration->kms_key = *record->kms_key ? mem_string(record->kms_key) : NULL;
     return out;
+}
+
+char **repository_policy_for(State__Repository *record, const ProtobufCMessage *response)
+{
+    return protobuf_c_message_descriptor_get_field_by_name(response->descriptor, "policy_text")
+               ? &record->policy
+               : &record->lifecycle_policy;
+}
+
+void repository_policy_describe(const State__Settings *settings, const char *name,
+                                const char *policy, ProtobufCMessage *response)
+{
+    const char *const values[] = {settings->account, name, policy};
+
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++)
+        message_member(response, char *, response->descriptor->fields[i].offset) =
+            mem_string(values[i]);
 }

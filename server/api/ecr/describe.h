@@ -11,6 +11,7 @@
 /* Error messages shared by several operations. */
 #define REPOSITORY_ABSENT                                                                          \
     "The repository with name '%.255s' does not exist in the registry with id '%.12s'"
+#define REPOSITORY_POLICY_ABSENT "The policy does not exist for the repository with name '%s'"
 #define TAG_EXISTS                                                                                 \
     "The image tag '%s' already exists in the '%s' repository and cannot be overwritten because "  \
     "the repository is immutable."
@@ -26,3 +27,10 @@ const char *repository_mutability(const State__Repository *record);
  * state. The caller frees the result. */
 Ecr__Repository *repository_describe(const State__Settings *settings,
                                      const State__Repository *record);
+
+/* The six operations on repository and lifecycle policies have responses of the same form. Return
+ * the field of the record that such a response is about. */
+char **repository_policy_for(State__Repository *record, const ProtobufCMessage *response);
+/* Fill in such a response. Copies the strings. */
+void repository_policy_describe(const State__Settings *settings, const char *name,
+                                const char *policy, ProtobufCMessage *response);

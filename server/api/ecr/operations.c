@@ -25,9 +25,32 @@ static const struct operation operations[] = {
     {OPERATION(ListTagsForResource, list_tags_for_resource), READS(render_list_tags_of_repository)},
     {OPERATION(ListImages, list_images), READS(render_list_images)},
     {OPERATION(DescribeImages, describe_images), READS(render_describe_images)},
+    {OPERATION(SetRepositoryPolicy, set_repository_policy), .kind = OPERATION_CHANGES,
+     .render = render_managed, .grows = true},
+    {OPERATION(DeleteRepositoryPolicy, delete_repository_policy), .kind = OPERATION_CHANGES,
+     .render = render_managed},
+    {OPERATION(PutLifecyclePolicy, put_lifecycle_policy), .kind = OPERATION_CHANGES,
+     .render = render_managed, .grows = true},
+    {OPERATION(DeleteLifecyclePolicy, delete_lifecycle_policy), .kind = OPERATION_CHANGES,
+     .render = render_managed},
+    {OPERATION(PutImageScanningConfiguration, put_image_scanning_configuration),
+     .kind = OPERATION_CHANGES, .render = render_managed},
+    {OPERATION(GetRepositoryPolicy, get_repository_policy), READS(render_repository_policy)},
+    {OPERATION(GetLifecyclePolicy, get_lifecycle_policy), READS(render_repository_policy)},
+    {OPERATION(DescribeImageScanFindings, describe_image_scan_findings),
+     READS(render_scan_findings)},
 };
 
 static const struct error_row errors[] = {
+    {"GetRepositoryPolicy", COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+     "RepositoryPolicyNotFoundException"},
+    {"DeleteRepositoryPolicy", COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+     "RepositoryPolicyNotFoundException"},
+    {"GetLifecyclePolicy", COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+     "LifecyclePolicyNotFoundException"},
+    {"DeleteLifecyclePolicy", COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+     "LifecyclePolicyNotFoundException"},
+    {NULL, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "InvalidParameterException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_VALIDATION, "InvalidParameterException"},
 };
 

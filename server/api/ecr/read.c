@@ -9,6 +9,7 @@
 #include "server/api/ecr/describe.h"
 #include "server/api/ecr/names.h"
 #include "server/api/ecr/tables.h"
+#include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 #include "server/api/page.h"
 #include "server/api/sts/session.h"
@@ -165,6 +166,23 @@ int render_list_tags_of_repository(struct render *render)
     return 0;
 }
 
+int render_repository_policy(struct render *render)
+{
+    scope(repository_record_free) State__Repository *record = NULL;
+    const char *policy;
+    int r = find(render, field_text(render->request, "registry_id"),
+                 field_text(render->request, "repository_name"), &record);
+
+    if (r != 0)
+        return render_up(r);
+    policy = *repository_policy_for(record, render->response);
+    if (!*policy)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+                             REPOSITORY_POLICY_ABSENT, record->name);
+    repository_policy_describe(render->settings, record->name, policy, render->response);
+    return 0;
+}
+
 /* ---- images */
 
 static bool matches_filter(const Ecr__ImageFilter *filter, bool is_tagged)
@@ -249,13 +267,12 @@ static Ecr__ImageDetail *detail_new(const struct render *render, const char *rep
     return detail;
 }
 
-/* Describe the image with this digest or tag. If both are given, the image must match both. */
-static int describe_named(struct render *render, const char *name,
-                          const Ecr__ImageIdentifier *image_id)
+/* Get the image with this digest or tag. If both are given, the image must match both. */
+static int find_image(struct render *render, const char *name, const Ecr__ImageIdentifier *image_id,
+                      State__RepositoryImage **out)
 {
-    Ecr__DescribeImagesResponse *response = render->response;
     const char *digest = image_id->image_digest;
-    scope(repository_image_record_free) State__RepositoryImage *tag = NULL, *image = NULL;
+    scope(repository_image_record_free) State__RepositoryImage *tag = NULL;
     int r = 0;
 
     if (image_id->image_tag)
@@ -263,7 +280,7 @@ static int describe_named(struct render *render, const char *name,
     if (r == 0 && tag && digest && strcmp(tag->digest, digest) != 0)
         r = TABLE_ABSENT;
     if (r == 0)
-        r = table_repository_image(render->txn, name, tag ? tag->digest : digest, &image);
+        r = table_repository_image(render->txn, name, tag ? tag->digest : digest, out);
     if (r > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_IMAGE_NOT_FOUND,
                              "The image with imageId {imageDigest:'%s', imageTag:'%s'} does not "
@@ -272,9 +289,19 @@ static int describe_named(struct render *render, const char *name,
                              digest ? digest : "null",
                              image_id->image_tag ? image_id->image_tag : "null", name,
                              render->settings->account);
+    return err_up(r);
+}
+
+static int describe_named(struct render *render, const char *name,
+                          const Ecr__ImageIdentifier *image_id)
+{
+    Ecr__DescribeImagesResponse *response = render->response;
+    scope(repository_image_record_free) State__RepositoryImage *image = NULL;
+    int r = find_image(render, name, image_id, &image);
+
     if (r == 0)
         ADD(response, image_details, detail_new(render, name, image));
-    return err_up(r);
+    return render_up(r);
 }
 
 int render_describe_images(struct render *render)
@@ -306,4 +333,29 @@ int render_describe_images(struct render *render)
         ADD(response, image_details, detail_new(render, record->name, image));
     }
     return err_up(scan.error);
+}
+
+/* FAILED ends the SDKs' waiters with an error. An empty list of findings would read as clean. */
+int render_scan_findings(struct render *render)
+{
+    const Ecr__DescribeImageScanFindingsRequest *request = render->request;
+    Ecr__DescribeImageScanFindingsResponse *response = render->response;
+    scope(repository_record_free) State__Repository *record = NULL;
+    scope(repository_image_record_free) State__RepositoryImage *image = NULL;
+    int r = find(render, request->registry_id, request->repository_name, &record);
+
+    if (r == 0)
+        r = find_image(render, record->name, request->image_id, &image);
+    if (r != 0)
+        return render_up(r);
+    if (text_or(request->next_token, NULL))
+        return page_refuse(render);
+    response->registry_id = mem_string(render->settings->account);
+    response->repository_name = mem_string(record->name);
+    response->image_id = identifier_new(image->digest, request->image_id->image_tag);
+    response->image_scan_status = (void *)message_new(&ecr__image_scan_status__descriptor);
+    response->image_scan_status->status = mem_string("FAILED");
+    response->image_scan_status->description = mem_string(
+        "Cais does not scan images: nothing is known about this image's vulnerabilities.");
+    return 0;
 }

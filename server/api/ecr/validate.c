@@ -4,7 +4,10 @@
 #include "proto/limits/names.h"
 #include "proto/limits/registry.h"
 #include "server/api/ecr/api.h"
+#include "server/api/ecr/lifecycle.h"
 #include "server/api/ecr/names.h"
+#include "server/api/iam/unsupported.h"
+#include "server/api/kms/keys.h"
 
 /* ---- repositories */
 
@@ -28,6 +31,27 @@ static void check_arn(struct check *check, const char *arn)
             arn ? arn : "");
 }
 
+static void check_key(struct check *check, const char *key)
+{
+    if (key && *key && !aws_key_matches("ecr", key))
+        check_parameter(
+            check, "encryptionConfiguration.kmsKey is not supported: " AWS_KEY_EXPECTED("ecr."));
+}
+
+static void check_policy(struct check *check, const char *document)
+{
+    policy_free(check_attached_policy(check, document));
+}
+
+static void check_lifecycle(struct check *check, const char *document)
+{
+    scope(lifecycle_free) struct lifecycle *lifecycle = NULL;
+    scope(text_free) char *error = check->problem ? NULL : lifecycle_parse(document, &lifecycle);
+
+    if (error)
+        check_parameter(check, "Invalid parameter at 'LifecyclePolicyText': %s.", error);
+}
+
 /* ---- images */
 
 void validate_record_image(struct check *check, const void *message)
@@ -41,6 +65,10 @@ void validate_record_image(struct check *check, const void *message)
         check_parameter(check, "'" QUOTED "' is not a valid image tag.", request->image_tag);
     check_length(check, "imageManifestMediaType", request->image_manifest_media_type,
                  LIMIT_NAME_CHARS);
+    check_count(check, "children", request->n_children, LIMIT_IMAGE_CHILDREN);
+    for (size_t i = 0; i < request->n_children; i++)
+        check_length(check, "children", request->children[i], IMAGE_DIGEST_CHARS);
+    check_length(check, "subject", request->subject, IMAGE_DIGEST_CHARS);
     check_range(check, "imageSizeInBytes", request->has_image_size_in_bytes,
                 request->image_size_in_bytes, 0, INT64_MAX);
 }
@@ -65,9 +93,10 @@ static void check_image(struct check *check, const void *message)
     "imageTagMutability '{value}' is not supported by Cais: it must be MUTABLE or IMMUTABLE."
 
 static const struct field_rule encryption_rules[] = {
-    {"encryption_type", .choices = CHOICES("", "AES256"),
+    {"encryption_type", .choices = CHOICES("", "AES256", "KMS"),
      .error = "encryptionConfiguration.encryptionType '{value}' is not supported by Cais: it must "
-              "be AES256, which means the registry's own encryption."},
+              "be AES256 or KMS, which both mean the registry's own encryption."},
+    {"kms_key", .text = check_key},
     {0},
 };
 
@@ -87,6 +116,11 @@ const struct field_rule repository_rules[] = {
     {"image_tag_mutability", .choices = CHOICES("", "MUTABLE", "IMMUTABLE"),
      .error = BAD_MUTABILITY},
     {"encryption_configuration", .rules = encryption_rules},
+    {"image_scanning_configuration", .only = "PutImageScanningConfiguration", .required = true},
+    {"policy_text", .required = true, .max = LIMIT_REPOSITORY_POLICY_BYTES, .text = check_policy},
+    {"lifecycle_policy_text", .required = true, .max = LIMIT_LIFECYCLE_POLICY_BYTES,
+     .text = check_lifecycle},
+    {"image_id", .required = true, .check = check_image},
     {"tags", .tags = true},
     {"tag_keys", .max = LIMIT_TAGS},
     {"image_ids", .max = 100, .check = check_image},

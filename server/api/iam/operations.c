@@ -1,5 +1,6 @@
 #include "proto/iam.pb-c.h"
 #include "server/api/iam/api.h"
+#include "server/api/iam/oidc/api.h"
 #include "server/api/iam/tables.h"
 
 #define OPERATION(Name, name)                                                                      \
@@ -28,6 +29,13 @@
             &iam__##name##_response__descriptor, validate_simulation, render_simulation,           \
             .kind = OPERATION_READS                                                                \
     }
+
+#define OIDC(Name, name)                                                                           \
+    &identity_api, "iam." #Name, &iam__##name##_request__descriptor,                               \
+        &iam__##name##_response__descriptor, validate_oidc_provider,                               \
+        .access = access_oidc_provider
+#define OIDC_CHANGE(Name, name)                                                                    \
+    OIDC(Name, name), .kind = OPERATION_CHANGES, .render = render_managed
 
 static const struct operation operations[] = {
     CREATION(CreateUser, create_user),
@@ -76,6 +84,21 @@ static const struct operation operations[] = {
     CHANGE(SetDefaultPolicyVersion, set_default_policy_version),
     CREATION(TagPolicy, tag_policy),
     CHANGE(UntagPolicy, untag_policy),
+    {OIDC_CHANGE(CreateOpenIDConnectProvider, create_open_id_connect_provider), .grows = true},
+    {OIDC_CHANGE(DeleteOpenIDConnectProvider, delete_open_id_connect_provider)},
+    {OIDC_CHANGE(AddClientIDToOpenIDConnectProvider, add_client_id_to_open_id_connect_provider),
+     .grows = true},
+    {OIDC_CHANGE(RemoveClientIDFromOpenIDConnectProvider,
+                 remove_client_id_from_open_id_connect_provider)},
+    {OIDC_CHANGE(UpdateOpenIDConnectProviderThumbprint,
+                 update_open_id_connect_provider_thumbprint)},
+    {OIDC_CHANGE(TagOpenIDConnectProvider, tag_open_id_connect_provider), .grows = true},
+    {OIDC_CHANGE(UntagOpenIDConnectProvider, untag_open_id_connect_provider)},
+    {OIDC(GetOpenIDConnectProvider, get_open_id_connect_provider), .render = render_oidc_provider},
+    {OIDC(ListOpenIDConnectProviders, list_open_id_connect_providers),
+     .render = render_oidc_providers},
+    {OIDC(ListOpenIDConnectProviderTags, list_open_id_connect_provider_tags),
+     .render = render_oidc_provider_tags},
     READ(GetUser, get_user, render_get_user),
     READ(GetGroup, get_group, render_get_group),
     READ(GetRole, get_role, render_get_role),
@@ -146,6 +169,7 @@ static const struct query_error query_errors[] = {
 
 static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CHANGE_IDENTITY, apply_change_identity},
+    {COMMAND__COMMAND__BODY_CHANGE_OIDC_PROVIDER, apply_change_oidc_provider},
 };
 
 const struct api_definition identity_api = {
@@ -160,7 +184,8 @@ const struct api_definition identity_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(query_errors, query_error_count),
     API_ROWS(commands, command_count),
-    API_TABLES(&identity_table, &managed_policy_table),
+    API_TABLES(&identity_table, &managed_policy_table, &oidc_provider_table),
+    .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
     .check = check_identities,
     .readable = true,
 };

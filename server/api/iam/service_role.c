@@ -4,6 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/text.h"
@@ -38,19 +39,49 @@ int service_role_find(struct txn *txn, const State__Settings *settings, const ch
 
 /* Add the global condition keys of a service's call. Apply decides with them, so none may depend on
  * a clock. */
+static void put_account_keys(struct access *access, struct access_need *need)
+{
+    access_key(access, need, "aws:PrincipalAccount", access->settings->account);
+    access_key(access, need, "aws:RequestedRegion", access->settings->region);
+    access_key(access, need, "aws:SecureTransport", "true");
+    access_key(access, need, "aws:ResourceAccount", access->settings->account);
+}
+
 static void put_keys(struct access *access, struct access_need *need, const struct principal *role)
 {
     const State__Identity *record = role->record;
 
-    access_key(access, need, "aws:PrincipalAccount", access->settings->account);
+    put_account_keys(access, need);
     access_key(access, need, "aws:PrincipalArn", role->arn);
     access_key(access, need, "aws:PrincipalType", "AssumedRole");
-    access_key(access, need, "aws:RequestedRegion", access->settings->region);
-    access_key(access, need, "aws:SecureTransport", "true");
-    access_key(access, need, "aws:ResourceAccount", access->settings->account);
+    access_key(access, need, "aws:userid", access_text(access, "%s:cais", record->id));
     for (size_t i = 0; i < record->n_tags; i++)
         access_key(access, need, access_text(access, "aws:PrincipalTag/%s", record->tags[i]->key),
                    text_or(record->tags[i]->value, ""));
+}
+
+/* Evaluate a need, with its resource's policy if it has one. Return NULL if it is allowed, or else
+ * an error message that the caller frees. */
+static char *refusal(const struct access_need *need, struct policy_set set,
+                     struct policy_request query, bool only_if_denied)
+{
+    scope(policy_free) struct policy *policy = NULL;
+    scope(text_free) char *error = NULL;
+    scope(buffer_fini) struct buffer explanation = {0};
+    struct policy_named resource = {.name = "the resource's policy"};
+    struct policy_decision decision;
+
+    if (need->resource_policy && !query.lenient) {
+        if (policy_parse_attached(text_bytes(need->resource_policy), &policy, &error) != 0)
+            return mem_format("the policy of %s cannot be parsed", need->resource);
+        resource.policy = policy;
+        set.resource = &resource;
+    }
+    access_decide(need, &set, &query, &decision);
+    if (only_if_denied ? decision.verdict != POLICY_DENIED : decision.verdict == POLICY_ALLOWED)
+        return NULL;
+    policy_explain(&query, &decision, &explanation);
+    return mem_string(buffer_text(&explanation));
 }
 
 char *service_role_refusal(const struct principal *role, struct access *access)
@@ -67,16 +98,26 @@ char *service_role_refusal(const struct principal *role, struct access *access)
     for (struct access_need *need = access->needs; need; need = need->next) {
         struct policy_request query = {.principal = {.arn = role->arn, .role = role->arn},
                                        .lenient = lenient};
-        scope(buffer_fini) struct buffer explanation = {0};
-        struct policy_decision decision;
+        char *error;
 
         for (struct access_need *each = need; each && !lenient; each = each->alternative)
             put_keys(access, each, role);
-        access_decide(need, &set, &query, &decision);
-        if (decision.verdict == POLICY_ALLOWED)
-            continue;
-        policy_explain(&query, &decision, &explanation);
-        return mem_string(buffer_text(&explanation));
+        error = refusal(need, set, query, false);
+        if (error)
+            return error;
     }
     return NULL;
+}
+
+char *service_without_role_refusal(struct access *access)
+{
+    const struct policy_request query = {
+        .principal.arn = access_text(access, "arn:aws:iam::%s:root", access->settings->account)};
+    char *error = NULL;
+
+    for (struct access_need *need = access->needs; need && !error; need = need->next) {
+        put_account_keys(access, need);
+        error = refusal(need, (struct policy_set){0}, query, true);
+    }
+    return error;
 }

@@ -16,3 +16,5 @@ int service_role_find(struct txn *txn, const State__Settings *settings, const ch
 /* Check that the role allows everything in `access`. Return NULL, or an error message for users
  * that the caller frees. */
 char *service_role_refusal(const struct principal *role, struct access *access);
+/* The same without a role. Only a Deny in a resource's policy refuses, which sees the account. */
+char *service_without_role_refusal(struct access *access);

@@ -69,18 +69,25 @@ static char *attributes_refusal(Ecs__MapEntry *const *entries, size_t count, uin
     return error;
 }
 
-#define ATTRIBUTES_REFUSAL(type, request, level)                                                   \
-    attributes_refusal(((const type *)(request))->attributes,                                      \
-                       ((const type *)(request))->n_attributes, level)
+#define ATTRIBUTES(type, request)                                                                  \
+    ((const type *)(request))->attributes, ((const type *)(request))->n_attributes
 
-static Command__Problem *queue_policy_problem(const ProtobufCMessage *request, uint32_t level)
+/* Apply validates a queue's attributes again, and older managers would refuse a key. */
+static bool names_key(Ecs__MapEntry *const *entries, size_t count)
 {
-    scope(text_free) char *error = NULL;
+    for (size_t i = 0; i < count; i++)
+        if (text_same(entries[i]->key, "KmsMasterKeyId") && text_or(entries[i]->value, NULL))
+            return true;
+    return false;
+}
 
-    if (request->descriptor == &sqs__create_queue_request__descriptor)
-        error = ATTRIBUTES_REFUSAL(Sqs__CreateQueueRequest, request, level);
-    if (request->descriptor == &sqs__set_queue_attributes_request__descriptor)
-        error = ATTRIBUTES_REFUSAL(Sqs__SetQueueAttributesRequest, request, level);
+static Command__Problem *queue_problem_of(Ecs__MapEntry *const *entries, size_t count,
+                                          uint32_t level)
+{
+    scope(text_free) char *error = attributes_refusal(entries, count, level);
+
+    if (level < LEVEL_STRICT_POLICIES && names_key(entries, count))
+        return queue_problem(SQS_ATTRIBUTE_VALUE, "KmsMasterKeyId " NEEDS_UPGRADE);
     return error ? queue_problem(SQS_ATTRIBUTE_VALUE, "Invalid value for the parameter Policy: %s",
                                  error)
                  : NULL;
@@ -97,14 +104,19 @@ Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request, ui
          managed_policy_needs_level_3(access_text_in(request, "permissions_boundary"))))
         return problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
                            "This AWS managed policy " NEEDS_UPGRADE);
+    if (type == &sqs__create_queue_request__descriptor)
+        return queue_problem_of(ATTRIBUTES(Sqs__CreateQueueRequest, request), level);
+    if (type == &sqs__set_queue_attributes_request__descriptor)
+        return queue_problem_of(ATTRIBUTES(Sqs__SetQueueAttributesRequest, request), level);
     if (type == &sns__create_topic_request__descriptor) {
-        error = ATTRIBUTES_REFUSAL(Sns__CreateTopicRequest, request, level);
+        error = attributes_refusal(ATTRIBUTES(Sns__CreateTopicRequest, request), level);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
     } else if (type == &sns__set_topic_attributes_request__descriptor) {
         if (text_same(access_text_in(request, "attribute_name"), "Policy"))
             error = refusal(access_text_in(request, "attribute_value"), POLICY_RESOURCE, level);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
-    } else if (type == &sts__assume_role_request__descriptor) {
+    } else if (type == &sts__assume_role_request__descriptor ||
+               type == &sts__assume_role_with_web_identity_request__descriptor) {
         error = refusal(access_text_in(request, "policy"), POLICY_IDENTITY, level);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT;
     } else if (type == &iam__create_role_request__descriptor) {
@@ -115,7 +127,22 @@ Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request, ui
     } else {
         error = refusal(access_text_in(request, "policy_document"), POLICY_IDENTITY, level);
     }
-    return error ? problem_new(code, "%s", error) : queue_policy_problem(request, level);
+    return error ? problem_new(code, "%s", error) : NULL;
+}
+
+struct policy *check_attached_policy(struct check *check, const char *document)
+{
+    scope(policy_free) struct policy *policy = NULL;
+    scope(text_free) char *error = NULL;
+
+    if (check->problem)
+        return NULL;
+    if (policy_parse_attached(text_bytes(text_or(document, "")), &policy, &error) == 0)
+        error = refusal(document, POLICY_RESOURCE, LEVEL_STRICT_POLICIES);
+    if (!error)
+        return steal(policy);
+    check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "%s", error);
+    return NULL;
 }
 
 /* ---- stored policies */

@@ -5,12 +5,17 @@
 #pragma once
 
 #include "proto/command.pb-c.h"
+#include "server/api/validate_check.h"
 #include "storage/env/env.h"
 
 /* Check the policy that a valid request of any API would store. Return NULL if it is acceptable or
  * there is none, or else a problem that the caller frees. This is separate from validation, which
  * apply repeats for queues. */
 Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request, uint32_t level);
+
+/* Validate the policy of a secret or repository. Return NULL if the request is refused, or else the
+ * policy, which the caller frees. */
+struct policy *check_attached_policy(struct check *check, const char *document);
 
 /* `owner` is such as "user ann" or "queue jobs". `denies` is true if the key is in a Deny
  * statement. */

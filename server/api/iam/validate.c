@@ -155,6 +155,29 @@ static void check_trust_action(struct check *check, const char *action)
                  action);
 }
 
+#define GITHUB "token.actions.githubusercontent.com"
+
+/* Return whether a part of a document contains `text` anywhere. */
+static bool mentions(const json_t *json, const char *text)
+{
+    scope(text_free) char *printed = json ? json_dumps(json, JSON_COMPACT) : NULL;
+
+    return printed && strcasestr(printed, text);
+}
+
+/* Anybody can get a token from GitHub, so AWS refuses a statement that accepts all of them. */
+static void check_shared_issuer(struct check *check, const json_t *statement)
+{
+    const json_t *condition = json_object_get(statement, "Condition");
+
+    if (text_equals(json_string_value(json_object_get(statement, "Effect")), "Allow") &&
+        mentions(json_object_get(statement, "Principal"), "/" GITHUB "\"") &&
+        !mentions(condition, GITHUB ":sub\"") && !mentions(condition, GITHUB ":job_workflow_ref\""))
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY,
+                     "A statement that trusts GitHub must have a condition on " GITHUB
+                     ":sub or :job_workflow_ref. Otherwise any repository could assume the role.");
+}
+
 /* Actions are checked here rather than in the parser, which must also accept stored policies. */
 static void check_trust(struct check *check, const struct member *member)
 {
@@ -163,9 +186,11 @@ static void check_trust(struct check *check, const struct member *member)
 
     check_document_of(check, member, POLICY_TRUST);
     document = check->problem ? NULL : json_loads(member->text, 0, NULL);
-    for (size_t i = 0; (statement = item_of(json_object_get(document, "Statement"), i)); i++)
+    for (size_t i = 0; (statement = item_of(json_object_get(document, "Statement"), i)); i++) {
+        check_shared_issuer(check, statement);
         for (size_t j = 0; (action = item_of(json_object_get(statement, "Action"), j)); j++)
             check_trust_action(check, json_string_value(action));
+    }
     json_decref(document);
 }
 

@@ -50,6 +50,7 @@ int access_secret(struct access *access, const char *action, const char *id)
     if (strcmp(action, READ_VALUE) == 0)
         put_version(access, need, &reference);
     if (r == 0) {
+        access_resource_policy(access, need, secret->policy);
         ACCESS_TAGS(access, need, secret);
         state__secret__free_unpacked(secret, NULL);
     }
@@ -67,6 +68,7 @@ static int need_to_read_all(struct access *access)
             access_action(access, READ_VALUE, access_text(access, "%s", arn));
 
         access_key(access, need, "secretsmanager:SecretId", need->resource);
+        access_resource_policy(access, need, secret->policy);
         if (access_wants_tags(access))
             ACCESS_TAGS(access, need, secret);
     }

@@ -18,7 +18,6 @@ int render_describe_secret(struct render *render);
 int render_list_secrets(struct render *render);
 int render_list_secret_version_ids(struct render *render);
 int render_get_resource_policy(struct render *render);
-int render_delete_resource_policy(struct render *render);
 int render_get_random_password(struct render *render); /* random_password.c */
 
 /* Apply a Raft command to the tables (state/apply_internal.h). */

@@ -119,6 +119,7 @@ static State__Secret *new_secret(const struct apply *a, const Secrets__CreateSec
     text_set(&secret->name, request->name);
     text_set(&secret->suffix, suffix);
     text_set(&secret->description, request->description);
+    text_set(&secret->kms_key, request->kms_key_id);
     text_set(&secret->token, request->client_request_token);
     secret->created_ms = a->now_ms;
     return secret;
@@ -201,6 +202,8 @@ static int update(struct apply *a, const Command__ChangeSecret *body)
         return out_up(r);
     if (request->description)
         text_set(&secret->description, request->description);
+    if (request->kms_key_id)
+        text_set(&secret->kms_key, request->kms_key_id);
     response.version_id = (char *)put.id;
     r = put_secret(a, secret);
     return r < 0 ? err_up(r) : err_up(set_named_response(a, secret, &response.base));
@@ -218,6 +221,23 @@ static int move_stage(struct apply *a, const Secrets__UpdateSecretVersionStageRe
     if (r == 0)
         r = put_secret(a, secret);
     return r == 0 ? err_up(set_named_response(a, secret, &response.base)) : out_up(r);
+}
+
+/* ---- resource policies */
+
+/* A NULL `policy` deletes it. */
+static int set_policy(struct apply *a, const char *id, const char *policy)
+{
+    Secrets__PutResourcePolicyResponse put = SECRETS__PUT_RESOURCE_POLICY_RESPONSE__INIT;
+    Secrets__DeleteResourcePolicyResponse deleted = SECRETS__DELETE_RESOURCE_POLICY_RESPONSE__INIT;
+    scope(secret_record_free) State__Secret *secret = NULL;
+    int r = find_secret(a, id, &secret);
+
+    if (r != 0)
+        return out_up(r);
+    text_set(&secret->policy, policy);
+    r = put_secret(a, secret);
+    return err_up(r < 0 ? r : set_named_response(a, secret, policy ? &put.base : &deleted.base));
 }
 
 /* ---- deletion */
@@ -308,6 +328,11 @@ int apply_change_secret(struct apply *a, const void *message)
         return out_up(change_tags(a, &body->tag_resource->base));
     case COMMAND__CHANGE_SECRET__REQUEST_UNTAG_RESOURCE:
         return out_up(change_tags(a, &body->untag_resource->base));
+    case COMMAND__CHANGE_SECRET__REQUEST_PUT_RESOURCE_POLICY:
+        return out_up(set_policy(a, body->put_resource_policy->secret_id,
+                                 body->put_resource_policy->resource_policy));
+    case COMMAND__CHANGE_SECRET__REQUEST_DELETE_RESOURCE_POLICY:
+        return out_up(set_policy(a, body->delete_resource_policy->secret_id, NULL));
     default:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
     }

@@ -26,11 +26,14 @@ static const struct operation operations[] = {
     {READ(ListSecrets, list_secrets), .render = render_list_secrets, .access = access_any},
     {READ(ListSecretVersionIds, list_secret_version_ids), .render = render_list_secret_version_ids},
     {READ(GetResourcePolicy, get_resource_policy), .render = render_get_resource_policy},
-    {READ(DeleteResourcePolicy, delete_resource_policy), .render = render_delete_resource_policy},
+    {CHANGE(PutResourcePolicy, put_resource_policy), .grows = true},
+    {CHANGE(DeleteResourcePolicy, delete_resource_policy)},
     {READ(GetRandomPassword, get_random_password), .render = render_get_random_password},
 };
 
 static const struct error_row errors[] = {
+    {NULL, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "MalformedPolicyDocumentException"},
+    {"PutResourcePolicy", COMMAND__ERROR_CODE__ERROR_CONFLICT, "PublicPolicyException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "InternalServiceError"},
 };
 

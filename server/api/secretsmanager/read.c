@@ -118,6 +118,8 @@ static Secrets__Stages **stages_of(State__Secret *secret, size_t *out_count)
         (out)->name = mem_string((secret)->name);                                                  \
         if (*(secret)->description)                                                                \
             (out)->description = mem_string((secret)->description);                                \
+        if (*(secret)->kms_key)                                                                    \
+            (out)->kms_key_id = mem_string((secret)->kms_key);                                     \
         SET_TIME((out), created_date, (secret)->created_ms);                                       \
         SET_TIME((out), last_changed_date, (secret)->changed_ms);                                  \
         SET_TIME((out), deleted_date, (secret)->deleted_ms);                                       \
@@ -315,34 +317,19 @@ int render_list_secret_version_ids(struct render *render)
     return 0;
 }
 
-/* ---- resource policies, which Cais's secrets never have */
-
-static int get_arn_and_name(struct render *render, const char *id, char **out_arn, char **out_name)
-{
-    scope(secret_record_free) State__Secret *secret = NULL;
-    int r = find_secret(render, id, &secret);
-
-    if (r != 0)
-        return render_up(r);
-    *out_arn = secret_arn(render->settings, secret->name, secret->suffix);
-    *out_name = mem_string(secret->name);
-    return 0;
-}
+/* ---- GetResourcePolicy */
 
 int render_get_resource_policy(struct render *render)
 {
     const Secrets__GetResourcePolicyRequest *request = render->request;
     Secrets__GetResourcePolicyResponse *response = render->response;
-    int r = get_arn_and_name(render, request->secret_id, &response->arn, &response->name);
+    scope(secret_record_free) State__Secret *secret = NULL;
+    int r = find_secret(render, request->secret_id, &secret);
 
-    return render_up(r);
-}
-
-int render_delete_resource_policy(struct render *render)
-{
-    const Secrets__DeleteResourcePolicyRequest *request = render->request;
-    Secrets__DeleteResourcePolicyResponse *response = render->response;
-    int r = get_arn_and_name(render, request->secret_id, &response->arn, &response->name);
-
-    return render_up(r);
+    if (r != 0)
+        return render_up(r);
+    response->arn = secret_arn(render->settings, secret->name, secret->suffix);
+    response->name = mem_string(secret->name);
+    response->resource_policy = *secret->policy ? mem_string(secret->policy) : NULL;
+    return 0;
 }

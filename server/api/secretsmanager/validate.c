@@ -5,7 +5,9 @@
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/limits/secrets.h"
+#include "server/api/iam/unsupported.h"
 #include "server/api/kit/fields.h"
+#include "server/api/kms/keys.h"
 #include "server/api/secretsmanager/api.h"
 
 static void check_secret_id(struct check *check, const char *id)
@@ -101,6 +103,24 @@ static void check_order(struct check *check, const void *message)
         check_parameter(check, "Only SortBy name with SortOrder asc is supported.");
 }
 
+static void check_key(struct check *check, const char *key)
+{
+    if (key && *key && !aws_key_matches("secretsmanager", key))
+        check_parameter(check, "KmsKeyId is not supported: " AWS_KEY_EXPECTED("secretsmanager."));
+}
+
+static void check_policy(struct check *check, const void *message)
+{
+    const Secrets__PutResourcePolicyRequest *request = message;
+    scope(policy_free) struct policy *policy =
+        check_attached_policy(check, request->resource_policy);
+
+    if (policy && request->block_public_policy && policy_is_public(policy))
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_CONFLICT,
+                     "BlockPublicPolicy is set, but the policy allows everybody. Name the "
+                     "principals, or add a StringEquals condition such as aws:PrincipalAccount.");
+}
+
 static const struct field_rule filter_rules[] = {
     {"key", .required = true, .choices = CHOICES("name", "description", "tag-key", "tag-value"),
      .error = "The filter key must be name, description, tag-key or tag-value; '{value}' is not "
@@ -113,7 +133,9 @@ static const struct field_rule filter_rules[] = {
 const struct field_rule secret_rules[] = {
     {"secret_id", .text = check_secret_id},
     {"name", .text = check_secret_name},
-    {"kms_key_id", .unsupported = true},
+    {"kms_key_id", .text = check_key},
+    {"resource_policy", .required = true, .max = LIMIT_SECRET_POLICY_BYTES},
+    {.only = "PutResourcePolicy", .check = check_policy},
     {"add_replica_regions", .unsupported = true},
     {"force_overwrite_replica_secret", .unsupported = true},
     {"type", .unsupported = true},

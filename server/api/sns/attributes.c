@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/limits/sns.h"
+#include "server/api/kms/keys.h"
 #include "server/api/sns/filter.h"
 #include "server/api/sqs/names.h"
 #include "server/policy/policy.h"
@@ -97,6 +98,11 @@ static char *tracing_problem(const char *value)
     return is_same(value, "PassThrough") ? NULL : mem_string("Cais does not trace messages");
 }
 
+static char *key_problem(const char *value)
+{
+    return aws_key_matches("sns", value) ? NULL : mem_string(AWS_KEY_EXPECTED("sns"));
+}
+
 static char *unsupported(const char *value)
 {
     (void)value;
@@ -121,7 +127,7 @@ static const struct known {
     {"FifoTopic", fifo_problem},
     {"ContentBasedDeduplication", fifo_problem},
     {"FifoThroughputScope", fifo_problem},
-    {"KmsMasterKeyId", unsupported},
+    {"KmsMasterKeyId", key_problem},
     {"ArchivePolicy", unsupported},
     {"DataProtectionPolicy", unsupported},
 };

@@ -7,6 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "server/api/kms/keys.h"
 #include "server/api/sqs/errors.h"
 #include "server/api/sqs/names.h"
 #include "server/policy/policy.h"
@@ -101,11 +102,11 @@ static char *get_fifo(const struct attribute *attribute, const State__Queue *que
 
 static char *set_key(const struct attribute *attribute, State__Queue *queue, const char *value)
 {
-    (void)attribute, (void)queue;
-    return *value
-               ? mem_string(
-                     "KMS is not supported. All queues are encrypted with the managers' disk key")
-               : NULL;
+    (void)attribute;
+    if (*value && !aws_key_matches("sqs", value))
+        return mem_string(AWS_KEY_EXPECTED("sqs"));
+    message_set_text(&queue->kms_key, mem_string(value));
+    return NULL;
 }
 
 /* ---- policies */
@@ -251,7 +252,7 @@ static const struct attribute attributes[] = {
     {"RedrivePolicy", .set = set_redrive, .get = get_redrive},
     {"RedriveAllowPolicy", set_allow, get_text, AT(redrive_allow_policy)},
     {"SqsManagedSseEnabled", SWITCH(managed_sse, "false", "true")},
-    {"KmsMasterKeyId", .set = set_key},
+    {"KmsMasterKeyId", set_key, get_text, AT(kms_key)},
     {"KmsDataKeyReusePeriodSeconds", NUMBER(key_reuse_s, 60, DAY_S)},
     {"FifoQueue", .set = set_fifo, .get = get_fifo},
     {"ContentBasedDeduplication", SWITCH(deduplicates_content, "false", "true"), .fifo_only = true},

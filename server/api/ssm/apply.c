@@ -103,6 +103,8 @@ static int put(struct apply *a, const Parameters__PutParameterRequest *request)
         text_set(&parameter->type, request->type);
     if (request->description)
         text_set(&parameter->description, request->description);
+    text_set(&parameter->kms_key,
+             strcmp(parameter->type, PARAMETER_SECURE) == 0 ? request->key_id : "");
     parameter->version++;
     parameter->changed_ms = a->now_ms;
     response.has_version = true;

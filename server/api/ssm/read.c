@@ -324,6 +324,8 @@ static Parameters__ParameterMetadata *description_new(const struct render *rende
     described->data_type = mem_string("text");
     if (*parameter->description)
         described->description = mem_string(parameter->description);
+    if (*parameter->kms_key)
+        described->key_id = mem_string(parameter->kms_key);
     SET(described, version, (int64_t)parameter->version);
     SET_TIME(described, last_modified_date, parameter->changed_ms);
     return described;

@@ -3,6 +3,7 @@
 
 #include "proto/limits/ecs.h"
 #include "proto/limits/secrets.h"
+#include "server/api/kms/keys.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/names.h"
 
@@ -39,6 +40,12 @@ static void check_overwrite(struct check *check, const void *message)
                     "a parameter with tags, please remove overwrite flag. To update tags for "
                     "an existing parameter, please use AddTagsToResource or "
                     "RemoveTagsFromResource.");
+}
+
+static void check_key(struct check *check, const char *key)
+{
+    if (key && *key && !aws_key_matches("ssm", key))
+        check_parameter(check, "KeyId is not supported: " AWS_KEY_EXPECTED("ssm."));
 }
 
 static void check_path(struct check *check, const char *path)
@@ -78,7 +85,7 @@ const struct field_rule parameter_rules[] = {
      .error = "A parameter value must have 1 to {max} bytes."},
     {"type", .choices = CHOICES("", PARAMETER_STRING, PARAMETER_STRING_LIST, PARAMETER_SECURE),
      .error = "Type must be String, StringList or SecureString."},
-    {"key_id", .unsupported = true},
+    {"key_id", .text = check_key},
     {"allowed_pattern", .unsupported = true},
     {"policies", .unsupported = true},
     /* Terraform retries without a tier if the message has "Tier is not supported". */

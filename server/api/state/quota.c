@@ -19,6 +19,8 @@ static const struct quota {
     [TABLE_MOUNT_TARGET] = {3000, "mount targets", "NetworkInterfaceLimitExceeded"},
     [TABLE_BUCKET_SETTING] = {10000, "bucket settings", LIMIT_EXCEEDED},
     [TABLE_LOG_GROUP] = {100000, "log groups", LIMIT_EXCEEDED},
+    [TABLE_DASHBOARD] = {500, "dashboards", "LimitExceededFault"},
+    [TABLE_OIDC_PROVIDER] = {100, "OpenID Connect providers", "LimitExceeded"},
     [TABLE_PARAMETER] = {100000, "parameters", "ParameterLimitExceeded"},
     [TABLE_REGISTRY] = {50000, "Cloud Map services", "ResourceLimitExceeded"},
     [TABLE_REPOSITORY] = {100000, "repositories", LIMIT_EXCEEDED},

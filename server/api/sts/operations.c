@@ -10,11 +10,19 @@ static const struct operation operations[] = {
      .kind = OPERATION_READS, .access = access_unrestricted},
     {OPERATION(AssumeRole, assume_role), .render = render_assume_role, .kind = OPERATION_READS,
      .access = access_assume_role, .record = RECORD_ALWAYS},
+    {OPERATION(AssumeRoleWithWebIdentity, assume_role_with_web_identity),
+     .render = render_web_identity, .kind = OPERATION_READS, .access = access_web_identity,
+     .record = RECORD_ALWAYS, .open = true},
     {OPERATION(GetSessionToken, get_session_token), .render = render_get_session_token,
      .kind = OPERATION_READS, .access = access_unrestricted, .record = RECORD_ALWAYS},
 };
 
 static const struct error_row errors[] = {
+    {"AssumeRoleWithWebIdentity", COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
+     "InvalidIdentityToken"},
+    {"AssumeRoleWithWebIdentity", COMMAND__ERROR_CODE__ERROR_EXPIRED_TOKEN,
+     "ExpiredTokenException"},
+    {"AssumeRoleWithWebIdentity", COMMAND__ERROR_CODE__ERROR_CLIENT, "IDPCommunicationError"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "ValidationException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "MalformedPolicyDocument"},
     {NULL, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED, "PackedPolicyTooLarge"},

@@ -1,11 +1,14 @@
 /* Caller identity and temporary credentials. The credentials are not stored (session.h). */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/sts.pb-c.h"
 #include "server/api/iam/names.h"
+#include "server/api/iam/oidc/api.h"
 #include "server/api/iam/principal.h"
 #include "server/api/render.h"
 #include "server/api/sts/api.h"
+#include "server/api/sts/jwt.h"
 #include "server/api/sts/session.h"
 
 enum {
@@ -100,9 +103,9 @@ int render_get_session_token(struct render *render)
 }
 
 /* Determine the session's duration. A role that assumes another role is limited to one hour. */
-static int check_duration(struct render *render, const State__Identity *role, uint64_t *out)
+static int check_duration(struct render *render, const Sts__AssumeRoleRequest *request,
+                          const State__Identity *role, uint64_t *out)
 {
-    const Sts__AssumeRoleRequest *request = render->request;
     uint64_t seconds =
         request->has_duration_seconds ? (uint64_t)request->duration_seconds : ROLE_SESSION_S;
     bool chained = render->caller->kind == CALLER_ROLE;
@@ -137,10 +140,8 @@ static void describe(const Sts__AssumeRoleRequest *request, const State__Identit
 }
 
 /* Check only that the session policies exist. They are looked up again when they are used. */
-static int check_policies(struct render *render)
+static int check_policies(struct render *render, const Sts__AssumeRoleRequest *request)
 {
-    const Sts__AssumeRoleRequest *request = render->request;
-
     for (size_t i = 0; i < request->n_policy_arns; i++) {
         scope(text_free) char *document = NULL;
         int r = managed_policy_document(render->txn, request->policy_arns[i]->arn, &document);
@@ -155,10 +156,10 @@ static int check_policies(struct render *render)
     return 0;
 }
 
-int render_assume_role(struct render *render)
+/* `provider` is the ARN of a web identity's provider, or NULL. */
+static int assume(struct render *render, const Sts__AssumeRoleRequest *request, char *provider,
+                  Sts__AssumeRoleResponse *response)
 {
-    const Sts__AssumeRoleRequest *request = render->request;
-    Sts__AssumeRoleResponse *response = render->response;
     scope(identity_record_free) State__Identity *role = NULL;
     Sts__Session session = STS__SESSION__INIT;
     Sts__AssumedRoleUser *user;
@@ -169,12 +170,13 @@ int render_assume_role(struct render *render)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                              "Role %.255s does not exist.", request->role_arn);
     if (r == 0)
-        r = check_duration(render, role, &seconds);
+        r = check_duration(render, request, role, &seconds);
     if (r == 0)
-        r = check_policies(render);
+        r = check_policies(render, request);
     if (r != 0)
         return render_up(r);
     describe(request, role, &session);
+    session.provider = provider;
     r = issue(render, &session, seconds, &response->credentials);
     free(session.policy_arns);
     if (r == 0 && strlen(response->credentials->session_token) > SESSION_TOKEN_BYTES)
@@ -188,4 +190,64 @@ int render_assume_role(struct render *render)
     user->arn = mem_format("arn:aws:sts::%s:assumed-role/%s/%s", render->settings->account,
                            role->name, request->role_session_name);
     return err_up(r);
+}
+
+int render_assume_role(struct render *render)
+{
+    return render_up(assume(render, render->request, NULL, render->response));
+}
+
+/* ---- AssumeRoleWithWebIdentity */
+
+/* Check that the token is meant for a provider of this account, and describe it in the response. */
+static int accept_token(struct render *render, const char *token)
+{
+    Sts__AssumeRoleWithWebIdentityResponse *response = render->response;
+    scope(oidc_provider_record_free) State__OidcProvider *provider = NULL;
+    scope(jwt_fini) struct jwt jwt;
+    const char *audience;
+    int r = jwt_decode(token, &jwt) && caller_is_web_identity(render->caller)
+                ? table_get(render->txn, &oidc_provider_table, key_text(render->caller->name),
+                            &provider)
+                : TABLE_ABSENT;
+
+    if (r != 0)
+        return r < 0
+                   ? err_up(r)
+                   : render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
+                                   "No OpenIDConnect provider found in your account for https://%s",
+                                   render->caller->name);
+    for (size_t i = 0; (audience = jwt_claim(&jwt, "aud", i)); i++)
+        if (text_in_array(audience, provider->client_ids, provider->n_client_ids))
+            break;
+    if (!audience)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
+                             "Incorrect token audience");
+    response->audience = mem_string(audience);
+    response->subject_from_web_identity_token = mem_string(jwt_claim(&jwt, "sub", 0));
+    response->provider = mem_format(OIDC_PROVIDER_ARN, render->settings->account, provider->name);
+    return 0;
+}
+
+int render_web_identity(struct render *render)
+{
+    const Sts__AssumeRoleWithWebIdentityRequest *request = render->request;
+    Sts__AssumeRoleWithWebIdentityResponse *response = render->response;
+    const Sts__AssumeRoleRequest plain = {
+        .role_arn = request->role_arn,
+        .role_session_name = request->role_session_name,
+        .policy = request->policy,
+        .policy_arns = request->policy_arns,
+        .n_policy_arns = request->n_policy_arns,
+        .duration_seconds = request->duration_seconds,
+        .has_duration_seconds = request->has_duration_seconds,
+    };
+    Sts__AssumeRoleResponse assumed = STS__ASSUME_ROLE_RESPONSE__INIT;
+    int r = accept_token(render, request->web_identity_token);
+
+    if (r == 0)
+        r = assume(render, &plain, response->provider, &assumed);
+    response->credentials = assumed.credentials;
+    response->assumed_role_user = assumed.assumed_role_user;
+    return render_up(r);
 }

@@ -8,6 +8,7 @@
 #include "proto/limits/names.h"
 #include "proto/sts.pb-c.h"
 #include "server/api/sts/api.h"
+#include "server/api/sts/jwt.h"
 #include "server/policy/policy.h"
 
 enum { /* Same as in AWS. */
@@ -52,26 +53,26 @@ static void check_policy(struct check *check, const char *document)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Policy: %s", error);
 }
 
-static void check_policy_arns(struct check *check, const void *message)
+static void check_policy_arn(struct check *check, const void *message)
 {
-    const Sts__AssumeRoleRequest *request = message;
+    const Sts__PolicyDescriptorType *policy = message;
 
-    for (size_t i = 0; i < request->n_policy_arns; i++)
-        if (!request->policy_arns[i]->arn || !*request->policy_arns[i]->arn)
-            check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                         "PolicyArns.%zu.arn is missing.", i + 1);
+    if (!policy->arn || !*policy->arn)
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                     "PolicyArns: an arn is missing.");
 }
 
 const struct field_rule sts_rules[] = {
     {"role_arn", .text = check_role_arn},
     {"role_arn", .max = ARN_CHARS},
     {"role_session_name", .text = check_session_name},
-    {"duration_seconds", .only = "AssumeRole", .min = DURATION_MIN_S, .max = ROLE_DURATION_MAX_S},
+    {"duration_seconds", .except = "GetSessionToken", .min = DURATION_MIN_S,
+     .max = ROLE_DURATION_MAX_S},
     {"duration_seconds", .only = "GetSessionToken", .min = DURATION_MIN_S,
      .max = USER_DURATION_MAX_S},
     {"external_id", .max = EXTERNAL_ID_CHARS},
-    {"policy_arns", .max = POLICY_ARNS},
-    {.only = "AssumeRole", .check = check_policy_arns},
+    {"policy_arns", .max = POLICY_ARNS, .check = check_policy_arn},
+    {"web_identity_token", .required = true, .max = JWT_BYTES_MAX},
     {"tags", .tags = true},
     {"policy", .text = check_policy},
     {0},

@@ -14,6 +14,7 @@ const PATHS = {
     inventory: 'M4 3h12v14H4zM4 10h12M8.5 6.5h3M8.5 13.5h3',
     events: 'M7 5h10M7 10h10M7 15h10M3.5 5h.1M3.5 10h.1M3.5 15h.1',
     metrics: 'M3 3v14h14M6 13l3.5-4.5 3 2.5L17 5',
+    dashboards: 'M4.3 16a7.5 7.5 0 1111.4 0zM10 12l3-4',
     alarms: 'M4 14h12l-1.5-2.5V8a4.5 4.5 0 00-9 0v3.5zM8.5 17h3',
     cost: 'M3 3h6.5l7.5 7.5-6.5 6.5L3 9.5zM6.5 6.5h.1',
     backups: 'M2.5 4h15v3.5h-15zM4 7.5V16h12V7.5M8 11h4',

@@ -34,7 +34,8 @@ static int authorize_role(const struct requester *requester, const char *value_f
     int r = access_value(&access, value_from);
 
     if (r >= 0)
-        *out_problem = service_role_refusal(requester->role, &access);
+        *out_problem = requester->role ? service_role_refusal(requester->role, &access)
+                                       : service_without_role_refusal(&access);
     access_fini(&access);
     return r < 0 ? err_up(r) : 0;
 }
@@ -75,7 +76,7 @@ static int add_secret(const struct requester *requester, const char *value_from,
             mem_format("too many large secrets: those of a task, and the variables of all tasks "
                        "that start on a worker at once, must have at most %u MiB",
                        LIMIT_SECRETS_SENT_BYTES >> 20);
-    else if (requester->role)
+    else
         r = authorize_role(requester, value_from, &found.problem);
     if (r >= 0 && !found.problem)
         r = value_from_find(requester->txn, value_from, &found);

@@ -4,6 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/text.h"
+#include "server/api/iam/oidc/api.h"
 #include "server/api/sts/api.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
@@ -49,10 +50,19 @@ static bool is_public_request(const struct authorization *authorization)
     return authorization->caller->kind == CALLER_ANONYMOUS && authorization->exchange->service;
 }
 
+/* A task without an execution role may pull whatever no repository policy denies. */
+static bool is_worker_login(const Sts__Session *session)
+{
+    return session && session->name && !session->role;
+}
+
 static bool needs_policy_check(const struct authorization *authorization)
 {
+    access_collector *access = authorization->exchange->operation->access;
+
     return has_policies(authorization->caller) || is_public_request(authorization) ||
-           authorization->exchange->operation->access == access_assume_role;
+           is_worker_login(authorization->session) || access == access_assume_role ||
+           access == access_web_identity;
 }
 
 static State__IdentityKind kind_of(const struct caller *caller)
@@ -137,7 +147,7 @@ static void evaluate_need(struct authorization *authorization, const struct poli
         authorization->problem = refuse(&question, &decision);
 }
 
-/* Evaluate the caller's policies. A caller without policies gets one that allows everything. */
+/* Evaluate the caller's policies. The operator gets one that allows everything. */
 static void evaluate_needs(struct authorization *authorization, const struct principal *principal)
 {
     const struct managed_policy *all = managed_policy_find(ADMINISTRATOR_POLICY_ARN);
@@ -152,7 +162,7 @@ static void evaluate_needs(struct authorization *authorization, const struct pri
         set.boundary = principal->boundary.policy ? &principal->boundary : NULL;
     } else if (is_public_request(authorization)) {
         authorization->principal = (struct policy_principal){0};
-    } else {
+    } else if (!caller_is_web_identity(authorization->caller)) {
         everything = read_policy(all->document, POLICY_IDENTITY);
         own = (struct policy_named){everything, all->arn};
         set.identity = &own;
@@ -286,6 +296,11 @@ static void identify(struct authorization *authorization, const struct principal
 
     authorization->principal = (struct policy_principal){.arn = arn_of(authorization, principal),
                                                          .role = is_role ? principal->arn : NULL};
+    if (caller_is_web_identity(authorization->caller))
+        authorization->principal = (struct policy_principal){
+            .service =
+                access_text(&authorization->access, OIDC_PROVIDER_ARN,
+                            authorization->access.settings->account, authorization->caller->name)};
     if (authorization->record)
         audit_record_caller(authorization->record, authorization->access.settings,
                             authorization->caller, authorization->principal.arn,

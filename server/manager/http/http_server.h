@@ -47,6 +47,7 @@ struct api_settings {
     struct gateway gateway; /* api_close() stops it. */
     const struct backups *backups;
     const struct remote_write_counts *remote_write;
+    struct oidc_issuers *issuers;
 };
 
 struct api_config {

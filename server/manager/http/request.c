@@ -30,6 +30,7 @@
 #include "server/manager/http/unzip.h"
 #include "server/manager/services/balancing/request_errors.h"
 #include "server/manager/services/console/console.h"
+#include "server/manager/services/oidc/issuers.h"
 
 #define JSON_TYPE     "application/x-amz-json-1.1"
 #define JSON_1_0_TYPE "application/x-amz-json-1.0"
@@ -311,6 +312,23 @@ static Command__Problem *check_settings(const struct api_config *config,
                  : NULL;
 }
 
+/* The token alone identifies the caller, even if the request is signed. This takes a lock, so it is
+ * not part of the guarded work. */
+static void authenticate_web_identity(struct request_check *check)
+{
+    const Sts__AssumeRoleWithWebIdentityRequest *request = (const void *)check->request;
+
+    if (check->exchange->operation->request !=
+        &sts__assume_role_with_web_identity_request__descriptor)
+        return;
+    session_free(steal(check->session));
+    check->caller = (struct caller){.kind = CALLER_ANONYMOUS};
+    if (!check->problem)
+        check->problem = oidc_issuers_verify(check->exchange->settings->issuers,
+                                             request->web_identity_token, check->caller.name);
+    check->is_authenticated = !check->problem;
+}
+
 static enum MHD_Result begin(struct http_exchange *exchange)
 {
     struct request_check request_check = {.exchange = exchange};
@@ -336,6 +354,7 @@ static enum MHD_Result begin(struct http_exchange *exchange)
                               "Content-Type has to be " JSON_TYPE ".");
     if (!guard_run(GUARD_THREAD, exchange->operation->name, authenticate_and_parse, &request_check))
         return answer_internal_error(exchange);
+    authenticate_web_identity(&request_check);
     exchange->caller = request_check.caller;
     if (request_check.is_authenticated)
         region_log_mismatch(exchange);

@@ -123,8 +123,10 @@ void request_keys(struct access *access, const struct http_exchange *exchange,
             MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_REFERER));
     put_source(access, exchange);
     put_time(access, session);
-    if (session)
+    if (session) {
         put_key(access, "aws:MultiFactorAuthPresent", "false");
+        put_key(access, "aws:FederatedProvider", session->provider);
+    }
     if (principal)
         put_identity(access, &exchange->caller, session, principal);
 }

@@ -6,9 +6,11 @@
 #include "server/manager/manager_internal.h"
 #include "server/manager/services/backups/backups.h"
 #include "server/manager/services/experiments/experiments.h"
+#include "server/manager/services/gateway/image_expiry.h"
 #include "server/manager/services/gateway/image_registry.h"
 #include "server/manager/services/gateway/s3_store.h"
 #include "server/manager/services/issuer/issuer.h"
+#include "server/manager/services/oidc/issuers.h"
 #include "server/manager/services/scaling/scaler.h"
 
 enum { PARTS_MAX = 16 };
@@ -18,6 +20,7 @@ struct owned {
     struct owned *next;
     struct gateway gateway;
     struct backups *backups;
+    struct oidc_issuers *issuers;
 };
 
 struct services {
@@ -62,6 +65,9 @@ static char *start_registry(struct services *services, const struct manager_opti
     if (error)
         return error;
     services->api.gateway.images = created.gateway.images;
+    runner_remove(services->manager->runner, IMAGE_EXPIRY_CONTROLLER);
+    if (created.gateway.images)
+        runner_add(services->manager->runner, image_expiry_new(created.gateway.images));
     own(services, created);
     return NULL;
 }
@@ -90,6 +96,39 @@ static char *start_s3(struct services *services, const struct manager_options *o
     if (error)
         return error;
     services->api.gateway.s3 = created.gateway.s3;
+    own(services, created);
+    return NULL;
+}
+
+/* ---- OpenID Connect issuers */
+
+static char *open_oidc(const struct manager_options *options, struct oidc_issuers **out)
+{
+    return options->oidc_issuers
+               ? oidc_issuers_new(options->oidc_issuers, options->oidc_authority, out)
+               : NULL;
+}
+
+static char *probe_oidc(const struct manager_options *options)
+{
+    struct oidc_issuers *issuers = NULL;
+    char *error = open_oidc(options, &issuers);
+
+    oidc_issuers_free(issuers);
+    return error;
+}
+
+static char *start_oidc(struct services *services, const struct manager_options *options)
+{
+    struct owned created = {0};
+    char *error = open_oidc(options, &created.issuers);
+
+    if (error)
+        return error;
+    runner_remove(services->manager->runner, OIDC_CONTROLLER);
+    if (created.issuers)
+        oidc_issuers_start(created.issuers, services->manager->runner);
+    services->api.issuers = created.issuers;
     own(services, created);
     return NULL;
 }
@@ -262,6 +301,7 @@ static const struct part {
 } parts[] = {
     {{"registry"}, start_registry, probe_registry},
     {{"s3"}, start_s3, probe_s3},
+    {{"oidc-"}, start_oidc, probe_oidc},
     {{"backup-"}, start_backups, probe_backups},
     {{"notify", "smtp", "https-only"}, start_notifications, probe_notifications},
     {{"prometheus"}, start_remote_write, probe_remote_write},
@@ -345,6 +385,7 @@ void services_free(struct services *services)
         image_registry_free(owned->gateway.images);
         s3_store_free(owned->gateway.s3);
         backups_close(owned->backups);
+        oidc_issuers_free(owned->issuers);
         free(owned);
     }
     free(services);

@@ -28,6 +28,8 @@ const struct setting setting_catalog[] = {
     {"prometheus-login", PART_FILE},
     {"prometheus-authority", PART_FILE},
     {"prometheus-job", "cais", PART},
+    {"oidc-issuers", .is_server = true},
+    {"oidc-authority", PART_FILE},
     {"acme-server", .is_server = true},
     /* Not a part: a manager without the ACME server would issue private certificates. */
     {"acme-authority", .is_server = true, .is_path = true},

@@ -12,6 +12,7 @@
 #include "server/api/iam/names.h"
 #include "server/api/operation.h"
 #include "server/api/redact.h"
+#include "server/api/sts/api.h"
 #include "server/base/random_bytes.h"
 
 enum { TEXT_MAX = 1000 }; /* Maximum length of client-supplied strings and error messages. */
@@ -118,6 +119,12 @@ void audit_record_caller(struct audit_record *record, const State__Settings *set
     record->region = mem_string(settings->region);
     record->task = session && session->task ? mem_string(session->task) : NULL;
     buffer_append_text(out, "{");
+    if (caller_is_web_identity(caller)) {
+        add_text(out, "type", "WebIdentityUser");
+        add_text(out, "identityProvider", caller->name);
+        buffer_append_text(out, "}");
+        return;
+    }
     if (caller->kind == CALLER_ANONYMOUS) {
         add_text(out, "type", "AWSAccount");
         add_text(out, "accountId", "ANONYMOUS_PRINCIPAL");

@@ -7,12 +7,14 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "server/base/disk_secret.h"
+#include "server/manager/services/gateway/fetch.h"
 
 enum { HEADERS_MAX = 64 };
 
 struct image_registry {
     struct upstream *upstream;
     char *url;
+    const char *authority;
     char *authorization; /* The Authorization header, or NULL if there is no login. */
 };
 
@@ -58,6 +60,7 @@ char *image_registry_open(const struct image_registry_config *config, struct ima
         return problem;
     registry = mem_new(struct image_registry);
     registry->url = mem_string(config->url);
+    registry->authority = config->authority;
     registry->authorization = authorization;
     r = upstream_open(&upstream, &registry->upstream);
     if (r == 0) {
@@ -101,4 +104,26 @@ struct relay *image_registry_forward(struct image_registry *registry,
     if (is_relative && registry->authorization)
         headers[forwarded.header_count++] = text_bytes(registry->authorization);
     return relay_begin(registry->upstream, connection, &forwarded);
+}
+
+/* A 404 without the registry's own error code may come from a proxy in front of it. */
+char *image_registry_delete(const struct image_registry *registry, const char *repository,
+                            const char *digest, const atomic_bool *is_cancelled)
+{
+    scope(text_free) char *url =
+        mem_format("%s/v2/%s/manifests/%s", registry->url, repository, digest);
+    const struct fetch fetch = {"DELETE", url, registry->authorization, registry->authority,
+                                is_cancelled};
+    scope(buffer_fini) struct buffer body = {0};
+    long status = 0;
+    const char *error = fetch_perform(&fetch, &status, &body);
+
+    if (error)
+        return mem_string(error);
+    if (status / 100 == 2 ||
+        (status == MHD_HTTP_NOT_FOUND && strstr(buffer_text(&body), "\"errors\"")))
+        return NULL;
+    return mem_format(
+        "the registry responded with status %ld: it must allow this manager to delete images",
+        status);
 }

@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <stdatomic.h>
+
 #include "server/manager/services/gateway/upstream.h"
 
 struct image_registry;
@@ -34,3 +36,8 @@ struct image_registry_request {
 struct relay *image_registry_forward(struct image_registry *registry,
                                      struct MHD_Connection *connection,
                                      const struct image_registry_request *request);
+
+/* Delete a manifest and its tags. Blocks (fetch.h). Return NULL if it is gone, or an error message
+ * that the caller frees. */
+char *image_registry_delete(const struct image_registry *registry, const char *repository,
+                            const char *digest, const atomic_bool *is_cancelled);

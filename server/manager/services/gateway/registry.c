@@ -25,6 +25,7 @@
 #include "proto/ecr.pb-c.h"
 #include "proto/limits/api.h"
 #include "proto/limits/names.h"
+#include "proto/limits/registry.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecr/describe.h"
 #include "server/api/ecr/tables.h"
@@ -35,7 +36,7 @@
 #include "server/manager/services/gateway/image_registry.h"
 #include "server/manager/services/gateway/registry_request.h"
 
-enum { REDIRECTS_MAX = 4, HEADERS_MAX = 40, TEXT_CHARS = 700 };
+enum { REDIRECTS_MAX = 4, HEADERS_MAX = 40, TEXT_CHARS = 700, LEVEL_IMAGE_REFERENCES = 3 };
 
 /* Stored in exchange->service_state. */
 struct proxied {
@@ -437,9 +438,8 @@ static bool forward_manifest(struct http_exchange *exchange, enum MHD_Result *ou
 }
 
 /* Return the total size of the layers listed in the manifest. An index has no layers. */
-static int64_t size_of(const struct buffer *manifest)
+static int64_t size_of(const json_t *json)
 {
-    json_t *json = json_loadb((const char *)manifest->base, manifest->len, 0, NULL);
     const json_t *layers = json_object_get(json, "layers");
     int64_t size = 0;
 
@@ -449,8 +449,43 @@ static int64_t size_of(const struct buffer *manifest)
         if (one > 0 && one <= INT64_MAX - size)
             size += one;
     }
-    json_decref(json);
     return size;
+}
+
+/* Return NULL if the descriptor has no valid digest. The caller frees the result. */
+static char *digest_of(const json_t *descriptor)
+{
+    const char *digest = json_string_value(json_object_get(descriptor, "digest"));
+
+    return digest && image_digest_is_valid(digest) ? mem_string(digest) : NULL;
+}
+
+/* Lifecycle policies must know which images belong to others. */
+static void add_references(const json_t *manifest, Ecr__RecordImageRequest *image)
+{
+    const json_t *children = json_object_get(manifest, "manifests");
+    size_t count = json_array_size(children);
+
+    image->subject = digest_of(json_object_get(manifest, "subject"));
+    for (size_t i = 0; i < count && count <= LIMIT_IMAGE_CHILDREN; i++) {
+        char *digest = digest_of(json_array_get(children, i));
+
+        if (digest)
+            ADD(image, children, digest);
+    }
+}
+
+static void describe_manifest(const struct http_exchange *exchange, Ecr__RecordImageRequest *image)
+{
+    const struct core_handle *handle = &exchange->api->config.handle;
+    json_t *manifest = json_loadb((const char *)exchange->body.base, exchange->body.len, 0, NULL);
+    struct core_status status;
+
+    handle->status(handle->core, &status);
+    SET(image, image_size_in_bytes, size_of(manifest));
+    if (status.level >= LEVEL_IMAGE_REFERENCES)
+        add_references(manifest, image);
+    json_decref(manifest);
 }
 
 /* Submit a command to the core to record the image. */
@@ -468,7 +503,7 @@ static enum MHD_Result record(struct http_exchange *exchange)
         image->image_tag = mem_string(request->reference);
     if (type && strlen(type) <= LIMIT_NAME_CHARS)
         image->image_manifest_media_type = mem_string(type);
-    SET(image, image_size_in_bytes, size_of(&exchange->body));
+    describe_manifest(exchange, image);
     return exchange_submit(exchange, operation_named("RecordImage"), &image->base, false, NULL)
                ? MHD_YES
                : MHD_NO; /* MHD_NO when shutting down. */

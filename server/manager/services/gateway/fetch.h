@@ -1,0 +1,22 @@
+/*
+ * A blocking HTTP request without a body, for controllers. It follows no redirect and uses no
+ * proxy, so it reaches only the URL's host.
+ */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "proto/base/bytes.h"
+
+enum { FETCH_TIMEOUT_MS = 10000, FETCH_BYTES_MAX = 256 << 10 };
+
+struct fetch {
+    const char *method, *url;
+    const char *header;              /* "Name: value", or NULL. */
+    const char *authority;           /* PEM file of CA certificates; NULL for the system's. */
+    const atomic_bool *is_cancelled; /* Checked ten times a second. */
+};
+
+/* Return NULL if the server responded, with any status, or else a static error message. Appends
+ * the response's body to `out_body`. */
+const char *fetch_perform(const struct fetch *fetch, long *out_status, struct buffer *out_body);
