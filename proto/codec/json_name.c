@@ -11,8 +11,11 @@ struct irregular_name {
 
 static const struct irregular_name members[] = {
     {"base_count", "base"}, /* Every generated struct already has a field `base`. */
-    {"bind_ip", "bindIP"},        {"enable_ecs_managed_tags", "enableECSManagedTags"},
-    {"size_in_gib", "sizeInGiB"}, {NULL, NULL},
+    {"bind_ip", "bindIP"},
+    {"enable_ecs_managed_tags", "enableECSManagedTags"},
+    {"size_in_gib", "sizeInGiB"},
+    {"managed_ebs_volume", "managedEBSVolume"},
+    {NULL, NULL},
 };
 
 static const struct irregular_name discovery_members[] = {

@@ -7,6 +7,7 @@
 #include "proto/logs/firelens.h"
 #include "proto/task/secret_file.h"
 #include "proto/task/task_network.h"
+#include "proto/task/volume.h"
 
 struct rule {
     struct task_requirement needs;
@@ -63,6 +64,11 @@ static bool needs_containers(const Ecs__RegisterTaskDefinitionRequest *spec)
 static bool needs_directories(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     return spec->n_volumes > 0 && !needs_containers(spec);
+}
+
+static bool needs_disk(const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    return volume_configured_at_launch(spec) != NULL;
 }
 
 static bool needs_privileges(const Ecs__RegisterTaskDefinitionRequest *spec)
@@ -144,6 +150,7 @@ static const struct rule rules[] = {
      task_definition_uses_secrets},
     {{"ecs.capability.env-files.s3", NULL, NULL, false}, task_definition_uses_files},
     {{SECRET_FILES_ATTRIBUTE, NULL, NULL, true}, secret_files_are_used},
+    {{EBS_ATTRIBUTE, NULL, NULL, true}, needs_disk},
 };
 
 size_t task_definition_requires(const Ecs__RegisterTaskDefinitionRequest *spec,

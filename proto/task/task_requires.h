@@ -9,7 +9,7 @@
 
 #include "proto/ecs.pb-c.h"
 
-enum { TASK_REQUIREMENTS_MAX = 10 };
+enum { TASK_REQUIREMENTS_MAX = 11 };
 
 struct task_requirement {
     const char *name;

@@ -131,3 +131,11 @@ char *volume_stored_name(const Ecs__RegisterTaskDefinitionRequest *definition,
         return mem_format("%s.%s", volume->name, member_name);
     return mem_string(volume->name);
 }
+
+const Ecs__Volume *volume_configured_at_launch(const Ecs__RegisterTaskDefinitionRequest *definition)
+{
+    for (size_t i = 0; i < definition->n_volumes; i++)
+        if (definition->volumes[i]->configured_at_launch)
+            return definition->volumes[i];
+    return NULL;
+}

@@ -25,6 +25,13 @@ const char *volume_memory_options(const Ecs__Volume *volume);
 /* Return whether the driver options are empty, or describe a host directory or a tmpfs. */
 bool volume_options_are_known(const Ecs__DockerVolumeConfiguration *docker);
 
+/* Set on workers that can create managed EBS volumes. */
+#define EBS_ATTRIBUTE "ecs.capability.storage.ebs-task-volume-attach"
+
+/* Return the definition's volume with configuredAtLaunch, or NULL. */
+const Ecs__Volume *
+volume_configured_at_launch(const Ecs__RegisterTaskDefinitionRequest *definition);
+
 enum volume_use { VOLUME_UNUSED, VOLUME_READ, VOLUME_WRITTEN };
 
 /* Return the highest access that any of the definition's mount points has to the volume. */

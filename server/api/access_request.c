@@ -55,7 +55,7 @@ static const struct member_key {
      "name", NULL},
     {"ecs:compute-compatibility", "RegisterTaskDefinition", "requires_compatibilities", NULL},
     {"ecs:container-name", "ExecuteCommand", "container", NULL},
-    {"ecs:enable-ebs-volumes", ECS_SERVICES " " ECS_TASKS, "", "false"},
+    {"ecs:enable-ebs-volumes", ECS_TASKS, "", "false"},
     {"ecs:enable-ecs-managed-tags", "CreateService", "enable_ecs_managed_tags", "false"},
     {"ecs:enable-ecs-managed-tags", "UpdateService", "enable_ecs_managed_tags", NULL},
     {"ecs:enable-execute-command", ECS_SERVICES " " ECS_TASKS, "enable_execute_command", "false"},

@@ -15,6 +15,7 @@
 #include "server/manager/services/logs/log_service.h"
 #include "server/manager/services/metrics/metric_answers.h"
 #include "server/manager/services/metrics/metrics.h"
+#include "server/manager/services/scaling/forecast.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
 
@@ -22,6 +23,7 @@
 static int handle_query(void *context, const struct peer_query *query, struct buffer *out)
 {
     const struct manager *manager = context;
+    struct forecast_context forecast = {manager->metrics, manager->store.env};
     struct cost_context cost = {manager->metrics, manager->store.env};
     const struct {
         peer_query_handler *answer;
@@ -30,6 +32,7 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
         {audit_lookup, manager->audit},
         {metric_query_handler, manager->metrics},
         {cost_answers, &cost},
+        {forecast_query_handler, &forecast},
         {log_service_answer, manager->logs},
         {tallies_answer, manager->counters},
         {address_reports_answer, manager->address_reports},

@@ -20,6 +20,7 @@
 #include "proto/task/secret_file.h"
 #include "proto/task/service_connect.h"
 #include "proto/task/task_network.h"
+#include "proto/task/volume.h"
 #include "server/base/settings.h"
 #include "server/net/address.h"
 #include "server/net/tls/join_token.h"
@@ -32,6 +33,7 @@
 #include "server/worker/network/public/public_settings.h"
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/oci/oci.h"
+#include "server/worker/volumes/task_disk.h"
 
 enum {
     CPU_UNITS = 1024, /* CPU units per core. */
@@ -107,6 +109,8 @@ static void add_machine(struct worker_options *out)
     }
     if (out->oci && connect_is_offered())
         add_built_in(out, CONNECT_ATTRIBUTE, NULL);
+    if (out->oci && task_disk_is_offered())
+        add_built_in(out, EBS_ATTRIBUTE, NULL);
     if (out->fault_injection)
         add_built_in(out, FAULT_INJECTION_ATTRIBUTE, NULL);
     if (out->oci && out->privileged)

@@ -14,6 +14,7 @@ int render_describe_scalable_targets(struct render *render);
 int render_describe_scaling_policies(struct render *render);
 int render_describe_scaling_activities(struct render *render);
 int render_describe_scheduled_actions(struct render *render);
+int render_get_predictive_scaling_forecast(struct render *render);
 int render_list_tags_of_target(struct render *render);
 
 /* Apply a command from the Raft log to the tables (state/apply_internal.h). */

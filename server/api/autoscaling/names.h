@@ -8,13 +8,14 @@
 #include "proto/limits/names.h"
 #include "proto/state.pb-c.h"
 
-#define SCALING_NAMESPACE "ecs"
-#define SCALING_DIMENSION "ecs:service:DesiredCount"
-#define SCALING_TRACKING  "TargetTrackingScaling"
-#define SCALING_STEPS     "StepScaling"
-#define SCALING_CPU       "ECSServiceAverageCPUUtilization"
-#define SCALING_MEMORY    "ECSServiceAverageMemoryUtilization"
-#define SCALING_REQUESTS  "ALBRequestCountPerTarget"
+#define SCALING_NAMESPACE  "ecs"
+#define SCALING_DIMENSION  "ecs:service:DesiredCount"
+#define SCALING_TRACKING   "TargetTrackingScaling"
+#define SCALING_STEPS      "StepScaling"
+#define SCALING_PREDICTIVE "PredictiveScaling"
+#define SCALING_CPU        "ECSServiceAverageCPUUtilization"
+#define SCALING_MEMORY     "ECSServiceAverageMemoryUtilization"
+#define SCALING_REQUESTS   "ALBRequestCountPerTarget"
 
 /* "service/CLUSTER/NAME". */
 struct scaling_resource {

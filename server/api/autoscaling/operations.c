@@ -28,6 +28,9 @@ static const struct operation operations[] = {
      .render = render_describe_scaling_activities},
     {READ(DescribeScheduledActions, describe_scheduled_actions),
      .render = render_describe_scheduled_actions},
+    {.kind = OPERATION_READS_LOCAL,
+     OPERATION(GetPredictiveScalingForecast, get_predictive_scaling_forecast),
+     .render = render_get_predictive_scaling_forecast},
     {READ(ListTagsForResource, list_tags_for_resource), .render = render_list_tags_of_target},
 };
 

@@ -218,7 +218,7 @@ static int check_resource_label(struct apply *a, const State__Scaling *scaling,
     return err_up(r);
 }
 
-/* Replace the policy's configuration with the request's target tracking or step configuration. */
+/* Replace the policy's configuration with the request's. */
 static void set_configuration(State__ScalingPolicy *policy,
                               const Scaling__PutScalingPolicyRequest *request)
 {
@@ -230,11 +230,16 @@ static void set_configuration(State__ScalingPolicy *policy,
                                                                              NULL);
     if (policy->steps)
         scaling__step_scaling_policy_configuration__free_unpacked(policy->steps, NULL);
+    scaling__predictive_scaling_policy_configuration__free_unpacked(steal(policy->predictive),
+                                                                    NULL);
     policy->configuration = NULL;
     policy->steps = NULL;
     if (tracking)
         policy->configuration =
             (Scaling__TargetTrackingScalingPolicyConfiguration *)message_copy(&tracking->base);
+    else if (request->predictive_scaling_policy_configuration)
+        policy->predictive = (Scaling__PredictiveScalingPolicyConfiguration *)message_copy(
+            &request->predictive_scaling_policy_configuration->base);
     else
         policy->steps = (Scaling__StepScalingPolicyConfiguration *)message_copy(
             &request->step_scaling_policy_configuration->base);
@@ -248,7 +253,8 @@ int apply_put_scaling_policy(struct apply *a, const Scaling__PutScalingPolicyReq
     State__ScalingPolicy *policy;
     int r;
 
-    if (!request->policy_name || (!tracking && !request->step_scaling_policy_configuration))
+    if (!request->policy_name || (!tracking && !request->step_scaling_policy_configuration &&
+                                  !request->predictive_scaling_policy_configuration))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "A scaling policy must have a name and a configuration.");
     r = target_find(a, request->resource_id, &scaling);

@@ -10,6 +10,7 @@
 #include "server/api/autoscaling/tables.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
+#include "server/api/cloudwatch/api.h"
 #include "server/api/kit/paging.h"
 #include "server/api/page.h"
 
@@ -144,7 +145,13 @@ static bool add_policy(struct render *render, const State__Scaling *scaling, siz
     policy->service_namespace = mem_string(SCALING_NAMESPACE);
     policy->resource_id = mem_string(scaling->resource_id);
     policy->scalable_dimension = mem_string(SCALING_DIMENSION);
-    policy->policy_type = mem_string(record->steps ? SCALING_STEPS : SCALING_TRACKING);
+    policy->policy_type = mem_string(record->steps        ? SCALING_STEPS
+                                     : record->predictive ? SCALING_PREDICTIVE
+                                                          : SCALING_TRACKING);
+    if (record->predictive)
+        policy->predictive_scaling_policy_configuration =
+            (Scaling__PredictiveScalingPolicyConfiguration *)message_copy(
+                &record->predictive->base);
     if (record->steps)
         policy->step_scaling_policy_configuration =
             (Scaling__StepScalingPolicyConfiguration *)message_copy(&record->steps->base);
@@ -313,5 +320,38 @@ int render_list_tags_of_target(struct render *render)
 
         ADD(response, tags, render_entry(tag->key, mem_string(tag->value ? tag->value : "")));
     }
+    return 0;
+}
+
+/* ---- GetPredictiveScalingForecast */
+
+/* Each manager forecasts from its own metrics, and the fullest forecast is used. One that does not
+ * know the policy sends an empty response. */
+int render_get_predictive_scaling_forecast(struct render *render)
+{
+    const Scaling__GetPredictiveScalingForecastRequest *request = render->request;
+    Scaling__GetPredictiveScalingForecastResponse *response = render->response;
+    const Scaling__GetPredictiveScalingForecastResponse *best = NULL;
+    int r = check_manager_responses(render);
+
+    if (r != 0)
+        return render_up(r);
+    for (size_t i = 0; i < render->part_count; i++) {
+        const Scaling__GetPredictiveScalingForecastResponse *part =
+            (const void *)render->parts[i].response;
+
+        if (part && part->capacity_forecast && part->n_load_forecast == 1 &&
+            (!best || part->capacity_forecast->n_values > best->capacity_forecast->n_values))
+            best = part;
+    }
+    if (!best)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                             "%.300s has no predictive scaling policy %.255s.",
+                             request->resource_id, request->policy_name);
+    ADD(response, load_forecast,
+        (Scaling__LoadForecast *)message_copy(&best->load_forecast[0]->base));
+    response->capacity_forecast =
+        (Scaling__CapacityForecast *)message_copy(&best->capacity_forecast->base);
+    SET(response, update_time, best->update_time);
     return 0;
 }

@@ -13,12 +13,13 @@
 #include "proto/scaling.pb-c.h"
 #include "server/api/autoscaling/api.h"
 #include "server/api/autoscaling/names.h"
+#include "server/api/autoscaling/predictive.h"
 #include "server/api/autoscaling/steps.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/query.h"
 #include "server/api/elbv2/names.h"
 
-enum { PAGE_MAX = 50 };
+enum { PAGE_MAX = 50, PREDICTIVE_QUERIES_MAX = 10, BUFFER_MAX_S = 3600 };
 
 #define check_valid(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
@@ -271,25 +272,94 @@ static void check_steps(struct check *check,
         check_intervals(check, rules.steps, rules.count);
 }
 
+static void check_predictive_metric(struct check *check, struct predictive_metric metric)
+{
+    Scaling__CustomizedMetricSpecification queries = SCALING__CUSTOMIZED_METRIC_SPECIFICATION__INIT;
+    struct balancing_label label;
+
+    if (metric.count != 1) {
+        check_valid(check, "MetricSpecifications must have either a metric pair, or one load "
+                           "metric and one scaling metric.");
+    } else if (metric.customized) {
+        queries.metrics = metric.customized->metric_data_queries;
+        queries.n_metrics = metric.customized->n_metric_data_queries;
+        check_count(check, "MetricDataQueries", queries.n_metrics, PREDICTIVE_QUERIES_MAX);
+        if (!check->problem)
+            check_queries(check, &queries);
+    } else if (!metric.source) {
+        check_valid(check,
+                    "PredefinedMetricType must be a CPU, memory or request count metric of ECS "
+                    "that fits its specification, such as ECSServiceCPUUtilization for a pair.");
+    } else if (metric.source->is_of_balancer &&
+               !balancing_label_parse(metric.resource_label, &label)) {
+        check_valid(check,
+                    "ResourceLabel must name the target group as app/NAME/ID/targetgroup/NAME/ID.");
+    }
+    check_length(check, "ResourceLabel", metric.resource_label, LIMIT_NAME_CHARS);
+}
+
+static void check_predictive(struct check *check,
+                             const Scaling__PredictiveScalingPolicyConfiguration *configuration)
+{
+    const Scaling__PredictiveMetrics *metrics;
+
+    if (!configuration || configuration->n_metric_specifications != 1) {
+        check_valid(
+            check,
+            "PredictiveScalingPolicyConfiguration must have one element in MetricSpecifications.");
+        return;
+    }
+    metrics = configuration->metric_specifications[0];
+    if (!isfinite(metrics->target_value) || metrics->target_value <= 0)
+        check_valid(check, "TargetValue must be greater than 0.");
+    for (enum predictive_role role = 0; role < PREDICTIVE_ROLES; role++)
+        check_predictive_metric(check, predictive_metric_of(metrics, role));
+    if (configuration->mode &&
+        !text_in_list(configuration->mode, CHOICES("ForecastOnly", PREDICTIVE_SCALES)))
+        check_valid(check, "Mode must be ForecastOnly or " PREDICTIVE_SCALES ".");
+    check_range(check, "SchedulingBufferTime", true, configuration->scheduling_buffer_time, 0,
+                BUFFER_MAX_S);
+    if (configuration->max_capacity_breach_behavior &&
+        !text_equals(configuration->max_capacity_breach_behavior, "HonorMaxCapacity"))
+        check_valid(
+            check,
+            "MaxCapacityBreachBehavior other than HonorMaxCapacity is not supported by Cais.");
+}
+
 static void check_policy(struct check *check, const void *message)
 {
     const Scaling__PutScalingPolicyRequest *request = message;
     const char *type = request->policy_type ? request->policy_type : "";
+    bool tracks = strcmp(type, SCALING_TRACKING) == 0;
     bool has_steps = strcmp(type, SCALING_STEPS) == 0;
+    bool predicts = strcmp(type, SCALING_PREDICTIVE) == 0;
 
-    if (!has_steps && strcmp(type, SCALING_TRACKING) != 0)
+    if (!tracks && !has_steps && !predicts)
         check_valid(check,
-                    "PolicyType must be " SCALING_TRACKING " or " SCALING_STEPS "; '" QUOTED
-                    "' is not supported.",
+                    "PolicyType must be " SCALING_TRACKING ", " SCALING_STEPS
+                    " or " SCALING_PREDICTIVE "; '" QUOTED "' is not supported.",
                     type);
-    if (has_steps ? request->target_tracking_scaling_policy_configuration != NULL
-                  : request->step_scaling_policy_configuration != NULL)
+    if ((!tracks && request->target_tracking_scaling_policy_configuration) ||
+        (!has_steps && request->step_scaling_policy_configuration) ||
+        (!predicts && request->predictive_scaling_policy_configuration))
         check_valid(check,
                     "A policy must have only the configuration that matches its PolicyType.");
     if (has_steps)
         check_steps(check, request->step_scaling_policy_configuration);
+    else if (predicts)
+        check_predictive(check, request->predictive_scaling_policy_configuration);
     else
         check_tracking(check, request->target_tracking_scaling_policy_configuration);
+}
+
+static void check_forecast(struct check *check, const void *message)
+{
+    const Scaling__GetPredictiveScalingForecastRequest *request = message;
+
+    if (!request->has_start_time || request->start_time < 0 ||
+        request->start_time >= request->end_time)
+        check_valid(check,
+                    "StartTime and EndTime are required, and StartTime must be the earlier.");
 }
 
 /* As in AWS: no control characters, no leading or trailing space, and none of :/| */
@@ -382,6 +452,7 @@ const struct field_rule scaling_rules[] = {
     {.only = "RegisterScalableTarget", .check = check_registration},
     {.only = "PutScalingPolicy", .check = check_policy},
     {.only = "PutScheduledAction", .check = check_scheduled_action},
+    {.only = "GetPredictiveScalingForecast", .check = check_forecast},
     {.only = "TagResource", .check = check_new_tags},
     {"tag_keys", .max = LIMIT_TAGS},
 

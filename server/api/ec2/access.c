@@ -98,14 +98,24 @@ static bool is_route_target(const struct access *access, enum kind kind)
            access_member(access, "route_table_id");
 }
 
+/* `member` may be an id or a list of them. */
+static void need_all(struct access *access, struct inventory *inventory, const char *member)
+{
+    const char *const *ids;
+
+    for (access_values(access, member, &ids); *ids; ids++)
+        need_named(access, inventory, *ids);
+}
+
 int access_network_change(struct access *access)
 {
+    static const char *const lists[] = {
+        "resource_id",   "security_group_id", "add_security_group_id", "remove_security_group_id",
+        "add_subnet_id", "remove_subnet_id",  "add_route_table_id",    "remove_route_table_id"};
     scope(inventory_fini) struct inventory inventory = {0};
     enum kind created_kind = operation_reads(access->operation)
                                  ? KIND_NONE
                                  : change_row_of(access->request)->created_kind;
-    char *const *ids = NULL;
-    size_t count = access_members(access, "resource_id", &ids);
     int r = inventory_read(&inventory, access->txn, access->settings);
 
     if (r == 0)
@@ -116,9 +126,9 @@ int access_network_change(struct access *access)
         need_new(access, created_kind);
     for (enum kind kind = KIND_VPC; kind < KIND_COUNT; kind++)
         if (!is_route_target(access, kind))
-            need_named(access, &inventory, access_member(access, kinds[kind].id_member));
-    for (size_t i = 0; i < count; i++)
-        need_named(access, &inventory, ids[i]);
+            need_all(access, &inventory, kinds[kind].id_member);
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        need_all(access, &inventory, lists[i]);
     need_named(access, &inventory, implied_id(access, &inventory, created_kind));
     return err_up(access->needs ? inventory_check(&inventory) : access_any(access));
 }

@@ -17,6 +17,7 @@ extern const struct api_definition ec2_api;
 validate_operation validate_listing, validate_describe_addresses_attribute; /* In describe/. */
 validate_operation validate_change;                                         /* In change/. */
 validate_operation validate_describe_vpc_attribute;
+validate_operation validate_describe_vpc_endpoint_services, validate_describe_prefix_lists;
 validate_operation validate_describe_availability_zones, validate_describe_regions;
 validate_operation validate_describe_network_interfaces;
 
@@ -26,6 +27,11 @@ int render_describe_vpc_attribute(struct render *render);
 int render_describe_availability_zones(struct render *render);
 int render_describe_regions(struct render *render);
 int render_describe_network_interfaces(struct render *render);
+int render_describe_vpc_endpoint_services(struct render *render);
+int render_describe_prefix_lists(struct render *render);
+
+/* Refuse with the check's problem if there is one, or with the dry run error if DryRun is set. */
+int ec2_finish_read(struct render *render, struct check *check);
 
 command_builder build_change_network;
 command_applier apply_change_network, apply_report_host;

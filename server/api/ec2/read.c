@@ -15,9 +15,7 @@ static bool is_requested(const char *id, size_t count, char *const *ids)
     return count == 0;
 }
 
-/* Finish the request: refuse with the check's problem if there is one, otherwise with the dry run
- * error if DryRun is set. */
-static int finish_request(struct render *render, struct check *check)
+int ec2_finish_read(struct render *render, struct check *check)
 {
     check_dry_run(check, render->request);
     render->problem = check->problem;
@@ -50,7 +48,7 @@ int render_describe_vpc_attribute(struct render *render)
     vpc = kind_of(id) == KIND_VPC ? inventory_find(&inventory, id) : NULL;
     if (!vpc) {
         check_not_found(&check, KIND_VPC, id);
-        return finish_request(render, &check);
+        return ec2_finish_read(render, &check);
     }
     response->vpc_id = mem_string(id);
     if (strcmp(request->attribute, "enableDnsSupport") == 0)
@@ -59,7 +57,7 @@ int render_describe_vpc_attribute(struct render *render)
         response->enable_dns_hostnames = switch_new(vpc->dns_hostnames);
     else
         response->enable_network_address_usage_metrics = switch_new(false);
-    return finish_request(render, &check);
+    return ec2_finish_read(render, &check);
 }
 
 /* ---- DescribeRegions */
@@ -80,7 +78,7 @@ int render_describe_regions(struct render *render)
         region->opt_in_status = mem_string(status);
         ADD(response, region_info, region);
     }
-    return finish_request(render, &(struct check){0});
+    return ec2_finish_read(render, &(struct check){0});
 }
 
 /* ---- DescribeAvailabilityZones */
@@ -118,5 +116,5 @@ int render_describe_availability_zones(struct render *render)
             filters_pass(&zone_filters, values, request->n_filter, request->filter))
             ADD(response, availability_zone_info, zone_new(render->settings, name));
     }
-    return r < 0 ? err_up(r) : finish_request(render, &(struct check){0});
+    return r < 0 ? err_up(r) : ec2_finish_read(render, &(struct check){0});
 }

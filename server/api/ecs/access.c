@@ -291,6 +291,7 @@ static int pass_service_roles(struct access *access, const char *definition)
 {
     static const char *const paths[] = {"load_balancers.advanced_configuration.role_arn",
                                         "deployment_configuration.lifecycle_hooks.role_arn",
+                                        "volume_configurations.managed_ebs_volume.role_arn",
                                         "infrastructure_role_arn"};
     const char *const *roles;
     int r = access_definition_roles(access, definition);

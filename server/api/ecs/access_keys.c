@@ -101,6 +101,11 @@ int access_ecs_request_keys(struct access *access)
         put_arns(access, "ecs:container-instances", "container_instances",
                  access_text(access, "container-instance/%s",
                              text_or(access_ecs_cluster_name(access), "default")));
+    if (access_wants(access, "ecs:enable-ebs-volumes") &&
+        (access->request->descriptor == &ecs__create_service_request__descriptor ||
+         access->request->descriptor == &ecs__update_service_request__descriptor))
+        put_key(access, "ecs:enable-ebs-volumes",
+                value_at(access, "volume_configurations.name") ? "true" : "false");
     if (access_wants(access, "ecs:auto-assign-public-ip"))
         put_public_ip(access);
     return access_wants(access, "ecs:namespace") ? err_up(put_namespace(access)) : 0;

@@ -7,6 +7,7 @@
 #include "proto/base/must.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/connect/apply.h"
+#include "server/api/ecs/express/groups.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -171,7 +172,11 @@ static int write_service(struct apply *a, struct loaded *loaded)
     if (r == 0)
         r = service_sync_endpoints(a, loaded);
     apply_changed(a, CHANGE_SERVICE, loaded->seq);
-    return r < 0 ? err_up(r) : err_up(table_put_service(a->txn, loaded->service));
+    if (r >= 0)
+        r = table_put_service(a->txn, loaded->service);
+    if (r == 0 && loaded->service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
+        r = express_groups_release(a, loaded->service);
+    return err_up(r);
 }
 
 static int write_worker(struct apply *a, const State__Worker *worker)

@@ -330,6 +330,19 @@ static int add_images(struct assembly *all, const State__Task *task, Worker__Ass
     return err_up(r);
 }
 
+static int add_disk(struct assembly *all, const State__Task *task, Worker__Assignment *assignment)
+{
+    const State__ServiceRevision *revision = NULL;
+    int r = task->service_seq ? find_revision(all, task, &revision) : 0;
+    const Ecs__CreateServiceRequest *spec = revision ? revision->spec : NULL;
+
+    if (spec && spec->n_volume_configurations > 0 &&
+        spec->volume_configurations[0]->managed_ebs_volume)
+        assignment->disk = (Ecs__ServiceManagedEbsVolume *)message_copy(
+            &spec->volume_configurations[0]->managed_ebs_volume->base);
+    return err_up(r);
+}
+
 static int add_connect(struct assembly *all, const State__Task *task,
                        Worker__Assignment *assignment)
 {
@@ -451,6 +464,8 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     r = starts ? add_images(all, task, assignment) : 0;
     if (r == 0 && starts)
         r = add_connect(all, task, assignment);
+    if (r == 0 && starts)
+        r = add_disk(all, task, assignment);
     if (r == 0 && starts && assignment->attachment)
         r = read_virtual(all, task, &assignment->virtual_address,
                          &assignment->virtual_address_served);

@@ -21,6 +21,7 @@
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/root.h"
 #include "server/worker/volumes/host_volumes.h"
+#include "server/worker/volumes/task_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -218,12 +219,30 @@ static char *provide_shared(const Supervise__Spec *spec, const Supervise__Contai
     return problem ? problem : make_durable(path);
 }
 
+static char *provide_disk(const Supervise__Spec *spec, const Supervise__Container *container,
+                          const Ecs__MountPoint *point, char **out)
+{
+    scope(text_free) char *path = path_in(".", point->source_volume);
+    char *problem;
+
+    *out = mem_format("%s/" TASK_DISK_DATA, path);
+    if (access(*out, F_OK) == 0)
+        return NULL;
+    if (!container->image || !spec->assignment || !spec->assignment->disk)
+        return mem_format("volume %s: it needs an image, and a service with volumeConfigurations",
+                          point->source_volume);
+    problem = task_disk_create(spec->assignment->disk, path);
+    return problem ? problem : copy_from_image(container, point->container_path, *out);
+}
+
 static char *find_source(const Supervise__Spec *spec, const Supervise__Container *container,
                          const Ecs__MountPoint *point, const Ecs__Volume *volume, char **out)
 {
     const char *directory = volume_directory(volume);
     const char *options = volume_memory_options(volume);
 
+    if (volume->configured_at_launch)
+        return provide_disk(spec, container, point, out);
     if (host_volumes_contain(spec, volume->name)) {
         *out = path_in(".", volume->name);
         return NULL;
@@ -245,7 +264,9 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
 /* Call when no container uses the volume any more. */
 static int unmount(const Supervise__Spec *spec, const Ecs__Volume *volume)
 {
-    scope(text_free) char *path = volume_memory_options(volume) ? own_path(spec, volume) : NULL;
+    scope(text_free) char *path = volume_memory_options(volume) || volume->configured_at_launch
+                                      ? own_path(spec, volume)
+                                      : NULL;
 
     if (!path || umount2(path, UMOUNT_NOFOLLOW) == 0 || errno == EINVAL || errno == ENOENT)
         return 0;

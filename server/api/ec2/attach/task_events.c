@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/network/cidr.h"
 #include "proto/task/attributes.h"
 #include "proto/task/task_network.h"
@@ -61,6 +62,35 @@ static int report_other_vpc(struct apply *a, struct loaded *service, const char 
                    target_group_vpc(group))));
 }
 
+static int report_private_balancer(struct apply *a, struct loaded *service, const char *group_arn)
+{
+    enum { LEVEL_REPORTS_BALANCER = 3 };
+    scope(target_group_record_free) State__TargetGroup *group = NULL;
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    scope(vpc_choice_fini) struct vpc_choice choice = {0};
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    if (r == 0 && level >= LEVEL_REPORTS_BALANCER)
+        r = table_target_group_by_arn(a->txn, group_arn, &group);
+    if (group)
+        r = table_get(a->txn, &load_balancer_table, key_number(group->load_balancer_seq),
+                      &balancer);
+    if (!balancer || text_equals(balancer->spec->scheme, "internal"))
+        return r < 0 ? err_up(r) : 0;
+    r = vpc_choice_read(a->txn, balancer_vpc_names(balancer), &choice);
+    for (size_t i = 0; i < choice.subnet_count && r == 0; i++)
+        if (choice.subnets[i].is_private)
+            return err_up(service_add_event(
+                a, service, "",
+                apply_text(
+                    a,
+                    "(service %s) the load balancer %s is internet-facing, but %s has no route to "
+                    "an internet gateway. Clients reach it here, but would not in AWS.",
+                    service->service->name, balancer->spec->name, choice.subnets[i].name)));
+    return err_up(r);
+}
+
 int attachment_report_revision(struct apply *a, struct loaded *service, uint64_t deployment_seq)
 {
     scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
@@ -74,8 +104,11 @@ int attachment_report_revision(struct apply *a, struct loaded *service, uint64_t
     r = report_foreign_group(a, service, &attaching.choice);
     if (r == 0 && attaching.wants_public_address)
         r = report_private_subnet(a, service, &attaching.choice);
-    for (size_t i = 0; i < load_balancers_of_revision(revision).count && r == 0; i++)
+    for (size_t i = 0; i < load_balancers_of_revision(revision).count && r == 0; i++) {
         r = report_other_vpc(a, service, load_balancers_group(revision, i), &attaching.choice);
+        if (r == 0)
+            r = report_private_balancer(a, service, load_balancers_group(revision, i));
+    }
     return err_up(r);
 }
 

@@ -173,8 +173,6 @@ static int commit(struct ec2_change *c)
     r = write_difference(c->a->txn, is_first ? &(struct inventory){0} : &before, c->inventory);
     if (r == 0 && !message_equals(&old_layout->base, &layout->base))
         r = map_record_layout_change(c->a);
-    if (r == 0)
-        apply_answer(c->a, c->response);
     return err_up(r);
 }
 
@@ -219,7 +217,33 @@ int apply_change_network(struct apply *a, const void *message)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command has no request.");
     c.request = (const ProtobufCMessage *)body->create_vpc; /* All request types share one union. */
     r = run_change(&c);
+    if (r == 0)
+        apply_answer(a, c.response);
     if (c.check.problem)
         a->result->problem = c.check.problem;
     return out_up(r);
+}
+
+static int delete_unused_group(struct apply *a, const Vpc__Resource *group)
+{
+    Ec2__DeleteSecurityGroupRequest request = EC2__DELETE_SECURITY_GROUP_REQUEST__INIT;
+    scope(inventory_fini) struct inventory inventory = {0};
+    struct ec2_change c = {.a = a, .inventory = &inventory, .request = &request.base};
+    int r;
+
+    request.group_id = group->id;
+    r = run_change(&c);
+    command__problem__free_unpacked(c.check.problem, NULL);
+    return r < 0 ? err_up(r) : 0;
+}
+
+int groups_delete_unused(struct apply *a, const char *name)
+{
+    scope(inventory_fini) struct inventory inventory = {0};
+    int r = inventory_read_records(&inventory, a->txn, NULL);
+
+    inventory_each (group, &inventory, KIND_GROUP)
+        if (r == 0 && same(group->name, name))
+            r = delete_unused_group(a, group);
+    return err_up(r);
 }

@@ -42,6 +42,9 @@
     X(DisassociateAddress, disassociate_address, NULL, KIND_NONE, false)                           \
     X(CreateNatGateway, create_nat_gateway, check_create_nat_gateway, KIND_NAT_GATEWAY, true)      \
     X(DeleteNatGateway, delete_nat_gateway, NULL, KIND_NONE, false)                                \
+    X(CreateVpcEndpoint, create_vpc_endpoint, check_create_vpc_endpoint, KIND_ENDPOINT, true)      \
+    X(ModifyVpcEndpoint, modify_vpc_endpoint, check_modify_vpc_endpoint, KIND_NONE, true)          \
+    X(DeleteVpcEndpoints, delete_vpc_endpoints, check_delete_vpc_endpoints, KIND_NONE, false)      \
     X(CreateRouteTable, create_route_table, NULL, KIND_ROUTE_TABLE, true)                          \
     X(DeleteRouteTable, delete_route_table, NULL, KIND_NONE, false)                                \
     X(CreateRoute, create_route, check_route, KIND_NONE, true)                                     \
@@ -150,6 +153,10 @@ Vpc__Resource *change_find_group(struct ec2_change *c, const char *id, const cha
 /* Remove a group and its rules. */
 void group_remove(struct inventory *inventory, const Vpc__Resource *group);
 
+/* Delete the groups of this name, in any VPC, as part of another command. Those that are in use
+ * stay (apply.c). */
+int groups_delete_unused(struct apply *a, const char *name);
+
 /* ---- tags (tags.c) */
 
 void check_tag_specifications(struct check *check, const ProtobufCMessage *request, enum kind kind);
@@ -174,6 +181,7 @@ void check_only(struct check *check, const char *member, const char *text, const
 /* Return the address of an optional number, or NULL if it is absent. */
 #define OPTIONAL(message, member) ((message)->has_##member ? &(message)->member : NULL)
 
+validate_operation check_create_vpc_endpoint, check_modify_vpc_endpoint, check_delete_vpc_endpoints;
 validate_operation check_create_vpc, check_modify_vpc_attribute, check_associate_vpc_cidr_block,
     check_create_subnet, check_associate_subnet_cidr_block, check_create_vpn_gateway,
     check_allocate_address, check_create_nat_gateway, check_route, check_delete_route,

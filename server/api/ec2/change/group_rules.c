@@ -4,6 +4,7 @@
 #include "server/api/access.h"
 #include "server/api/ec2/change/permissions.h"
 #include "server/api/ec2/describe/views.h"
+#include "server/api/ec2/inventory/endpoints.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/render.h"
 
@@ -40,6 +41,10 @@ static Network__Rule *rule_of(const struct rule_set *rule_set, const struct name
     const char *cidr = is_given(named->cidr_ipv4) ? named->cidr_ipv4 : named->cidr_ipv6;
     const Vpc__Resource *other;
 
+    if (is_given(named->prefix_list_id)) {
+        rule->prefix_list_id = UNCONST(PREFIX_LIST_ID);
+        cidr = PREFIX_LIST_CIDR;
+    }
     if (is_given(cidr)) {
         rule->cidr = block_text(c->inventory, cidr);
         return rule;

@@ -1,6 +1,7 @@
 #include "server/api/ec2/change/permissions.h"
 
 #include "server/api/access.h"
+#include "server/api/ec2/inventory/endpoints.h"
 
 typedef int rule_callback(void *context, const struct named_rule *named);
 
@@ -23,7 +24,9 @@ static int permission_each(const Ec2__IpPermission *permission, rule_callback *e
     struct named_rule named = ports;
     int r = 0;
 
-    if (permission->n_ip_ranges + permission->n_ipv6_ranges + permission->n_groups == 0)
+    if (permission->n_ip_ranges + permission->n_ipv6_ranges + permission->n_groups +
+            permission->n_prefix_list_ids ==
+        0)
         return each(context, &named);
     for (size_t i = 0; i < permission->n_ip_ranges && r == 0; i++) {
         named.cidr_ipv4 = permission->ip_ranges[i]->cidr_ip;
@@ -34,6 +37,12 @@ static int permission_each(const Ec2__IpPermission *permission, rule_callback *e
     for (size_t i = 0; i < permission->n_ipv6_ranges && r == 0; i++) {
         named.cidr_ipv6 = permission->ipv6_ranges[i]->cidr_ipv6;
         named.description = permission->ipv6_ranges[i]->description;
+        r = each(context, &named);
+    }
+    named = ports;
+    for (size_t i = 0; i < permission->n_prefix_list_ids && r == 0; i++) {
+        named.prefix_list_id = permission->prefix_list_ids[i]->prefix_list_id;
+        named.description = permission->prefix_list_ids[i]->description;
         r = each(context, &named);
     }
     named = ports;
@@ -77,6 +86,7 @@ struct named_rule named_rule_of(const Ec2__RuleTerms *terms)
         .to_port = OPTIONAL(terms, to_port),
         .cidr_ipv4 = terms->cidr_ipv4,
         .cidr_ipv6 = terms->cidr_ipv6,
+        .prefix_list_id = terms->prefix_list_id,
         .group_id = terms->referenced_group_id,
         .description = terms->description,
     };
@@ -94,6 +104,7 @@ static int check_rule(void *context, const struct named_rule *named)
     struct validation *validation = context;
     struct check *check = validation->check;
     int peer_count = is_given(named->cidr_ipv4) + is_given(named->cidr_ipv6) +
+                     is_given(named->prefix_list_id) +
                      (is_given(named->group_id) || is_given(named->group_name));
 
     validation->count++;
@@ -103,6 +114,8 @@ static int check_rule(void *context, const struct named_rule *named)
         check_block(check, "CidrIp", named->cidr_ipv4, false);
     if (is_given(named->cidr_ipv6))
         check_block(check, "CidrIpv6", named->cidr_ipv6, true);
+    if (is_given(named->prefix_list_id))
+        check_prefix_list(check, named->prefix_list_id);
     if (peer_count != 1)
         check_named(check, peer_count ? "InvalidParameterCombination" : "MissingParameter",
                     "A rule must have exactly one of an IPv4 block, an IPv6 block and a group.");

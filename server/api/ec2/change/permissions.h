@@ -13,7 +13,8 @@ enum { GROUP_RULES_MAX = 120 }; /* Per group and direction. */
 struct named_rule {
     const char *protocol;
     const int32_t *from_port, *to_port; /* NULL if absent. */
-    const char *cidr_ipv4, *cidr_ipv6;  /* A valid rule has one of these, or a group. */
+    const char *cidr_ipv4, *cidr_ipv6,
+        *prefix_list_id; /* A valid rule has one of these, or a group. */
     const char *group_id, *group_name, *user_id;
     char *description;
 };

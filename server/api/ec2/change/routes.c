@@ -2,6 +2,7 @@
 #include "server/api/access.h"
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/describe/views.h"
+#include "server/api/ec2/inventory/endpoints.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/render.h"
 
@@ -37,6 +38,8 @@ int change_delete_route_table(struct ec2_change *c, const void *message)
         holder = INVENTORY_WITH(c->inventory, KIND_SUBNET, table_id, table->id);
     if (holder)
         return change_refuse_dependency(c, table, holder->id);
+    inventory_each (resource, c->inventory, KIND_ENDPOINT)
+        endpoint_detach(resource->endpoint, table->id);
     inventory_remove(c->inventory, table);
     return 0;
 }

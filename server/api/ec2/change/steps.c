@@ -2,6 +2,7 @@
 #include "server/api/access.h"
 #include "server/api/ec2/attach/dependents.h"
 #include "server/api/ec2/change/change.h"
+#include "server/api/ec2/inventory/endpoints.h"
 
 Vpc__Resource *change_find(struct ec2_change *c, enum kind kind, const char *id)
 {
@@ -102,8 +103,12 @@ int change_refuse_attached(struct ec2_change *c, const Vpc__Resource *resource,
 int change_check_unused(struct ec2_change *c, const Vpc__Resource *resource)
 {
     scope(text_free) char *user = NULL;
-    int r = dependent_find(c->a->txn, resource->id, &user);
+    const Vpc__Resource *endpoint = endpoint_attached_to(c->inventory, resource->id);
+    int r;
 
+    if (endpoint)
+        return change_refuse_dependency(c, resource, endpoint->id);
+    r = dependent_find(c->a->txn, resource->id, &user);
     return user ? change_refuse_dependency(c, resource, user) : err_up(r);
 }
 

@@ -89,6 +89,16 @@ static const struct filter_path nat_gateway_filters[] = {
     {NULL, NULL},
 };
 
+static const struct filter_path endpoint_filters[] = {
+    {"vpc-endpoint-id", "vpc_endpoint_id"},
+    {"vpc-endpoint-type", "vpc_endpoint_type"},
+    {"vpc-endpoint-state", "state"},
+    {"vpc-id", "vpc_id"},
+    {"service-name", "service_name"},
+    {"service-region", "service_region"},
+    {NULL, NULL},
+};
+
 static const struct filter_path route_table_filters[] = {
     {"route-table-id", "route_table_id"},
     {"vpc-id", "vpc_id"},
@@ -174,6 +184,7 @@ const struct listing_row listings[] = {
     {&ec2__describe_addresses_request__descriptor, KIND_ADDRESS, address_filters},
     {&ec2__describe_addresses_attribute_request__descriptor, KIND_ADDRESS, address_filters},
     {&ec2__describe_nat_gateways_request__descriptor, KIND_NAT_GATEWAY, nat_gateway_filters},
+    {&ec2__describe_vpc_endpoints_request__descriptor, KIND_ENDPOINT, endpoint_filters},
     {&ec2__describe_route_tables_request__descriptor, KIND_ROUTE_TABLE, route_table_filters},
     {&ec2__describe_security_groups_request__descriptor, KIND_GROUP, group_filters},
     {&ec2__describe_security_group_rules_request__descriptor, KIND_RULE, rule_filters},

@@ -48,6 +48,12 @@ static void show_peer(struct inventory *inventory, const Vpc__Resource *rule,
         pair->user_id = inventory->settings->account;
         pair->description = description_of(rule);
         APPEND(inventory, view, groups, pair);
+    } else if (*rule->rule->prefix_list_id) {
+        Ec2__PrefixListId *list = VIEW(inventory, prefix_list_id);
+
+        list->prefix_list_id = rule->rule->prefix_list_id;
+        list->description = description_of(rule);
+        APPEND(inventory, view, prefix_list_ids, list);
     } else if (block_is_ipv6(rule->rule->cidr)) {
         Ec2__Ipv6Range *range = VIEW(inventory, ipv6_range);
 
@@ -106,6 +112,8 @@ void *rule_view(struct inventory *inventory, const Vpc__Resource *resource)
         view->referenced_group_info = VIEW(inventory, referenced_group);
         view->referenced_group_info->group_id = rule->group_id;
         view->referenced_group_info->user_id = inventory->settings->account;
+    } else if (*rule->prefix_list_id) {
+        view->prefix_list_id = rule->prefix_list_id;
     } else {
         *(block_is_ipv6(rule->cidr) ? &view->cidr_ipv6 : &view->cidr_ipv4) = rule->cidr;
     }

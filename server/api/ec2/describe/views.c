@@ -258,6 +258,7 @@ void *view_of(struct inventory *inventory, const Vpc__Resource *resource)
         [KIND_GROUP] = group_view,
         [KIND_RULE] = rule_view,
         [KIND_ACL] = acl_view,
+        [KIND_ENDPOINT] = endpoint_view,
     };
 
     return viewers[kind_of(resource->id)](inventory, resource);

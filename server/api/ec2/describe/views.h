@@ -25,3 +25,4 @@ Ec2__State *state_view(struct inventory *inventory, const char *state);
 
 typedef void *viewer(struct inventory *inventory, const Vpc__Resource *resource);
 viewer group_view, rule_view, acl_view; /* In rule_views.c. */
+viewer endpoint_view;                   /* In endpoints.c. */

@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
+#include "server/api/ec2/inventory/endpoints.h"
 #include "server/api/ec2/inventory/records.h"
 
 #define TWELVE_DIGITS UINT64_C(0xffffffffffff)
@@ -157,7 +158,8 @@ int inventory_add_zones(struct inventory *inventory, struct txn *txn)
         Vpc__Resource initial;
 
         if (!resource_is_default(subnet) || zones_have(&inventory->zones, subnet->zone) ||
-            INVENTORY_WITH(inventory, KIND_NAT_GATEWAY, subnet_id, subnet->id))
+            INVENTORY_WITH(inventory, KIND_NAT_GATEWAY, subnet_id, subnet->id) ||
+            endpoint_attached_to(inventory, subnet->id))
             continue;
         initial = default_subnet(inventory, subnet->zone);
         if (message_equals(&subnet->base, &initial.base))

@@ -34,6 +34,8 @@ const struct kind_row kinds[KIND_COUNT] = {
                    5000},
     [KIND_ACL] = {"acl-", "network-acl", "network ACL", "network_acl_id",
                   "InvalidNetworkAclID.NotFound", "NetworkAclLimitExceeded", 200},
+    [KIND_ENDPOINT] = {"vpce-", "vpc-endpoint", "VPC endpoint", "vpc_endpoint_id",
+                       "InvalidVpcEndpointId.NotFound", "VpcEndpointLimitExceeded", 250},
 };
 
 enum kind kind_of(const char *id)

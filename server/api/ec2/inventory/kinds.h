@@ -21,6 +21,7 @@ enum kind {
     KIND_GROUP,
     KIND_RULE,
     KIND_ACL,
+    KIND_ENDPOINT,
     KIND_COUNT,
 };
 

@@ -59,8 +59,7 @@ static void check_efs(struct check *check, const Ecs__EFSVolumeConfiguration *ef
 
 static void check_volume(struct check *check, const Ecs__Volume *volume)
 {
-    static const char *const unsupported[] = {"fsx_windows_file_server_volume_configuration",
-                                              "configured_at_launch"};
+    static const char *const unsupported[] = {"fsx_windows_file_server_volume_configuration"};
     const Ecs__DockerVolumeConfiguration *docker = volume->docker_volume_configuration;
     const Ecs__HostVolumeProperties *host = volume->host;
     const Ecs__EFSVolumeConfiguration *efs = volume->efs_volume_configuration;
@@ -73,6 +72,8 @@ static void check_volume(struct check *check, const Ecs__Volume *volume)
         check_client(check, "Invalid volume 'sourcePath'. It should be an absolute path.");
     if ((host && host->source_path && *host->source_path && (docker || efs)) || (docker && efs))
         check_client(check, "Only one volume configuration type should be specified.");
+    if (volume->configured_at_launch && (docker || efs || volume_directory(volume)))
+        check_client(check, "A volume with configuredAtLaunch must have no other configuration.");
     if (efs)
         check_efs(check, efs);
     check_unsupported(
@@ -96,6 +97,9 @@ void check_volumes(struct check *check, const Ecs__RegisterTaskDefinitionRequest
                      EFS_ATTRIBUTES_MAX);
     for (size_t i = 0; i < spec->n_volumes && !check->problem; i++) {
         check_volume(check, spec->volumes[i]);
+        if (spec->volumes[i]->configured_at_launch &&
+            spec->volumes[i] != volume_configured_at_launch(spec))
+            check_client(check, "Only one volume can have configuredAtLaunch.");
         if (!check->problem && find_volume(spec, spec->volumes[i]->name) != spec->volumes[i])
             check_client(check, "Volume names should be unique. Duplicate name '%s'.",
                          spec->volumes[i]->name);

@@ -428,6 +428,7 @@ static void add_workload(Ecs__ServiceRevision *revision, Ecs__CreateServiceReque
     MOVE_LIST(revision, service_registries, spec, service_registries);
     revision->platform_version = steal(spec->platform_version);
     revision->network_configuration = steal(spec->network_configuration);
+    MOVE_LIST(revision, volume_configurations, spec, volume_configurations);
     if (connect_is_shown(spec))
         revision->service_connect_configuration = steal(spec->service_connect_configuration);
 }

@@ -11,6 +11,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/address.h"
 #include "server/api/ecs/express/desired.h"
+#include "server/api/ecs/express/groups.h"
 #include "server/api/elbv2/words.h"
 
 #define DEFAULT_CLUSTER "default"
@@ -140,6 +141,11 @@ static int next_listener(struct composing *c)
     action->target_group_arn = target_group_arn(c->render->settings, c->current.group);
     ADD(request, default_actions, action);
     return 0;
+}
+
+static int next_security(struct composing *c)
+{
+    return err_up(express_groups_compose(c->render, &c->current, &c->desired, &c->next));
 }
 
 /* ---- task definition and service */
@@ -341,9 +347,9 @@ static int check_same(struct composing *c)
  * nothing behind. */
 static int compose_create(struct composing *c)
 {
-    static next_part *const parts[] = {next_cluster, next_definition, next_group,
-                                       next_health,  next_balancer,   next_listener,
-                                       next_service, next_bounds,     next_policy};
+    static next_part *const parts[] = {next_cluster,  next_definition, next_group,    next_health,
+                                       next_balancer, next_listener,   next_security, next_service,
+                                       next_bounds,   next_policy};
     const Ecs__UpdateExpressGatewayServiceRequest params = express_settings(c->render->request);
     int r = express_read(c->render->txn, c->cluster, c->service_name, &c->current);
 
@@ -406,8 +412,8 @@ static int next_rollout(struct composing *c)
 
 static int compose_update(struct composing *c)
 {
-    static next_part *const parts[] = {next_definition, next_health, next_rollout, next_bounds,
-                                       next_policy};
+    static next_part *const parts[] = {next_definition, next_health, next_security,
+                                       next_rollout,    next_bounds, next_policy};
     int r;
 
     if (!express_is_active(&c->current))

@@ -3,6 +3,7 @@
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
+#include "server/api/ecs/express/groups.h"
 #include "server/api/ecs/tables.h"
 
 /* Revisions of the service's family that remain to be removed. */
@@ -112,6 +113,10 @@ int compose_delete_express(struct render *render, unsigned step, ProtobufCMessag
 
     if (r == 0)
         r = compose(render, &current, out);
+    /* The security groups of a service that still has tasks are deleted with the last of them. */
+    if (r == 0 && !*out &&
+        (!current.service || current.service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE))
+        r = express_groups_compose_delete(render, &current, out);
     if (r != 0 || *out || step > 0)
         return render_up(r);
     if (!current.service)

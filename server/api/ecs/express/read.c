@@ -6,6 +6,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/address.h"
 #include "server/api/ecs/express/desired.h"
+#include "server/api/ecs/express/groups.h"
 #include "server/api/ecs/tables.h"
 
 /* ---- a revision */
@@ -118,6 +119,8 @@ static int configuration_of(struct render *render, const struct express *express
     if (express->scaling)
         shown->scaling_target = scaling_of(express->scaling);
     r = add_definition(render, deployment, shown);
+    if (r == 0)
+        r = express_groups_hide(render, express, shown->network_configuration);
     return r < 0 ? err_up(r) : err_up(address_append(render, express, shown));
 }
 

@@ -15,6 +15,7 @@
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/cleared_fields.h"
+#include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/tag_rules.h"
@@ -204,6 +205,8 @@ static int check_can_run(struct apply *a, const Ecs__CreateServiceRequest *spec,
     if (r == 0)
         r = network_check_definition(a, spec->network_configuration, definition);
     if (r == 0)
+        r = ebs_check_definition(a, spec, definition);
+    if (r == 0)
         r = load_balancers_check(
             a, (struct load_balancers){spec->n_load_balancers, spec->load_balancers}, definition);
     return out_up(r);
@@ -236,6 +239,10 @@ static int check_can_run_after_update(struct apply *a, const Ecs__CreateServiceR
     }
     if (request->network_configuration)
         after.network_configuration = request->network_configuration;
+    if (request->n_volume_configurations > 0) {
+        after.n_volume_configurations = cleared_fields_unmarked(request).n_volume_configurations;
+        after.volume_configurations = request->volume_configurations;
+    }
     after.n_load_balancers = load_balancers_after(spec, request).count;
     after.load_balancers = (Ecs__LoadBalancer **)load_balancers_after(spec, request).items;
     r = check_can_run(a, &after, definition);
@@ -502,6 +509,8 @@ int apply_update_service(struct apply *a, const void *message)
         r = check_merged(a, service->service, body->request);
     if (r == 0)
         r = find_rollout(a, service->service, body->request, &rollout);
+    if (r == 0 && rollout)
+        ebs_clear_unused(a, service->service->spec, rollout, body->request);
     if (r == 0)
         r = strategy_check(a, cluster, requested_strategy(body->request));
     if (r == 0 && daemon_requested(service->service->spec))

@@ -113,6 +113,7 @@ static void overlay(Ecs__CreateServiceRequest *to, const Ecs__UpdateServiceReque
     OVERLAY_VALUE(enable_execute_command);
     OVERLAY_VALUE(enable_ecs_managed_tags);
     OVERLAY_CLEARED(load_balancers);
+    OVERLAY_CLEARED(volume_configurations);
     OVERLAY_VALUE(propagate_tags);
     OVERLAY_LIST(service_registries);
     OVERLAY_POINTER(service_connect_configuration);
@@ -128,6 +129,7 @@ static void copy_workload(Ecs__CreateServiceRequest *to, const Ecs__CreateServic
     to->platform_version = from->platform_version;
     to->network_configuration = from->network_configuration;
     COPY_LIST(load_balancers);
+    COPY_LIST(volume_configurations);
     COPY_LIST(service_registries);
     to->service_connect_configuration = from->service_connect_configuration;
 }

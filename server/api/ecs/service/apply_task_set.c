@@ -15,6 +15,7 @@
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
@@ -228,6 +229,8 @@ int apply_create_task_set(struct apply *a, const void *message)
         r = find_definition(a, request->task_definition, &definition);
     if (r == 0)
         r = network_check_definition(a, request->network_configuration, definition);
+    if (r == 0)
+        r = ebs_check_definition(a, NULL, definition);
     if (r == 0)
         r = load_balancers_check(
             a, (struct load_balancers){request->n_load_balancers, request->load_balancers},

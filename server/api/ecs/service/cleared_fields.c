@@ -51,5 +51,6 @@ Ecs__UpdateServiceRequest cleared_fields_unmarked(const Ecs__UpdateServiceReques
     UNMARK(copy, placement_strategy);
     UNMARK(copy, capacity_provider_strategy);
     UNMARK(copy, load_balancers);
+    UNMARK(copy, volume_configurations);
     return copy;
 }

@@ -124,16 +124,19 @@ revision_of(const struct builder *builder, const State__Deployment *record, int3
     return summary;
 }
 
-static int add_connect(const struct builder *builder, const State__Deployment *record,
-                       Ecs__Deployment *deployment)
+static int add_revision_settings(const struct builder *builder, const State__Deployment *record,
+                                 Ecs__Deployment *deployment)
 {
     scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     const Ecs__CreateServiceRequest *spec = builder->record->spec;
     int r;
 
-    if (!spec || (!spec->service_connect_configuration && builder->record->n_endpoint_seqs == 0))
+    if (!spec || (!spec->service_connect_configuration && builder->record->n_endpoint_seqs == 0 &&
+                  spec->n_volume_configurations == 0))
         return 0;
     r = table_service_revision(builder->render->txn, record->service_seq, record->seq, &revision);
+    if (r == 0 && revision->spec)
+        MOVE_LIST(deployment, volume_configurations, revision->spec, volume_configurations);
     if (r != 0 || !connect_is_shown(revision->spec))
         return r < 0 ? err_up(r) : 0;
     deployment->service_connect_configuration =
@@ -169,7 +172,7 @@ static int add_deployment(void *context, const State__Deployment *record)
         ADD(builder, others, deployment);
         ADD(builder, other_revisions, revision);
     }
-    return err_up(add_connect(builder, record, deployment));
+    return err_up(add_revision_settings(builder, record, deployment));
 }
 
 /* The service's task definition comes from its primary task set, and so does its target group if

@@ -4,6 +4,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 #include "server/api/ecs/deployment/alarms.h"
+#include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/zone_balance.h"
 
@@ -201,6 +202,8 @@ void validate_create_service(struct check *check, const void *message)
     check_unsupported_fields(check, &request->base, "", unsupported,
                              sizeof unsupported / sizeof unsupported[0]);
     check_service_connect(check, request->service_connect_configuration);
+    check_volume_configurations(check, request->n_volume_configurations,
+                                request->volume_configurations);
     check_registries(check, request->n_service_registries, request->service_registries);
     check_load_balancers(check, request->n_load_balancers, request->load_balancers);
     if (service_is_external(request))
@@ -240,6 +243,8 @@ void validate_update_service(struct check *check, const void *message)
     check_unsupported_fields(check, &request->base, "", unsupported,
                              sizeof unsupported / sizeof unsupported[0]);
     check_service_connect(check, request->service_connect_configuration);
+    check_volume_configurations(check, request->n_volume_configurations,
+                                request->volume_configurations);
     check_registries(check, request->n_service_registries, request->service_registries);
     check_load_balancers(check, request->n_load_balancers, request->load_balancers);
     check_updated_rebalancing(check, request);

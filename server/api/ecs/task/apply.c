@@ -10,6 +10,7 @@
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
+#include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/api/state/tables_write.h"
 
@@ -204,6 +205,8 @@ static int check_compatibility(struct apply *a, const State__Cluster *cluster,
         r = strategy_check_usable(a, strategy_of(cluster, request));
     if (r == 0)
         r = network_check_definition(a, request->network_configuration, definition);
+    if (r == 0)
+        r = ebs_check_definition(a, NULL, definition);
     return out_up(r);
 }
 

@@ -12,6 +12,7 @@
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
+#include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/task/apply.h"
 
 enum { LEVEL_SECRET_FILES = 3 };
@@ -176,6 +177,8 @@ int apply_start_task(struct apply *a, const void *message)
         r = placing_override(a, body->request->overrides, definition);
     if (r == 0)
         r = network_check_definition(a, body->request->network_configuration, definition);
+    if (r == 0)
+        r = ebs_check_definition(a, NULL, definition);
     if (r == 0)
         r = start(a, cluster, definition, body);
     return out_up(r);

@@ -8,17 +8,20 @@
 #include "proto/base/err.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
 #include "proto/task/target_health.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/autoscaling/names.h"
+#include "server/api/autoscaling/predictive.h"
 #include "server/api/autoscaling/tables.h"
 #include "server/api/autoscaling/tracked_group.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/render.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/remote/usage_internal.h"
+#include "server/manager/services/scaling/forecast.h"
 #include "server/manager/services/scaling/scaler_alarms.h"
 #include "server/manager/services/scaling/scaler_backlog.h"
 
@@ -27,6 +30,7 @@
 enum {
     COOLDOWN_S = 300, /* Application Auto Scaling's default for ECS services. */
     GROUP_BYTES = 2 * LIMIT_NAME_CHARS + 16,
+    FORECAST_EVERY_MS = 60000,
     UNITS = 1024, /* CPU units per core. */
 };
 
@@ -36,6 +40,8 @@ struct policy_state {
     uint64_t last_round; /* The last evaluation that saw it. */
     /* The last received count of its queues, and since when they have been idle. */
     uint64_t received, idle_ms;
+    uint32_t floor; /* A predictive policy's forecast, and when it is next computed. */
+    uint64_t forecast_due_ms;
     char id[];
 };
 
@@ -363,6 +369,7 @@ struct recommendation {
  * together. */
 struct recommendations {
     struct recommendation out, in, steps_in;
+    struct recommendation floor; /* The largest forecast. */
     bool all_in;       /* All target tracking policies that may scale in want fewer tasks. */
     uint64_t after_ms; /* End of the cooldown; no scaling in before this. */
 };
@@ -508,6 +515,27 @@ static void evaluate_alarms(const struct evaluation *now, const struct scaled *i
         recommendations->all_in = false;
 }
 
+/* A forecast scales out, and limits how far other policies scale in. */
+static void evaluate_forecast(const struct evaluation *now, const struct scaled *item, size_t at,
+                              struct recommendations *recommendations)
+{
+    const State__ScalingPolicy *policy = item->scaling->policies[at];
+    struct policy_state *known = find_or_add_policy(now->memory, policy->id);
+    struct recommendation recommendation = {.policy = policy};
+
+    if (!now->metrics || !text_equals(policy->predictive->mode, PREDICTIVE_SCALES))
+        return;
+    if (now->now_ms >= known->forecast_due_ms) {
+        known->floor = forecast_floor(now->metrics, item->scaling->resource_id, policy->predictive,
+                                      now->wall_ms);
+        known->forecast_due_ms = now->now_ms + FORECAST_EVERY_MS;
+    }
+    recommendation.wanted = known->floor;
+    prefer(&recommendations->floor, &recommendation);
+    if (recommendation.wanted > item->desired)
+        prefer(&recommendations->out, &recommendation);
+}
+
 /* Choose the winning recommendation: scale out if any policy wants to, or else the smallest
  * reduction. */
 static const struct recommendation *
@@ -531,6 +559,9 @@ static char *cause_of(const struct recommendation *recommendation)
         recommendation->policy->configuration;
     const char *unit;
 
+    if (recommendation->policy->predictive)
+        return mem_format("policy %s: the forecast load needs %u tasks",
+                          recommendation->policy->name, recommendation->wanted);
     if (recommendation->alarm)
         return mem_format(
             "monitor alarm %s in state %s triggered policy %s", recommendation->alarm->name,
@@ -573,6 +604,8 @@ static Command__ScaleService *decide(const struct evaluation *now, const struct 
     for (size_t i = 0; i < scaling->n_policies && i < LIMIT_SCALING_POLICIES; i++) {
         if (tracks_predefined_metric(scaling->policies[i]))
             evaluate_tracking(now, item, i, &recommendations);
+        else if (scaling->policies[i]->predictive)
+            evaluate_forecast(now, item, i, &recommendations);
         else if (item->backlogs[i].has_value)
             evaluate_backlog(now, item, i, &recommendations);
         else if (now->calls && follows_alarms(scaling->policies[i]))
@@ -583,6 +616,7 @@ static Command__ScaleService *decide(const struct evaluation *now, const struct 
         return NULL;
     to = recommendation->wanted < scaling->min_capacity ? scaling->min_capacity
                                                         : recommendation->wanted;
+    to = to < recommendations.floor.wanted ? recommendations.floor.wanted : to;
     to = to > scaling->max_capacity ? scaling->max_capacity : to;
     if (to == item->desired || (recommendation == &recommendations.out && to < item->desired))
         return NULL;
