@@ -42,6 +42,8 @@ static const struct access_row autoscaling_rows[] = {
     {"DeregisterScalableTarget DeleteScalingPolicy DeleteScheduledAction TagResource UntagResource "
      "ListTagsForResource",
      "$scaled", .tagged = TAGGED},
+    {"GetPredictiveScalingForecast", "*", UNTAGGED,
+     .members = "{'start_time':1,'end_time':2000000000}"},
     {"DescribeScalableTargets DescribeScalingPolicies DescribeScalingActivities "
      "DescribeScheduledActions",
      "*", .tagged = UNTAGGED},
@@ -158,6 +160,16 @@ static const struct access_row ec2_rows[] = {
      AWS("ec2") "natgateway/* " AWS("ec2") "subnet/* " AWS("ec2") "elastic-ip/*", TAGGED,
      .members = "{'vpc_id':null}"},
     {"DeleteNatGateway", AWS("ec2") "natgateway/*", TAGGED, .members = "{'nat_gateway_id':'$nat'}"},
+    {"DescribeRegions DescribeVpcEndpoints DescribeVpcEndpointServices DescribePrefixLists", "*",
+     .tagged = UNTAGGED},
+    {"CreateVpcEndpoint",
+     AWS("ec2") "vpc-endpoint/* " AWS("ec2") "vpc/* " AWS("ec2") "route-table/*", TAGGED,
+     .members = "{'service_name':'com.amazonaws.us-east-1.s3','subnet_id':null,'route_table_id':['$"
+                "table']}"},
+    {"ModifyVpcEndpoint", AWS("ec2") "vpc-endpoint/*", TAGGED,
+     .members = "{'vpc_endpoint_id':'$vpce'}"},
+    {"DeleteVpcEndpoints", AWS("ec2") "vpc-endpoint/*", TAGGED,
+     .members = "{'vpc_endpoint_id':['$vpce']}"},
     {"CreateRouteTable", AWS("ec2") "route-table/* " AWS("ec2") "vpc/*", .tagged = TAGGED},
     {"DeleteRouteTable CreateRoute ReplaceRoute DeleteRoute", AWS("ec2") "route-table/*",
      .tagged = TAGGED},

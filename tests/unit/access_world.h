@@ -404,6 +404,10 @@ static const struct fixture {
     {"ec2:AllocateAddress", NULL, "address", "AllocationId"},
     {"ec2:CreateNatGateway", "{'subnet_id':'$subnet','allocation_id':'$address'}", "nat",
      "NatGateway.NatGatewayId"},
+    {"ec2:CreateVpcEndpoint",
+     "{'vpc_id':'$vpc','service_name':'com.amazonaws.us-east-1.s3','subnet_id':null,'route_table_"
+     "id':null}",
+     "vpce", "VpcEndpoint.VpcEndpointId"},
     {"ec2:CreateRouteTable", IN_VPC, "table", "RouteTable.RouteTableId"},
     {"ec2:AssociateRouteTable", "{'route_table_id':'$table','subnet_id':'$subnet'}", "association",
      "AssociationId"},

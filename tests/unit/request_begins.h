@@ -173,6 +173,13 @@ static const struct {
      "\"TargetTrackingScalingPolicyConfiguration\":{\"TargetValue\":50,"
      "\"PredefinedMetricSpecification\":{\"PredefinedMetricType\":"
      "\"ECSServiceAverageCPUUtilization\"}}}"},
+    {"scaling.PutScalingPolicy",
+     "{" SCALABLE ",\"PolicyName\":\"?p|q\",\"PolicyType\":\"PredictiveScaling\","
+     "\"PredictiveScalingPolicyConfiguration\":{\"MetricSpecifications\":[{\"TargetValue\":50,"
+     "\"PredefinedMetricPairSpecification\":{\"PredefinedMetricType\":\"ECSServiceCPUUtilization\"}"
+     "}]}}"},
+    {"scaling.GetPredictiveScalingForecast",
+     "{" SCALABLE ",\"PolicyName\":\"?p|q\",\"StartTime\":1,\"EndTime\":2}"},
     {"scaling.DeleteScalingPolicy", "{" SCALABLE ",\"PolicyName\":\"?p|q\"}"},
     {"scaling.DescribeScalableTargets", "{\"ServiceNamespace\":\"ecs\"}"},
     {"scaling.DescribeScalingPolicies", "{\"ServiceNamespace\":\"ecs\"}"},
@@ -589,6 +596,10 @@ static const struct {
     {"ec2.DetachVpnGateway", "{\"VpnGatewayId\":\"@vpn_gateway_id\",\"VpcId\":\"@vpc_id\"}"},
     {"ec2.CreateEgressOnlyInternetGateway", "{\"VpcId\":\"@vpc_id\"}"},
     {"ec2.CreateNatGateway", "{\"SubnetId\":\"@subnet_id\",\"AllocationId\":\"@allocation_id\"}"},
+    {"ec2.CreateVpcEndpoint", "{\"VpcId\":\"@vpc_id\",\"ServiceName\":\"com.amazonaws.us-east-1."
+                              "s3\",\"VpcEndpointType\":\"?Gateway|Interface\"}"},
+    {"ec2.ModifyVpcEndpoint", "{\"VpcEndpointId\":\"@vpc_endpoint_id\"}"},
+    {"ec2.DeleteVpcEndpoints", "{\"VpcEndpointId\":[\"@vpc_endpoint_id\"]}"},
     {"ec2.CreateRouteTable", "{\"VpcId\":\"@vpc_id\"}"},
     {"ec2.CreateRoute", "{\"RouteTableId\":\"@route_table_id\",\"DestinationCidrBlock\":\"?0.0.0.0/"
                         "0|8.0.0.0/8\",\"GatewayId\":\"@internet_gateway_id\"}"},

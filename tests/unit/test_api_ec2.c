@@ -892,7 +892,7 @@ static const struct {
      "GroupName must contain only letters"},
     {INGRESS, "must name a rule"},
     {INGRESS HTTP, "exactly one of"},
-    {INGRESS HTTP P "PrefixListIds.1.PrefixListId=pl-1", "PrefixListIds is not supported by Cais"},
+    {INGRESS HTTP P "PrefixListIds.1.PrefixListId=pl-1", "InvalidPrefixListId.NotFound"},
     {INGRESS HTTP P "Groups.1.GroupName=default" P "Groups.1.UserId=1", "another account"},
     {INGRESS HTTP P "Groups.1.GroupId=sg-12345678", "InvalidGroup.NotFound"},
     {INGRESS "&CidrIp=0.0.0.0/0&IpProtocol=tcp", "both from and to ports"},

@@ -490,8 +490,7 @@ static const struct {
     {"DescribeScalableTargets", "{\"ServiceNamespace\":\"ecs\",\"MaxResults\":0}", "MaxResults"},
     {"DescribeScalingPolicies", "{\"ServiceNamespace\":\"ecs\",\"NextToken\":\"x\"}",
      "Invalid token"},
-    {"GetPredictiveScalingForecast", "{}",
-     "does not serve application-autoscaling:GetPredictiveScalingForecast"},
+    {"GetWeather", "{}", "does not serve application-autoscaling:GetWeather"},
 };
 
 TEST(what_cannot_be_honoured_is_refused_by_name, .rows = ROWS(refused))

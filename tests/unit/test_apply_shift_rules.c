@@ -15,11 +15,12 @@ enum { OTHER_SEQ = 3, ALL = 1000 };
 
 static uint64_t worker;
 static unsigned tasks;
+static uint32_t level = 2;
 
 static void create_fixtures(void)
 {
     tasks = 0;
-    bootstrap(2);
+    bootstrap(level);
     create_cluster("default");
     add_group(WEB_SEQ, "web", NULL, NULL, 1);
     add_group(OTHER_SEQ, "other", NULL, NULL, 0);
@@ -167,6 +168,21 @@ TEST(each_deployment_swaps_the_groups)
     ck_assert_uint_eq(services_in(OTHER_SEQ), 1);
     GO(CLEAN_UP, ALL);
     ck_assert_weights(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
+}
+
+TEST(from_level_3_a_first_deployment_leaves_the_rules_alone)
+{
+    scope(forward_fini) struct forward forward = {0};
+
+    level = 3;
+    ck_assert_uint_eq(deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), WEB_SEQ);
+    level = 2;
+    ck_assert_int_eq(forward_find(w.txn, PRODUCTION, &forward), 0);
+    ck_assert_uint_eq(forward.action->forward_config->n_target_groups, 1);
+    update(NULL);
+    ck_assert_uint_eq(run_task(), OTHER_SEQ);
+    GO(CLEAN_UP, ALL);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
 }
 
 TEST(weights_follow_each_step)
