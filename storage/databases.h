@@ -119,19 +119,24 @@ struct txn;
     X(VOLUME, volume)             /* volume seq -> volume.Volume */                                \
     X(VOLUME_NAME, volume_name)   /* cluster seq, name -> volume seq */                            \
     X(VOLUME_COPY, volume_copy)   /* volume seq, worker seq -> volume.Copy */                      \
-    X(VOLUME_OF_WORKER, volume_of_worker)   /* worker seq, volume seq -> nothing */                \
-    X(MEMBER_SLOT, member_slot)             /* service seq, number -> member.Slot */               \
-    X(FLOATING_ADDRESS, floating_address)   /* address -> operator.FloatingAddress */              \
-    X(CERTIFICATE_ORDER, certificate_order) /* id -> state.CertificateOrder */                     \
-    X(ISSUER_KEYS, issuer_keys)             /* "*" -> state.IssuerKeys */                          \
-    X(CLUSTER_SETTINGS, cluster_settings)   /* "*" -> operator.StoredSettings */                   \
-    X(VIRTUAL_SERVICE, virtual_service)     /* service seq -> network.VirtualService */            \
-    X(FILE_SYSTEM, file_system)             /* id -> fs.FileSystem */                              \
-    X(ACCESS_POINT, access_point)           /* id -> fs.AccessPoint */                             \
-    X(MOUNT_TARGET, mount_target)           /* id -> fs.MountTarget */                             \
-    X(BUCKET_SETTING, bucket_setting)       /* bucket, name -> bucket.Setting */                   \
-    X(DASHBOARD, dashboard)                 /* name -> state.Dashboard */                          \
-    X(OIDC_PROVIDER, oidc_provider)         /* name -> state.OidcProvider */
+    X(VOLUME_OF_WORKER, volume_of_worker)     /* worker seq, volume seq -> nothing */              \
+    X(MEMBER_SLOT, member_slot)               /* service seq, number -> member.Slot */             \
+    X(FLOATING_ADDRESS, floating_address)     /* address -> operator.FloatingAddress */            \
+    X(CERTIFICATE_ORDER, certificate_order)   /* id -> state.CertificateOrder */                   \
+    X(ISSUER_KEYS, issuer_keys)               /* "*" -> state.IssuerKeys */                        \
+    X(CLUSTER_SETTINGS, cluster_settings)     /* "*" -> operator.StoredSettings */                 \
+    X(VIRTUAL_SERVICE, virtual_service)       /* service seq -> network.VirtualService */          \
+    X(FILE_SYSTEM, file_system)               /* id -> fs.FileSystem */                            \
+    X(ACCESS_POINT, access_point)             /* id -> fs.AccessPoint */                           \
+    X(MOUNT_TARGET, mount_target)             /* id -> fs.MountTarget */                           \
+    X(BUCKET_SETTING, bucket_setting)         /* bucket, name -> bucket.Setting */                 \
+    X(DASHBOARD, dashboard)                   /* name -> state.Dashboard */                        \
+    X(OIDC_PROVIDER, oidc_provider)           /* name -> state.OidcProvider */                     \
+    X(DB_INSTANCE, db_instance)               /* name -> database.Instance */                      \
+    X(DB_SNAPSHOT, db_snapshot)               /* name -> database.Snapshot */                      \
+    X(DB_SUBNET_GROUP, db_subnet_group)       /* name -> database.Group */                         \
+    X(DB_PARAMETER_GROUP, db_parameter_group) /* name -> database.Group */                         \
+    X(DB_OPTION_GROUP, db_option_group)       /* name -> database.Group */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

@@ -12,5 +12,6 @@
 #define LIMIT_BACKUP_SECRET_CHARS     2048u     /* Its name or ARN. */
 #define LIMIT_BACKUP_COMMAND_CHARS    4096u     /* Each of `before` and `after`. */
 #define LIMIT_BACKUP_EVERY_S          31622400u /* 366 days. */
+#define LIMIT_BACKUP_FORGET           5u        /* Snapshots that one backup deletes by id. */
 #define LIMIT_BACKUP_KEEP             100000u
 #define LIMIT_SNAPSHOT_CHARS          64u /* restic's id, in hex. */

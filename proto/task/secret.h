@@ -13,6 +13,9 @@ enum { SECRET_SUFFIX_CHARS = 6 };
 #define SECRET_CURRENT  "AWSCURRENT"
 #define SECRET_PREVIOUS "AWSPREVIOUS"
 
+/* Secrets whose names start with this belong to RDS. Clients cannot create or change them. */
+#define SECRET_OF_RDS "rds!"
+
 /* Error messages of Secrets Manager. */
 #define SECRET_NOT_FOUND "Secrets Manager can't find the specified secret."
 #define SECRET_DELETED                                                                             \

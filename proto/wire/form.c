@@ -21,6 +21,7 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/limits/api.h"
 #include "proto/wire/flat.h"
+#include "proto/wire/list_item.h"
 
 enum { DECIMAL = 10, HEXADECIMAL = 16, INVALID_UTF8_BYTE = 0xff };
 
@@ -224,7 +225,9 @@ static bool read_list(struct reader *reader, const ProtobufCFieldDescriptor *fie
     size_t *done = &message_member(message, size_t, field->quantifier_offset);
     size_t size = message_value_size(field->type), count;
     bool is_map = json_is_object(json_object_get(tree, "entry")); /* A map of structures. */
-    const char **names = list_element_names(&tree, is_map ? "entry" : "member", &count);
+    const char *item =
+        json_object_get(tree, "member") ? "member" : list_item_name(message->descriptor, field);
+    const char **names = list_element_names(&tree, is_map ? "entry" : item, &count);
     bool is_ok = true;
     char *items;
 

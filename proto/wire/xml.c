@@ -13,6 +13,7 @@
 #include "proto/codec/message.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/wire/flat.h"
+#include "proto/wire/list_item.h"
 
 /* Return the character's escape, or NULL if it needs none. */
 static const char *escape_of(unsigned char c)
@@ -99,9 +100,11 @@ static void print_number(const Cloudwatch__Number *entry, struct buffer *out)
     buffer_append_text(out, "</value></entry>");
 }
 
-static void print_list(const ProtobufCFieldDescriptor *field, const char *items, size_t count,
+static void print_list(const ProtobufCMessageDescriptor *type,
+                       const ProtobufCFieldDescriptor *field, const char *items, size_t count,
                        enum xml_dialect dialect, struct buffer *out)
 {
+    const char *name = dialect == XML_EC2 ? "item" : list_item_name(type, field);
     size_t size = message_value_size(field->type);
 
     for (size_t i = 0; i < count; i++) {
@@ -115,9 +118,9 @@ static void print_list(const ProtobufCFieldDescriptor *field, const char *items,
             print_number(*(Cloudwatch__Number *const *)at, out);
             continue;
         }
-        buffer_append_text(out, dialect == XML_EC2 ? "<item>" : "<member>");
+        buffer_append_format(out, "<%s>", name);
         print_value(field, at, dialect, out);
-        buffer_append_text(out, dialect == XML_EC2 ? "</item>" : "</member>");
+        buffer_append_format(out, "</%s>", name);
     }
 }
 
@@ -186,7 +189,7 @@ void xml_print(const ProtobufCMessage *message, enum xml_dialect dialect, struct
             continue;
         print_tag(message, field, dialect, "<", out);
         if (field->label == PROTOBUF_C_LABEL_REPEATED)
-            print_list(field, *(const char *const *)(const void *)at,
+            print_list(message->descriptor, field, *(const char *const *)(const void *)at,
                        message_const_member(message, size_t, field->quantifier_offset), dialect,
                        out);
         else

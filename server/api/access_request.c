@@ -162,6 +162,7 @@ static const struct tagging {
     const char *operations; /* Operations of the action's service; NULL: all. */
     const char *key;        /* Condition key that gets the creating operation's name; NULL: none. */
 } taggings[] = {
+    {.action = "rds:AddTagsToResource"},
     {"acm:AddTagsToCertificate", NULL, NULL},
     {"ecs:TagResource", NULL, "ecs:CreateAction"},
     {"elasticfilesystem:TagResource", NULL, "elasticfilesystem:CreateAction"},

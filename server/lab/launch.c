@@ -128,6 +128,12 @@ static void add_manager(struct launch *launch, const struct layout *layout, size
     add_flag(launch, "--scale-in-after-ms", mem_format("%d", SCALE_IN_AFTER_MS));
     if (!getenv("CAIS_EXPERIMENT_LIMIT"))
         add_flag(launch, "--experiment-limit", mem_string("100"));
+    if (!getenv("CAIS_RDS_FILE_SYSTEM"))
+        add_flag(launch, "--rds-file-system", mem_string("fs-rds"));
+    if (!getenv("CAIS_RDS_ENCRYPTION"))
+        add_flag(launch, "--rds-encryption", mem_string("waived"));
+    if (!getenv("CAIS_RDS_BACKUPS"))
+        add_flag(launch, "--rds-backups", mem_format("%s/rds-backups", dir));
     if (options->spare_workers > 0)
         add_capacity(launch, dir);
     add_bootstrap_or_join(launch, layout, node, dir);

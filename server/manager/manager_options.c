@@ -6,8 +6,11 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/text.h"
+#include "proto/efs/efs_volume.h"
 #include "proto/level/level.h"
 #include "proto/limits/consensus.h"
+#include "proto/task/repository.h"
 #include "server/api/operator/settings/catalog.h"
 #include "server/base/settings.h"
 #include "server/manager/consensus/core/core.h"
@@ -220,6 +223,29 @@ const struct flag manager_flags[] = {
      "maximum share of all tasks, and of all workers, that Fault Injection Service experiments may "
      "affect at once; a whole service may be affected; 0 allows none [50]",
      FIELD(experiment_limit), 0, 100},
+    {"rds-cluster", "NAME", "the cluster whose workers run new DB instances [default]",
+     FIELD(rds.cluster)},
+    {"rds-image-postgres", "IMAGE",
+     "the image of DB instances with that engine [docker.io/library/postgres:{version}]",
+     FIELD(rds.postgres)},
+    {"rds-image-mysql", "IMAGE",
+     "the image of DB instances with that engine [docker.io/library/mysql:{version}]",
+     FIELD(rds.mysql)},
+    {"rds-image-mariadb", "IMAGE",
+     "the image of DB instances with that engine [docker.io/library/mariadb:{version}]",
+     FIELD(rds.mariadb)},
+    {"rds-file-system", "fs-ID",
+     "the workers' shared file system for new Multi-AZ DB instances [none]",
+     FIELD(rds.file_system)},
+    {"rds-encryption", "none|disks|waived",
+     "for DB instances with StorageEncrypted: refuse them; declare that the workers' disks and the "
+     "shared file system are encrypted; or accept them unencrypted [none]",
+     FIELD(rds.encryption)},
+    {"rds-backups", "REPOSITORY", "the restic repository for new DB snapshots [none]",
+     FIELD(rds.backups)},
+    {"rds-backup-secret", "NAME",
+     "the secret with that repository's password and credentials [a generated password]",
+     FIELD(rds.backup_secret)},
     {"capacity-command", "COMMAND",
      "adds and removes machines for capacity providers with managed scaling; it gets the arguments "
      "`grow CLUSTER POOL COUNT` or `remove CLUSTER POOL WORKER` [none]",
@@ -358,10 +384,27 @@ static char *check_acme(const struct manager_options *options)
     return mem_string(acme_options_check(&options->acme));
 }
 
+static char *check_rds(const struct manager_options *options)
+{
+    static const char *const encryptions[] = {"none", "disks", "waived", NULL};
+    const char *backups = options->rds.backups;
+    scope(text_free) char *hidden = backups ? repository_hide(backups) : NULL;
+
+    if (options->rds.encryption && !text_in_list(options->rds.encryption, encryptions))
+        return mem_string("--rds-encryption must be none, disks or waived");
+    if (options->rds.file_system && !efs_id_is_valid(options->rds.file_system, "fs-"))
+        return mem_string("--rds-file-system must be an id such as fs-databases");
+    if (backups && repository_problem(backups))
+        return mem_format("--rds-backups %s", repository_problem(backups));
+    if (backups && !text_starts_with(backups, "sftp:") && !text_equals(hidden, backups))
+        return mem_string("--rds-backups must have no credentials: use --rds-backup-secret");
+    return NULL;
+}
+
 char *manager_options_check_settings(const struct manager_options *options)
 {
     static char *(*const checks[])(const struct manager_options *) = {
-        check_registry, check_s3, check_prometheus, check_https, check_acme};
+        check_registry, check_s3, check_prometheus, check_https, check_acme, check_rds};
     char *error = backup_options_plan(&options->backup, NULL);
 
     for (size_t i = 0; i < sizeof checks / sizeof *checks && !error; i++)

@@ -97,6 +97,10 @@ struct manager_options {
     unsigned healthy_after_ms;
     unsigned scale_out_after_ms, scale_in_after_ms;
     unsigned experiment_limit; /* In percent. */
+    struct {                   /* Only validated here: RDS reads the cluster's stored settings. */
+        const char *cluster, *postgres, *mysql, *mariadb, *file_system, *backups, *backup_secret;
+        const char *encryption;
+    } rds;
     unsigned manager_lost_ms;
     int64_t certificate_life_s;
 };

@@ -15,6 +15,7 @@
 #include "server/manager/manager_options.h"
 #include "server/manager/services/alarms/alarms.h"
 #include "server/manager/services/capacity/capacity_scaler.h"
+#include "server/manager/services/databases/databases.h"
 #include "server/manager/services/definitions/unused_definitions.h"
 #include "server/manager/services/dns/dns_server.h"
 #include "server/manager/services/dns/listener_probes.h"
@@ -216,6 +217,7 @@ static void add_controllers(struct manager *manager)
     runner_add(manager->runner, settings_sync_controller(manager->settings));
     runner_add(manager->runner, listener_probes_new(manager->unreachable));
     runner_add(manager->runner, volume_jobs_new());
+    runner_add(manager->runner, databases_new());
     runner_add(manager->runner, unused_definitions_new());
     if (manager->metrics)
         runner_add(manager->runner, alarms_new(manager->metrics));

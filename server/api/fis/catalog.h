@@ -16,6 +16,7 @@ enum resource_kind {
     RESOURCE_INSTANCE,
     RESOURCE_SPOT_INSTANCE,
     RESOURCE_SUBNET,
+    RESOURCE_DATABASE,
     RESOURCE_FOREIGN,
 };
 
@@ -39,6 +40,7 @@ enum effect_kind {
     EFFECT_STOP_TASKS,
     EFFECT_DRAIN,
     EFFECT_INTERRUPT_SPOT,
+    EFFECT_REBOOT_DATABASES,
     EFFECT_IN_TASKS,   /* Carried out by workers. */
     EFFECT_POWER_LOSS, /* Carried out by workers and managers. */
     EFFECT_FOREIGN,

@@ -5,6 +5,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/limits/secrets.h"
+#include "proto/task/secret.h"
 #include "server/api/iam/unsupported.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kms/keys.h"
@@ -15,6 +16,13 @@ static void check_secret_id(struct check *check, const char *id)
     if (!id || !*id)
         check_parameter(check, "SecretId can not be blank.");
     check_length(check, "SecretId", id, LIMIT_SECRET_ID_CHARS);
+}
+
+static void check_not_of_rds(struct check *check, const char *id)
+{
+    if (id && strstr(id, SECRET_OF_RDS))
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
+                     "This secret is managed by RDS: use ModifyDBInstance or DeleteDBInstance.");
 }
 
 static void check_token(struct check *check, const char *token)
@@ -132,6 +140,8 @@ static const struct field_rule filter_rules[] = {
 
 const struct field_rule secret_rules[] = {
     {"secret_id", .text = check_secret_id},
+    {"secret_id", .only = "PutSecretValue UpdateSecret UpdateSecretVersionStage DeleteSecret",
+     .text = check_not_of_rds},
     {"name", .text = check_secret_name},
     {"kms_key_id", .text = check_key},
     {"resource_policy", .required = true, .max = LIMIT_SECRET_POLICY_BYTES},

@@ -30,6 +30,8 @@ Operator__VolumeBackupPlan *backup_plan_merge(const Operator__VolumeBackupPlan *
     plan->has_every_seconds = plan->every_seconds > 0;
     plan->keep = (changes->has_keep ? changes : stored)->keep;
     plan->has_keep = plan->keep > 0;
+    for (size_t i = 0; i < changes->n_forget; i++)
+        ADD(plan, forget, mem_string(changes->forget[i]));
     return plan;
 }
 

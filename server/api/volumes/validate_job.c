@@ -24,6 +24,13 @@ static void check_repository(struct check *check, const char *repository)
         check_parameter(check, "plan.repository %s.", problem);
 }
 
+static bool is_snapshot_id(const char *text)
+{
+    size_t len = strlen(text);
+
+    return len >= 4 && len <= LIMIT_SNAPSHOT_CHARS && strspn(text, "0123456789abcdef") == len;
+}
+
 static void check_plan(struct check *check, const Operator__VolumeBackupPlan *plan)
 {
     if (!plan)
@@ -36,6 +43,10 @@ static void check_plan(struct check *check, const Operator__VolumeBackupPlan *pl
     check_length(check, "plan.before", plan->before, LIMIT_BACKUP_COMMAND_CHARS);
     check_length(check, "plan.after", plan->after, LIMIT_BACKUP_COMMAND_CHARS);
     check_length(check, "plan.container", plan->container, LIMIT_NAME_CHARS);
+    check_count(check, "plan.forget", plan->n_forget, LIMIT_BACKUP_FORGET);
+    for (size_t i = 0; i < plan->n_forget; i++)
+        if (!is_snapshot_id(plan->forget[i]))
+            check_parameter(check, "plan.forget must have ids of snapshots.");
 }
 
 void validate_move_volume(struct check *check, const void *message)
@@ -56,13 +67,6 @@ void validate_backup_volume(struct check *check, const void *message)
         check_parameter(check, "planOnly requires a plan with the members to change.");
     if (request->plan_only && request->create_repository)
         check_parameter(check, "createRepository requires a backup, so omit planOnly.");
-}
-
-static bool is_snapshot_id(const char *text)
-{
-    size_t len = strlen(text);
-
-    return len >= 4 && len <= LIMIT_SNAPSHOT_CHARS && strspn(text, "0123456789abcdef") == len;
 }
 
 void validate_restore_volume(struct check *check, const void *message)

@@ -10,6 +10,7 @@
 #include "server/api/efs/tables.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/kit/peek.h"
+#include "server/api/rds/tables.h"
 
 struct search {
     struct txn *txn;
@@ -38,6 +39,17 @@ static int search_balancers(struct search *search)
     while (!search->found && scan_next(&scan, &record))
         if (is_named(search->id, balancer_vpc_names(record)))
             (void)found(search, "load balancer", record->spec->name);
+    return err_up(scan.error);
+}
+
+static int search_databases(struct search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->txn, &db_instances.table);
+    const Database__Instance *record;
+
+    while (!search->found && scan_next(&scan, &record))
+        if (is_named(search->id, db_vpc_names(record)))
+            (void)found(search, "DB instance", record->name);
     return err_up(scan.error);
 }
 
@@ -127,6 +139,8 @@ int dependent_find(struct txn *txn, const char *id, char **out)
     bool may_be_in_service = false;
     int r = search_balancers(&search);
 
+    if (r == 0)
+        r = search_databases(&search);
     if (r == 0 && !search.found)
         r = table_contains_text(txn, &service_revision_table, id, &may_be_in_service);
     if (r == 0 && may_be_in_service)

@@ -10,6 +10,7 @@
 #include "server/api/access.h"
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/fis/names.h"
+#include "server/api/rds/parts.h"
 #include "server/api/render.h"
 
 struct search {
@@ -309,6 +310,39 @@ static int scan_subnets(struct search *search)
     return 0;
 }
 
+/* ---- DB instances */
+
+static int visit_database(struct search *search, const Database__Instance *instance)
+{
+    const char *zones = map_value(search->target->parameters, search->target->n_parameters,
+                                  "availabilityZoneIdentifiers");
+    scope(text_free) char *arn = db_arn(search->settings, &db_instances, instance->name);
+    scope(db_parts_fini) struct db_parts parts = {0};
+    int r = db_parts_read(search->txn, instance, &parts);
+
+    if (r < 0 || !db_is_available(instance, &parts) ||
+        (zones && !comma_list_has(zones, parts.worker->zone)))
+        return err_up(r);
+    if (matches(search,
+                &(struct resource){arn,
+                                   {parts.worker->zone, instance->name, instance->spec->engine},
+                                   instance->tags,
+                                   .tag_count = instance->n_tags}))
+        candidates_add(search->found, steal(arn), parts.worker->zone, parts.worker->name,
+                       parts.task->seq);
+    return 0;
+}
+
+static int scan_databases(struct search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->txn, &db_instances.table);
+    const Database__Instance *instance;
+
+    while (scan_next(&scan, &instance))
+        scan.error = visit_database(search, instance);
+    return err_up(scan.error);
+}
+
 int candidates_find(struct txn *txn, const State__Settings *settings, const Fis__Target *target,
                     struct candidates *out)
 {
@@ -325,6 +359,8 @@ int candidates_find(struct txn *txn, const State__Settings *settings, const Fis_
         return err_up(connected_workers(txn, visit_worker, &search));
     case RESOURCE_SUBNET:
         return err_up(scan_subnets(&search));
+    case RESOURCE_DATABASE:
+        return err_up(scan_databases(&search));
     case RESOURCE_FOREIGN:
         break;
     }

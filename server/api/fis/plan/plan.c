@@ -281,6 +281,7 @@ static int plan_step(struct planner *planner, const Fis__ExperimentAction *actio
         target_alarms(planner, step, action_parameter(action, "alarmArns"));
         break;
     case EFFECT_STOP_TASKS:
+    case EFFECT_REBOOT_DATABASES: /* Their tasks count against the limit. */
     case EFFECT_IN_TASKS:
         target_tasks(step, chosen);
         break;

@@ -6,6 +6,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/fis/names.h"
 #include "server/api/iam/service_role.h"
+#include "server/api/rds/api.h"
 
 struct viewer {
     struct txn *txn;
@@ -30,13 +31,16 @@ int visibility_put_worker_tags(struct access *access, struct access_need *need, 
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Require a permission on an ARN. Only ECS ARNs get condition keys. */
+/* Require a permission on an ARN. Only ECS and RDS ARNs get condition keys. */
 static int need_on(struct access *access, const char *permission, const char *arn)
 {
     const char *in_ecs = arn_resource_part(arn, "ecs");
     const char *cluster = in_ecs ? strchr(in_ecs, '/') : NULL;
-    struct access_need *need = access_action(access, permission, arn);
+    struct access_need *need;
 
+    if (db_kind_of_arn(arn))
+        return err_up(access_db(access, permission, &db_instances, arn));
+    need = access_action(access, permission, arn);
     if (!cluster)
         return 0;
     return err_up(access_ecs_keys(
@@ -47,7 +51,7 @@ static int need_on(struct access *access, const char *permission, const char *ar
 static int need_to_describe(struct access *access, const struct resource_type *type,
                             const struct candidate *candidate)
 {
-    const char *arn = arn_resource_part(candidate->arn, "ecs") ? candidate->arn : "*";
+    const char *arn = arn_resource_part(candidate->arn, "ec2") ? "*" : candidate->arn;
     int r = 0;
 
     for (size_t i = 0; r == 0 && type->describe_permissions[i]; i++)
@@ -67,6 +71,7 @@ static int need_to_act(struct access *access, const struct resource_type *type,
     case RESOURCE_SUBNET:
         return err_up(need_on(access, permission, access_arn(access, "ec2", "instance/*")));
     case RESOURCE_TASK:
+    case RESOURCE_DATABASE:
         return err_up(need_on(access, permission, candidate->arn));
     default:
         return err_up(visibility_put_worker_tags(

@@ -7,6 +7,7 @@
 #include "server/api/ecs/task/apply.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/run/experiment_log.h"
+#include "server/api/rds/apply.h"
 
 #define ACTIVE   STATE__WORKER_STATUS__WORKER_ACTIVE
 #define DRAINING STATE__WORKER_STATUS__WORKER_DRAINING
@@ -78,6 +79,20 @@ static int begin_stop(struct run *run, Fis__ExperimentAction *action, Experiment
         *out_problem = mem_string("Its tasks have all stopped since the experiment began.");
     effect_set_reason(run, action, "Tasks stopped: %zu of %zu.", stopped, step->n_task_seqs);
     return 0;
+}
+
+/* ---- aws:rds:reboot-db-instances */
+
+static int begin_reboot(struct run *run, Fis__ExperimentAction *action, Experiment__Step *step,
+                        char **out_problem)
+{
+    bool fails_over = strcasecmp(action_parameter(action, "forceFailover"), "true") == 0;
+    int r = 0;
+
+    for (size_t i = 0; i < step->n_arns && r == 0 && !*out_problem; i++)
+        r = db_try_reboot(run->a, step->arns[i], fails_over, out_problem);
+    effect_set_reason(run, action, "DB instances that are rebooting: %zu.", step->n_arns);
+    return err_up(r);
 }
 
 /* ---- aws:ecs:drain-container-instances, aws:ec2:send-spot-instance-interruptions */
@@ -182,6 +197,7 @@ const struct effect *effect_of(const Fis__ExperimentAction *action)
         [EFFECT_WAIT] = {.begin = begin_wait},
         [EFFECT_ASSERT_ALARMS] = {.begin = begin_assertion},
         [EFFECT_STOP_TASKS] = {.begin = begin_stop},
+        [EFFECT_REBOOT_DATABASES] = {.begin = begin_reboot},
         [EFFECT_DRAIN] = {.begin = begin_drain, .end = end_drain},
         [EFFECT_INTERRUPT_SPOT] = {.begin = begin_interruption},
     };

@@ -10,6 +10,7 @@
 #include "server/api/fis/run/experiment_log.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/logs/tables.h"
+#include "server/api/rds/api.h"
 
 int rights_check_trust(const struct run *run, char **out_error)
 {
@@ -52,6 +53,8 @@ static int need_resource(struct access *access, const char *permission,
     const char *cluster = in_ecs ? strchr(in_ecs, '/') : NULL;
     struct access_need *need;
 
+    if (db_kind_of_arn(step->arns[index]))
+        return err_up(access_db(access, permission, &db_instances, step->arns[index]));
     if (cluster && strcmp(permission, "ssm:SendCommand") == 0) {
         /* In AWS the command goes to an agent in the task, and policies are written for that. */
         access_action(access, permission,

@@ -4,6 +4,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "proto/limits/volumes.h"
 #include "server/base/log.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/backup/restic.h"
@@ -19,6 +20,18 @@ static char *open_repository(struct restic *restic)
     if (r == RESTIC_NO_REPOSITORY && restic->step->order->creates_repository)
         r = RESTIC_RUN(restic, "init");
     return r == 0 ? NULL : steal(restic->problem);
+}
+
+/* restic ignores snapshots that are gone already. */
+static char *forget_listed(struct restic *restic)
+{
+    const Operator__VolumeBackupPlan *plan = restic->step->order->plan;
+    const char *arguments[LIMIT_BACKUP_FORGET + 4] = {"forget", "--prune", "--max-unused=0"};
+
+    for (size_t i = 0; i < plan->n_forget && i < LIMIT_BACKUP_FORGET; i++)
+        arguments[3 + i] = plan->forget[i];
+    return plan->n_forget == 0 || restic_run(restic, arguments) == 0 ? NULL
+                                                                     : steal(restic->problem);
 }
 
 /* ---- the snapshot */
@@ -141,6 +154,8 @@ char *volume_backup_save(const struct step *step, char **out_snapshot)
     /* A wrong password is found before a command disturbs the task. */
     if (!problem && (has_commands || order->creates_repository))
         problem = open_repository(&restic);
+    if (!problem)
+        problem = forget_listed(&restic);
     if (problem)
         return problem;
     if (has_commands)

@@ -1,0 +1,31 @@
+/*
+ * The database engines, and the meaning of an instance's settings.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define DB_DAY_MS (UINT64_C(24) * 60 * 60 * 1000)
+
+struct db_engine {
+    const char *name;
+    const char *version; /* The default. */
+    int32_t port;
+    const char *log_type; /* The exported log that has the engine's output. */
+    bool is_postgres;     /* Otherwise it is MySQL or MariaDB. */
+};
+
+/* These return NULL if there is no such engine. A family is "postgres16" or "mysql8.0". */
+const struct db_engine *db_engine_named(const char *name);
+const struct db_engine *db_engine_of_family(const char *family);
+
+bool db_version_is_valid(const char *version);
+/* Return the length of the major version at the start of `version`. */
+int db_major_len(const struct db_engine *engine, const char *version);
+
+/* Return the memory of a class such as "db.t3.micro", or 0 if it is invalid. */
+int32_t db_class_memory_mib(const char *instance_class);
+
+/* Return when a window such as "03:00-04:00" next starts, or 0 if it is invalid. */
+uint64_t db_window_next_ms(const char *window, uint64_t now_ms);
