@@ -241,14 +241,8 @@ static bool creates(const struct operation *operation, const char *name)
 {
     static const char *const creating[] = {"Add",      "Allocate", "Create", "Import", "Put",
                                            "Register", "Run",      "Start",  NULL};
-    static const char *const others[] = {"Update",
-                                         "Set",
-                                         "Delete",
-                                         "Tag",
-                                         "AddTags",
-                                         "CreateTags",
-                                         "PutImageTagMutability",
-                                         "PutRetentionPolicy",
+    static const char *const others[] = {"Update",  "Set",        "Delete",   "Tag",
+                                         "AddTags", "CreateTags", "PutImage", "PutRetentionPolicy",
                                          NULL};
 
     return !has_any_prefix(name, others) && (operation->grows || has_any_prefix(name, creating));

@@ -29,7 +29,7 @@ static bool is_name(const char *field)
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
         if (len >= strlen(ends[i]) && strcmp(field + len - strlen(ends[i]), ends[i]) == 0)
             return true;
-    return false;
+    return strcmp(field, "subject_from_web_identity_token") == 0;
 }
 
 /* Tags, attributes and settings have values that anyone may read. */

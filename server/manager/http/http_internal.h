@@ -29,7 +29,7 @@
 #include "server/manager/http/http_server.h"
 #include "server/manager/services/prometheus/histogram.h"
 
-enum { OPERATIONS_MAX = 640 };
+enum { OPERATIONS_MAX = 896 };
 
 /* Responses are counted by operation and status, for /metrics. */
 enum counted_status { COUNTED_200, COUNTED_400, COUNTED_500, COUNTED_OTHER, COUNTED_STATUSES };
