@@ -16,6 +16,7 @@ static bool matches(const char *name, const char *pattern)
 
 char *public_parameter_value(const char *name)
 {
+    /* The first placeholder of DescribeImages. */
     const char *image_id = "ami-0ca15000000000001", *image_name = "cais-worker";
 
     if (matches(name, FLUENT_BIT "?(init-)@(stable|latest|[1-9]|[1-9].[0-9]*)"))

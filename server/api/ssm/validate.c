@@ -1,11 +1,13 @@
 /* Validation of Systems Manager Parameter Store requests (parameters.proto). */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/secrets.h"
 #include "server/api/kms/keys.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/names.h"
+#include "server/api/ssm/public.h"
 
 #define check_valid(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
@@ -25,7 +27,8 @@ static void check_new_name(struct check *check, const void *message)
                     "Parameter name must be a fully qualified name: up to %u letters, digits and "
                     "-_. characters. A name that contains slashes must start with one.",
                     LIMIT_NAME_CHARS);
-    else if (!request->overwrite && parameter_name_is_reserved(request->name))
+    else if ((!request->overwrite && parameter_name_is_reserved(request->name)) ||
+             text_starts_with(request->name, PUBLIC_PARAMETERS))
         check_valid(check, "Parameter name: can't be prefixed with \"aws\" or \"ssm\" "
                            "(case-insensitive).");
 }
