@@ -81,7 +81,7 @@ static char *create_data(const char *path, bool encrypts)
     scope(text_free) char *data = mem_format("%s/" TASK_DISK_DATA, path);
     int r;
 
-    if (mkdir(draft, 0755) < 0)
+    if (mkdir(draft, 0700) < 0 || chmod(draft, 0777) < 0) /* For containers of any user. */
         return mem_format("%s: %s", draft, strerror(errno));
     r = encrypts ? encrypt_directory(draft) : 0;
     if (r < 0)
