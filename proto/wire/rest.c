@@ -11,6 +11,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/reader.h"
 #include "proto/wire/form.h"
+#include "proto/wire/xml_parse.h"
 
 SCOPED(json_t *, json_decref);
 
@@ -98,7 +99,7 @@ bool rest_matches(const char *template, const char *method, const char *uri)
     if (!accept_method(&template, method))
         return false;
     while (next_segment(&template, &uri, &label, &value))
-        if (ends(template, "?\n") && ends(uri, "?"))
+        if (ends(template + (*template == '/'), "?\n") && ends(uri, "?"))
             return true;
     return false;
 }
@@ -248,25 +249,45 @@ static bool read_headers(struct rest *rest, const char *template,
     return true;
 }
 
-int rest_parse(const ProtobufCMessageDescriptor *type, const char *template,
-               const struct http_request *request, ProtobufCMessage **out,
-               Command__Problem **out_problem)
+/* Takes ownership of `body`, the message with the members of the request's body. */
+static int read_other_members(ProtobufCMessage *body, const char *template,
+                              const struct http_request *request, ProtobufCMessage **out,
+                              Command__Problem **out_problem)
 {
-    scope(message_free) ProtobufCMessage *message = NULL;
-    struct rest rest = {.reader = {.request = type}};
+    scope(message_free) ProtobufCMessage *message = body;
+    struct rest rest = {.reader = {.request = body->descriptor}, .message = body};
     const char *uri = request->uri, *query;
 
-    if (json_parse(type, request->body, &message, out_problem) != 0)
-        return JSON_REFUSED;
-    rest.message = message;
     template += strcspn(template, "/");
     query = uri + strcspn(uri, "?");
     if (read_path(&rest, &template, &uri) &&
-        read_query(&rest, template + (*template == '?'), query + (*query == '?')) &&
+        read_query(&rest, template + strspn(template, "/?"), query + (*query == '?')) &&
         read_headers(&rest, template, request)) {
         *out = steal(message);
         return 0;
     }
     *out_problem = rest.reader.problem;
     return JSON_REFUSED;
+}
+
+int rest_parse(const ProtobufCMessageDescriptor *type, const char *template,
+               const struct http_request *request, ProtobufCMessage **out,
+               Command__Problem **out_problem)
+{
+    ProtobufCMessage *body;
+
+    if (json_parse(type, request->body, &body, out_problem) != 0)
+        return JSON_REFUSED;
+    return read_other_members(body, template, request, out, out_problem);
+}
+
+int rest_parse_xml(const ProtobufCMessageDescriptor *type, const char *template,
+                   const struct http_request *request, ProtobufCMessage **out,
+                   Command__Problem **out_problem)
+{
+    ProtobufCMessage *body;
+
+    if (xml_parse(type, request->body, &body, out_problem) != 0)
+        return JSON_REFUSED;
+    return read_other_members(body, template, request, out, out_problem);
 }

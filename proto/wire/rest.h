@@ -8,7 +8,7 @@
  *
  * A label such as {Name} matches one path segment, and {Name+} the rest of the path. A repeated
  * query parameter is a list. Values in paths, queries and headers are strings, as in forms
- * (proto/wire/form.h).
+ * (proto/wire/form.h). If the template's path ends with a slash, requests may omit that.
  */
 #pragma once
 
@@ -36,3 +36,7 @@ bool rest_matches(const char *template, const char *method, const char *uri);
 int rest_parse(const ProtobufCMessageDescriptor *type, const char *template,
                const struct http_request *request, ProtobufCMessage **out,
                Command__Problem **out_problem);
+/* Like rest_parse(), for REST-XML, which differs only in its body. */
+int rest_parse_xml(const ProtobufCMessageDescriptor *type, const char *template,
+                   const struct http_request *request, ProtobufCMessage **out,
+                   Command__Problem **out_problem);
