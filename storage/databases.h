@@ -136,7 +136,11 @@ struct txn;
     X(DB_SNAPSHOT, db_snapshot)               /* name -> database.Snapshot */                      \
     X(DB_SUBNET_GROUP, db_subnet_group)       /* name -> database.Group */                         \
     X(DB_PARAMETER_GROUP, db_parameter_group) /* name -> database.Group */                         \
-    X(DB_OPTION_GROUP, db_option_group)       /* name -> database.Group */
+    X(DB_OPTION_GROUP, db_option_group)       /* name -> database.Group */                         \
+    X(HOSTED_ZONE, hosted_zone)               /* id -> hosted.Zone */                              \
+    X(HOSTED_ZONE_NAME, hosted_zone_name)     /* reversed name, id -> hosted.Zone without tags */  \
+    X(HOSTED_NODE, hosted_node)               /* zone id, reversed name -> hosted.Node */          \
+    X(HOSTED_CHECK, hosted_check)             /* id -> hosted.Check */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

@@ -50,6 +50,22 @@ static const struct irregular_name identity_members[] = {
     {NULL, NULL},
 };
 
+static const struct irregular_name route53_members[] = {
+    {"current_tags", "Tags"},
+    {"dns_name", "DNSName"},
+    {"enable_sni", "EnableSNI"},
+    {"ip_address", "IPAddress"},
+    {"next_dns_name", "NextDNSName"},
+    {"tag_keys", "RemoveTagKeys"},
+    {"tags", "AddTags"},
+    {"ttl", "TTL"},
+    {"vpc", "VPC"},
+    {"vpc_id", "VPCId"},
+    {"vpc_region", "VPCRegion"},
+    {"vpcs", "VPCs"},
+    {NULL, NULL},
+};
+
 static const struct irregular_name alarm_members[] = {
     {"ok_actions", "OKActions"},
     {"resource_arn", "ResourceARN"},
@@ -159,6 +175,7 @@ static const struct spelling spellings[] = {
     {"kms", .irregular = key_members},
     {"parameters", .irregular = arn_members},
     {"rds", .irregular = database_members},
+    {"route53", .irregular = route53_members},
     {"scaling", arn_members, .ends_in_arn = true},
     {"scheduler", .irregular = schedule_members},
     {"secrets", .irregular = arn_members},

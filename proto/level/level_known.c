@@ -18,6 +18,7 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/elbv2.pb-c.h"
 #include "proto/file_system.pb-c.h"
+#include "proto/hosted.pb-c.h"
 #include "proto/iam.pb-c.h"
 #include "proto/level/level.h"
 #include "proto/level/version.h"
@@ -479,6 +480,29 @@ static const struct level_row rows[] = {
     {&state__certificate_issuer__descriptor, NULL, 3},
     {&state__certificate_order__descriptor, NULL, 3},
     {&state__issuer_keys__descriptor, NULL, 3},
+    {&hosted__change__descriptor, NULL, 3},
+    {&hosted__zone__descriptor, NULL, 3},
+    {&hosted__node__descriptor, NULL, 3},
+    {&hosted__check__descriptor, NULL, 3},
+    {&hosted__verdict__descriptor, NULL, 3},
+    {&route53__create_hosted_zone_request__descriptor, NULL, 3},
+    {&route53__update_hosted_zone_comment_request__descriptor, NULL, 3},
+    {&route53__delete_hosted_zone_request__descriptor, NULL, 3},
+    {&route53__associate_vpc_with_hosted_zone_request__descriptor, NULL, 3},
+    {&route53__disassociate_vpc_from_hosted_zone_request__descriptor, NULL, 3},
+    {&route53__change_resource_record_sets_request__descriptor, NULL, 3},
+    {&route53__create_health_check_request__descriptor, NULL, 3},
+    {&route53__update_health_check_request__descriptor, NULL, 3},
+    {&route53__delete_health_check_request__descriptor, NULL, 3},
+    {&route53__change_tags_for_resource_request__descriptor, NULL, 3},
+    {&route53__vpc__descriptor, NULL, 3},
+    {&route53__hosted_zone_config__descriptor, NULL, 3},
+    {&route53__change_batch__descriptor, NULL, 3},
+    {&route53__change__descriptor, NULL, 3},
+    {&route53__resource_record_set__descriptor, NULL, 3},
+    {&route53__resource_record__descriptor, NULL, 3},
+    {&route53__alias_target__descriptor, NULL, 3},
+    {&route53__health_check_config__descriptor, NULL, 3},
     {&state__member__descriptor, NULL, 3},
     {&state__wait__descriptor, NULL, 3},
     {&state__waits__descriptor, NULL, 3},

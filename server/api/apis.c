@@ -18,6 +18,7 @@
 #include "server/api/logs/api.h"
 #include "server/api/operator/api.h"
 #include "server/api/rds/api.h"
+#include "server/api/route53/api.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/sns/api.h"
 #include "server/api/sqs/api.h"
@@ -29,7 +30,7 @@ const struct api_definition *const apis[] = {
     &sts_api,      &ec2_api,      &balancing_api,  &certificates_api, &code_deploy_api,
     &registry_api, &identity_api, &trail_api,      &cloudwatch_api,   &notification_api,
     &logs_api,     &queue_api,    &events_api,     &scheduler_api,    &fis_api,
-    &efs_api,      &kms_api,      &rds_api,        &operator_api,
+    &efs_api,      &kms_api,      &rds_api,        &route53_api,      &operator_api,
 };
 
 const size_t api_count = sizeof apis / sizeof *apis;

@@ -153,12 +153,13 @@ static bool has_arn_of(const char *uri, const char *service)
 }
 
 /* Several APIs use the same path for tags, and only the ARN distinguishes them. */
-const struct operation *operation_of_rest(const char *method, const char *uri)
+const struct operation *operation_of_rest(enum api_protocol protocol, const char *method,
+                                          const char *uri)
 {
     const struct operation *first = NULL;
 
     for (size_t i = 0; i < api_count; i++) {
-        for (size_t j = 0; apis[i]->protocol == API_REST && j < apis[i]->operation_count; j++) {
+        for (size_t j = 0; apis[i]->protocol == protocol && j < apis[i]->operation_count; j++) {
             if (!rest_matches(apis[i]->operations[j].rest, method, uri))
                 continue;
             if (has_arn_of(uri, apis[i]->service))

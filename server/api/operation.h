@@ -148,9 +148,15 @@ enum api_protocol {
     /* The request is a form (proto/wire/form.h) whose Action is the operation; the response is
      * XML. */
     API_QUERY,
-    API_EC2,  /* Like API_QUERY, in EC2's own dialect of forms and XML. */
-    API_REST, /* Method and path select the operation (proto/wire/rest.h); bodies are JSON. */
+    API_EC2,      /* Like API_QUERY, in EC2's own dialect of forms and XML. */
+    API_REST,     /* Method and path select the operation (proto/wire/rest.h); bodies are JSON. */
+    API_REST_XML, /* Like API_REST, with bodies in XML. */
 };
+
+static inline bool protocol_is_rest(enum api_protocol protocol)
+{
+    return protocol == API_REST || protocol == API_REST_XML;
+}
 
 struct apply;
 struct tables_check;
@@ -254,7 +260,8 @@ const struct operation *operation_of_path(const struct operation_targets *target
                                           bool operators);
 
 /* Look up an operation by method and path, using operation.rest. */
-const struct operation *operation_of_rest(const char *method, const char *uri);
+const struct operation *operation_of_rest(enum api_protocol protocol, const char *method,
+                                          const char *uri);
 
 /* Look up an operation by a form's Action and Version. The version selects the API. */
 const struct operation *operation_of_form(const char *action, const char *version);

@@ -5,9 +5,11 @@
  */
 #pragma once
 
+#include "proto/task/task_network.h"
 #include "tests/bench/requests_world.h"
 
 #define NO_BOUNDARY  "'permissions_boundary':null"
+#define SECOND_VPC   "{'hosted_zone_id':'$made','vpc':{'vpc_id':'" VPC_ID "','vpc_region':'r'}}"
 #define SERVICE_TASK "a0000000000000000000000000000001"
 #define LARGE_WORKER "b0000000000000000000000000000001"
 
@@ -99,6 +101,20 @@ static const struct request_case {
      NULL,
      {{"ec2:AuthorizeSecurityGroupIngress"}}},
     {"ec2", "DeleteSubnet", "{'subnet_id':'$made'}", {NEW_SUBNET}},
+
+    {"route53",
+     "DeleteHostedZone",
+     "{'id':'$made'}",
+     {{"route53:CreateHostedZone", NULL, "made", "HostedZone.Id"}}},
+    {"route53",
+     "AssociateVPCWithHostedZone",
+     SECOND_VPC,
+     {{"route53:CreateHostedZone", NULL, "made", "HostedZone.Id"}}},
+    {"route53",
+     "DisassociateVPCFromHostedZone",
+     SECOND_VPC,
+     {{"route53:CreateHostedZone", NULL, "made", "HostedZone.Id"},
+      {"route53:AssociateVPCWithHostedZone", .request = SECOND_VPC}}},
 
     {"ecr", "CreateRepository", .members = "{'repository_name':'new'}"},
     {"ecr", "GetRepositoryPolicy DeleteRepositoryPolicy", NULL, {{"ecr:SetRepositoryPolicy"}}},

@@ -250,6 +250,13 @@ static const struct fill {
                                        "trust','permissions_boundary':null}"},
                     {"iam:PutRolePolicy", "{'role_name':'r#','policy_document':'$role_policy'}"}}},
 
+    {190, .steps = {{"route53:CreateHostedZone", "{'name':'z#.test','caller_reference':'#'}"},
+                    {"route53:CreateHealthCheck", "{'caller_reference':'#'}"}}},
+    {8990, .steps = {{"route53:ChangeResourceRecordSets",
+                      "{'change_batch':{'changes':[{'action':'CREATE','resource_record_set':{"
+                      "'name':'r#.a.test','type':'A','ttl':1,"
+                      "'resource_records':[{'value':'192.0.2.1'}]}}]}}"}}},
+
     {99990, .steps = {{"ecr:CreateRepository", "{'repository_name':'r#'}"}}},
     {100000,
      .steps = {{"cais:RecordImage",

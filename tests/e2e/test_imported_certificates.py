@@ -57,8 +57,8 @@ def test_a_typed_client_learns_what_is_wrong(lab, files):
         acm.describe_certificate(CertificateArn=f"arn:aws:acm:us-east-1:000000000000:certificate/{'0' * 8}-0000-0000-0000-{'0' * 12}")
     with pytest.raises(acm.exceptions.InvalidArnException):
         acm.delete_certificate(CertificateArn="arn:aws:acm:us-east-1:000000000000:certificate/none")
-    with pytest.raises(acm.exceptions.InvalidParameterException, match="ValidationMethod DNS is not supported"):
-        acm.request_certificate(DomainName="example.com", ValidationMethod="DNS")
+    with pytest.raises(acm.exceptions.InvalidParameterException, match="ValidationMethod EMAIL is not supported"):
+        acm.request_certificate(DomainName="example.com", ValidationMethod="EMAIL")
 
 
 def test_its_key_is_in_no_log_and_no_dump(lab, files):

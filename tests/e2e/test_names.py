@@ -18,6 +18,7 @@ import pytest
 
 import harness
 from harness import wait_until
+from hosted_zones import Zone, record, vpc
 from own_machine import on_a_machine_of_its_own
 from test_networks import address_of, running
 
@@ -139,11 +140,35 @@ def follow_the_cluster(lab, inside):
         balancer, lab.managers()["m1"]["api"]) != set())
 
     names = lab.client(service="servicediscovery")
-    vpc = lab.client(service="ec2").describe_vpcs()["Vpcs"][0]["VpcId"]
-    operation = names.get_operation(OperationId=names.create_private_dns_namespace(Name="own.example.org", Vpc=vpc)["OperationId"])
+    vpc_id = lab.client(service="ec2").describe_vpcs()["Vpcs"][0]["VpcId"]
+    operation = names.get_operation(OperationId=names.create_private_dns_namespace(Name="own.example.org", Vpc=vpc_id)["OperationId"])
     wait_until("the namespace hides its domain", lambda: "SOA" in inside.dig("own.example.org"))
     names.delete_namespace(Id=operation["Operation"]["Targets"]["NAMESPACE"])
     wait_until("the domain is outside again", lambda: inside.addresses("own.example.org") == ["192.0.2.1"])
+
+
+def resolve_hosted_zones(lab, inside, web, image):
+    api, ec2 = lab.client(service="route53"), lab.client(service="ec2")
+    own, other = ec2.describe_vpcs()["Vpcs"][0]["VpcId"], ec2.create_vpc(CidrBlock="10.9.0.0/16")["Vpc"]["VpcId"]
+    balancer = lab.client(service="elbv2").describe_load_balancers()["LoadBalancers"][0]["DNSName"]
+    targets = {"web": "web.shop", "front": balancer, "out": "www.example.org", "many": "many.example.org", "none": "none.test"}
+    Zone(api, "split.test", record("split.test", "A", "192.0.2.10"))
+    Zone(api, "split.test", record("split.test", "A", "192.0.2.11"), VPC=vpc(other))
+    Zone(api, "corp", *(record(f"{name}.corp", "CNAME", target) for name, target in targets.items()), VPC=vpc(own))
+    wait_until("the private zone resolves", lambda: set(inside.addresses("web.corp")) == {"web.shop.", *web})
+    assert set(inside.addresses("front.corp")[1:]) == set(inside.addresses(balancer))
+    assert inside.addresses("out.corp") == ["www.example.org.", "192.0.2.1"]
+    assert len(inside.addresses("many.corp")) == 1 + MANY
+    assert "status: NXDOMAIN" in inside.dig("none.corp")
+    assert inside.addresses("split.test", f"+ednsopt=65053:{other.encode().hex()}") == ["192.0.2.10"]
+    Zone(api, "split.test", record("split.test", "A", "192.0.2.12"), VPC=vpc(own))
+    wait_until("the private zone hides the public one", lambda: inside.addresses("split.test") == ["192.0.2.12"])
+    Zone(api, "shop", record("extra.shop", "A", "192.0.2.13"), record("web.shop", "A", "192.0.2.14"))
+    wait_until("a zone adds to the namespace", lambda: inside.addresses("extra.shop") == ["192.0.2.13"])
+    assert set(inside.addresses("web.shop")) == web
+    lab.client().register_task_definition(family="hosted", networkMode="bridge", containerDefinitions=[
+        {"name": "hosted", "image": image, "memory": 64, "command": ["sh", "-c", "for i in 1 2 3; do wget -qO- http://web.corp/ || exit; done"]}])
+    assert run_to_end(lab.client(), "hosted") == 0
 
 
 def flood(lab, flooding, inside, web):
@@ -222,6 +247,7 @@ def test_names_resolve_in_containers(tmp_path):
             wait_until("both tasks are found", lambda: set(inside.addresses("web.shop")) == web)
             resolve_all(lab, inside, outside, web)
             follow_the_cluster(lab, inside)
+            resolve_hosted_zones(lab, inside, web, image)
             flood(lab, other, inside, web)
             lose_the_agent(lab, inside, web)
             upgrade(lab, inside, web)

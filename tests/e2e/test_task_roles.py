@@ -152,6 +152,7 @@ SERVICES = {
     "Cloud Map": ("servicediscovery", "Route53AutoNaming_v20170314."), "STS": ("sts", "AWSSecurityTokenServiceV20110615."),
     "EC2": ("ec2", "AmazonEC2."), "Elastic Load Balancing": ("elasticloadbalancing", "ElasticLoadBalancing_v10."),
     "Certificate Manager": ("acm", "CertificateManager."), "CodeDeploy": ("codedeploy", "CodeDeploy_20141006."),
+    "Route 53": ("route53", "AWSDnsV20130401."),
     "Elastic Container Registry": ("ecr", "AmazonEC2ContainerRegistry_V20150921."),
     "Identity and Access Management": ("iam", "AWSIdentityManagementV20100508."),
     "CloudTrail": ("cloudtrail", "CloudTrail_20131101."), "CloudWatch": ("monitoring", "GraniteServiceVersion20100801."),

@@ -376,6 +376,19 @@ static const struct access_row logs_rows[] = {
     {"DescribeLogGroups TestMetricFilter", "*", .tagged = UNTAGGED},
 };
 
+static const struct access_row route53_rows[] = {
+    {"GetHostedZone UpdateHostedZoneComment DeleteHostedZone AssociateVPCWithHostedZone "
+     "DisassociateVPCFromHostedZone GetDNSSEC ChangeResourceRecordSets ListResourceRecordSets "
+     "ChangeTagsForResource ListTagsForResource",
+     "arn:aws:route53:::hostedzone/Z*", .tagged = TAGGED},
+    {"GetHealthCheck GetHealthCheckStatus UpdateHealthCheck DeleteHealthCheck",
+     "arn:aws:route53:::healthcheck/*-*", .tagged = TAGGED},
+    {"GetChange", "arn:aws:route53:::change/C1", UNTAGGED, .members = "{'id':'C1'}"},
+    {"CreateHostedZone ListHostedZones ListHostedZonesByName ListHostedZonesByVPC "
+     "CreateHealthCheck ListHealthChecks",
+     "*", .tagged = UNTAGGED},
+};
+
 static const struct access_row scheduler_rows[] = {
     {"CreateSchedule UpdateSchedule", AWS("scheduler") "schedule/night/night", TAGGED,
      .also = "iam:PassRole"},
@@ -564,6 +577,14 @@ static const struct access_api {
                  "metric_transformations':[{'metric_name':'m','metric_namespace':'n','metric_value'"
                  ":'1'}],'log_event_messages':['a'],'log_stream_name':'s','log_events':[{'"
                  "timestamp':1,'message':'a'}]}"},
+    {"route53", WITH_COUNT(route53_rows), "ChangeTagsForResource",
+     "{'id':'$hosted_zone','hosted_zone_id':'$hosted_zone','resource_id':'$hosted_zone',"
+     "'resource_type':'hostedzone','name':'new.test','dns_name':'a','caller_reference':'new',"
+     "'vpc':{'vpc_id':'$vpc','vpc_region':'r'},'vpc_id':'$vpc','vpc_region':'r',"
+     "'change_batch':{'changes':[{'action':'UPSERT','resource_record_set':{'name':'WWW.a.test.',"
+     "'type':'A','ttl':1,'resource_records':[{'value':'192.0.2.1'}]}}]},"
+     "'health_check_id':'$health_check',"
+     "'health_check_config':{'type':'HTTP','ip_address':'127.0.0.1'}}"},
     {"scheduler", WITH_COUNT(scheduler_rows), "TagResource",
      "{'name':'night','group_name':'night','resource_arn':'" AWS(
          "scheduler") "schedule-group/"

@@ -354,6 +354,16 @@ static const struct fixture {
      "rule", "Rules.0.RuleArn"},
     {"acm:ImportCertificate", "{" PEM "}", "certificate", "CertificateArn"},
 
+    {"route53:CreateHostedZone", "{'name':'a.test','caller_reference':'a'}", "hosted_zone",
+     "HostedZone.Id"},
+    {"route53:ChangeTagsForResource",
+     .request = "{'resource_type':'hostedzone','resource_id':'$hosted_zone'}"},
+    {"route53:CreateHealthCheck",
+     "{'caller_reference':'a','health_check_config':{'type':'HTTP','ip_address':'127.0.0.1'}}",
+     "health_check", "HealthCheck.Id"},
+    {"route53:ChangeTagsForResource",
+     .request = "{'resource_type':'healthcheck','resource_id':'$health_check'}"},
+
     {"ecs:CreateService",
      "{'service_name':'shop','task_definition':'app','desired_count':0,'deployment_controller':{'"
      "type':'CODE_DEPLOY'},'load_balancers':[{'target_group_arn':'$group','container_name':'Main','"

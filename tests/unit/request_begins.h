@@ -305,6 +305,40 @@ static const struct {
                                  "\"a\",\"Value\":\"b\"}]}"},
     {"acm.RemoveTagsFromCertificate",
      "{\"CertificateArn\":\"@certificate_arn\",\"Tags\":[{\"Key\":\"a\"}]}"},
+    {"route53.CreateHostedZone", "{\"Name\":\"?a.test|test\",\"CallerReference\":\"?a|b\"}"},
+    {"route53.CreateHostedZone", "{\"Name\":\"a.test\",\"CallerReference\":\"c\",\"VPC\":{"
+                                 "\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-1\"}}"},
+    {"route53.GetHostedZone", "{\"Id\":\"@hosted_zone_id\"}"},
+    {"route53.DeleteHostedZone", "{\"Id\":\"@hosted_zone_id\"}"},
+    {"route53.UpdateHostedZoneComment", "{\"Id\":\"@hosted_zone_id\"}"},
+    {"route53.GetChange", "{\"Id\":\"C1\"}"},
+    {"route53.GetDnssec", "{\"HostedZoneId\":\"@hosted_zone_id\"}"},
+    {"route53.ListResourceRecordSets", "{\"HostedZoneId\":\"@hosted_zone_id\"}"},
+    {"route53.AssociateVpcWithHostedZone", "{\"HostedZoneId\":\"@hosted_zone_id\",\"VPC\":{"
+                                           "\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-1\"}}"},
+    {"route53.DisassociateVpcFromHostedZone",
+     "{\"HostedZoneId\":\"@hosted_zone_id\",\"VPC\":{\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-"
+     "1\"}}"},
+    {"route53.ListHostedZonesByVpc", "{\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-1\"}"},
+    {"route53.ChangeResourceRecordSets",
+     "{\"HostedZoneId\":\"@hosted_zone_id\",\"ChangeBatch\":{\"Changes\":[{\"Action\":\"?UPSERT|"
+     "CREATE|DELETE\",\"ResourceRecordSet\":{\"Name\":\"?a.test|*.a.test\",\"Type\":\"A\",\"TTL\":"
+     "1,\"ResourceRecords\":[{\"Value\":\"192.0.2.1\"}]}}]}}"},
+    {"route53.ChangeResourceRecordSets",
+     "{\"HostedZoneId\":\"@hosted_zone_id\",\"ChangeBatch\":{\"Changes\":[{\"Action\":\"?UPSERT|"
+     "CREATE|DELETE\",\"ResourceRecordSet\":{\"Name\":\"?a.test|*.a.test\",\"Type\":\"A\","
+     "\"SetIdentifier\":\"?a|b\",\"Weight\":1,\"AliasTarget\":{\"HostedZoneId\":\"@hosted_zone_"
+     "id\",\"DNSName\":\"?a.test|*.a.test\"}}}]}}"},
+    {"route53.CreateHealthCheck", "{\"CallerReference\":\"?a|b|c\",\"HealthCheckConfig\":{\"Type\":"
+                                  "\"?HTTP|TCP\",\"IPAddress\":\"127.0.0.1\",\"Port\":1}}"},
+    {"route53.GetHealthCheck", "{\"HealthCheckId\":\"@health_check_id\"}"},
+    {"route53.GetHealthCheckStatus", "{\"HealthCheckId\":\"@health_check_id\"}"},
+    {"route53.UpdateHealthCheck", "{\"HealthCheckId\":\"@health_check_id\"}"},
+    {"route53.DeleteHealthCheck", "{\"HealthCheckId\":\"@health_check_id\"}"},
+    {"route53.ChangeTagsForResource",
+     "{\"ResourceType\":\"?hostedzone|healthcheck\",\"ResourceId\":\"@hosted_zone_id\"}"},
+    {"route53.ListTagsForResource",
+     "{\"ResourceType\":\"?hostedzone|healthcheck\",\"ResourceId\":\"@hosted_zone_id\"}"},
 #define SHOP       "\"applicationName\":\"shop\""
 #define SHOP_GROUP SHOP ",\"deploymentGroupName\":\"one\""
 #define SHOP_SPEC                                                                                  \

@@ -181,6 +181,10 @@ static const struct key_row {
     const char *members; /* Members added to those in the operation's row. */
 } key_rows[] = {
     {"acm:DomainNames", "example.com", "RequestCertificate", NULL},
+    {"route53:ChangeResourceRecordSetsActions", "UPSERT", "ChangeResourceRecordSets", NULL},
+    {"route53:ChangeResourceRecordSetsNormalizedRecordNames", "www.a.test",
+     "ChangeResourceRecordSets", NULL},
+    {"route53:ChangeResourceRecordSetsRecordTypes", "A", "ChangeResourceRecordSets", NULL},
     {"application-autoscaling:scalable-dimension", "ecs:service:DesiredCount", SCALINGS, NULL},
     {"application-autoscaling:service-namespace", "ecs", SCALINGS, NULL},
     {"aws:PrincipalIsAWSService", "false", "ecs:ListClusters", NULL},

@@ -149,8 +149,9 @@ static const struct {
     {"REST-JSON of another service", "POST /v1/pipes/nightly" HTTP SIGNED_FOR("pipes"), BODY("{}"),
      400, "x-amzn-errortype: UnknownOperationException\r\n",
      "Cais does not serve pipes: POST /v1/pipes/nightly"},
-    {"XML with paths", "GET /2013-04-01/hostedzone" HTTP SIGNED_FOR("route53"), BODY(""), 400,
-     "Content-Type: text/xml\r\n", "<Message>Cais does not serve route53.</Message>"},
+    {"XML with paths", "GET /2013-04-01/delegationset" HTTP SIGNED_FOR("route53"), BODY(""), 400,
+     "Content-Type: text/xml\r\n",
+     "<Message>Cais does not serve route53: GET /2013-04-01/delegationset</Message>"},
 };
 
 static size_t content_length(const struct reply *reply)

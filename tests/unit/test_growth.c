@@ -109,6 +109,8 @@ static const struct {
      "LimitExceededException"},
     {TABLE_CERTIFICATE_ORDER, 1000, "CertificateManager.RequestCertificate",
      "{'DomainName':'example.com'}", "LimitExceededException"},
+    {TABLE_HOSTED_ZONE, 200, "AWSDnsV20130401.CreateHostedZone",
+     "{'Name':'z#.test','CallerReference':'#'}", "TooManyHostedZones"},
     {TABLE_CODE_APPLICATION, 10000, CODE_DEPLOY "CreateApplication",
      "{'applicationName':'a#','computePlatform':'ECS'}", "ApplicationLimitExceededException"},
     {TABLE_DEPLOYMENT_GROUP, 10000, CODE_DEPLOY "CreateDeploymentGroup",

@@ -34,9 +34,12 @@ static State__CertificateOrder *order_new(const struct apply *a, const char *id,
             ADD(order, names, mem_string(request->subject_alternative_names[i]));
     text_set(&order->key_algorithm, request->key_algorithm ? request->key_algorithm : "RSA_2048");
     text_set(&order->idempotency_token, request->idempotency_token);
+    order->validates_by_dns = text_equals(request->validation_method, "DNS");
+    order->prefers_transparency =
+        request->options && request->options->certificate_transparency_logging_preference;
     if (request->certificate_authority_arn)
         order->issuer = STATE__CERTIFICATE_ISSUER__ISSUER_PRIVATE;
-    else if (request->validation_method)
+    else if (request->validation_method && !order->validates_by_dns)
         order->issuer = STATE__CERTIFICATE_ISSUER__ISSUER_ACME;
     return order;
 }
@@ -47,6 +50,7 @@ static bool repeats(const State__CertificateOrder *order, const State__Certifica
                    order->created_ms < earlier->created_ms + TOKEN_LIFE_MS &&
                    text_equals(order->key_algorithm, earlier->key_algorithm) &&
                    (!order->issuer || order->issuer == earlier->issuer) &&
+                   order->validates_by_dns == earlier->validates_by_dns &&
                    order->n_names == earlier->n_names;
 
     for (size_t i = 0; i < order->n_names && is_same; i++)

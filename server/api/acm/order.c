@@ -14,11 +14,16 @@ int order_find(struct txn *txn, const char *id, State__CertificateOrder **out)
     return r < 0 ? err_up(r) : 0;
 }
 
+bool order_shows_private(const State__CertificateOrder *order)
+{
+    return order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_PRIVATE && !order->validates_by_dns;
+}
+
 const char *order_type(const State__CertificateOrder *order)
 {
     if (!order)
         return "IMPORTED";
-    return order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_PRIVATE ? "PRIVATE" : "AMAZON_ISSUED";
+    return order_shows_private(order) ? "PRIVATE" : "AMAZON_ISSUED";
 }
 
 const char *order_unissued_status(const State__CertificateOrder *order)

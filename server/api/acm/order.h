@@ -18,6 +18,10 @@ enum { ORDER_CLOCK_SKEW_MS = 3600 * 1000 }; /* Times further in the future show 
 /* Get a certificate's order, which the caller frees. *out stays NULL if it was imported. */
 int order_find(struct txn *txn, const char *id, State__CertificateOrder **out);
 
+/* Return whether the Type is PRIVATE. Terraform refuses that after DNS validation, so then only the
+ * Issuer names the private authority. */
+bool order_shows_private(const State__CertificateOrder *order);
+
 /* Return ACM's Type. `order` is NULL for an imported certificate. */
 const char *order_type(const State__CertificateOrder *order);
 

@@ -8,6 +8,7 @@
 #include "proto/limits/api.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/certificate.h"
+#include "server/api/acm/dns_validation.h"
 #include "server/api/acm/names.h"
 #include "server/api/acm/order.h"
 #include "server/api/acm/uses.h"
@@ -37,8 +38,12 @@ static Acm__DomainValidation *validation_new(const State__CertificateOrder *orde
     validation->domain_name = mem_string(order->names[index]);
     validation->validation_domain = mem_string(order->names[index]);
     validation->validation_status = mem_string(status);
-    if (order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_ACME)
+    if (order->validates_by_dns) {
+        validation->validation_method = mem_string("DNS");
+        validation->resource_record = dns_validation_record(order->names[index]);
+    } else if (order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_ACME) {
         validation->validation_method = mem_string("HTTP");
+    }
     return validation;
 }
 
@@ -84,7 +89,12 @@ static void describe_order(const struct render *render, const State__Certificate
     }
     for (size_t i = 0; i < order->n_names; i++)
         ADD(detail, domain_validation_options, validation_new(order, i, validation));
-    if (order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_PRIVATE)
+    if (order->prefers_transparency) {
+        detail->options = (void *)message_new(&acm__certificate_options__descriptor);
+        detail->options->certificate_transparency_logging_preference = mem_string("ENABLED");
+        detail->options->export = mem_string("DISABLED");
+    }
+    if (order_shows_private(order))
         detail->certificate_authority_arn = certificate_authority_arn(render->settings);
 }
 

@@ -117,14 +117,23 @@ static const struct field_rule filter_rules[] = {
     {0},
 };
 
+/* Only ACM's defaults, which Terraform modules send. */
+static const struct field_rule option_rules[] = {
+    {"certificate_transparency_logging_preference", .choices = CHOICES("ENABLED"),
+     .error = "Options.CertificateTransparencyLoggingPreference {value} is not supported by Cais."},
+    {"export", .choices = CHOICES("DISABLED"),
+     .error = "Options.Export {value} is not supported by Cais."},
+    {0},
+};
+
 const struct field_rule certificate_rules[] = {
     {.only = "ImportCertificate", .check = check_import},
     {"certificate_arn", .except = "ImportCertificate", .text = check_arn},
-    {"options", .unsupported = true},
+    {"options", .rules = option_rules},
     {"domain_name", .required = true, .min = 1, .max = COMMON_NAME_CHARS, .text = check_domain},
     {"subject_alternative_names", .max = 100, .text = check_domain},
-    {"validation_method", .choices = CHOICES("HTTP"),
-     .error = "ValidationMethod {value} is not supported by Cais: use HTTP, or omit it."},
+    {"validation_method", .choices = CHOICES("DNS", "HTTP"),
+     .error = "ValidationMethod {value} is not supported by Cais: use DNS or HTTP, or omit it."},
     {"key_algorithm", .choices = CHOICES("RSA_2048", "EC_prime256v1", "EC_secp384r1")},
     {"idempotency_token", .min = 1, .max = 32},
     {"certificate_authority_arn", .min = 20, .max = 2048},

@@ -18,6 +18,8 @@ static const struct quota {
     [TABLE_ACCESS_POINT] = {2000, "access points", "AccessPointLimitExceeded"},
     [TABLE_MOUNT_TARGET] = {3000, "mount targets", "NetworkInterfaceLimitExceeded"},
     [TABLE_BUCKET_SETTING] = {10000, "bucket settings", LIMIT_EXCEEDED},
+    [TABLE_HOSTED_CHECK] = {200, "health checks", "TooManyHealthChecks"},
+    [TABLE_HOSTED_ZONE] = {200, "hosted zones", "TooManyHostedZones"},
     [TABLE_LOG_GROUP] = {100000, "log groups", LIMIT_EXCEEDED},
     [TABLE_DASHBOARD] = {500, "dashboards", "LimitExceededFault"},
     [TABLE_OIDC_PROVIDER] = {100, "OpenID Connect providers", "LimitExceeded"},

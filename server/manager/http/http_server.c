@@ -485,7 +485,7 @@ static enum MHD_Result answer_get(struct http_exchange *exchange, const char *me
 static bool is_call(const struct http_exchange *exchange, const char *url)
 {
     if (exchange_is_link(exchange) ||
-        (exchange->protocol == API_REST && protocol_operation(exchange)))
+        (protocol_is_rest(exchange->protocol) && protocol_operation(exchange)))
         return true;
     return strcmp(exchange->method, MHD_HTTP_METHOD_POST) == 0 &&
            (strcmp(url, "/") == 0 || exchange->protocol == API_CBOR ||

@@ -49,7 +49,6 @@ bool protocol_is_signed_for(const struct http_exchange *exchange, const char *na
            service.len == strlen(name) && memcmp(service.base, name, service.len) == 0;
 }
 
-/* These services use REST-XML, whose clients understand errors in the Query format. */
 static bool is_rest_xml(const struct http_exchange *exchange)
 {
     return protocol_is_signed_for(exchange, "route53") ||
@@ -68,7 +67,7 @@ enum api_protocol protocol_detect(const struct http_exchange *exchange)
         return protocol_is_signed_for(exchange, "ec2") ? API_EC2 : API_QUERY;
     if (strcmp(exchange_uri(exchange), "/") == 0)
         return API_JSON;
-    return is_rest_xml(exchange) ? API_QUERY : API_REST;
+    return is_rest_xml(exchange) ? API_REST_XML : API_REST;
 }
 
 /* ---- operation lookup */
@@ -103,7 +102,8 @@ const struct operation *protocol_operation(const struct http_exchange *exchange)
     case API_EC2:
         return operation_in_form(exchange->content);
     case API_REST:
-        return operation_of_rest(exchange->method, exchange_uri(exchange));
+    case API_REST_XML:
+        return operation_of_rest(exchange->protocol, exchange->method, exchange_uri(exchange));
     case API_JSON:
         break;
     }
@@ -274,10 +274,30 @@ static int parse_rest(const struct operation *operation, const struct http_reque
     return rest_parse(operation->request, operation->rest, request, out, out_problem);
 }
 
+/* ---- REST-XML: errors are as in the Query protocol */
+
+static int parse_rest_xml(const struct operation *operation, const struct http_request *request,
+                          ProtobufCMessage **out, Command__Problem **out_problem)
+{
+    return rest_parse_xml(operation->request, operation->rest, request, out, out_problem);
+}
+
+static void print_rest_xml(const struct http_exchange *exchange, const ProtobufCMessage *response,
+                           struct buffer *out)
+{
+    const char *name = operation_action(exchange->operation);
+
+    buffer_append_format(out, "<%sResponse", name);
+    print_namespace(exchange, out);
+    xml_print(response, XML_REST, out);
+    buffer_append_format(out, "</%sResponse>\n", name);
+}
+
 const struct protocol protocols[] = {
     [API_JSON] = {"application/x-amz-json-1.1", parse_json, print_json, refuse_json},
     [API_CBOR] = {"application/cbor", parse_cbor, print_cbor, refuse_cbor},
     [API_QUERY] = {"text/xml", parse_form, print_query, refuse_query},
     [API_REST] = {"application/json", parse_rest, print_json, refuse_json},
+    [API_REST_XML] = {"text/xml", parse_rest_xml, print_rest_xml, refuse_query},
     [API_EC2] = {"text/xml", parse_form, print_ec2, refuse_ec2},
 };

@@ -95,7 +95,7 @@ static char *error_message(const struct http_exchange *exchange, const struct un
 {
     const char *uri = exchange_uri(exchange);
 
-    if (exchange->protocol == API_REST && is_other(unserved) &&
+    if (protocol_is_rest(exchange->protocol) && is_other(unserved) &&
         strcmp(unserved->service, "s3") != 0)
         return mem_format("Cais does not serve %s: %s %.*s", unserved->service, exchange->method,
                           (int)strcspn(uri, "?"), uri);
@@ -130,8 +130,9 @@ bool is_for_other_service(const struct http_exchange *exchange)
 
 enum MHD_Result answer_unserved(struct http_exchange *exchange)
 {
-    const char *name =
-        protocol_is_form(exchange->protocol) ? "InvalidAction" : "UnknownOperationException";
+    const char *name = protocol_is_form(exchange->protocol) || exchange->protocol == API_REST_XML
+                           ? "InvalidAction"
+                           : "UnknownOperationException";
     struct unserved unserved = {0};
     scope(text_free) char *text = NULL;
 

@@ -5,6 +5,7 @@
 #include "server/api/operator/settings/catalog.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/services/backups/backups.h"
+#include "server/manager/services/dns/health_checks.h"
 #include "server/manager/services/experiments/experiments.h"
 #include "server/manager/services/gateway/image_expiry.h"
 #include "server/manager/services/gateway/image_registry.h"
@@ -225,6 +226,7 @@ static char *start_notifications(struct services *services, const struct manager
     runner_replace(manager->runner, controller);
     runner_replace(manager->runner,
                    events_new(notifications_allowed(controller), &manager->event_counts));
+    runner_replace(manager->runner, health_checks_new(notifications_allowed(controller)));
     return NULL;
 }
 

@@ -15,6 +15,7 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/render.h"
+#include "server/api/route53/tables.h"
 #include "storage/record.h"
 
 /* ---- routes */
@@ -232,6 +233,22 @@ static int add_domains(struct txn *txn, Network__Layout *layout)
     return err_up(scan.error);
 }
 
+static int add_hosted_zones(struct txn *txn, Network__Layout *layout)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &hosted_zone_name_table);
+    const Hosted__Zone *record;
+
+    while (scan_next(&scan, &record)) {
+        Network__HostedZone *zone = (void *)message_new(&network__hosted_zone__descriptor);
+
+        zone->name = mem_string(record->name);
+        for (size_t i = 0; i < record->n_vpcs; i++)
+            ADD(zone, vpc_ids, mem_string(record->vpcs[i]->vpc_id));
+        ADD(layout, hosted_zones, zone);
+    }
+    return err_up(scan.error);
+}
+
 /* ---- the whole layout */
 
 int layout_read(struct txn *txn, Network__Layout **out)
@@ -251,6 +268,8 @@ int layout_read(struct txn *txn, Network__Layout **out)
     /* Below this level, workers would not be notified of changes to domains. */
     if (r == 0 && settings && settings->level >= MAP_FIRST_LEVEL)
         r = add_domains(txn, layout);
+    if (r == 0)
+        r = add_hosted_zones(txn, layout);
     if (r < 0) {
         message_free(&layout->base);
         return err_up(r);

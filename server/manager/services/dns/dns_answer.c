@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
+#include "proto/network/dns_view.h"
 #include "proto/task/service_connect.h"
 #include "server/api/cloudmap/endpoints.h"
 #include "server/api/cloudmap/names.h"
@@ -18,6 +19,7 @@
 #include "server/api/render.h"
 #include "server/manager/guard.h"
 #include "server/manager/services/dns/dns_balancer.h"
+#include "server/manager/services/dns/dns_hosted.h"
 
 enum {
     HEADER_BYTES = 12,
@@ -95,6 +97,7 @@ struct resolution {
     const ldns_rr *question_rr;
     const char *name; /* Without the trailing dot. */
     size_t max_bytes; /* Maximum size of the answer. */
+    const char *view; /* As in dns_view.h, or NULL. */
 
     State__Namespace *zone_record;
     State__Registry *registry;
@@ -485,6 +488,8 @@ static ldns_pkt *answer_new(const struct resolution *resolution, ldns_pkt_rcode 
                                  ldns_rr_clone(resolution->question_rr)));
     if (ldns_pkt_edns(resolution->query))
         ldns_pkt_set_edns_udp_size(answer, DNS_UDP_MAX);
+    if (resolution->view)
+        ldns_pkt_set_edns_data(answer, ldns_rdf_clone(ldns_pkt_edns_data(resolution->query)));
     return answer;
 }
 
@@ -721,6 +726,48 @@ static int look_up(struct resolution *resolution, struct buffer *out)
     return 0;
 }
 
+/* ---- hosted zones */
+
+static int look_up_builtin(const void *context, const char *name, struct builtin_answer *out)
+{
+    const struct resolution *outer = context;
+    struct resolution inner = {
+        outer->answerer,         outer->now_ms, outer->txn, outer->query, outer->question_rr, name,
+        .max_bytes = DNS_UDP_MAX};
+    scope(buffer_fini) struct buffer wire = {0};
+    int r = look_up(&inner, &wire);
+
+    if (r == 0 && ldns_wire2pkt(&out->packet, wire.base, wire.len) != LDNS_STATUS_OK)
+        r = err_new(-EBADMSG);
+    out->zone = steal(inner.zone_record);
+    out->is_service = inner.registry != NULL;
+    resolution_fini(&inner);
+    return err_up(r);
+}
+
+/* Returns TABLE_ABSENT if no hosted zone answers for the name. */
+static int look_up_hosted(const struct resolution *resolution, struct buffer *out)
+{
+    struct hosted_query query = {
+        {resolution->txn, resolution->answerer->nodes, resolution->now_ms, 0},
+        resolution->question_rr,
+        resolution->view,
+        look_up_builtin,
+        resolution};
+    scope(pkt_free) ldns_pkt *answer = answer_new(resolution, LDNS_RCODE_NOERROR);
+    int r = dns_hosted_answer(&query, answer);
+
+    if (r == 0 && write_out(answer, resolution->max_bytes, out) > resolution->max_bytes) {
+        scope(pkt_free) ldns_pkt *truncated = answer_new(resolution, LDNS_RCODE_NOERROR);
+
+        ldns_pkt_set_tc(truncated, true);
+        write_out(truncated, resolution->max_bytes, out);
+    }
+    return render_up(r);
+}
+
+/* ---- the query */
+
 /* Return the queried name without the trailing dot. The caller frees the result. */
 static char *name_of(const ldns_rr *question_rr)
 {
@@ -730,6 +777,14 @@ static char *name_of(const ldns_rr *question_rr)
     if (len > 0 && name[len - 1] == '.')
         name[len - 1] = '\0';
     return name;
+}
+
+static bool read_view(const ldns_pkt *query, char out[DNS_VIEW_CHARS + 1])
+{
+    const ldns_rdf *options = ldns_pkt_edns_data(query);
+
+    return options &&
+           dns_view_read((struct bytes){ldns_rdf_data(options), ldns_rdf_size(options)}, out);
 }
 
 static size_t size_allowed(const ldns_pkt *query, size_t max_bytes)
@@ -760,6 +815,8 @@ int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes quer
     scope(pkt_free) ldns_pkt *pkt = NULL;
     scope(text_free) char *name = NULL;
     struct resolution resolution = {.answerer = answerer, .now_ms = now_ms};
+    char view[DNS_VIEW_CHARS + 1];
+    size_t zone_count = 0;
     int r;
 
     if (ldns_wire2pkt(&pkt, query.base, query.len) != LDNS_STATUS_OK) {
@@ -769,6 +826,7 @@ int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes quer
     if (ldns_pkt_qr(pkt))
         return 0;
     resolution.query = pkt;
+    resolution.view = answerer->client_translates && read_view(pkt, view) ? view : NULL;
     resolution.max_bytes = size_allowed(pkt, max_bytes);
     if (ldns_pkt_get_opcode(pkt) != LDNS_PACKET_QUERY || ldns_pkt_qdcount(pkt) != 1) {
         answer_with_rcode(&resolution,
@@ -786,6 +844,10 @@ int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes quer
     r = name ? guard_read(answerer->env, &txn) : -ENOMEM;
     resolution.txn = txn;
     if (r == 0)
+        r = txn_count(txn, TABLE_HOSTED_ZONE, &zone_count);
+    if (r == 0)
+        r = zone_count > 0 ? look_up_hosted(&resolution, out) : TABLE_ABSENT;
+    if (r == TABLE_ABSENT)
         r = look_up(&resolution, out);
     if (r < 0)
         answer_with_rcode(&resolution, LDNS_RCODE_SERVFAIL, out);

@@ -9,8 +9,8 @@
  *   internal                SOA and NS
  *   ns.internal             A or AAAA: the managers that are alive, unless a service has this name
  *
- * It also answers queries for load balancers, and those of Service Connect proxies
- * (service_connect.h).
+ * It also answers queries for load balancers and hosted zones (dns_hosted.h), and those of Service
+ * Connect proxies (service_connect.h).
  */
 #pragma once
 
@@ -36,7 +36,7 @@ void dns_answerer_free(struct dns_answerer *answerer);
 void dns_answerer_set_managers(struct dns_answerer *answerer, struct live_managers *managers);
 /* The same for the listeners that cannot be reached. */
 void dns_answerer_set_unreachable(struct dns_answerer *answerer, struct unreachable *unreachable);
-/* Set whether the next answers are for clients that can use virtual addresses. */
+/* Set whether the next answers are for workers, whose tasks have virtual addresses and views. */
 void dns_answerer_set_translates(struct dns_answerer *answerer, bool translates);
 
 /* Answer a query, which may be arbitrary bytes. Appends the answer to `out`, or nothing if there is

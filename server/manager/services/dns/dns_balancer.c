@@ -8,6 +8,8 @@
 #include "proto/task/attributes.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/instance/shutdown.h"
+#include "server/api/elbv2/balancer_health.h"
+#include "server/api/elbv2/dns_name.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/targets.h"
 
@@ -27,6 +29,7 @@ struct found {
 struct chosen {
     uint64_t balancer_seq;
     bool *is_included; /* Indexed by node. */
+    bool has_health, is_healthy;
 };
 
 struct dns_nodes {
@@ -254,7 +257,8 @@ static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
         return err_up(r);
     }
     nodes->chosen = mem_resize(nodes->chosen, nodes->chosen_count + 1, sizeof *nodes->chosen);
-    nodes->chosen[nodes->chosen_count++] = (struct chosen){balancer->seq, node_filter.is_included};
+    nodes->chosen[nodes->chosen_count++] =
+        (struct chosen){balancer->seq, .is_included = node_filter.is_included};
     *out = node_filter.is_included;
     return 0;
 }
@@ -275,40 +279,6 @@ State__Namespace *dns_balancer_zone(void)
     zone->dns = true;
     zone->ttl_s = TTL_S;
     return zone;
-}
-
-/* Return the load balancer's own name: the part of the first label before its last hyphen. */
-static char *balancer_name_of(const char *name)
-{
-    static const char internal[] = "internal-";
-    size_t label = strcspn(name, "."), len = label;
-
-    if (strncasecmp(name, internal, strlen(internal)) == 0) {
-        name += strlen(internal);
-        label -= strlen(internal);
-    }
-    for (len = label; len > 0 && name[len - 1] != '-'; len--)
-        ;
-    return mem_format("%.*s", len > 0 ? (int)len - 1 : 0, name);
-}
-
-static int find_balancer(struct txn *txn, const char *name, State__LoadBalancer **out)
-{
-    scope(text_free) char *balancer_name = balancer_name_of(name);
-    scope(text_free) char *dns_name = NULL;
-    scope(settings_record_free) State__Settings *settings = NULL;
-    scope(load_balancer_record_free) State__LoadBalancer *found = NULL;
-    int r = table_load_balancer_by_name(txn, balancer_name, &found);
-
-    if (r == 0)
-        r = table_settings(txn, &settings);
-    if (r != 0)
-        return r > 0 ? TABLE_ABSENT : err_up(r);
-    dns_name = balancer_dns_name(settings, found);
-    if (strcasecmp(dns_name, name) != 0)
-        return TABLE_ABSENT;
-    *out = steal(found);
-    return 0;
 }
 
 /* ---- presenting it as a Cloud Map service */
@@ -370,7 +340,7 @@ int dns_balancer_find(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms,
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     State__Registry *registry;
     const bool *is_included = NULL;
-    int r = dns_balancer_owns(name) ? find_balancer(txn, name, &balancer) : TABLE_ABSENT;
+    int r = dns_balancer_owns(name) ? balancer_by_dns_name(txn, name, &balancer) : TABLE_ABSENT;
 
     if (r == 0)
         r = find_nodes(nodes, txn, now_ms);
@@ -384,4 +354,23 @@ int dns_balancer_find(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms,
             add_instance(registry, balancer, &nodes->items[i]);
     *out = registry;
     return 0;
+}
+
+int dns_balancer_is_healthy(struct dns_nodes *nodes, struct txn *txn, const char *name, bool *out)
+{
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    int r = balancer_by_dns_name(txn, name, &balancer);
+
+    *out = false;
+    for (size_t i = 0; i < nodes->chosen_count && r == 0; i++) {
+        struct chosen *chosen = &nodes->chosen[i];
+
+        if (chosen->balancer_seq != balancer->seq)
+            continue;
+        if (!chosen->has_health)
+            r = balancer_is_healthy(txn, balancer, &chosen->is_healthy);
+        chosen->has_health = r == 0;
+        *out = chosen->is_healthy;
+    }
+    return r < 0 ? err_up(r) : 0;
 }

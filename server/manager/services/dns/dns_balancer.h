@@ -29,3 +29,6 @@ State__Namespace *dns_balancer_zone(void);
  * node serves it. The caller frees *out. Returns TABLE_ABSENT if there is no such load balancer. */
 int dns_balancer_find(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms, const char *name,
                       State__Registry **out);
+
+/* Like balancer_is_healthy(), cached, for a name that dns_balancer_find() has just found. */
+int dns_balancer_is_healthy(struct dns_nodes *nodes, struct txn *txn, const char *name, bool *out);

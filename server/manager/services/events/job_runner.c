@@ -143,7 +143,7 @@ static void start_request(struct job_runner *job_runner, struct job *job)
     sender_request(job_runner->sender,
                    &(struct sender_request){job->method, buffer_text(&job->http.url),
                                             job->http.headers, job->http.n_headers, job->body,
-                                            HTTP_TIMEOUT_MS, job});
+                                            HTTP_TIMEOUT_MS, job, NULL});
 }
 
 /* The statuses that AWS retries. 0 means that there was no response. */

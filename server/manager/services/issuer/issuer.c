@@ -1,6 +1,7 @@
 #include "server/manager/services/issuer/issuer.h"
 
 #include "proto/base/text.h"
+#include "server/api/acm/dns_validation.h"
 #include "server/api/acm/order.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"
@@ -73,8 +74,10 @@ static int find_order(const struct issuer *issuer, struct txn *txn, struct work 
     const State__CertificateOrder *order;
 
     while (!work->has_outcome && scan_next(&scan, &order)) {
-        bool is_due = order_due_ms(order, work->keys->id, now_ms) <= now_ms;
+        bool lacks_records, is_due;
 
+        scan.error = dns_validation_is_pending(txn, order, &lacks_records);
+        is_due = !lacks_records && order_due_ms(order, work->keys->id, now_ms) <= now_ms;
         work->has_outcome =
             outcome && text_equals(outcome->id, order->id) && outcome->revision == order->revision;
         if (work->has_outcome || (is_due && (!work->order || goes_before(order, work->order)))) {

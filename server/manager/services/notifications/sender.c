@@ -36,7 +36,8 @@ struct transfer {
     void *context;
     struct notification notification;
     CURL *easy;
-    struct curl_slist *headers, *recipients;
+    struct curl_slist *headers, *recipients, *endpoints;
+    struct buffer *response;   /* NULL: the body is discarded. */
     char host[HOST_CHARS + 1]; /* The URL's host; unset for an email to the operator's relay. */
     char error[CURL_ERROR_SIZE];
     size_t sent_bytes, response_bytes;
@@ -60,11 +61,12 @@ static curl_socket_t open_socket(void *context, curlsocktype purpose, struct cur
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
-static size_t discard_response(char *data, size_t size, size_t count, void *context)
+static size_t receive_response(char *data, size_t size, size_t count, void *context)
 {
     struct transfer *transfer = context;
 
-    (void)data;
+    if (transfer->response)
+        buffer_append(transfer->response, data, size * count);
     transfer->response_bytes += size * count;
     return transfer->response_bytes > SENDER_RESPONSE_BYTES ? 0 : size * count;
 }
@@ -109,6 +111,7 @@ static void transfer_free(struct transfer *transfer)
     sender->curl->easy_cleanup(transfer->easy);
     sender->curl->slist_free_all(transfer->headers);
     sender->curl->slist_free_all(transfer->recipients);
+    sender->curl->slist_free_all(transfer->endpoints);
     list_remove(&transfer->link);
     sender->count--;
     notification_fini(&transfer->notification);
@@ -175,6 +178,23 @@ static void set_body(struct transfer *transfer, const void *base, size_t len)
     curl->easy_setopt(transfer->easy, CURLOPT_POSTFIELDS, base);
 }
 
+/* The allowlist judges the endpoint: the URL's host is only what the request calls it. */
+static void set_probe(struct transfer *transfer, const struct sender_probe *probe)
+{
+    const struct curl_library *curl = transfer->sender->curl;
+    scope(text_free) char *rule =
+        mem_format(strchr(probe->endpoint, ':') ? "::[%s]:" : "::%s:", probe->endpoint);
+
+    snprintf(transfer->host, sizeof transfer->host, "%s", probe->endpoint);
+    transfer->response = probe->response;
+    transfer->endpoints = curl->slist_append(NULL, rule);
+    curl->easy_setopt(transfer->easy, CURLOPT_CONNECT_TO, transfer->endpoints);
+    curl->easy_setopt(transfer->easy, CURLOPT_CONNECT_ONLY, (long)probe->only_connects);
+    curl->easy_setopt(transfer->easy, CURLOPT_FORBID_REUSE, 1L);
+    curl->easy_setopt(transfer->easy, CURLOPT_SSL_VERIFYPEER, 0L);
+    curl->easy_setopt(transfer->easy, CURLOPT_SSL_VERIFYHOST, 0L);
+}
+
 static void set_mail(struct transfer *transfer, const State__Subscription *to)
 {
     const struct sender_config *config = &transfer->sender->config;
@@ -220,7 +240,7 @@ static void begin(struct transfer *transfer, long timeout_ms)
     curl->easy_setopt(transfer->easy, CURLOPT_ERRORBUFFER, transfer->error);
     curl->easy_setopt(transfer->easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
     curl->easy_setopt(transfer->easy, CURLOPT_OPENSOCKETDATA, transfer);
-    curl->easy_setopt(transfer->easy, CURLOPT_WRITEFUNCTION, discard_response);
+    curl->easy_setopt(transfer->easy, CURLOPT_WRITEFUNCTION, receive_response);
     curl->easy_setopt(transfer->easy, CURLOPT_WRITEDATA, transfer);
     curl->easy_setopt(transfer->easy, CURLOPT_PROXY, "");
     curl->easy_setopt(transfer->easy, CURLOPT_FOLLOWLOCATION, 0L);
@@ -266,6 +286,8 @@ void sender_request(struct sender *sender, const struct sender_request *request)
         set_body(transfer, request->body, strlen(request->body));
         sender->curl->easy_setopt(transfer->easy, CURLOPT_CUSTOMREQUEST, request->method);
     }
+    if (request->probe)
+        set_probe(transfer, request->probe);
     begin(transfer, request->timeout_ms);
 }
 
@@ -288,6 +310,7 @@ static void classify_result(const struct transfer *transfer, CURLcode code, stru
     if (code == CURLE_WRITE_ERROR && transfer->response_bytes > SENDER_RESPONSE_BYTES)
         code = CURLE_OK; /* The status is known. */
     curl->easy_getinfo(transfer->easy, CURLINFO_RETRY_AFTER, &retry_after_s);
+    out->is_complete = code == CURLE_OK;
     out->status = code == CURLE_OK ? status : 0;
     if (retry_after_s > 0 && retry_after_s < INT32_MAX)
         out->retry_after_ms = (uint64_t)retry_after_s * 1000;

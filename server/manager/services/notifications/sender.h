@@ -31,6 +31,13 @@ void sender_free(struct sender *sender);
 void sender_send(struct sender *sender, const struct delivery *delivery,
                  const State__Subscription *to, struct notification *notification);
 
+/* A health check: it uses a new connection, and does not verify certificates. */
+struct sender_probe {
+    const char *endpoint; /* The address or name to connect to, instead of the URL's host. */
+    bool only_connects;
+    struct buffer *response; /* Receives the body. Borrowed until the request has ended. */
+};
+
 /* An HTTP request that is not a notification. */
 struct sender_request {
     const char *method;
@@ -39,7 +46,8 @@ struct sender_request {
     size_t header_count;
     const char *body; /* Not sent with GET and HEAD. Borrowed until the request has ended. */
     long timeout_ms;
-    void *context; /* Returned in `struct sent`. */
+    void *context;                    /* Returned in `struct sent`. */
+    const struct sender_probe *probe; /* May be NULL. */
 };
 void sender_request(struct sender *sender, const struct sender_request *request);
 
@@ -53,6 +61,7 @@ struct sent {
     void *context;
     long status;             /* The status of a complete HTTP response; otherwise 0. */
     uint64_t retry_after_ms; /* From the Retry-After header, or 0. */
+    bool is_complete;        /* There was a response, or the connection that a probe asked for. */
 };
 bool sender_ended(struct sender *sender, struct sent *out);
 

@@ -6,7 +6,8 @@ enum {
     LABEL_BYTES = 63,
     OPT_BYTES = 11, /* The OPT record: root name, type, size, code, version, flags and length. */
     OPT_TYPE = 41,
-    NAME_POINTER = 0xc000, /* Marks the offset of an earlier name. */
+    RECORD_HEADER_BYTES = 10, /* After the name: type, class, TTL and length. */
+    NAME_POINTER = 0xc000,    /* Marks the offset of an earlier name. */
 
     /* Offsets in the header. */
     FLAGS = 2,
@@ -84,6 +85,27 @@ static void read_edns(struct bytes message, size_t at, struct dns_query *out)
     out->edns_version = record[6];
 }
 
+/* Walk the records from `at` on to the EDNS record. */
+static void read_view(struct bytes message, size_t at, struct dns_query *out)
+{
+    const uint8_t *wire = message.base;
+
+    for (;;) {
+        size_t data, len;
+
+        while (at < message.len && wire[at] != 0 && wire[at] <= LABEL_BYTES)
+            at += 1 + (size_t)wire[at];
+        at += at < message.len && wire[at] != 0 ? 2 : 1; /* A pointer, or the root. */
+        data = at + RECORD_HEADER_BYTES;
+        if (data > message.len)
+            return;
+        len = number_at(wire + data - 2);
+        if (number_at(wire + at) == OPT_TYPE && len <= message.len - data)
+            (void)dns_view_read((struct bytes){wire + data, len}, out->view);
+        at = data + len;
+    }
+}
+
 int dns_query_parse(struct bytes message, struct dns_query *out)
 {
     const uint8_t *wire = message.base;
@@ -99,13 +121,20 @@ int dns_query_parse(struct bytes message, struct dns_query *out)
     if (end == 0)
         return DNS_QUERY_INVALID;
     read_edns(message, end, out);
+    if (out->has_edns)
+        read_view(message, end, out);
     return 0;
 }
 
 bool dns_query_of_answer(struct bytes answer, struct dns_query *out)
 {
+    size_t end;
+
     *out = (struct dns_query){0};
-    return has_header(answer, true) && read_question(answer, out) != 0;
+    end = has_header(answer, true) ? read_question(answer, out) : 0;
+    if (end != 0)
+        read_view(answer, end, out);
+    return end != 0;
 }
 
 enum dns_code dns_code_of(struct bytes message)
@@ -123,6 +152,8 @@ int dns_query_compare(const struct dns_query *a, const struct dns_query *b)
         return a->type - b->type;
     if (a->class != b->class)
         return a->class - b->class;
+    if (strcmp(a->view, b->view) != 0)
+        return strcmp(a->view, b->view);
     return compare_ignoring_case(a->name, b->name, a->name_len);
 }
 
@@ -184,10 +215,30 @@ static void append_question(const struct dns_query *query, struct buffer *out)
     append_number(out, query->class);
 }
 
+static void append_edns(const struct dns_query *query, enum dns_code code, struct buffer *out)
+{
+    const uint8_t start[OPT_BYTES - 2] = {
+        0, 0, OPT_TYPE, DNS_DATAGRAM_BYTES >> 8, 0, (uint8_t)(code >> 4)};
+    unsigned len = (unsigned)strlen(query->view);
+
+    buffer_append(out, start, sizeof start);
+    append_number(out, len > 0 ? DNS_OPTION_HEADER_BYTES + len : 0);
+    if (len > 0) {
+        append_number(out, DNS_VIEW_OPTION);
+        append_number(out, len);
+        buffer_append(out, query->view, len);
+    }
+}
+
 void dns_query_write(const struct dns_query *query, struct buffer *out)
 {
-    buffer_append(out, (uint8_t[DNS_HEADER_BYTES]){[QUESTIONS + 1] = 1}, DNS_HEADER_BYTES);
+    bool has_view = query->view[0] != '\0';
+    const uint8_t header[DNS_HEADER_BYTES] = {[QUESTIONS + 1] = 1, [ADDITIONALS + 1] = has_view};
+
+    buffer_append(out, header, sizeof header);
     append_question(query, out);
+    if (has_view)
+        append_edns(query, DNS_NOERROR, out);
 }
 
 static void append_record(const struct dns_query *query, const struct dns_record *record,
@@ -215,8 +266,6 @@ static void append_answer(const struct dns_query *query, enum dns_code code,
         [ANSWERS + 1] = record != NULL,
         [ADDITIONALS + 1] = query->has_edns,
     };
-    const uint8_t edns[OPT_BYTES] = {
-        0, 0, OPT_TYPE, DNS_DATAGRAM_BYTES >> 8, 0, (uint8_t)(code >> 4)};
 
     buffer_append(out, header, sizeof header);
     if (query->name_len > 0)
@@ -224,7 +273,7 @@ static void append_answer(const struct dns_query *query, enum dns_code code,
     if (record)
         append_record(query, record, out);
     if (query->has_edns)
-        buffer_append(out, edns, sizeof edns);
+        append_edns(query, code, out);
 }
 
 void dns_query_fail(const struct dns_query *query, enum dns_code code, struct buffer *out)

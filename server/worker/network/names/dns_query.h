@@ -2,7 +2,8 @@
  * The question of a DNS message (RFC 1035), and the options of its EDNS record (RFC 6891). Does no
  * I/O.
  *
- * This is all that the DNS server parses of the messages from tasks and outside servers.
+ * This is all that the DNS server parses of the messages from tasks, and of those that it relays
+ * from outside servers.
  */
 #pragma once
 
@@ -10,6 +11,7 @@
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
+#include "proto/network/dns_view.h"
 
 enum {
     DNS_HEADER_BYTES = 12,
@@ -42,7 +44,8 @@ struct dns_query {
     uint16_t type, class;
     bool has_edns;
     uint8_t edns_version;
-    uint16_t edns_bytes; /* The longest datagram that the client accepts. */
+    uint16_t edns_bytes;           /* The longest datagram that the client accepts. */
+    char view[DNS_VIEW_CHARS + 1]; /* Empty unless the name is in a hosted zone. */
 };
 
 /* Parse a query from untrusted bytes. Fills *out even on failure. */
@@ -52,7 +55,7 @@ int dns_query_parse(struct bytes message, struct dns_query *out);
  * question. */
 bool dns_query_of_answer(struct bytes answer, struct dns_query *out);
 
-/* Compare by name, ignoring case, and by type and class. */
+/* Compare by name, ignoring case, and by type, class and view. */
 int dns_query_compare(const struct dns_query *a, const struct dns_query *b);
 
 bool dns_query_is_for(const struct dns_query *query, const char *name);
@@ -69,7 +72,7 @@ bool dns_query_is_answered(const struct dns_query *query, uint16_t id, struct by
 /* Return the response code of a message, which must have a header. */
 enum dns_code dns_code_of(struct bytes message);
 
-/* Append the question as a query without id or EDNS. */
+/* Append the question as a query without id, and with EDNS only for a view. */
 void dns_query_write(const struct dns_query *query, struct buffer *out);
 
 /* Append an answer with a response code and no records. */

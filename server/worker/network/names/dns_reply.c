@@ -34,8 +34,13 @@ static void push(ldns_pkt *packet, ldns_pkt_section section, ldns_rr *record)
 static void push_copies(const struct dns_reply *reply, const ldns_rr_list *records, size_t count,
                         ldns_pkt_section section, ldns_pkt *packet)
 {
-    for (size_t i = 0; i < count; i++) {
-        size_t at = (reply->rotation + i) % ldns_rr_list_rr_count(records);
+    size_t all = ldns_rr_list_rr_count(records), chain = 0;
+
+    /* C libraries follow CNAMEs in order, so only the records after them rotate. */
+    while (chain < all && ldns_rr_get_type(ldns_rr_list_rr(records, chain)) == LDNS_RR_TYPE_CNAME)
+        chain++;
+    for (size_t i = 0; i < count && i < all; i++) {
+        size_t at = i < chain ? i : chain + (reply->rotation + i - chain) % (all - chain);
         ldns_rr *copy = ldns_rr_clone(ldns_rr_list_rr(records, at));
 
         mem_must_have(copy);
@@ -77,7 +82,8 @@ static ldns_pkt *packet_new(const struct dns_reply *reply, const ldns_pkt *answe
     ldns_pkt_set_qr(packet, true);
     ldns_pkt_set_rd(packet, query->wants_recursion);
     ldns_pkt_set_ra(packet, true);
-    ldns_pkt_set_tc(packet, !reply->is_tcp && counts.answers < ldns_pkt_ancount(answer));
+    ldns_pkt_set_tc(packet, !reply->is_tcp &&
+                                (ldns_pkt_tc(answer) || counts.answers < ldns_pkt_ancount(answer)));
     ldns_pkt_set_rcode(packet, (uint8_t)ldns_pkt_get_rcode(answer));
     if (query->has_edns)
         ldns_pkt_set_edns_udp_size(packet, DNS_DATAGRAM_BYTES);

@@ -130,6 +130,7 @@ static void handle_query(struct name_port *port, struct client *client,
 
     if (r == DNS_QUERY_NONE)
         return;
+    query.view[0] = '\0'; /* A task cannot choose its view. */
     if (port->request_count == PORT_REQUESTS) {
         log_limited(port, "waiting");
         request_cancel(list_entry(port->requests.next, struct request, link));

@@ -16,6 +16,7 @@
 #include "server/net/local.h"
 #include "server/worker/network/names/cluster_names.h"
 #include "server/worker/network/names/forwarding.h"
+#include "server/worker/network/names/hosted_names.h"
 #include "server/worker/network/names/member_names.h"
 #include "server/worker/network/names/name_control.h"
 #include "server/worker/network/names/served_tasks.h"
@@ -66,15 +67,20 @@ static bool query_agent(void *context, struct bytes query)
 }
 
 /* Managers know virtual addresses too, and sooner, but may be down. */
-static void resolve_in_cluster(struct name_server *server, struct name_request *request)
+static void resolve(struct name_server *server, struct name_request *request, struct bytes message)
 {
-    uint32_t address = name_sources_find_virtual(server->sources, &request->query);
+    bool is_ours = name_sources_is_ours(server->sources, &request->query, request->vpc_id);
+    uint32_t address = is_ours ? name_sources_find_virtual(server->sources, &request->query) : 0;
     char text[CIDR_TEXT_BYTES];
 
     if (address)
         member_names_answer(request, ipv4_print(address, text));
-    else
+    else if (name_sources_is_hosted(server->sources, &request->query, request->vpc_id))
+        hosted_names_resolve(&server->loop, server->cluster, server->sources, request);
+    else if (is_ours)
         cluster_names_resolve(server->cluster, request, uv_now(&server->loop));
+    else
+        forwarding_begin(&server->loop, name_sources_upstreams(server->sources), request, message);
 }
 
 static void on_query(void *context, struct name_request *request, struct bytes message)
@@ -85,10 +91,8 @@ static void on_query(void *context, struct name_request *request, struct bytes m
 
     if (address)
         member_names_answer(request, address);
-    else if (name_sources_is_ours(server->sources, &request->query, request->vpc_id))
-        resolve_in_cluster(server, request);
     else
-        forwarding_begin(&server->loop, name_sources_upstreams(server->sources), request, message);
+        resolve(server, request, message);
 }
 
 /* ---- exiting */

@@ -2,6 +2,7 @@
  * `cais names DIR`: the DNS server for a worker's containers.
  *
  *   task ──> name_port ──┬─> member_names
+ *                        ├─> hosted_names ───> the next one, and perhaps then the last
  *                        ├─> cluster_names ──> agent (name_agent) ──> any manager
  *                        └─> forwarding ─────> the host's DNS servers
  *

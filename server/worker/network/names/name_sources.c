@@ -87,6 +87,20 @@ bool name_sources_is_ours(struct name_sources *sources, const struct dns_query *
     return sources->layout && has_domain_of(sources->layout, query, vpc_id);
 }
 
+bool name_sources_is_hosted(const struct name_sources *sources, const struct dns_query *query,
+                            const char *vpc_id)
+{
+    for (size_t i = 0; sources->layout && i < sources->layout->n_hosted_zones; i++) {
+        const Network__HostedZone *zone = sources->layout->hosted_zones[i];
+
+        if (dns_query_is_in(query, zone->name) &&
+            (!vpc_id || zone->n_vpc_ids == 0 ||
+             text_in_array(vpc_id, zone->vpc_ids, zone->n_vpc_ids)))
+            return true;
+    }
+    return false;
+}
+
 uint32_t name_sources_find_virtual(const struct name_sources *sources,
                                    const struct dns_query *query)
 {
@@ -109,6 +123,8 @@ int name_sources_save(const char *dir, const Network__Layout *layout)
     domains.n_domains = layout->n_domains;
     domains.vpc_domains = layout->vpc_domains;
     domains.n_vpc_domains = layout->n_vpc_domains;
+    domains.hosted_zones = layout->hosted_zones;
+    domains.n_hosted_zones = layout->n_hosted_zones;
     domains.member_names = layout->member_names;
     domains.n_member_names = layout->n_member_names;
     domains.virtual_services = layout->virtual_services;

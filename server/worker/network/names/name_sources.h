@@ -34,6 +34,10 @@ void name_sources_free(struct name_sources *sources);
 bool name_sources_is_ours(struct name_sources *sources, const struct dns_query *query,
                           const char *vpc_id);
 
+/* The same for hosted zones. Call it after name_sources_is_ours(). */
+bool name_sources_is_hosted(const struct name_sources *sources, const struct dns_query *query,
+                            const char *vpc_id);
+
 /* Return the virtual address that an A or AAAA query names, or 0. Call it after
  * name_sources_is_ours() has returned true. */
 uint32_t name_sources_find_virtual(const struct name_sources *sources,

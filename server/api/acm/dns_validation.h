@@ -1,0 +1,15 @@
+/*
+ * ValidationMethod DNS: a certificate is first issued once each of its names has a certain CNAME in
+ * one of the cluster's public hosted zones.
+ */
+#pragma once
+
+#include "proto/acm.pb-c.h"
+#include "server/api/acm/tables.h"
+
+/* Return the record that a name needs. As in ACM, it is the same for all certificates, and for a
+ * wildcard and its base. The caller frees it. */
+Acm__ResourceRecord *dns_validation_record(const char *name);
+
+/* Set *out to whether the order still lacks one of its records. */
+int dns_validation_is_pending(struct txn *txn, const State__CertificateOrder *order, bool *out);

@@ -1,0 +1,27 @@
+/*
+ * The operations and the command of Amazon Route 53. operations.c has a row for each. The managers'
+ * name server answers from its tables (server/manager/services/dns/dns_hosted.h).
+ */
+#pragma once
+
+#include "server/api/kit/rules.h"
+#include "server/api/operation.h"
+
+extern const struct api_definition route53_api;
+extern const struct field_rule route53_rules[];
+
+int render_get_hosted_zone(struct render *render);
+int render_list_hosted_zones(struct render *render);
+int render_list_hosted_zones_by_name(struct render *render);
+int render_list_hosted_zones_by_vpc(struct render *render);
+int render_get_dnssec(struct render *render);
+int render_list_resource_record_sets(struct render *render);
+int render_get_change(struct render *render);
+int render_get_health_check(struct render *render);
+int render_get_health_check_status(struct render *render);
+int render_list_health_checks(struct render *render);
+int render_hosted_tags(struct render *render);
+
+command_applier apply_change_hosted;
+
+access_collector access_hosted, access_record_changes, access_get_change;
