@@ -140,7 +140,11 @@ struct txn;
     X(HOSTED_ZONE, hosted_zone)               /* id -> hosted.Zone */                              \
     X(HOSTED_ZONE_NAME, hosted_zone_name)     /* reversed name, id -> hosted.Zone without tags */  \
     X(HOSTED_NODE, hosted_node)               /* zone id, reversed name -> hosted.Node */          \
-    X(HOSTED_CHECK, hosted_check)             /* id -> hosted.Check */
+    X(HOSTED_CHECK, hosted_check)             /* id -> hosted.Check */                             \
+    X(SCALING_GROUP, scaling_group)           /* name -> fleet.Group */                            \
+    X(LAUNCH_CONFIGURATION, launch_configuration) /* name -> asg.LaunchConfiguration */            \
+    X(TEMPLATE_VERSION, template_version)         /* id, number -> fleet.TemplateVersion */        \
+    X(INSTANCE_PROFILE, instance_profile)         /* name -> fleet.InstanceProfile */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

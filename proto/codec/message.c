@@ -147,3 +147,30 @@ bool message_has_non_default(const ProtobufCMessage *message, const char *name)
         return false;
     return message_has_value(message, name);
 }
+
+static void swap_member(ProtobufCMessage *a, ProtobufCMessage *b, size_t offset, size_t size)
+{
+    char saved[sizeof(ProtobufCBinaryData)];
+
+    memcpy(saved, (char *)a + offset, size);
+    memcpy((char *)a + offset, (char *)b + offset, size);
+    memcpy((char *)b + offset, saved, size);
+}
+
+void message_overlay(ProtobufCMessage *to, const ProtobufCMessage *from)
+{
+    scope(message_free) ProtobufCMessage *copy = message_copy_as(to->descriptor, from);
+
+    for (unsigned i = 0; i < to->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &to->descriptor->fields[i];
+        bool is_list = field->label == PROTOBUF_C_LABEL_REPEATED;
+
+        if (!message_has(copy, field))
+            continue;
+        swap_member(to, copy, field->offset,
+                    is_list ? sizeof(void *) : message_value_size(field->type));
+        if (field->quantifier_offset)
+            swap_member(to, copy, field->quantifier_offset,
+                        is_list ? sizeof(size_t) : sizeof(protobuf_c_boolean));
+    }
+}

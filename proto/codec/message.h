@@ -38,6 +38,10 @@ ProtobufCMessage *message_copy(const ProtobufCMessage *message);
 ProtobufCMessage *message_copy_as(const ProtobufCMessageDescriptor *type,
                                   const ProtobufCMessage *message);
 
+/* Replace each field of `to` that is present in `from` with a copy. Both are proto2 messages,
+ * related as for message_copy_as(), and `to` is on the heap. */
+void message_overlay(ProtobufCMessage *to, const ProtobufCMessage *from);
+
 /* Return whether two messages have the same type and content. */
 bool message_equals(const ProtobufCMessage *a, const ProtobufCMessage *b);
 

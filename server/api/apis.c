@@ -1,5 +1,6 @@
 /* The APIs that Cais serves. A new API needs a directory and an entry here. */
 #include "server/api/acm/api.h"
+#include "server/api/asg/api.h"
 #include "server/api/autoscaling/api.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudtrail/api.h"
@@ -30,7 +31,8 @@ const struct api_definition *const apis[] = {
     &sts_api,      &ec2_api,      &balancing_api,  &certificates_api, &code_deploy_api,
     &registry_api, &identity_api, &trail_api,      &cloudwatch_api,   &notification_api,
     &logs_api,     &queue_api,    &events_api,     &scheduler_api,    &fis_api,
-    &efs_api,      &kms_api,      &rds_api,        &route53_api,      &operator_api,
+    &efs_api,      &kms_api,      &rds_api,        &route53_api,      &asg_api,
+    &operator_api,
 };
 
 const size_t api_count = sizeof apis / sizeof *apis;

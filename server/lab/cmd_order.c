@@ -70,7 +70,7 @@ static const struct spec specs[] = {
     {"restore-zone", "ZONE", "Restore a failed zone's power.", 1, 1, 0},
     {"capacity", "grow|remove CLUSTER POOL COUNT|WORKER",
      "Start spare workers until a pool has COUNT, or remove one. The lab's managers call this for "
-     "capacity providers with managed scaling.",
+     "Auto Scaling groups and managed scaling.",
      4, 4, 0},
 };
 
@@ -341,6 +341,8 @@ static json_t *run_order(int argc, char **argv, struct invocation *invocation)
     char *dir;
 
     read_arguments(argc, argv, invocation);
+    if (strcmp(invocation->spec->command, "capacity") == 0 && getenv("CAPACITY_ZONES"))
+        invocation->args[invocation->count++] = getenv("CAPACITY_ZONES");
     dir = lab_dir_path(argv[0], invocation->dir);
     if (!dir)
         return NULL;

@@ -32,8 +32,16 @@ static bool counts_for(const struct daemon *daemon, size_t node, const struct la
            (daemon->layout->nodes[node].spare || supervisor_pid(daemon->supervisor, node) > 0);
 }
 
-/* Return false if no spare worker is left in a zone with power. */
-static bool choose(const struct daemon *daemon, const unsigned *in_zone, size_t *out)
+static bool is_listed(const char *zone, const char *zones)
+{
+    scope(text_free) char *list = mem_format(",%s,", zones), *item = mem_format(",%s,", zone);
+
+    return strstr(list, item) != NULL;
+}
+
+/* Return false if no spare worker is left in %s with power. */
+static bool choose(const struct daemon *daemon, const unsigned *in_zone, const char *zones,
+                   size_t *out)
 {
     const struct layout *layout = daemon->layout;
     bool found = false;
@@ -44,6 +52,8 @@ static bool choose(const struct daemon *daemon, const unsigned *in_zone, size_t 
         if (!spare_is_unused(daemon, i) || !faults_has_power(daemon->faults, i) ||
             supervisor_pid(daemon->supervisor, i) > 0 /* Its exit has not been noticed yet. */)
             continue;
+        if (zones && !is_listed(layout->zones[zone], zones))
+            continue;
         if (!found || in_zone[zone] < in_zone[layout->nodes[*out].zone])
             *out = i;
         found = true;
@@ -51,12 +61,13 @@ static bool choose(const struct daemon *daemon, const unsigned *in_zone, size_t 
     return found;
 }
 
-/* A worker stays in the cluster that it joined, so it needs a new directory to join another. */
-static int start(struct daemon *daemon, size_t node, const struct layout_pool *pool)
+/* A worker stays in the cluster that it joined, so it needs a new directory to join another. A
+ * group's instance is always a new machine. */
+static int start(struct daemon *daemon, size_t node, const struct layout_pool *pool, bool is_new)
 {
     scope(text_free) char *dir = daemon_node_dir(daemon, node);
     struct layout_pool *node_pool = record_spare(daemon->record, node);
-    int r = strcmp(node_pool->cluster, pool->cluster) == 0 ? 0 : lab_dir_purge(dir);
+    int r = !is_new && strcmp(node_pool->cluster, pool->cluster) == 0 ? 0 : lab_dir_purge(dir);
 
     if (r < 0)
         return err_up(r);
@@ -67,7 +78,8 @@ static int start(struct daemon *daemon, size_t node, const struct layout_pool *p
     return err_up(r);
 }
 
-char *spares_grow(struct daemon *daemon, const struct layout_pool *pool, unsigned total)
+char *spares_grow(struct daemon *daemon, const struct layout_pool *pool, unsigned total,
+                  const char *zones)
 {
     const struct layout *layout = daemon->layout;
     unsigned in_zone[LAYOUT_ZONES_MAX] = {0}, count = 0;
@@ -82,11 +94,12 @@ char *spares_grow(struct daemon *daemon, const struct layout_pool *pool, unsigne
         size_t node = 0;
         int r;
 
-        if (!choose(daemon, in_zone, &node))
+        if (!choose(daemon, in_zone, zones, &node))
             return mem_format("%s has %u of %u workers, and none of the lab's %u spare workers is "
                               "left in a zone with power; a new lab can have more: --spare-workers",
-                              pool->name, count, total, layout->options.spare_workers);
-        r = start(daemon, node, pool);
+                              pool->name, count, total, layout->options.spare_workers,
+                              zones ? zones : "a zone");
+        r = start(daemon, node, pool, zones != NULL);
         if (r < 0)
             return mem_format("%s cannot be started: %s", layout->nodes[node].name, strerror(-r));
         in_zone[layout->nodes[node].zone]++;

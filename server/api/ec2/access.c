@@ -48,11 +48,13 @@ static void need_named(struct access *access, struct inventory *inventory, const
 
     if (!id || kind_of(id) == KIND_NONE)
         return;
-    need = access_need(access, access_arn(access, "ec2", "%s/%s", kinds[kind_of(id)].type, id));
+    resource = inventory_get(inventory, id);
+    need = access_need(access,
+                       access_arn(access, "ec2", "%s/%s", kinds[kind_of(id)].type,
+                                  resource && kind_of(id) == KIND_KEY_PAIR ? resource->name : id));
     put_tags(access, need, tag_count, tags);
     if (id_keys[kind_of(id)])
         access_key(access, need, id_keys[kind_of(id)], access_text(access, "%s", id));
-    resource = inventory_get(inventory, id);
     if (resource)
         put_resource(access, need, resource);
 }
@@ -60,7 +62,8 @@ static void need_named(struct access *access, struct inventory *inventory, const
 /* Require permission to create a resource. Tagging it on creation also needs ec2:CreateTags. */
 static void need_new(struct access *access, enum kind kind)
 {
-    const char *arn = access_arn(access, "ec2", "%s/*", kinds[kind].type);
+    const char *arn = access_arn(access, "ec2", "%s/%s", kinds[kind].type,
+                                 kind == KIND_KEY_PAIR ? access_member(access, "key_name") : "*");
     Ec2__TagSpecification *const *items = NULL;
     bool has_tags = request_list(access->request, "tag_specification", &items) > 0;
     struct access_need *need;
@@ -88,6 +91,9 @@ static const char *implied_id(const struct access *access, const struct inventor
         return access_member(access, "vpc_id") ? NULL : VPC_ID;
     if (name && !access_member(access, "group_id"))
         implied = group_named(inventory, VPC_ID, name);
+    for (enum kind kind = KIND_VPC; kind < KIND_COUNT && created_kind == KIND_NONE; kind++)
+        if (kinds[kind].name_member && (name = access_member(access, kinds[kind].name_member)))
+            implied = INVENTORY_WITH(inventory, kind, name, name);
     return implied ? implied->id : NULL;
 }
 

@@ -1,5 +1,6 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
+#include "server/api/ec2/launch/launch.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/tables.h"
 
@@ -23,6 +24,13 @@ static const struct operation operations[] = {
     {LISTING(DescribeNatGateways, describe_nat_gateways)},
     {LISTING(DescribeVpcEndpoints, describe_vpc_endpoints)},
     {LISTING(DescribeRouteTables, describe_route_tables)},
+    {LISTING(DescribeLaunchTemplates, describe_launch_templates)},
+    {OPERATION(DescribeLaunchTemplateVersions, describe_launch_template_versions),
+     validate_describe_template_versions, render_describe_template_versions,
+     .kind = OPERATION_READS},
+    {LISTING(DescribeKeyPairs, describe_key_pairs)},
+    {OPERATION(DescribeImages, describe_images), validate_describe_images, render_describe_images,
+     .kind = OPERATION_READS},
     {LISTING(DescribeSecurityGroups, describe_security_groups)},
     {LISTING(DescribeSecurityGroupRules, describe_security_group_rules)},
     {LISTING(DescribeNetworkAcls, describe_network_acls)},
@@ -79,7 +87,9 @@ const struct api_definition ec2_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(commands, command_count),
     API_TABLES(&network_resource_table, &map_member_table, &map_peer_table, &map_change_table,
-               &map_name_table, &map_virtual_table),
+               &map_name_table, &map_virtual_table, &template_version_table),
+    .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+    .bad_token = "The token is invalid.",
     .check = check_resources,
     .readable = true,
 };

@@ -46,3 +46,8 @@ void state_changes_add_unplaced(struct apply *a, const State__Service *service,
  * NULL. */
 int cluster_create(struct apply *a, const char *name, const Ecs__CreateClusterRequest *request,
                    uint64_t *out_seq);
+/* Create a cluster for an Auto Scaling group's workers, unless it exists. Stacks may wait for the
+ * instances before they call CreateCluster, which then takes the cluster over. */
+int cluster_create_implicit(struct apply *a, const char *name);
+/* Delete such a cluster if it is empty and was not taken over. */
+int cluster_delete_implicit(struct apply *a, const char *name);

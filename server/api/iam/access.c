@@ -8,6 +8,7 @@
 #include "server/api/iam/api.h"
 #include "server/api/iam/linked_roles.h"
 #include "server/api/iam/names.h"
+#include "server/api/iam/profiles/profiles.h"
 #include "server/api/iam/request.h"
 #include "server/api/iam/tables.h"
 #include "server/api/operator/tables.h"
@@ -157,6 +158,8 @@ int access_iam(struct access *access)
 
     if (r < 0)
         return err_up(r);
+    if (access_member(access, "instance_profile_name"))
+        return err_up(access_profile(access));
     if (subject.name)
         return err_up(need_identity(access, &subject));
     if (policy)

@@ -17,6 +17,7 @@ static const struct {
     {&iam__create_group_request__descriptor, "AGPA", 17},
     {&iam__create_role_request__descriptor, "AROA", 17},
     {&iam__create_service_linked_role_request__descriptor, "AROA", 17},
+    {&iam__create_instance_profile_request__descriptor, "AIPA", 17},
     {&iam__create_policy_request__descriptor, "ANPA", 17},
     {&iam__create_access_key_request__descriptor, "AKIA", 16},
     {&iam__delete_service_linked_role_request__descriptor, "", 20}, /* A deletion task id. */

@@ -1,6 +1,7 @@
 #include "proto/iam.pb-c.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/oidc/api.h"
+#include "server/api/iam/profiles/profiles.h"
 #include "server/api/iam/tables.h"
 
 #define OPERATION(Name, name)                                                                      \
@@ -125,7 +126,16 @@ static const struct operation operations[] = {
     READ(ListPolicyVersions, list_policy_versions, render_policy_versions),
     READ(ListEntitiesForPolicy, list_entities_for_policy, render_policy_entities),
     READ(ListPolicyTags, list_policy_tags, render_policy_tags),
-    READ(ListInstanceProfilesForRole, list_instance_profiles_for_role, render_none),
+    READ(ListInstanceProfilesForRole, list_instance_profiles_for_role, render_list_profiles),
+    READ(ListInstanceProfiles, list_instance_profiles, render_list_profiles),
+    READ(GetInstanceProfile, get_instance_profile, render_get_profile),
+    READ(ListInstanceProfileTags, list_instance_profile_tags, render_profile_tags),
+    CREATION(CreateInstanceProfile, create_instance_profile),
+    CHANGE(DeleteInstanceProfile, delete_instance_profile),
+    CHANGE(AddRoleToInstanceProfile, add_role_to_instance_profile),
+    CHANGE(RemoveRoleFromInstanceProfile, remove_role_from_instance_profile),
+    CREATION(TagInstanceProfile, tag_instance_profile),
+    CHANGE(UntagInstanceProfile, untag_instance_profile),
     READ(ListMFADevices, list_mfa_devices, render_none),
     READ(ListVirtualMFADevices, list_virtual_mfa_devices, render_none),
     READ(ListSigningCertificates, list_signing_certificates, render_none),
@@ -184,7 +194,8 @@ const struct api_definition identity_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(query_errors, query_error_count),
     API_ROWS(commands, command_count),
-    API_TABLES(&identity_table, &managed_policy_table, &oidc_provider_table),
+    API_TABLES(&identity_table, &instance_profile_table, &managed_policy_table,
+               &oidc_provider_table),
     .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
     .check = check_identities,
     .readable = true,

@@ -279,6 +279,7 @@ static const struct {
     {"group_name", check_iam_name, 128, false},
     {"role_name", check_iam_name, 64, false},
     {"policy_name", check_iam_name, 128, false},
+    {"instance_profile_name", check_iam_name, 128, false},
     {"new_user_name", check_iam_name, 64, true},
     {"new_group_name", check_iam_name, 128, true},
     {"path", check_path, 512, true},

@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
+#include "server/api/asg/tables.h"
 #include "server/api/ecs/tables.h"
 #include "server/manager/consensus/core/core_internal.h"
 
@@ -50,10 +51,12 @@ static struct pool_rules rules_of(const Ecs__AutoScalingGroupProvider *group)
     };
 }
 
-static void add_managed(struct pool_list *pool_list, const State__Cluster *cluster,
-                        const State__CapacityProvider *provider)
+static int add_managed(struct pool_list *pool_list, const State__Cluster *cluster,
+                       const State__CapacityProvider *provider)
 {
+    const Ecs__AutoScalingGroupProvider *group = provider->spec->auto_scaling_group_provider;
     struct managed_pool *pool;
+    int r = table_has(pool_list->core->txn, &asg_table, key_text(provider_pool(provider->spec)));
 
     pool_list->pools = mem_resize(pool_list->pools, pool_list->count + 1, sizeof *pool_list->pools);
     pool = &pool_list->pools[pool_list->count++];
@@ -61,8 +64,13 @@ static void add_managed(struct pool_list *pool_list, const State__Cluster *clust
     snprintf(pool->cluster, sizeof pool->cluster, "%s", cluster->name);
     snprintf(pool->provider, sizeof pool->provider, "%s", provider->name);
     snprintf(pool->name, sizeof pool->name, "%s", provider_pool(provider->spec));
-    pool->rules = rules_of(provider->spec->auto_scaling_group_provider);
+    pool->rules = rules_of(group);
+    pool->manages_protection = group->has_managed_termination_protection &&
+                               group->managed_termination_protection ==
+                                   ECS__MANAGED_TERMINATION_PROTECTION__VALUE__ENABLED;
     reservation_of(pool_list->core->view, cluster->seq, pool->name, &pool->reservation);
+    pool->has_group = r == 0 || provider->had_group;
+    return r < 0 ? err_up(r) : 0;
 }
 
 static int add(struct pool_list *pool_list, const State__Cluster *cluster, const char *name)
@@ -73,9 +81,9 @@ static int add(struct pool_list *pool_list, const State__Cluster *cluster, const
     if (r != 0)
         return r > 0 ? 0 : err_up(r); /* Fargate's providers have no record. */
     if (is_managed(provider))
-        add_managed(pool_list, cluster, provider);
+        r = add_managed(pool_list, cluster, provider);
     state__capacity_provider__free_unpacked(provider, NULL);
-    return 0;
+    return err_up(r);
 }
 
 static int each_cluster(void *context, const State__Cluster *cluster)

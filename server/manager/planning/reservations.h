@@ -19,6 +19,8 @@ struct managed_pool {
     char provider[LIMIT_NAME_CHARS + 1];
     char name[LIMIT_NAME_CHARS + 1];
     struct pool_rules rules;
+    bool manages_protection; /* managedTerminationProtection */
+    bool has_group; /* An Auto Scaling group controls its size, or did until it was deleted. */
     struct reservation reservation;
 };
 

@@ -4,6 +4,7 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/inventory/rules.h"
+#include "server/api/ec2/launch/launch.h"
 #include "server/api/ec2/map/layout.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ec2/tables.h"
@@ -171,6 +172,10 @@ static int commit(struct ec2_change *c)
     if (c->check.problem)
         return APPLY_REFUSED;
     r = write_difference(c->a->txn, is_first ? &(struct inventory){0} : &before, c->inventory);
+    if (r == 0 && c->new_version)
+        r = table_put(c->a->txn, &template_version_table, c->new_version);
+    if (r == 0 && c->deleted_template)
+        r = table_del_prefix(c->a->txn, &template_version_table, key_under(c->deleted_template));
     if (r == 0 && !message_equals(&old_layout->base, &layout->base))
         r = map_record_layout_change(c->a);
     return err_up(r);

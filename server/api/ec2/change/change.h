@@ -69,6 +69,14 @@
       check_permissions, KIND_NONE, false)                                                         \
     X(UpdateSecurityGroupRuleDescriptionsEgress, update_security_group_rule_descriptions_egress,   \
       check_permissions, KIND_NONE, false)                                                         \
+    X(CreateLaunchTemplate, create_launch_template, check_create_launch_template,                  \
+      KIND_LAUNCH_TEMPLATE, true)                                                                  \
+    X(CreateLaunchTemplateVersion, create_launch_template_version, check_create_template_version,  \
+      KIND_NONE, true)                                                                             \
+    X(ModifyLaunchTemplate, modify_launch_template, NULL, KIND_NONE, false)                        \
+    X(DeleteLaunchTemplate, delete_launch_template, NULL, KIND_NONE, false)                        \
+    X(ImportKeyPair, import_key_pair, check_import_key_pair, KIND_KEY_PAIR, true)                  \
+    X(DeleteKeyPair, delete_key_pair, NULL, KIND_NONE, false)                                      \
     X(CreateNetworkAcl, create_network_acl, NULL, KIND_ACL, true)                                  \
     X(DeleteNetworkAcl, delete_network_acl, NULL, KIND_NONE, false)                                \
     X(CreateNetworkAclEntry, create_network_acl_entry, check_entry, KIND_NONE, true)               \
@@ -87,6 +95,9 @@ struct ec2_change {
     const ProtobufCMessage *request;
     ProtobufCBinaryData digest;
     void *response; /* The operation's response message, in the inventory's arena. */
+    /* Versions of launch templates are too large for the inventory, and are written after it. */
+    const Fleet__TemplateVersion *new_version;
+    const char *deleted_template;
 };
 
 /* Perform a validated request. Return 0, APPLY_REFUSED with a problem in c->check, or -errno. */
@@ -182,6 +193,9 @@ void check_only(struct check *check, const char *member, const char *text, const
 #define OPTIONAL(message, member) ((message)->has_##member ? &(message)->member : NULL)
 
 validate_operation check_create_vpc_endpoint, check_modify_vpc_endpoint, check_delete_vpc_endpoints;
+validate_operation check_create_launch_template, check_create_template_version,
+    check_import_key_pair; /* In launch/. */
+
 validate_operation check_create_vpc, check_modify_vpc_attribute, check_associate_vpc_cidr_block,
     check_create_subnet, check_associate_subnet_cidr_block, check_create_vpn_gateway,
     check_allocate_address, check_create_nat_gateway, check_route, check_delete_route,

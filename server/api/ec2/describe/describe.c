@@ -10,6 +10,7 @@
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/page.h"
+#include "server/api/text.h"
 
 enum { PAGE_MIN = 5, PAGE_MAX = 1000, IDS_MAX = 1000, MEMBER_NAME_BYTES = 64 };
 
@@ -75,7 +76,7 @@ static struct list_params list_params_of(const ProtobufCMessage *request)
     return (struct list_params){
         .row = row,
         .ids = values_of(request, kinds[row->kind].id_member),
-        .names = values_of(request, "group_name"),
+        .names = values_of(request, text_or(kinds[row->kind].name_member, "group_name")),
         .addresses = values_of(request, "public_ip"),
         .max_results = limit.count > 0 ? limit.items : NULL,
         .filters = filters.items,
@@ -111,7 +112,7 @@ void validate_listing(struct check *check, const void *message)
     if (list_params.max_results)
         check_range(check, "MaxResults", true, *list_params.max_results, PAGE_MIN, PAGE_MAX);
     check_count(check, "The list of ids", list_params.ids.count, IDS_MAX);
-    check_count(check, "GroupNames", list_params.names.count, IDS_MAX);
+    check_count(check, "The list of names", list_params.names.count, IDS_MAX);
     check_count(check, "PublicIps", list_params.addresses.count, IDS_MAX);
     check_listing_filters(check, list_params.row, list_params.filter_count, list_params.filters);
 }
@@ -298,6 +299,13 @@ static void check_requested_exist(struct check *check, const struct page *page)
 
         if (kind_of(id) != list_params->row->kind || !inventory_find(&page->inventory, id))
             check_not_found(check, list_params->row->kind, id);
+    }
+    for (size_t i = 0; i < list_params->names.count; i++) {
+        const char *name = text_at(list_params->names, i);
+        enum kind kind = list_params->row->kind;
+
+        if (kinds[kind].name_member && !INVENTORY_WITH(&page->inventory, kind, name, name))
+            check_name_not_found(check, kind, name);
     }
     for (size_t i = 0; i < list_params->addresses.count; i++)
         if (!INVENTORY_WITH(&page->inventory, KIND_ADDRESS, public_ip,

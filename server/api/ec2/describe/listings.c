@@ -1,5 +1,6 @@
 /* The filter names of each kind of resource, and the view members that they match. */
 #include "server/api/ec2/describe/describe.h"
+#include "server/api/ec2/launch/launch.h"
 
 static const struct filter_path vpc_filters[] = {
     {"vpc-id", "vpc_id"},
@@ -138,6 +139,17 @@ static const struct filter_path group_filters[] = {
     {NULL, NULL},
 };
 
+static const struct filter_path template_filters[] = {
+    {"launch-template-name", "launch_template_name"},
+    {NULL, NULL},
+};
+
+static const struct filter_path key_pair_filters[] = {
+    {"key-pair-id", "key_pair_id"},
+    {"key-name", "key_name"},
+    {NULL, NULL},
+};
+
 static const struct filter_path rule_filters[] = {
     {"security-group-rule-id", "security_group_rule_id"},
     {"group-id", "group_id"},
@@ -186,6 +198,8 @@ const struct listing_row listings[] = {
     {&ec2__describe_nat_gateways_request__descriptor, KIND_NAT_GATEWAY, nat_gateway_filters},
     {&ec2__describe_vpc_endpoints_request__descriptor, KIND_ENDPOINT, endpoint_filters},
     {&ec2__describe_route_tables_request__descriptor, KIND_ROUTE_TABLE, route_table_filters},
+    {&ec2__describe_launch_templates_request__descriptor, KIND_LAUNCH_TEMPLATE, template_filters},
+    {&ec2__describe_key_pairs_request__descriptor, KIND_KEY_PAIR, key_pair_filters},
     {&ec2__describe_security_groups_request__descriptor, KIND_GROUP, group_filters},
     {&ec2__describe_security_group_rules_request__descriptor, KIND_RULE, rule_filters},
     {&ec2__describe_network_acls_request__descriptor, KIND_ACL, acl_filters},

@@ -3,6 +3,7 @@
 #include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/rules.h"
+#include "server/api/ec2/launch/launch.h"
 #include "server/api/ec2/map/layout.h"
 #include "server/api/render.h"
 
@@ -255,6 +256,8 @@ void *view_of(struct inventory *inventory, const Vpc__Resource *resource)
         [KIND_ADDRESS] = address_view,
         [KIND_NAT_GATEWAY] = nat_gateway_view,
         [KIND_ROUTE_TABLE] = table_view,
+        [KIND_LAUNCH_TEMPLATE] = template_view,
+        [KIND_KEY_PAIR] = key_pair_view,
         [KIND_GROUP] = group_view,
         [KIND_RULE] = rule_view,
         [KIND_ACL] = acl_view,

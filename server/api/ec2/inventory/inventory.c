@@ -120,6 +120,18 @@ void *inventory_message(struct inventory *inventory, const ProtobufCMessageDescr
     return message;
 }
 
+void *inventory_copy_as(struct inventory *inventory, const ProtobufCMessageDescriptor *type,
+                        const ProtobufCMessage *message)
+{
+    ProtobufCAllocator memory = arena_allocator(&inventory->arena);
+    uint8_t *packed = allocate(inventory, protobuf_c_message_get_packed_size(message) + 1);
+    size_t len = protobuf_c_message_pack(message, packed);
+    void *copy = protobuf_c_message_unpack(type, &memory, len, packed);
+
+    must(copy);
+    return copy;
+}
+
 char *inventory_text(struct inventory *inventory, const char *format, ...)
 {
     char none[1], *text;

@@ -84,6 +84,9 @@ void inventory_remove(struct inventory *inventory, const Vpc__Resource *resource
 
 /* Allocate an empty message of this type. */
 void *inventory_message(struct inventory *inventory, const ProtobufCMessageDescriptor *type);
+/* Like message_copy_as(). */
+void *inventory_copy_as(struct inventory *inventory, const ProtobufCMessageDescriptor *type,
+                        const ProtobufCMessage *message);
 char *inventory_text(struct inventory *inventory, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 char *inventory_arn(struct inventory *inventory, const char *id);

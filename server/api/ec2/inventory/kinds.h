@@ -22,6 +22,8 @@ enum kind {
     KIND_RULE,
     KIND_ACL,
     KIND_ENDPOINT,
+    KIND_LAUNCH_TEMPLATE,
+    KIND_KEY_PAIR,
     KIND_COUNT,
 };
 
@@ -33,6 +35,8 @@ struct kind_row {
     const char *not_found; /* Error names. */
     const char *too_many;
     unsigned quota;
+    /* For kinds whose names are unique: the request member with the name, and its error. */
+    const char *name_member, *name_not_found;
 };
 
 extern const struct kind_row kinds[KIND_COUNT];
@@ -46,6 +50,7 @@ void check_named(struct check *check, const char *name, const char *format, ...)
 
 /* Refuse an id that names no resource of this kind. */
 void check_not_found(struct check *check, enum kind kind, const char *id);
+void check_name_not_found(struct check *check, enum kind kind, const char *name);
 
 /* If DryRun is set, refuse with the error that EC2 returns for a request that would have
  * succeeded. */

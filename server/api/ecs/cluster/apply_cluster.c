@@ -4,6 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "server/api/acm/apply_order.h"
+#include "server/api/asg/apply.h"
 #include "server/api/cloudwatch/alarms/parents.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/api.h"
@@ -154,6 +155,43 @@ int cluster_create(struct apply *a, const char *name, const Ecs__CreateClusterRe
     return err_up(add_cluster(a, name, request || insights.value ? &spec : NULL, out_seq));
 }
 
+int cluster_create_implicit(struct apply *a, const char *name)
+{
+    scope(cluster_record_free) State__Cluster *existing = NULL, *cluster = NULL;
+    uint64_t seq;
+    int r = table_cluster_by_name(a->txn, name, &existing);
+
+    if (r < 0 || (existing && existing->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE))
+        return err_up(r);
+    r = cluster_create(a, name, NULL, &seq);
+    if (r == 0)
+        r = table_get(a->txn, &cluster_table, key_number(seq), &cluster);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    cluster->is_implicit = true;
+    return err_up(table_put(a->txn, &cluster_table, cluster));
+}
+
+/* Give an implicit cluster the members of the request. */
+static int take_over(struct apply *a, State__Cluster *cluster,
+                     const Ecs__CreateClusterRequest *request)
+{
+    State__Cluster after;
+    int r;
+
+    if (!cluster->spec)
+        cluster->spec = (void *)message_new(&ecs__create_cluster_request__descriptor);
+    if (request)
+        message_overlay(&cluster->spec->base, &request->base);
+    after = *cluster;
+    after.is_implicit = false;
+    if (after.n_capacity_providers == 0)
+        set_providers(&after, cluster->spec);
+    apply_changed(a, CHANGE_CLUSTER, cluster->seq);
+    r = table_put(a->txn, &cluster_table, &after);
+    return r < 0 ? err_up(r) : result_cluster(a, cluster->seq, cluster->name);
+}
+
 int apply_create_cluster(struct apply *a, const void *message)
 {
     const Command__CreateCluster *body = message;
@@ -170,13 +208,16 @@ int apply_create_cluster(struct apply *a, const void *message)
     r = table_cluster_by_name(a->txn, name, &existing);
     if (r < 0)
         return err_up(r);
-    if (existing && existing->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)
+    if (existing && existing->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE &&
+        !existing->is_implicit)
         return result_cluster(a, existing->seq, existing->name);
     r = check_cluster_providers(a, body->request);
     if (r == 0 && body->request)
         r = connect_resolve_default(a, body->request->service_connect_defaults);
     if (r != 0)
         return out_up(r);
+    if (existing && existing->is_implicit)
+        return err_up(take_over(a, existing, body->request));
     r = cluster_create(a, name, body->request, &seq);
     return r < 0 ? err_up(r) : result_cluster(a, seq, name);
 }
@@ -190,28 +231,46 @@ static int each_live_service(void *context, const State__Service *service)
 }
 
 /* ECS refuses to delete a cluster that has services, tasks or container instances. */
-static int check_empty(struct apply *a, uint64_t cluster_seq)
+static int check_empty(struct apply *a, const State__Cluster *cluster)
 {
     struct loaded *loaded;
     bool services = false;
-    int r = table_services(a->txn, cluster_seq, 0, each_live_service, &services);
+    int r = table_services(a->txn, cluster->seq, 0, each_live_service, &services);
 
     if (r < 0)
         return err_up(r);
     if (services)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CLUSTER_CONTAINS_SERVICES,
                             "The Cluster cannot be deleted while Services are active.");
-    r = load_cluster_count(a, cluster_seq, &loaded);
+    r = load_cluster_count(a, cluster->seq, &loaded);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (loaded->count->running_tasks > 0 || loaded->count->pending_tasks > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CLUSTER_CONTAINS_TASKS,
                             "The Cluster cannot be deleted while Tasks are active.");
+    r = asg_release_cluster(a, cluster, loaded->count->workers + loaded->count->fargate_workers);
+    if (r < 0)
+        return err_up(r);
     if (loaded->count->workers > 0 || loaded->count->fargate_workers > 0)
         return apply_refuse(
             a, COMMAND__ERROR_CODE__ERROR_CLUSTER_CONTAINS_CONTAINER_INSTANCES,
             "The Cluster cannot be deleted while Container Instances are active or draining.");
     return 0;
+}
+
+static int deactivate(struct apply *a, State__Cluster *cluster)
+{
+    int r = check_empty(a, cluster);
+
+    if (r != 0)
+        return out_up(r);
+    cluster->status = STATE__CLUSTER_STATUS__CLUSTER_INACTIVE;
+    cluster->is_implicit = false;
+    r = table_put(a->txn, &cluster_table, cluster);
+    if (r == 0)
+        r = volumes_expire(a);
+    apply_changed(a, CHANGE_CLUSTER, cluster->seq);
+    return err_up(r);
 }
 
 /* Find a cluster to delete. Deleting an INACTIVE cluster returns the same response again. */
@@ -236,19 +295,20 @@ int apply_delete_cluster(struct apply *a, const void *message)
 
     if (r != 0)
         return out_up(r);
-    if (cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE) {
-        r = check_empty(a, cluster->seq);
-        if (r != 0)
-            return out_up(r);
-        cluster->status = STATE__CLUSTER_STATUS__CLUSTER_INACTIVE;
-        r = table_put(a->txn, &cluster_table, cluster);
-        if (r == 0)
-            r = volumes_expire(a);
-        if (r < 0)
-            return err_up(r);
-        apply_changed(a, CHANGE_CLUSTER, cluster->seq);
-    }
-    return result_cluster(a, cluster->seq, cluster->name);
+    if (cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)
+        r = deactivate(a, cluster);
+    return r != 0 ? out_up(r) : result_cluster(a, cluster->seq, cluster->name);
+}
+
+int cluster_delete_implicit(struct apply *a, const char *name)
+{
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    int r = table_cluster_by_name(a->txn, name, &cluster);
+
+    if (r == 0 && cluster->is_implicit)
+        r = deactivate(a, cluster);
+    message_free((ProtobufCMessage *)steal(a->result->problem)); /* A cluster in use stays. */
+    return r < 0 ? err_up(r) : 0;
 }
 
 /* Overlay the members that the update has onto the spec. `to` borrows from `from`. */

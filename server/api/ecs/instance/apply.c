@@ -216,7 +216,7 @@ static int has_tasks(struct apply *a, uint64_t worker_seq, bool *out)
     return 0;
 }
 
-static int deregister(struct apply *a, struct loaded *loaded)
+int worker_deregister(struct apply *a, struct loaded *loaded)
 {
     struct loaded *count;
     uint32_t *counter;
@@ -245,7 +245,7 @@ static int remove_by_name(struct apply *a, const char *name)
     int r = load_by_name(a, name, true, &loaded);
 
     if (r == 0 && loaded->worker->status != INACTIVE)
-        r = deregister(a, loaded);
+        r = worker_deregister(a, loaded);
     if (r != 0)
         return out_up(r);
     a->result->seq = loaded->seq;
@@ -280,5 +280,5 @@ int apply_deregister_container_instance(struct apply *a, const void *message)
     if (busy && !request->force)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "Found running tasks on the instance.");
-    return err_up(deregister(a, loaded));
+    return err_up(worker_deregister(a, loaded));
 }

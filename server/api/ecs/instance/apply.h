@@ -11,6 +11,9 @@ int worker_set_status(struct apply *a, struct loaded *loaded, State__WorkerStatu
 /* Drain the worker like a Spot machine that will be reclaimed at `deadline_ms`. */
 int worker_reclaim(struct apply *a, struct loaded *loaded, uint64_t deadline_ms);
 
+/* The worker must not be INACTIVE. */
+int worker_deregister(struct apply *a, struct loaded *loaded);
+
 /* Disconnect the worker, and declare all its tasks lost, even if their services would still wait.
  */
 int worker_lose_all(struct apply *a, struct loaded *worker, const char *reason);

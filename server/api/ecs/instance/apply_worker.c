@@ -8,6 +8,7 @@
 #include "proto/limits/names.h"
 #include "proto/limits/rpc.h"
 #include "proto/task/service_tags.h"
+#include "server/api/asg/apply.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
@@ -245,7 +246,8 @@ int apply_register_worker(struct apply *a, const void *message)
     if (r != 0)
         return out_up(r);
     apply_result_name(a, cluster_name(body));
-    return 0;
+    return err_up(
+        asg_on_registration(a, a->result->seq, body->capacity_provider, cluster_name(body)));
 }
 
 /* ---- LoseWorkers */

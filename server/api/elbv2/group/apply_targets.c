@@ -5,6 +5,7 @@
 
 #include "proto/codec/message.h"
 #include "server/api/elbv2/apply.h"
+#include "server/api/elbv2/group/worker_targets.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/state/zones.h"
 
@@ -128,27 +129,55 @@ static void remove_target(State__TargetGroup *group, size_t at)
 
 /* Ignore targets that are not registered. A target that may have requests in flight drains first,
  * and is removed when its nodes report it drained or the delay expires. */
+static void deregister_target(State__TargetGroup *group, const Elbv2__TargetDescription *requested,
+                              uint64_t now_ms)
+{
+    uint64_t delay_s =
+        attribute_number(attributes_of_group(group->spec->protocol), group->attributes,
+                         group->n_attributes, DEREGISTRATION_DELAY);
+    size_t at = index_of(group, requested);
+
+    if (at == group->n_targets)
+        return;
+    if (group->load_balancer_seq == 0 || delay_s == 0)
+        remove_target(group, at);
+    else
+        group->targets[at]->drain_until_ms = now_ms + delay_s * 1000;
+}
+
 int change_deregister_targets(struct apply *a, const char *id,
                               const Elbv2__DeregisterTargetsRequest *request)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
-    uint64_t delay_s;
     int r = find_target_group(a, request->target_group_arn, &group);
 
     (void)id;
     if (r != 0)
         return out_up(r);
-    delay_s = attribute_number(attributes_of_group(group->spec->protocol), group->attributes,
-                               group->n_attributes, DEREGISTRATION_DELAY);
-    for (size_t i = 0; i < request->n_targets; i++) {
-        size_t at = index_of(group, request->targets[i]);
+    for (size_t i = 0; i < request->n_targets; i++)
+        deregister_target(group, request->targets[i], a->now_ms);
+    return err_up(table_put_target_group(a->txn, group));
+}
 
-        if (at == group->n_targets)
-            continue;
-        if (group->load_balancer_seq == 0 || delay_s == 0)
-            remove_target(group, at);
-        else
-            group->targets[at]->drain_until_ms = a->now_ms + delay_s * 1000;
+/* ---- instances of Auto Scaling groups */
+
+int worker_targets_set(struct apply *a, const char *group_arn, const struct worker_target *workers,
+                       size_t count, bool is_registered)
+{
+    scope(target_group_record_free) State__TargetGroup *group = NULL;
+    int r = table_target_group_by_arn(a->txn, group_arn, &group);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    for (size_t i = 0; i < count; i++) {
+        Elbv2__TargetDescription target = ELBV2__TARGET_DESCRIPTION__INIT;
+
+        target.id = workers[i].name;
+        if (!is_registered)
+            deregister_target(group, &target, a->now_ms);
+        else if (index_of(group, &target) == group->n_targets &&
+                 group->n_targets < GROUP_TARGETS_MAX)
+            add_target(group, &target, workers[i].seq);
     }
     return err_up(table_put_target_group(a->txn, group));
 }

@@ -62,6 +62,9 @@ typedef int iam_change(struct apply *a, const char *id, const void *request);
 iam_change change_create_identity, change_update_identity, change_delete_identity, change_tag,
     change_untag, change_update_role, change_role_description, change_trust,
     change_create_linked_role, change_delete_linked_role;
+/* profiles/apply.c */
+iam_change change_create_profile, change_delete_profile, change_add_profile_role,
+    change_remove_profile_role, change_profile_tags;
 /* membership.c */
 iam_change change_join, change_leave;
 /* access_key.c */

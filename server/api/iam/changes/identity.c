@@ -6,6 +6,7 @@
 #include "server/api/iam/describe.h"
 #include "server/api/iam/linked_roles.h"
 #include "server/api/iam/names.h"
+#include "server/api/iam/profiles/profiles.h"
 #include "server/api/kit/tags.h"
 
 static int conflict(struct apply *a, const char *what)
@@ -339,15 +340,19 @@ int change_untag(struct apply *a, const char *id, const void *request)
 static int check_deletable(struct apply *a, const State__Identity *record)
 {
     size_t keys = 0;
-    bool members = false;
+    bool members = false, in_profile = false;
     int r = 0;
 
     if (record->kind == STATE__IDENTITY_KIND__IDENTITY_USER)
         r = count_keys(a, record->name, &keys);
     else if (record->kind == STATE__IDENTITY_KIND__IDENTITY_GROUP)
         r = has_members(a, record->name, &members);
+    else
+        r = role_is_in_profile(a->txn, record->name, &in_profile);
     if (r < 0)
         return err_up(r);
+    if (in_profile)
+        return conflict(a, "remove roles from instance profile");
     if (record->n_attached_policies > 0)
         return conflict(a, "detach all policies");
     if (record->n_policies > 0)

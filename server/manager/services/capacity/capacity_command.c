@@ -2,11 +2,29 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/base/mem.h"
 #include "server/base/log.h"
 #include "server/base/program.h"
 #include "server/manager/core_loop.h"
+
+/* Return this process's environment followed by the variables; the shell uses the last value of a
+ * name. The caller frees the array, which borrows the strings. */
+static const char **environment_with(const char *const *variables)
+{
+    size_t own = 0, added = 0;
+    const char **all;
+
+    while (environ[own])
+        own++;
+    while (variables[added])
+        added++;
+    all = mem_new_array(const char *, own + added + 1);
+    memcpy(all, environ, own * sizeof *all);
+    memcpy(all + own, variables, added * sizeof *all);
+    return all;
+}
 
 /* Return NULL, or an error message that the caller frees. */
 static char *run(const struct capacity_command *command, const struct capacity_order *order)
@@ -14,7 +32,9 @@ static char *run(const struct capacity_command *command, const struct capacity_o
     scope(text_free) char *script = mem_format("%s \"$@\"", command->line);
     const char *const argv[] = {"/bin/sh",      "-c",        script,          "sh", order->action,
                                 order->cluster, order->pool, order->argument, NULL};
+    const char **environment = order->variables ? environment_with(order->variables) : NULL;
     const struct program program = {.argv = argv,
+                                    .environment = environment,
                                     .timeout_ms = command->timeout_ms,
                                     .is_foreign = true,
                                     .should_continue = command->should_continue,
@@ -22,6 +42,7 @@ static char *run(const struct capacity_command *command, const struct capacity_o
     char *problem = NULL;
     int r = program_run(&program, NULL, &problem);
 
+    free(environment);
     if (problem && command->should_continue && !command->should_continue(command->context, 0)) {
         free(problem);
         return mem_string("it was terminated because this manager no longer leads");
@@ -37,7 +58,7 @@ static void sanitize(char *text)
             *text = *text == '"' ? '\'' : ' ';
 }
 
-static void back_off(struct capacity_backoff *backoff)
+void capacity_back_off(struct capacity_backoff *backoff)
 {
     backoff->pause_ms = backoff->pause_ms ? 2 * backoff->pause_ms : CAPACITY_PAUSE_MIN_MS;
     if (backoff->pause_ms > CAPACITY_PAUSE_MAX_MS)
@@ -63,9 +84,11 @@ bool capacity_command_run(struct capacity_command *command, const struct capacit
         return true;
     }
     command->failed_count++;
-    back_off(backoff);
+    capacity_back_off(backoff);
     sanitize(problem);
     log_error("capacity.failed order=\"%s\" error=\"%s\" again_in_ms=%u", arguments, problem,
               backoff->pause_ms);
+    if (order->out_problem)
+        *order->out_problem = steal(problem);
     return false;
 }

@@ -26,6 +26,8 @@ struct capacity_command {
 /* The command's arguments: `grow CLUSTER POOL COUNT` or `remove CLUSTER POOL WORKER`. */
 struct capacity_order {
     const char *action, *cluster, *pool, *argument;
+    const char *const *variables; /* NAME=VALUE for its environment, NULL-terminated; or NULL. */
+    char **out_problem; /* If not NULL, gets the message of a failed run. The caller frees it. */
 };
 
 /* All zeroes means no failure. */
@@ -33,6 +35,9 @@ struct capacity_backoff {
     uint64_t until_ms; /* On the clock of core_loop_now_ms(). */
     unsigned pause_ms;
 };
+
+/* Record a failure. */
+void capacity_back_off(struct capacity_backoff *backoff);
 
 /* Run the command and wait for it. Returns false if it failed, which is logged, or if it was
  * skipped because of the backoff. */

@@ -69,8 +69,8 @@ static void set_state(struct pool_machine *machine, const State__Worker *worker,
     }
 }
 
-static int describe(struct txn *txn, const State__Worker *worker, uint64_t wall_ms,
-                    struct pool_machine *out)
+int capacity_machine_describe(struct txn *txn, const State__Worker *worker, uint64_t wall_ms,
+                              struct pool_machine *out)
 {
     State__WorkerUsage *usage;
     uint64_t closed_ms;
@@ -102,7 +102,7 @@ static int add(struct pool_scan *pool_scan, struct txn *txn, State__Worker *work
     machines->items = mem_resize(machines->items, machines->count, sizeof *machines->items);
     machines->records = mem_resize(machines->records, machines->count, sizeof(State__Worker *));
     machines->records[at] = worker;
-    r = describe(txn, worker, pool_scan->wall_ms, &machines->items[at]);
+    r = capacity_machine_describe(txn, worker, pool_scan->wall_ms, &machines->items[at]);
     if (r == 0)
         machines->ready_count += machines->items[at].state == MACHINE_READY;
     return err_up(r);

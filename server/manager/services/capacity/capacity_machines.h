@@ -15,6 +15,10 @@ struct capacity_machines {
     size_t ready_count;
 };
 
+/* `out` borrows from `worker`. */
+int capacity_machine_describe(struct txn *txn, const State__Worker *worker, uint64_t wall_ms,
+                              struct pool_machine *out);
+
 /* `out` must be all zeroes. Call capacity_machines_fini() even after a failure. */
 int capacity_machines_read(struct env *env, const struct managed_pool *pool, uint64_t wall_ms,
                            struct capacity_machines *out);

@@ -14,6 +14,7 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/services/capacity/capacity_command.h"
 #include "server/manager/services/capacity/capacity_machines.h"
+#include "server/manager/services/capacity/group_scaler.h"
 
 enum { INTERVAL_MIN_MS = 250, INTERVAL_MAX_MS = 5000 };
 
@@ -33,6 +34,7 @@ struct capacity_scaler {
     struct capacity_command command;
     unsigned interval_ms, in_after_ms;
     struct list known;
+    struct group_scaler groups;
 };
 
 /* One evaluation of one pool. */
@@ -115,7 +117,7 @@ static bool order(const struct evaluation *evaluation, const char *action, const
                   struct capacity_backoff *backoff)
 {
     const struct capacity_order order = {action, evaluation->pool->cluster, evaluation->pool->name,
-                                         argument};
+                                         .argument = argument};
 
     return controller_leads(&evaluation->scaler->controller) &&
            capacity_command_run(&evaluation->scaler->command, &order, backoff);
@@ -247,8 +249,10 @@ static uint64_t capacity_run(struct controller *controller)
     struct core *core = controller->host.handle.core;
     struct managed_pool pool;
 
+    group_scaler_run(&scaler->groups);
     for (size_t i = 0; controller_leads(controller) && core_managed_pool(core, i, &pool); i++)
-        evaluate_pool(scaler, &pool);
+        if (scaler->command.line && !pool.has_group)
+            evaluate_pool(scaler, &pool);
     forget_unseen(scaler);
     return core_loop_now_ms() + scaler->interval_ms;
 }
@@ -256,6 +260,7 @@ static uint64_t capacity_run(struct controller *controller)
 static void capacity_stop(struct controller *controller)
 {
     forget_unseen(scaler_of(controller));
+    group_scaler_stop(&scaler_of(controller)->groups);
 }
 
 static void capacity_free(struct controller *controller)
@@ -284,25 +289,28 @@ struct controller *capacity_scaler_new(const struct manager_options *options)
         .stop = capacity_stop,
         .free = capacity_free,
     };
-    struct capacity_scaler *scaler;
+    struct capacity_scaler *scaler = mem_new(struct capacity_scaler);
 
-    if (!options->capacity_command)
-        return NULL;
-    scaler = mem_new(struct capacity_scaler);
     scaler->controller.type = &type;
     scaler->in_after_ms = options->capacity_in_after_ms;
     scaler->command.line = options->capacity_command;
     scaler->command.timeout_ms = options->capacity_timeout_ms;
     scaler->command.should_continue = is_still_leader;
     scaler->command.context = &scaler->controller;
-    scaler->interval_ms = capacity_scaler_interval_ms(options);
+    scaler->interval_ms =
+        options->capacity_command ? capacity_scaler_interval_ms(options) : INTERVAL_MAX_MS;
+    scaler->groups = (struct group_scaler){.controller = &scaler->controller,
+                                           .command = &scaler->command,
+                                           .in_after_ms = scaler->in_after_ms,
+                                           .is_lab = options->lab_panel != NULL};
+    list_init(&scaler->groups.known);
     list_init(&scaler->known);
     return &scaler->controller;
 }
 
 void capacity_scaler_print(struct controller *controller, struct buffer *out)
 {
-    if (!controller)
+    if (!controller || !scaler_of(controller)->command.line)
         return;
     buffer_append_format(out,
                          "# HELP cais_capacity_commands_total Runs of --capacity-command, by how "

@@ -6,6 +6,8 @@
  * command removes it, and the worker is deregistered. A new leader finds the mark and runs the
  * command again.
  *
+ * Pools that have an Auto Scaling group are left to group_scaler.h.
+ *
  * The controller's run blocks, waiting for one command or one core call at a time.
  */
 #pragma once
@@ -18,7 +20,7 @@
  * reservations; 0 if no command is configured. */
 unsigned capacity_scaler_interval_ms(const struct manager_options *options);
 
-/* Borrows `options` until the controller is freed. Returns NULL if no command is configured. */
+/* Borrows `options` until the controller is freed. */
 struct controller *capacity_scaler_new(const struct manager_options *options);
 
 /* Append lines for /metrics. Thread-safe; accepts NULL. */

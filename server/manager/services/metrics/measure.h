@@ -31,6 +31,9 @@ int measure_tasks(const struct measure_sources *sources, uint64_t now_ms,
 struct core;
 void measure_capacity(struct core *core, struct measured *measured);
 
+/* Measure the enabled metrics of Auto Scaling groups, for AWS/AutoScaling. */
+int measure_scaling_groups(struct env *env, struct measured *measured);
+
 /* Measure DaysToExpiry of each certificate, for AWS/CertificateManager. */
 int measure_certificates(struct env *env, uint64_t wall_ms, struct measured *measured);
 

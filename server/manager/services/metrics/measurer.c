@@ -80,6 +80,8 @@ static void measure_resources(struct measurer *measurer)
                            measurer->at_ms, &measurer->points);
     if (r == 0 && ends_period(measurer))
         r = measure_certificates(sources->env, measurer->at_ms, measurer->measured);
+    if (r == 0 && ends_period(measurer))
+        r = measure_scaling_groups(sources->env, measurer->measured);
     measure_capacity(measurer->controller.host.handle.core, measurer->measured);
     if (ends_period(measurer))
         measured_broadcast(measurer->measured, period_begin_s(measurer),

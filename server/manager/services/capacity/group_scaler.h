@@ -1,0 +1,23 @@
+/*
+ * Keeps each Auto Scaling group at its desired capacity, as part of the capacity controller
+ * (capacity_scaler.h), so that the operator's command has one run at a time.
+ *
+ * A launch or termination is in the log before the command runs. So a new leader repeats the
+ * command, and a group is not deleted while its machines are on their way.
+ */
+#pragma once
+
+#include "server/manager/services/capacity/capacity_command.h"
+#include "server/manager/services/controller.h"
+
+struct group_scaler {
+    struct controller *controller;
+    struct capacity_command *command; /* Its line is NULL if the operator has configured none. */
+    unsigned in_after_ms;
+    bool is_lab;
+    struct list known; /* This leader's state for each group. The owner initializes it. */
+};
+
+/* Evaluate all groups. Blocks. */
+void group_scaler_run(struct group_scaler *scaler);
+void group_scaler_stop(struct group_scaler *scaler);
