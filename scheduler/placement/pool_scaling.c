@@ -17,7 +17,7 @@ static uint64_t count_ready(const struct pool *pool)
 }
 
 /* A target below 100 requires spare capacity, and so at least one machine. */
-static uint64_t count_wanted(const struct pool *pool)
+uint64_t pool_count_wanted(const struct pool *pool)
 {
     uint64_t target = pool->rules.target_percent;
     uint64_t count = (pool->needed * UINT64_C(100) + target - 1) / target;
@@ -144,7 +144,7 @@ static void step_in(struct pool *pool, uint64_t ready, uint64_t wanted)
 
 uint32_t pool_decide(struct pool *pool, struct pool_memory *memory, uint64_t now_ms)
 {
-    uint64_t ready = count_ready(pool), wanted = count_wanted(pool);
+    uint64_t ready = count_ready(pool), wanted = pool_count_wanted(pool);
 
     for (size_t i = 0; i < pool->machine_count; i++)
         pool->machines[i].action = required_action(pool, &pool->machines[i]);

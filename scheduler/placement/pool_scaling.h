@@ -69,6 +69,9 @@ struct pool_memory {
     uint64_t shrink_ms; /* If the pool is too large: the time of the next scale-in step. */
 };
 
+/* Return the number of ready machines at which the pool meets its target. */
+uint64_t pool_count_wanted(const struct pool *pool);
+
 /* Set each machine's action. Returns the total number of machines to request, including existing
  * ones in any state, or 0 to request none. */
 uint32_t pool_decide(struct pool *pool, struct pool_memory *memory, uint64_t now_ms);

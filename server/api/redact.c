@@ -111,6 +111,12 @@ static const struct {
 } shown_here[] = {
     {"acm.RequestCertificateRequest", "key_algorithm"},
     {"acm.RequestCertificateRequest", "validation_method"},
+    {"asg.CreateAutoScalingGroupRequest", "availability_zones"},
+    {"asg.CreateAutoScalingGroupRequest", "vpc_zone_identifier"},
+    {"asg.LaunchTemplateSpecification", "version"},
+    {"asg.ResumeProcessesRequest", "scaling_processes"},
+    {"asg.SuspendProcessesRequest", "scaling_processes"},
+    {"asg.Tag", "value"},
     {"ec2.Tag", "value"},
     {"ecs.Attribute", "value"},
     {"ecs.ClusterSetting", "value"},

@@ -44,6 +44,10 @@ static const struct request_case {
     const char *members;              /* These override the members in access_rows.h. */
     struct fixture before[4];         /* Performed first. */
 } request_cases[] = {
+    {"autoscaling", "CreateLaunchConfiguration", .members = "{'launch_configuration_name':'new'}"},
+    {"autoscaling", "DeleteLaunchConfiguration", .members = "{'launch_configuration_name':'c0'}"},
+    {"iam", "RemoveRoleFromInstanceProfile", NULL, {{"iam:AddRoleToInstanceProfile"}}},
+
     {"application-autoscaling", "DeleteScalingPolicy", .members = "{'policy_name':'p0'}"},
     {"application-autoscaling", "DeleteScheduledAction",
      .members = "{'scheduled_action_name':'s0'}"},

@@ -49,6 +49,21 @@ static const struct access_row autoscaling_rows[] = {
      "*", .tagged = UNTAGGED},
 };
 
+static const struct access_row asg_rows[] = {
+    {"CreateAutoScalingGroup", AWS("autoscaling") "autoScalingGroup:*:autoScalingGroupName/new",
+     UNTAGGED, .members = "{'auto_scaling_group_name':'new'}"},
+    {"UpdateAutoScalingGroup DeleteAutoScalingGroup SetDesiredCapacity SuspendProcesses "
+     "ResumeProcesses EnableMetricsCollection DisableMetricsCollection CreateOrUpdateTags "
+     "DeleteTags SetInstanceProtection TerminateInstanceInAutoScalingGroup "
+     "AttachLoadBalancerTargetGroups DetachLoadBalancerTargetGroups",
+     AWS("autoscaling") "autoScalingGroup:*:autoScalingGroupName/fleet", .tagged = TAGGED},
+    {"CreateLaunchConfiguration DeleteLaunchConfiguration",
+     AWS("autoscaling") "launchConfiguration:*:launchConfigurationName/old", .tagged = UNTAGGED},
+    {"DescribeAutoScalingGroups DescribeLaunchConfigurations DescribeScalingActivities "
+     "DescribeLoadBalancerTargetGroups",
+     "*", .tagged = UNTAGGED},
+};
+
 static const struct access_row cais_rows[] = {
     {"ListManagers RemoveManager TransferLeadership PromoteManager DemoteManager ListTokens "
      "ListAccessKeys ListWorkers DrainWorker ActivateWorker RemoveWorker ListZones SetZone "
@@ -185,6 +200,14 @@ static const struct access_row ec2_rows[] = {
     {"ModifySecurityGroupRules", AWS("ec2") "security-group/*", TAGGED,
      .members = "{'security_group_rule':[{'security_group_rule_id':'sgr-1','security_group_rule':{'"
                 "ip_protocol':'-1','cidr_ipv4':'0.0.0.0/0'}}]}"},
+    {"CreateLaunchTemplate", AWS("ec2") "launch-template/*", UNTAGGED,
+     .members = "{'launch_template_name':'new','launch_template_data':{'image_id':'ami-1'}}"},
+    {"CreateLaunchTemplateVersion ModifyLaunchTemplate DeleteLaunchTemplate",
+     AWS("ec2") "launch-template/lt-*", TAGGED, .members = LAUNCH_TEMPLATE},
+    {"DescribeLaunchTemplateVersions", "*", UNTAGGED, .members = LAUNCH_TEMPLATE},
+    {"ImportKeyPair", AWS("ec2") "key-pair/new", UNTAGGED, .members = KEY_PAIR("new")},
+    {"DeleteKeyPair", AWS("ec2") "key-pair/ann", TAGGED, .members = KEY_PAIR("ann")},
+    {"DescribeLaunchTemplates DescribeKeyPairs DescribeImages", "*", .tagged = UNTAGGED},
     {"CreateNetworkAcl", AWS("ec2") "network-acl/* " AWS("ec2") "vpc/*", .tagged = TAGGED},
     {"DeleteNetworkAcl CreateNetworkAclEntry ReplaceNetworkAclEntry DeleteNetworkAclEntry",
      AWS("ec2") "network-acl/*", .tagged = TAGGED},
@@ -345,6 +368,14 @@ static const struct access_row iam_rows[] = {
      "ListRoleTags PutRolePermissionsBoundary DeleteRolePermissionsBoundary UpdateRoleDescription "
      "DeleteServiceLinkedRole ListInstanceProfilesForRole",
      IAM_ARN "role/web", .tagged = TAGGED},
+    {"CreateInstanceProfile", IAM_ARN "instance-profile/new", UNTAGGED,
+     .members = "{'instance_profile_name':'new'}"},
+    {"GetInstanceProfile DeleteInstanceProfile RemoveRoleFromInstanceProfile TagInstanceProfile "
+     "UntagInstanceProfile ListInstanceProfileTags",
+     IAM_ARN "instance-profile/web", TAGGED, .members = "{'instance_profile_name':'web'}"},
+    {"AddRoleToInstanceProfile", IAM_ARN "instance-profile/web", TAGGED,
+     .members = "{'instance_profile_name':'web'}", .also = "iam:PassRole"},
+    {"ListInstanceProfiles", "*", .tagged = UNTAGGED},
     {"UpdateAssumeRolePolicy", IAM_ARN "role/web", TAGGED,
      .members = "{'policy_document':'$trust'}"},
     {"CreateServiceLinkedRole",
@@ -485,6 +516,9 @@ static const struct access_api {
      "configuration':{'adjustment_type':'ChangeInCapacity','step_adjustments':[{'metric_interval_"
      "lower_bound':0,'scaling_adjustment':1}]},'scheduled_action_name':'s','schedule':'rate(1 "
      "day)','scalable_target_action':{'min_capacity':1}}"},
+    {"autoscaling", WITH_COUNT(asg_rows), "CreateOrUpdateTags",
+     "{" MACHINES ",'desired_capacity':1,'granularity':'1Minute','instance_id':'w3',"
+     "'instance_ids':['w3'],'target_group_arns':['$group'],'force_delete':true}"},
     {"cais", WITH_COUNT(cais_rows), NULL,
      "{'name':'m1','role':'worker','id':'$key','status':'OPEN','task':'01','currency':'EUR'}"},
     {"cloudtrail", WITH_COUNT(cloudtrail_rows), NULL, NULL},

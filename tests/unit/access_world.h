@@ -145,6 +145,10 @@ static inline bool add_tag(const struct operation *operation, json_t *members, c
             continue;
         if (field->type == PROTOBUF_C_TYPE_STRING)
             json_object_set_new(members, names[i], json_pack("[s]", key));
+        else if (field->descriptor == &asg__tag__descriptor)
+            json_object_set_new(
+                members, names[i],
+                json_pack("[{ssssss}]", "key", key, "value", "prod", "resource_id", "fleet"));
         else if (field->descriptor == &ecs__map_entry__descriptor)
             json_object_set_new(members, names[i], json_pack("{ss}", key, "prod"));
         else
@@ -290,7 +294,14 @@ static inline void eve_may(const char *format, ...)
     "'service_namespace':'ecs','scalable_dimension':'ecs:service:DesiredCount','resource_id':'"    \
     "service/default/web'"
 #define TO_GROUP "[{'type':'forward','target_group_arn':'$group'}]"
-#define IN_VPC   "{'vpc_id':'$vpc'}"
+#define LAUNCH_CONFIGURATION                                                                       \
+    "'launch_configuration_name':'old','image_id':'ami-1','instance_type':'t3.large'"
+#define MACHINES                                                                                   \
+    "'auto_scaling_group_name':'fleet','min_size':0,'max_size':3,"                                 \
+    "'availability_zones':['us-east-1a']," LAUNCH_CONFIGURATION
+#define LAUNCH_TEMPLATE "{'launch_template_name':'web','launch_template_data':{'image_id':'ami-1'}}"
+#define KEY_PAIR(name)  "{'key_name':'" name "','public_key_material':'" SSH_PUBLIC_KEY "'}"
+#define IN_VPC          "{'vpc_id':'$vpc'}"
 #define METRIC_ALARM                                                                               \
     "'alarm_name':'hot','namespace':'A','metric_name':'m','statistic':'Sum','period':60,"          \
     "'evaluation_periods':1,'threshold':1,'comparison_operator':'GreaterThanThreshold'"
@@ -421,6 +432,12 @@ static const struct fixture {
     {"ec2:CreateRouteTable", IN_VPC, "table", "RouteTable.RouteTableId"},
     {"ec2:AssociateRouteTable", "{'route_table_id':'$table','subnet_id':'$subnet'}", "association",
      "AssociationId"},
+    {"ec2:CreateLaunchTemplate", LAUNCH_TEMPLATE, "launch", "LaunchTemplate.LaunchTemplateId"},
+    {"ec2:ImportKeyPair", KEY_PAIR("ann"), "key_pair", "KeyPairId"},
+    {"ec2:CreateTags", "{'resource_id':['$launch','$key_pair']}", NULL, NULL},
+    {"iam:CreateInstanceProfile", "{'instance_profile_name':'web'}", NULL, NULL},
+    {"autoscaling:CreateLaunchConfiguration", "{" LAUNCH_CONFIGURATION "}", NULL, NULL},
+    {"autoscaling:CreateAutoScalingGroup", "{" MACHINES "}", NULL, NULL},
     {"ec2:CreateSecurityGroup", "{'vpc_id':'$vpc','group_name':'web','group_description':'d'}",
      "firewall", "GroupId"},
     {"ec2:CreateNetworkAcl", IN_VPC, "acl", "NetworkAcl.NetworkAclId"},
@@ -474,6 +491,7 @@ static inline void open_access(void)
     open_access_at(LEVEL_STRICT_POLICIES);
     for (size_t i = 0; i < ROWS(fixtures); i++)
         add_fixture(&fixtures[i]);
+    register_worker_of(3, "fleet");
     json_object_set_new(variables, "task_id", json_string(strrchr(expanded("$task"), '/') + 1));
     json_object_set_new(variables, "move", json_string(move));
     json_object_set_new(variables, "pattern", json_string(pattern));

@@ -21,6 +21,8 @@
     "QVNhYlhOT0JSdHFGY0ZaangwdTVjNWxTR0d1Ukd6cQpETUFzcGs0eVBjRTVjRTU4VWxFTVduVDZ1SnBacm91"         \
     "cFlyd0YzM3NFUko4UHV2K0NmK3hLdVo4VgotLS0tLUVORCBQUklWQVRFIEtFWS0tLS0tCg=="
 
+#define SSH_PUBLIC_KEY "c3NoLXJzYSBBQUFB" /* Only its start, in base64. */
+
 #define EXPRESS "arn:aws:ecs:us-east-1:000000000000:service/default/"
 
 static const struct {
@@ -580,6 +582,51 @@ static const struct {
     {"iam.ListServiceSpecificCredentials", "{" IAM_USER "}"},
     {"iam.GetLoginProfile", "{" IAM_USER "}"},
     {"iam.DeleteLoginProfile", "{" IAM_USER "}"},
+#define SCALING_GROUP "\"AutoScalingGroupName\":\"?pool|machines\""
+    {"asg.CreateLaunchConfiguration",
+     "{\"LaunchConfigurationName\":\"?a|b\",\"ImageId\":\"ami-1\",\"InstanceType\":\"t3.large\"}"},
+    {"asg.DeleteLaunchConfiguration", "{\"LaunchConfigurationName\":\"?a|b\"}"},
+    {"asg.CreateAutoScalingGroup",
+     "{" SCALING_GROUP ",\"MinSize\":0,\"MaxSize\":3,\"AvailabilityZones\":[\"us-east-1a\"],"
+                       "\"LaunchConfigurationName\":\"?a|b\"}"},
+    {"asg.CreateAutoScalingGroup",
+     "{" SCALING_GROUP ",\"MinSize\":0,\"MaxSize\":3,\"AvailabilityZones\":[\"us-east-1a\"],"
+                       "\"LaunchTemplate\":{\"LaunchTemplateName\":\"?web|api\"}}"},
+    {"asg.UpdateAutoScalingGroup", "{" SCALING_GROUP "}"},
+    {"asg.DeleteAutoScalingGroup", "{" SCALING_GROUP "}"},
+    {"asg.SuspendProcesses", "{" SCALING_GROUP "}"},
+    {"asg.ResumeProcesses", "{" SCALING_GROUP "}"},
+    {"asg.DisableMetricsCollection", "{" SCALING_GROUP "}"},
+    {"asg.DescribeScalingActivities", "{" SCALING_GROUP "}"},
+    {"asg.DescribeLoadBalancerTargetGroups", "{" SCALING_GROUP "}"},
+    {"asg.SetDesiredCapacity", "{" SCALING_GROUP ",\"DesiredCapacity\":1}"},
+    {"asg.EnableMetricsCollection", "{" SCALING_GROUP ",\"Granularity\":\"1Minute\"}"},
+    {"asg.SetInstanceProtection", "{" SCALING_GROUP ",\"InstanceIds\":[\"?w1|w2|w3\"]}"},
+    {"asg.TerminateInstanceInAutoScalingGroup", "{\"InstanceId\":\"?w1|w2|w3\"}"},
+    {"asg.CreateOrUpdateTags", "{\"Tags\":[{\"ResourceId\":\"?pool|machines\",\"Key\":\"a\"}]}"},
+    {"asg.DeleteTags", "{\"Tags\":[{\"ResourceId\":\"?pool|machines\",\"Key\":\"a\"}]}"},
+    {"asg.AttachLoadBalancerTargetGroups",
+     "{" SCALING_GROUP ",\"TargetGroupARNs\":[\"@target_group_arn\"]}"},
+    {"asg.DetachLoadBalancerTargetGroups",
+     "{" SCALING_GROUP ",\"TargetGroupARNs\":[\"@target_group_arn\"]}"},
+    {"ec2.CreateLaunchTemplate",
+     "{\"LaunchTemplateName\":\"?web|api\",\"LaunchTemplateData\":{\"ImageId\":\"ami-1\"}}"},
+    {"ec2.CreateLaunchTemplateVersion",
+     "{\"LaunchTemplateName\":\"?web|api\",\"LaunchTemplateData\":{\"ImageId\":\"ami-1\"}}"},
+    {"ec2.ModifyLaunchTemplate", "{\"LaunchTemplateName\":\"?web|api\"}"},
+    {"ec2.DeleteLaunchTemplate", "{\"LaunchTemplateName\":\"?web|api\"}"},
+    {"ec2.DescribeLaunchTemplateVersions", "{\"LaunchTemplateName\":\"?web|api\"}"},
+    {"ec2.ImportKeyPair", "{\"KeyName\":\"?k|l\",\"PublicKeyMaterial\":\"" SSH_PUBLIC_KEY "\"}"},
+    {"ec2.DeleteKeyPair", "{\"KeyName\":\"?k|l\"}"},
+    {"iam.CreateInstanceProfile", "{\"InstanceProfileName\":\"?p|q\"}"},
+    {"iam.GetInstanceProfile", "{\"InstanceProfileName\":\"?p|q\"}"},
+    {"iam.DeleteInstanceProfile", "{\"InstanceProfileName\":\"?p|q\"}"},
+    {"iam.ListInstanceProfileTags", "{\"InstanceProfileName\":\"?p|q\"}"},
+    {"iam.AddRoleToInstanceProfile", "{\"InstanceProfileName\":\"?p|q\"," IAM_ROLE "}"},
+    {"iam.RemoveRoleFromInstanceProfile", "{\"InstanceProfileName\":\"?p|q\"," IAM_ROLE "}"},
+    {"iam.TagInstanceProfile",
+     "{\"InstanceProfileName\":\"?p|q\",\"Tags\":[{\"Key\":\"a\",\"Value\":\"b\"}]}"},
+    {"iam.UntagInstanceProfile", "{\"InstanceProfileName\":\"?p|q\",\"TagKeys\":[\"a\"]}"},
     {"iam.ListInstanceProfilesForRole", "{" IAM_ROLE "}"},
     {"iam.GetPolicy", "{\"PolicyArn\":" IAM_POLICY "}"},
     {"iam.DeletePolicy", "{\"PolicyArn\":" IAM_POLICY "}"},

@@ -1,8 +1,56 @@
 #include "server/manager/services/capacity/group_plan.h"
 
+#include <sys/param.h>
+
 #include "proto/base/text.h"
+#include "server/api/volumes/policy.h"
+#include "server/manager/consensus/core/visibility.h"
+#include "server/manager/services/capacity/capacity_machines.h"
 
 enum { STOP_MS = 3 * 60 * 1000 }; /* Time for tasks to exit after the drain's deadline. */
+
+/* ---- reading */
+
+static int read_member(struct txn *txn, const struct group_view *view, struct group_member *member)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    struct pool_machine machine = {0};
+    int r = asg_instance_status(txn, view->group, member->instance, &member->status);
+
+    if (r < 0 || !member->status.is_registered)
+        return err_up(r);
+    r = table_worker(txn, member->instance->worker_seq, &worker);
+    if (r == 0)
+        r = capacity_machine_describe(txn, worker, view->wall_ms, &machine);
+    if (r == 0)
+        r = policy_holds_on_worker(txn, worker, &member->holds_volume);
+    member->is_ready = machine.state == MACHINE_READY;
+    member->is_spare = machine.is_spare;
+    return err_up(r);
+}
+
+int group_view_read(struct env *env, const char *name, struct group_view *view)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(env, &txn);
+
+    if (r == 0)
+        r = table_get(txn, &asg_table, key_text(name), &view->group);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    view->members = mem_new_array(struct group_member, view->group->n_instances + 1);
+    for (size_t i = 0; i < view->group->n_instances && r == 0; i++) {
+        view->members[i].instance = view->group->instances[i];
+        r = read_member(txn, view, &view->members[i]);
+    }
+    return err_up(r);
+}
+
+void group_view_fini(struct group_view *view)
+{
+    asg_free(view->group);
+    free(view->members);
+}
 
 bool group_member_is_drained(const struct group_member *member, uint64_t wall_ms)
 {
@@ -141,7 +189,8 @@ static struct pool_machine machine_of(const struct group_view *view,
     };
 }
 
-/* Terminate the machines that the pool does not need, as far as MinSize allows. */
+/* Terminate the machines that the pool does not need and stop requesting more, as far as MinSize
+ * allows. */
 static void scale_in(const struct group_view *view, const struct pool *pool, Fleet__Step *step)
 {
     const Fleet__Group *group = view->group;
@@ -153,7 +202,9 @@ static void scale_in(const struct group_view *view, const struct pool *pool, Fle
     for (size_t i = 0; i < pool->machine_count && size > (uint32_t)group->spec->min_size; i++)
         if (pool->machines[i].action == MACHINE_DRAIN)
             size -= terminate(step, &view->members[i], "Managed scaling does not need it.");
-    if (step->n_terminate > 0 && size < step->desired)
+    if (size < (uint32_t)group->spec->min_size)
+        size = (uint32_t)group->spec->min_size;
+    if (size < step->desired)
         step->desired = size;
 }
 
@@ -168,21 +219,22 @@ bool group_plan_resize(const struct group_view *view, const struct managed_pool 
                         .needed = managed->reservation.needed,
                         .machines = mem_new_array(struct pool_machine, group->n_instances + 1),
                         .machine_count = group->n_instances};
-    uint32_t ready = 0, total = 0;
+    uint32_t ready = 0, size = (uint32_t)asg_size(group);
 
     for (size_t i = 0; i < group->n_instances; i++) {
         pool.machines[i] = machine_of(view, &view->members[i], managed);
         ready += pool.machines[i].state == MACHINE_READY;
     }
-    /* Unless the counts agree, the reservation is out of date. */
-    if (ready == managed->reservation.machines && !asg_is_suspended(group, "AlarmNotification"))
-        total = pool_decide(&pool, memory, now_ms);
     step->desired = desired;
-    if (total > 0 && asg_size(group) >= desired) {
-        total -= (uint32_t)(group->n_instances - asg_size(group));
-        step->desired = total < max ? total : max;
+    /* Unless the counts agree, the reservation is out of date. */
+    if (ready == managed->reservation.machines && !asg_is_suspended(group, "AlarmNotification")) {
+        uint32_t total = pool_decide(&pool, memory, now_ms);
+
+        if (total > 0 && size >= desired)
+            step->desired = MIN(size + total - (uint32_t)pool.machine_count, max);
+        else if (ready >= pool_count_wanted(&pool))
+            scale_in(view, &pool, step);
     }
-    scale_in(view, &pool, step);
     free(pool.machines);
     step->resizes = step->desired != desired || step->n_terminate > 0;
     return step->resizes;

@@ -1,6 +1,6 @@
 /*
  * Decides which instances of an Auto Scaling group to terminate, and what desired capacity managed
- * scaling gives it. Pure; docs/reference/auto-scaling-groups.md has the rules.
+ * scaling gives it. docs/reference/auto-scaling-groups.md has the rules.
  */
 #pragma once
 
@@ -22,6 +22,11 @@ struct group_view {
     uint64_t wall_ms;
     uint64_t in_after_ms; /* --capacity-in-after-ms */
 };
+
+/* Read `group`, which stays NULL if it is gone, and `members`. Call group_view_fini() in any case.
+ */
+int group_view_read(struct env *env, const char *name, struct group_view *view);
+void group_view_fini(struct group_view *view);
 
 /* Each of these returns whether it has filled in `step`, which is on the heap. */
 bool group_plan_termination(const struct group_view *view, Fleet__Step *step);

@@ -3,11 +3,9 @@
 #include "proto/base/text.h"
 #include "server/api/asg/launch.h"
 #include "server/api/operation.h"
-#include "server/api/volumes/policy.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
-#include "server/manager/services/capacity/capacity_machines.h"
 #include "server/manager/services/capacity/group_plan.h"
 
 enum { TURN_MS = 2000 }; /* Then the next group gets its turn. */
@@ -33,47 +31,8 @@ struct evaluation {
 
 static void evaluation_fini_scoped(struct evaluation *e)
 {
-    asg_free(e->view.group);
-    free(e->view.members);
+    group_view_fini(&e->view);
     message_free(&e->step->base);
-}
-
-/* ---- reading */
-
-static int read_member(struct txn *txn, const struct group_view *view, struct group_member *member)
-{
-    scope(worker_record_free) State__Worker *worker = NULL;
-    struct pool_machine machine = {0};
-    int r = asg_instance_status(txn, view->group, member->instance, &member->status);
-
-    if (r < 0 || !member->status.is_registered)
-        return err_up(r);
-    r = table_worker(txn, member->instance->worker_seq, &worker);
-    if (r == 0)
-        r = capacity_machine_describe(txn, worker, view->wall_ms, &machine);
-    if (r == 0)
-        r = policy_holds_on_worker(txn, worker, &member->holds_volume);
-    member->is_ready = machine.state == MACHINE_READY;
-    member->is_spare = machine.is_spare;
-    return err_up(r);
-}
-
-/* view->group stays NULL if the group is gone. */
-static int read_view(struct env *env, const char *name, struct group_view *view)
-{
-    scope(txn_abort) struct txn *txn = NULL;
-    int r = read_stale(env, &txn);
-
-    if (r == 0)
-        r = table_get(txn, &asg_table, key_text(name), &view->group);
-    if (r != 0)
-        return r < 0 ? err_up(r) : 0;
-    view->members = mem_new_array(struct group_member, view->group->n_instances + 1);
-    for (size_t i = 0; i < view->group->n_instances && r == 0; i++) {
-        view->members[i].instance = view->group->instances[i];
-        r = read_member(txn, view, &view->members[i]);
-    }
-    return err_up(r);
 }
 
 /* ---- steps. Each function returns whether it has changed the group. */
@@ -251,7 +210,7 @@ static bool advance(struct group_scaler *scaler, struct known *known)
         .view = {.wall_ms = core_loop_wall_ms(), .in_after_ms = scaler->in_after_ms},
         .step = (Fleet__Step *)message_new(&fleet__step__descriptor),
     };
-    int r = read_view(scaler->controller->host.env, known->name, &e.view);
+    int r = group_view_read(scaler->controller->host.env, known->name, &e.view);
     const Fleet__Group *group = e.view.group;
 
     if (r < 0)
