@@ -51,15 +51,26 @@ static const struct irregular_name identity_members[] = {
 };
 
 static const struct irregular_name route53_members[] = {
-    {"current_tags", "Tags"}, {"dns_name", "DNSName"}, {"enable_sni", "EnableSNI"},
-    {"ip_address", "IPAddress"}, {"next_dns_name", "NextDNSName"}, {"tag_keys", "RemoveTagKeys"},
-    {"tags", "AddTags"}, {"ttl", "TTL"}, {"vpc", "VPC"}, {"vpc_id", "VPCId"},
-    {"vpc_region", "VPCRegion"}, {"vpcs", "VPCs"},
-    static const struct irregular_name scaling_group_members[] = {
-        {"target_group_arns", "TargetGroupARNs"},
-        {"vpc_zone_identifier", "VPCZoneIdentifier"},
-        {NULL, NULL},
-    };
+    {"current_tags", "Tags"},
+    {"dns_name", "DNSName"},
+    {"enable_sni", "EnableSNI"},
+    {"ip_address", "IPAddress"},
+    {"next_dns_name", "NextDNSName"},
+    {"tag_keys", "RemoveTagKeys"},
+    {"tags", "AddTags"},
+    {"ttl", "TTL"},
+    {"vpc", "VPC"},
+    {"vpc_id", "VPCId"},
+    {"vpc_region", "VPCRegion"},
+    {"vpcs", "VPCs"},
+    {NULL, NULL},
+};
+
+static const struct irregular_name scaling_group_members[] = {
+    {"target_group_arns", "TargetGroupARNs"},
+    {"vpc_zone_identifier", "VPCZoneIdentifier"},
+    {NULL, NULL},
+};
 
 static const struct irregular_name alarm_members[] = {
     {"ok_actions", "OKActions"},

@@ -101,11 +101,16 @@ static void print_number(const Cloudwatch__Number *entry, struct buffer *out)
     buffer_append_text(out, "</value></entry>");
 }
 
+static const char *ec2_item_name(const ProtobufCMessageDescriptor *type)
+{
+    return text_equals(type->name, "ec2.ResponseInterface") ? "groupId" : "item";
+}
+
 static void print_list(const ProtobufCMessageDescriptor *type,
                        const ProtobufCFieldDescriptor *field, const char *items, size_t count,
                        enum xml_dialect dialect, struct buffer *out)
 {
-    const char *name = dialect == XML_EC2 ? "item" : list_item_name(type, field);
+    const char *name = dialect == XML_EC2 ? ec2_item_name(type) : list_item_name(type, field);
     size_t size = message_value_size(field->type);
 
     for (size_t i = 0; i < count; i++) {

@@ -39,7 +39,7 @@ static bool is_listed(const char *zone, const char *zones)
     return strstr(list, item) != NULL;
 }
 
-/* Return false if no spare worker is left in %s with power. */
+/* Return false if no spare worker is left in a zone with power. */
 static bool choose(const struct daemon *daemon, const unsigned *in_zone, const char *zones,
                    size_t *out)
 {
@@ -96,7 +96,7 @@ char *spares_grow(struct daemon *daemon, const struct layout_pool *pool, unsigne
 
         if (!choose(daemon, in_zone, zones, &node))
             return mem_format("%s has %u of %u workers, and none of the lab's %u spare workers is "
-                              "left in a zone with power; a new lab can have more: --spare-workers",
+                              "left in %s with power; a new lab can have more: --spare-workers",
                               pool->name, count, total, layout->options.spare_workers,
                               zones ? zones : "a zone");
         r = start(daemon, node, pool, zones != NULL);

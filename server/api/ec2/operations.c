@@ -29,7 +29,7 @@ static const struct operation operations[] = {
      validate_describe_template_versions, render_describe_template_versions,
      .kind = OPERATION_READS},
     {LISTING(DescribeKeyPairs, describe_key_pairs)},
-    {OPERATION(DescribeImages, describe_images), validate_describe_images, render_describe_images,
+    {OPERATION(DescribeImages, describe_images), validate_machine_images, render_machine_images,
      .kind = OPERATION_READS},
     {LISTING(DescribeSecurityGroups, describe_security_groups)},
     {LISTING(DescribeSecurityGroupRules, describe_security_group_rules)},

@@ -47,7 +47,7 @@ static const struct filter_path filters[] = {
 
 static const struct listing_row listing = {.filters = filters};
 
-void validate_describe_images(struct check *check, const void *message)
+void validate_machine_images(struct check *check, const void *message)
 {
     const Ec2__DescribeImagesRequest *request = message;
 
@@ -91,7 +91,7 @@ static void add_if_matching(struct render *render, const char *id)
         ADD(response, images_set, (Ec2__Image *)message_copy(&view.base));
 }
 
-int render_describe_images(struct render *render)
+int render_machine_images(struct render *render)
 {
     const Ec2__DescribeImagesRequest *request = render->request;
     struct check check = {0};

@@ -41,6 +41,6 @@ void check_user_data(struct check *check, const char *encoded);
 /* Check the size of a message with such members. */
 validate_operation check_launch_size;
 
-validate_operation validate_describe_template_versions, validate_describe_images;
+validate_operation validate_describe_template_versions, validate_machine_images;
 int render_describe_template_versions(struct render *render);
-int render_describe_images(struct render *render);
+int render_machine_images(struct render *render);
