@@ -69,6 +69,7 @@ static void history_read(struct metrics *metrics, const char *resource_id,
 {
     double total_load = 0, total_used = 0;
 
+    out->tasks_per_load = (double)NAN;
     out->from_ms = (wall_ms / HOUR_MS - PAST_HOURS) * HOUR_MS;
     for (enum predictive_role role = 0; role < PREDICTIVE_ROLES; role++)
         read_role(metrics, resource_id, spec, role, out);
@@ -80,10 +81,9 @@ static void history_read(struct metrics *metrics, const char *resource_id,
         if (isfinite(load + used)) {
             total_load += load;
             total_used += used;
+            out->tasks_per_load = total_load > 0 ? total_used / total_load / spec->target_value : 0;
         }
     }
-    out->tasks_per_load =
-        total_load > 0 ? total_used / total_load / spec->target_value : (double)NAN;
 }
 
 /* ---- forecasting. NAN means that there is no forecast. */
