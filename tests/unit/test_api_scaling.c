@@ -437,7 +437,7 @@ static const struct {
      "Maximum capacity cannot be less"},
     {"PutScalingPolicy", "{" WEB "," TRACKING("") "}", "PolicyName"},
     {"PutScalingPolicy", "{\"PolicyName\":\"one\"," WEB "}",
-     "TargetTrackingScaling or StepScaling"},
+     "TargetTrackingScaling, StepScaling or PredictiveScaling"},
     {"PutScalingPolicy", "{\"PolicyName\":\"one\"," WEB ",\"PolicyType\":\"StepScaling\"}",
      "StepScalingPolicyConfiguration is missing"},
     {"PutScalingPolicy", "{" STEPS("None", "{\"ScalingAdjustment\":1}") "}",

@@ -70,7 +70,7 @@ static const struct {
      "{\"capacityProviderStrategy\":[],\"deploymentConfiguration\":{\"maximumPercent\":150,"
      "\"lifecycleHooks\":[]},"
      "\"placementConstraints\":[],\"placementStrategy\":[],\"loadBalancers\":[{}],"
-     "\"serviceRegistries\":[],\"vpcLatticeConfigurations\":[]}"},
+     "\"serviceRegistries\":[],\"vpcLatticeConfigurations\":[],\"volumeConfigurations\":[]}"},
     {"the last of two counts", &ecs__stop_task_request__descriptor,
      "{\"task\":\"a\",\"task\":\"b\"}", "{\"task\":\"b\"}"},
     {"the last of two counts, whatever the first was", &ecs__run_task_request__descriptor,

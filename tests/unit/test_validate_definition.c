@@ -240,7 +240,7 @@ static const struct {
      "'containerPortRange' is valid only"},
     {"'memory':32",
      ",'volumes':[{'name':'a','configuredAtLaunch':true,'host':{'sourcePath':'/a'}}]", CLIENT,
-     "configuredAtLaunch must have no other"},
+     "A volume with configuredAtLaunch must have no other configuration."},
     {"'memory':32", ",'requiresCompatibilities':['EXTERNAL']", FINE, ""},
     {"'memory':32", ",'requiresCompatibilities':['FARGATE'],'memory':'512'", CLIENT,
      "Fargate requires that 'cpu' be defined at the task level."},

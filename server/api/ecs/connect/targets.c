@@ -46,11 +46,15 @@ static void add_side(const struct endpoints *endpoints, const struct side *side,
 {
     size_t position = side->count - share * side->count / CONNECT_SHARES;
 
-    for (size_t i = 0; i < endpoints->count && side->count > 0; i++)
-        if (is_on_side(&endpoints->items[i], side) && position++ % side->count < side->chosen) {
-            out->instances[out->count] = endpoints->items[i].instance;
-            out->weights[out->count++] = weight_of(side, other);
+    for (size_t i = 0; i < endpoints->count && side->count > 0; i++) {
+        size_t at = is_on_side(&endpoints->items[i], side) ? position++ % side->count : SIZE_MAX;
+
+        if (at < side->chosen) {
+            out->instances[out->count + at] = endpoints->items[i].instance;
+            out->weights[out->count + at] = weight_of(side, other);
         }
+    }
+    out->count += side->chosen;
 }
 
 void connect_targets_choose(const struct endpoints *endpoints, uint8_t share,
