@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "proto/scaling.pb-c.h"
 
 #define PREDICTIVE_SCALES "ForecastAndScale"
