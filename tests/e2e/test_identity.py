@@ -37,8 +37,8 @@ def test_a_typed_client_catches_what_is_refused(lab):
         client.create_role(RoleName="WEB", AssumeRolePolicyDocument=json.dumps(TRUST))
     with pytest.raises(client.exceptions.MalformedPolicyDocumentException):
         client.put_role_policy(RoleName="web", PolicyName="p", PolicyDocument="{}")
-    with pytest.raises(client.exceptions.NoSuchEntityException, match="AmazonECSTaskExecutionRolePolicy"):
-        client.attach_role_policy(RoleName="web", PolicyArn="arn:aws:iam::aws:policy/AmazonS3FullAccess")
+    with pytest.raises(client.exceptions.NoSuchEntityException, match="list-policies"):
+        client.attach_role_policy(RoleName="web", PolicyArn="arn:aws:iam::aws:policy/AmazonS4FullAccess")
     client.attach_role_policy(RoleName="web", PolicyArn="arn:aws:iam::aws:policy/service-role/AmazonECSTaskExecutionRolePolicy")
     with pytest.raises(client.exceptions.DeleteConflictException):
         client.delete_role(RoleName="web")

@@ -23,19 +23,16 @@ IMAGE, INDEX = (f"application/vnd.oci.image.{kind}.v1+json" for kind in ("manife
 def lab(request, tmp_path_factory):
     directory = tmp_path_factory.mktemp("policies")
     made = harness.Lab(directory / "lab")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("REGISTRY_STORAGE_DELETE_ENABLED", "true")
-        with Registry(directory / "behind", user="cais", password="behind") as behind:
-            (directory / "login").touch(0o600)
-            (directory / "login").write_text("cais:behind\n")
-            patch.setenv("CAIS_REGISTRY", f"http://{behind.address}")
-            patch.setenv("CAIS_REGISTRY_LOGIN", str(directory / "login"))
-            patch.delenv("REGISTRY_STORAGE_DELETE_ENABLED")
-            try:
-                made.up("--managers=1", "--workers=1", "--runtime=process")
-                yield made
-            finally:
-                take_down(made, request.node)
+    with Registry(directory / "behind", user="cais", password="behind") as behind, pytest.MonkeyPatch.context() as patch:
+        (directory / "login").touch(0o600)
+        (directory / "login").write_text("cais:behind\n")
+        patch.setenv("CAIS_REGISTRY", f"http://{behind.address}")
+        patch.setenv("CAIS_REGISTRY_LOGIN", str(directory / "login"))
+        try:
+            made.up("--managers=1", "--workers=1", "--runtime=process")
+            yield made
+        finally:
+            take_down(made, request.node)
 
 
 def descriptor(kind, data):
@@ -192,7 +189,8 @@ def test_dashboards_are_stored_listed_and_deleted(lab):
     assert "ResourceNotFound" in error_of(cloudwatch.get_dashboard, DashboardName="other")
 
 
-def test_an_image_that_the_registry_does_not_delete_stays_listed(lab, tmp_path):
+def test_an_image_that_the_registry_does_not_delete_stays_listed(lab, tmp_path, monkeypatch):
+    monkeypatch.setenv("REGISTRY_STORAGE_DELETE_ENABLED", "false")
     ecr, it = lab.client(service="ecr"), {"repositoryName": "kept"}
     ecr.create_repository(**it)
     repository = Repository(ecr, "kept")

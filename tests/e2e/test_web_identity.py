@@ -122,8 +122,8 @@ def cluster(tmp_path_factory, issuer):
     with contextlib.closing(Managers(tmp_path_factory.mktemp("cluster"))) as made:
         made.three()
         made.sts, made.iam = (harness.client(f"http://{made.api('m2')}", service) for service in ("sts", "iam"))
-        made.provider = made.iam.create_open_id_connect_provider(Url=issuer.url(), ClientIDList=[AUDIENCE])["OpenIDConnectProviderArn"]
-        made.iam.create_open_id_connect_provider(Url=issuer.url("unlisted"), ClientIDList=[AUDIENCE])
+        made.provider = made.iam.create_open_id_connect_provider(Url=issuer.url(), ThumbprintList=[], ClientIDList=[AUDIENCE])["OpenIDConnectProviderArn"]
+        made.iam.create_open_id_connect_provider(Url=issuer.url("unlisted"), ThumbprintList=[], ClientIDList=[AUDIENCE])
         made.iam.create_role(RoleName="ci", AssumeRolePolicyDocument=trust(
             {"Federated": made.provider}, Condition={"StringLike": {f"{issuer.url().removeprefix('https://')}:sub": "repo:shop/web:*"}}))
         made.iam.attach_role_policy(RoleName="ci", PolicyArn="arn:aws:iam::aws:policy/AmazonEC2ContainerRegistryFullAccess")
@@ -183,9 +183,9 @@ def test_only_a_role_that_names_the_provider_can_be_assumed(cluster, issuer):
 
 def test_the_provider_decides_which_audiences_count(cluster, issuer):
     iam, token = cluster.iam, issuer.token(name="second")
-    arn = iam.create_open_id_connect_provider(Url=issuer.url("second"), Tags=[{"Key": "a", "Value": "1"}])["OpenIDConnectProviderArn"]
+    arn = iam.create_open_id_connect_provider(Url=issuer.url("second"), ThumbprintList=[], Tags=[{"Key": "a", "Value": "1"}])["OpenIDConnectProviderArn"]
     it = {"OpenIDConnectProviderArn": arn}
-    assert "EntityAlreadyExists" in error_of(iam.create_open_id_connect_provider, Url=issuer.url("second"))
+    assert "EntityAlreadyExists" in error_of(iam.create_open_id_connect_provider, Url=issuer.url("second"), ThumbprintList=[])
     iam.create_role(RoleName="second", AssumeRolePolicyDocument=trust({"Federated": arn}))
     iam.add_client_id_to_open_id_connect_provider(ClientID=AUDIENCE, **it)
     wait_until("it is accepted", lambda: not error_of(assume, cluster, token, "second"))
@@ -216,8 +216,8 @@ def test_keys_rotate_across_a_change_of_leader_until_the_issuer_is_no_longer_tru
     token = issuer.token("ES256", "new")
     wait_until("the new key counts", lambda: not error_of(assume, cluster, token))
     assert "InvalidIdentityToken" in error_of(assume, cluster, issuer.token())
-    cluster.verb("m2", "settings", "unset", "oidc-authority")
+    cluster.verb("m2", "settings", "unset", "oidc-authority", check=False)  # m1 cannot confirm it.
     wait_until("its certificate is refused", lambda: re.search("oidc.fetch_failed.*/ci .*certificate", (cluster.path / "m2.log").read_text()))
     wait_until("its keys are gone", lambda: "IDPCommunicationError" in error_of(assume, cluster, token))
-    cluster.verb("m2", "settings", "unset", "oidc-issuers")
+    cluster.verb("m2", "settings", "unset", "oidc-issuers", check=False)
     wait_until("it is not allowed", lambda: "has not allowed" in error_of(assume, cluster, token))

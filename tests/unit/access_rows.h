@@ -7,10 +7,12 @@
 #include "tests/unit/access_world.h"
 
 #define SOME_POLICY                                                                                \
-    "'{`Statement`:{`Effect`:`Allow`,`Principal`:`*`,`Action`:`none:*`,`Resource`:`*`}}'"
+    "'{\\'Statement\\':{\\'Effect\\':\\'Allow\\',\\'Principal\\':\\'*\\',\\'Action\\':\\'none:*"   \
+    "\\',\\'Resource\\':\\'*\\'}}'"
 #define SOME_LIFECYCLE                                                                             \
-    "'{`rules`:[{`rulePriority`:1,`action`:{`type`:`expire`},`selection`:{`tagStatus`:`any`,`"     \
-    "countType`:`imageCountMoreThan`,`countNumber`:9}}]}'"
+    "'{\\'rules\\':[{\\'rulePriority\\':1,\\'action\\':{\\'type\\':\\'expire\\'},\\'selection\\':" \
+    "{\\'tagStatus\\':\\'any\\',\\'"                                                               \
+    "countType\\':\\'imageCountMoreThan\\',\\'countNumber\\':9}}]}'"
 
 enum { UNTAGGED, TAGGED };
 
@@ -103,8 +105,8 @@ static const struct access_row cloudtrail_rows[] = {
 static const struct access_row cloudwatch_rows[] = {
     {"PutDashboard GetDashboard DeleteDashboards", "arn:aws:cloudwatch::000000000000:dashboard/web",
      UNTAGGED,
-     .members =
-         "{'dashboard_name':'web','dashboard_names':['web'],'dashboard_body':'{`widgets`:[]}'}"},
+     .members = "{'dashboard_name':'web','dashboard_names':['web'],'dashboard_body':'{\\'widgets\\'"
+                ":[]}'}"},
     {"ListDashboards", "*", .tagged = UNTAGGED},
     {"PutMetricAlarm PutCompositeAlarm DeleteAlarms SetAlarmState EnableAlarmActions "
      "DisableAlarmActions DescribeAlarms DescribeAlarmHistory TagResource UntagResource "

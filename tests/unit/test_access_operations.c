@@ -134,8 +134,8 @@ static void try_operation(const struct operation *operation)
     const struct trial trial = {operation, members};
 
     if (!row->resources) {
-        ck_assert(operation->access == access_unrestricted || !operation->render ||
-                  operation->reach == REACH_SOCKET);
+        ck_assert(operation->access == access_unrestricted || operation->open ||
+                  !operation->render || operation->reach == REACH_SOCKET);
         return;
     }
     try_action_and_resources(&trial, row, row->action ? row->action : own);
@@ -154,7 +154,7 @@ TEST(operations_are_allowed_and_denied_as_their_rows_say, .rows = ROWS(access_ap
 {
     open_access();
     for (size_t i = 0; i < operation_count(); i++)
-        if (api_rows(operation_at(i)) == &access_apis[_i])
+        if (strcmp(operation_at(i)->api->service, access_apis[_i].service) == 0)
             try_operation(operation_at(i));
     close_with_failures();
 }

@@ -150,7 +150,7 @@ TEST(what_no_registry_does_is_refused_by_name)
                 "InvalidParameterException", "MUTABLE or IMMUTABLE");
     ecr_refused("CreateRepository", "{\"repositoryName\":\"web\",\"registryId\":\"111111111111\"}",
                 "InvalidParameterException", "no registry '111111111111'");
-    ecr_refused("PutLifecyclePolicy", "{}", "UnknownOperationException", "PutLifecyclePolicy");
+    ecr_refused("StartImageScan", "{}", "UnknownOperationException", "StartImageScan");
 }
 
 TEST(repositories_are_listed_in_pages)

@@ -37,6 +37,8 @@ async function readCurves(series) {
     /** @type {(number | null)[][]} */
     const rows = Array.from({ length: count }, (_, i) => [(start + i * period) * 1000, ...series.map(() => null)]);
 
+    if (answer.MetricDataResults.length > series.length)
+        throw new Error('An expression with several series cannot be drawn.');
     for (const { Id, Timestamps, Values } of answer.MetricDataResults) {
         const column = 1 + queries.findIndex(own => own.some(query => query.Id === Id));
 

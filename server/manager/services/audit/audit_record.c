@@ -316,7 +316,11 @@ void audit_record_print(const struct audit_record *record, const struct audit_ca
     add_text(out, "errorCode", call->error);
     add_text(out, "errorMessage", call->message);
     add_json(out, "requestParameters", &record->request);
-    add_json(out, "responseElements", changes && !call->error ? &record->response : NULL);
+    /* Only the response has the subject of a web identity's token. */
+    add_json(out, "responseElements",
+             (changes || call->operation->render == render_web_identity) && !call->error
+                 ? &record->response
+                 : NULL);
     add_text(out, "requestID", call->request_id);
     buffer_append_format(out, ",\"readOnly\":%s", changes ? "false" : "true");
     add_resources(record, out);
