@@ -73,6 +73,19 @@ int db_create_subnet_group(struct apply *a, const void *message)
     return out_up(r != 0 ? r : db_save(a, &db_subnet_groups, group));
 }
 
+/* An instance's service gets the new subnets with its next generation. */
+static int copy_subnets_to_users(struct apply *a, const Database__Group *group)
+{
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &db_instances.table);
+    Database__Instance *user;
+
+    while (next_user(&scan, &db_subnet_groups, group, &user)) {
+        db_set_texts(&user->subnets, &user->n_subnets, group->subnets, group->n_subnets);
+        scan.error = table_put(a->txn, &db_instances.table, user);
+    }
+    return err_up(scan.error);
+}
+
 int db_modify_subnet_group(struct apply *a, const void *message)
 {
     const Rds__ModifyDBSubnetGroupRequest *request = message;
@@ -92,7 +105,8 @@ int db_modify_subnet_group(struct apply *a, const void *message)
                                  user->subnets[i]);
     if (request->db_subnet_group_description)
         text_set(&group->description, request->db_subnet_group_description);
-    return err_up(scan.error < 0 ? scan.error : db_save(a, &db_subnet_groups, group));
+    r = scan.error < 0 ? scan.error : copy_subnets_to_users(a, group);
+    return err_up(r < 0 ? r : db_save(a, &db_subnet_groups, group));
 }
 
 /* ---- parameter groups */

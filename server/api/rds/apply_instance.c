@@ -180,14 +180,13 @@ static int start_deletion(struct apply *a, Database__Instance *instance, const c
 {
     scope(db_parts_fini) struct db_parts parts = {0};
     int r = db_parts_read(a->txn, instance, &parts);
-    bool is_running = parts.status && parts.status->state == STATE__TASK_STATE__TASK_RUNNING;
 
     if (r < 0)
         return err_up(r);
     /* If no task can start, none could erase anything either. */
     if (!final_snapshot)
         return err_up(db_enter_phase(a, instance,
-                                     instance->phase == DB_PHASE(CREATE) && !is_running
+                                     instance->phase == DB_PHASE(CREATE) && !parts.has_run
                                          ? DB_PHASE(REMOVE)
                                          : DB_PHASE(ERASE)));
     if (!db_is_available(instance, &parts))

@@ -45,7 +45,6 @@ static bool needs_restart(const Database__Instance *old, const Database__Instanc
 {
     return is_maintenance(old->spec, instance->spec) || old->spec->port != instance->spec->port ||
            !text_equals(old->password_version, instance->password_version) ||
-           !SAME_TEXTS(old, instance, subnets) ||
            !SAME_TEXTS(old->spec, instance->spec, vpc_security_group_ids) ||
            !SAME_TEXTS(old->spec, instance->spec, enable_cloudwatch_logs_exports);
 }

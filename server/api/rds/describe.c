@@ -130,9 +130,9 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
 {
     const Rds__CreateDBInstanceRequest *spec = instance->spec;
 
-    add_info(
-        out, "engine", true,
-        mem_format("The image is %s. Its log: cais logs %s", instance->image, instance->part_name));
+    add_info(out, "engine", true,
+             mem_format("The image is %s (setting rds-image-%s). Its log: cais logs %s",
+                        instance->image, spec->engine, instance->part_name));
     add_ignored(out, instance->is_encryption_waived,
                 "StorageEncrypted: the data is NOT encrypted, because the setting "
                 "rds-encryption was `waived`.");

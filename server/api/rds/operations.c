@@ -52,6 +52,7 @@ static const struct command_row commands[] = {
 const struct api_definition rds_api = {
     .service = "rds",
     .protocol = API_QUERY,
+    .target = "AmazonRDSv19.",
     .version = "2014-10-31",
     .prefix = "rds.",
     .access = access_rds,

@@ -7,8 +7,13 @@
 #include "server/api/ec2/attach/vpc_choice.h"
 #include "server/api/ecs/tables.h"
 
-/* After so many failures in a row the status is "failed". The attempts continue. */
-enum { FAILED_STARTS = 3, FAILED_STEPS = 5 };
+enum {
+    /* After so many failures in a row the status is "failed". The attempts continue. */
+    FAILED_STARTS = 3,
+    FAILED_STEPS = 5,
+    CRASH_MS = 60000, /* A task that exits sooner has failed to start. */
+    NEWEST_TASKS = 8, /* Only these are read, because a failing engine leaves thousands. */
+};
 
 bool db_definition_is_current(const Database__Instance *instance,
                               const State__TaskDefinition *definition)
@@ -25,32 +30,54 @@ bool db_definition_is_current(const Database__Instance *instance,
     return false;
 }
 
-static int visit_task(void *context, struct txn *txn, uint64_t seq)
+static bool has_crashed(const State__TaskStatus *status)
 {
-    struct db_parts *parts = context;
+    return status->stop_code == STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED &&
+           status->stopped_ms < status->started_ms + CRASH_MS;
+}
+
+static int visit_task(struct txn *txn, uint64_t seq, struct db_parts *parts)
+{
     scope(task_record_free) State__Task *task = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     int r = table_task(txn, seq, &task);
 
-    if (r == 0 && task->deployment_seq == parts->deployment->seq)
+    if (r == 0)
         r = table_task_status(txn, seq, &status);
-    if (!status)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    parts->has_run |= status->started_ms != 0;
+    if (!parts->deployment || task->deployment_seq != parts->deployment->seq)
+        return 0;
     if (status->desired_stopped || status->state == STATE__TASK_STATE__TASK_STOPPED) {
+        parts->crash_count = has_crashed(status) ? parts->crash_count + 1 : 0;
         free(parts->stop_reason);
         parts->stop_reason = mem_string(status->stopped_reason);
-        return WALK_CONTINUE;
+    } else if (!parts->task) {
+        parts->task = steal(task);
+        parts->status = steal(status);
     }
-    parts->task = steal(task);
-    parts->status = steal(status);
-    return WALK_STOP;
+    return 0;
 }
 
-static int read_task(struct txn *txn, struct db_parts *parts)
+static int push_seq(void *context, struct txn *txn, uint64_t seq)
+{
+    uint64_t *newest = context;
+
+    (void)txn;
+    memmove(newest, newest + 1, (NEWEST_TASKS - 1) * sizeof *newest);
+    newest[NEWEST_TASKS - 1] = seq;
+    return WALK_CONTINUE;
+}
+
+static int read_tasks(struct txn *txn, struct db_parts *parts)
 {
     scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
-    int r = table_tasks_of_service(txn, parts->service->seq, 0, visit_task, parts);
+    uint64_t newest[NEWEST_TASKS] = {0};
+    int r = table_tasks_of_service(txn, parts->service->seq, 0, push_seq, newest);
 
+    for (size_t i = 0; i < NEWEST_TASKS && r == 0; i++)
+        r = newest[i] ? visit_task(txn, newest[i], parts) : 0;
     if (r < 0 || !parts->task)
         return err_up(r);
     r = table_worker(txn, parts->task->worker_seq, &parts->worker);
@@ -76,8 +103,8 @@ int db_parts_read(struct txn *txn, const Database__Instance *instance, struct db
     if (out->service && db_definition_is_current(instance, definition))
         r = table_deployment(txn, out->service->seq, out->service->primary_deployment_seq,
                              &out->deployment);
-    if (out->service && out->deployment)
-        r = read_task(txn, out);
+    if (out->service && r >= 0)
+        r = read_tasks(txn, out);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -99,7 +126,7 @@ const char *db_status(const Database__Instance *instance, const struct db_parts 
     if (db_is_available(instance, parts))
         return "available";
     if (!parts->is_healthy &&
-        (instance->problem_count >= FAILED_STEPS ||
+        (instance->problem_count >= FAILED_STEPS || parts->crash_count >= FAILED_STARTS ||
          (parts->deployment && parts->deployment->consecutive_failures >= FAILED_STARTS)))
         return "failed";
     return *instance->transition ? instance->transition : "starting";

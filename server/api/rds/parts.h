@@ -16,8 +16,10 @@ struct db_parts {
     State__Task *task;             /* The task of that deployment that should be running. */
     State__TaskStatus *status;
     State__Worker *worker;
-    char *stop_reason; /* Of that deployment's newest stopped task. */
-    bool is_healthy;   /* The task passes its health check, on a connected worker. */
+    char *stop_reason;    /* Of that deployment's newest stopped task. */
+    unsigned crash_count; /* How many of its tasks in a row have exited soon after their start. */
+    bool has_run;         /* A recent task of the service has started. */
+    bool is_healthy;      /* The task passes its health check, on a connected worker. */
 };
 
 /* *out must be zeroed. Call db_parts_fini() also after a failure. */

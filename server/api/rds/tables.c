@@ -163,8 +163,8 @@ int db_find(struct txn *txn, const struct db_kind *kind, const char *id, void *o
 
     if (r <= 0)
         return err_up(r);
-    *out_problem = problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
-                               "%s %.255s not found.", kind->noun, id);
+    *out_problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST, "%s %.255s not found.",
+                               kind->noun, id);
     (*out_problem)->name = mem_string(kind->not_found);
     return TABLE_ABSENT;
 }

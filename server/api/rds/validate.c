@@ -149,7 +149,7 @@ static void check_parameter_name(struct check *check, const char *text)
 {
     const char *const *fixed = CHOICES(
         "port", "listen_addresses", "bind_address", "*socket*", "*dir", "*_directory", "*_file",
-        "user", "fsync", "full_page_writes", "skip_grant*", "skip_net*", "loose_*", "rds.*");
+        "user", "ssl", "fsync", "full_page_writes", "skip_grant*", "skip_net*", "loose_*", "rds.*");
 
     if (!is_name(text, ALNUM "_.") ||
         (matches_any(text, fixed) && !text_equals(text, "rds.force_ssl")))
@@ -162,6 +162,15 @@ static void check_parameter_value(struct check *check, const char *text)
         check_parameter(check, "ParameterValue is required, and must be printable ASCII.");
     else
         check_unsupported(check, strchr(text, '{'), "A formula in ParameterValue");
+}
+
+static void check_force_ssl(struct check *check, const void *message)
+{
+    const Rds__Parameter *parameter = message;
+
+    if (text_equals(parameter->parameter_name, "rds.force_ssl") &&
+        !text_in_list(parameter->parameter_value, CHOICES("0", "1")))
+        check_parameter(check, "rds.force_ssl must be 0 or 1.");
 }
 
 static void check_reset(struct check *check, const void *message)
@@ -188,6 +197,7 @@ static const struct field_rule parameter_rules[] = {
      .text = check_parameter_name},
     {"parameter_value", .only = "ModifyDBParameterGroup", .max = LIMIT_DB_VALUE_CHARS,
      .text = check_parameter_value},
+    {.only = "ModifyDBParameterGroup", .check = check_force_ssl},
     {"apply_method", .required = true, .choices = CHOICES("immediate", "pending-reboot")},
     {"source", .unsupported = true},
     {0},

@@ -39,6 +39,7 @@ const struct setting setting_catalog[] = {
     {"backup-copy", .is_server = true},
     {"backup-rclone-config", PART_FILE},
     {"backup-copy-timeout", "15m", PART},
+    /* Apply reads RDS's defaults, so changing one needs a new level. */
     {"rds-cluster", .default_value = "default"},
     {"rds-image-postgres", .default_value = "docker.io/library/postgres:{version}"},
     {"rds-image-mysql", .default_value = "docker.io/library/mysql:{version}"},
