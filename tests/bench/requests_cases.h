@@ -192,6 +192,15 @@ static const struct request_case {
     {"logs", "CreateLogGroup", .members = "{'log_group_name':'new'}"},
     {"logs", "DeleteMetricFilter", NULL, {{"logs:PutMetricFilter"}}},
 
+    {"rds", "RestoreDBInstanceFromDBSnapshot", .members = "{'db_snapshot_identifier':'s1'}"},
+    {"rds", "DeleteDBInstance", .members = "{'db_instance_identifier':'d1'}"},
+    {"rds", "DescribeDBInstances DescribeDBSnapshots",
+     .members = "{'db_instance_identifier':null,'db_snapshot_identifier':null}"},
+    {"rds",
+     "DeleteDBParameterGroup",
+     "{'db_parameter_group_name':'new'}",
+     {{"rds:CreateDBParameterGroup"}}},
+
     {"scheduler", "CreateScheduleGroup", .members = "{'name':'new'}"},
     {"scheduler", "UpdateSchedule DeleteSchedule GetSchedule", .members = "{'name':'s1'}"},
 

@@ -10,6 +10,7 @@
 #include "server/api/events/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/tables_write.h"
+#include "server/api/rds/tables.h"
 #include "tests/bench/requests_world.h"
 #include "tests/bench/size.h"
 
@@ -126,6 +127,22 @@ static inline void add_access_key(unsigned number)
     key.secret = HEX32;
     key.name = key.user = user;
     ck_assert_int_eq(table_add_access_key(txn, &key), 0);
+}
+
+static inline void save_db_snapshot(unsigned number)
+{
+    scope(text_free) char *name = mem_format("s%u", number);
+    scope(db_snapshot_free) Database__Snapshot *snapshot = NULL;
+    Database__AdvanceSnapshot advance = DATABASE__ADVANCE_SNAPSHOT__INIT;
+    Database__Change change = DATABASE__CHANGE__INIT;
+
+    ck_assert(db_get(txn, &db_snapshots, name, &snapshot) == 0);
+    advance.name = name;
+    advance.id = snapshot->id;
+    advance.backup_id = "0123abcd";
+    change.request_case = DATABASE__CHANGE__REQUEST_ADVANCE_SNAPSHOT;
+    change.advance_snapshot = &advance;
+    APPLY(CHANGE_DATABASE, change_database, &change);
 }
 
 /* Add a copy of the fixtures' deployment group, for a different service. */
@@ -267,7 +284,11 @@ static const struct fill {
     {100000,
      .steps = {{"cais:RecordImage",
                 "{'repository_name':'web','image_tag':'t#','image_digest':'sha256:" ZEROS "^'}"}}},
-    {49990, .steps = {{"secretsmanager:CreateSecret", "{'name':'s#'}"}}},
+    {38, .steps = {{"rds:CreateDBInstance",
+                    "{'db_instance_identifier':'d#','db_parameter_group_name':'db'}"}}},
+    {1990, .steps = {{"rds:CreateDBSnapshot", "{'db_snapshot_identifier':'s#'}"}}},
+    {1990, .add = save_db_snapshot},
+    {49950, .steps = {{"secretsmanager:CreateSecret", "{'name':'s#'}"}}},
     {99990, .steps = {{"ssm:PutParameter", "{'name':'/all/p#'}"}}},
     {99990, .steps = {{"logs:CreateLogGroup", "{'log_group_name':'g#'}"}}},
     {METRIC_ALARMS, .steps = {{"cloudwatch:PutMetricAlarm", "{'alarm_name':'a#'}"}}},

@@ -117,6 +117,7 @@ def site(lab):
     for group, family in (("pg", "postgres15"), ("maria", "mariadb10.11")):
         made.rds.create_db_parameter_group(DBParameterGroupName=group, DBParameterGroupFamily=family, Description=group)
         made.set_parameter(group, "max_connections", "42", "pending-reboot")
+    made.set_parameter("maria", "character_set_client", "latin2", "immediate")
     made.create("ha", Engine="postgres", MultiAZ=True, ManageMasterUserPassword=True, DBSubnetGroupName="two", Tags=[{"Key": "drill", "Value": "yes"}])
     made.create("pg", Engine="postgres", MasterUserPassword=PASSWORD, DBParameterGroupName="pg", AvailabilityZone="us-east-1c", Port=5433,
                 DeletionProtection=True, StorageEncrypted=True, EnableCloudwatchLogsExports=["postgresql"])
@@ -141,7 +142,7 @@ def test_an_available_instance_answers_with_its_settings(site):
     assert "$(a)" not in str(site.lab.client(service="cloudtrail").lookup_events()) + str(site.ecs.describe_task_definition(taskDefinition=site.service("pg")))
 
     site.wait("maria")
-    assert site.mariadb("maria", "create table kept as select 8; select @@max_connections") == ["42"]
+    assert site.mariadb("maria", "create table kept as select 8; select @@max_connections, @@global.character_set_client") == ["42", "latin2"]
     site.rds.create_db_snapshot(DBInstanceIdentifier="maria", DBSnapshotIdentifier="manual")
 
 

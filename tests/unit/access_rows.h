@@ -485,6 +485,33 @@ static const struct access_row sqs_rows[] = {
     {"ListQueues", "*", .tagged = UNTAGGED},
 };
 
+static const struct access_row rds_rows[] = {
+    {"CreateDBInstance", AWS("rds") "db:new", .tagged = UNTAGGED,
+     .members = "{'db_instance_identifier':'new'}"},
+    {"RestoreDBInstanceFromDBSnapshot", AWS("rds") "db:new " AWS("rds") "snapshot:db",
+     .tagged = TAGGED, .members = "{'db_instance_identifier':'new'}"},
+    {"ModifyDBInstance RebootDBInstance DeleteDBInstance DescribeDBInstances AddTagsToResource "
+     "RemoveTagsFromResource ListTagsForResource",
+     AWS("rds") "db:db", .tagged = TAGGED},
+    {"CreateDBSnapshot", AWS("rds") "snapshot:new " AWS("rds") "db:db", .tagged = TAGGED,
+     .members = "{'db_snapshot_identifier':'new'}"},
+    {"DeleteDBSnapshot DescribeDBSnapshots DescribeDBSnapshotAttributes", AWS("rds") "snapshot:db",
+     .tagged = TAGGED, .members = "{'db_instance_identifier':null}"},
+    {"CreateDBSubnetGroup", AWS("rds") "subgrp:new", .tagged = UNTAGGED,
+     .members = "{'db_subnet_group_name':'new'}"},
+    {"ModifyDBSubnetGroup DeleteDBSubnetGroup DescribeDBSubnetGroups", AWS("rds") "subgrp:db",
+     .tagged = TAGGED, .members = "{'db_subnet_group_name':'db'}"},
+    {"CreateDBParameterGroup", AWS("rds") "pg:new", .tagged = UNTAGGED,
+     .members = "{'db_parameter_group_name':'new'}"},
+    {"ModifyDBParameterGroup ResetDBParameterGroup DescribeDBParameters DeleteDBParameterGroup "
+     "DescribeDBParameterGroups",
+     AWS("rds") "pg:db", .tagged = TAGGED, .members = "{'db_parameter_group_name':'db'}"},
+    {"CreateOptionGroup", AWS("rds") "og:new", .tagged = UNTAGGED,
+     .members = "{'option_group_name':'new'}"},
+    {"DeleteOptionGroup DescribeOptionGroups", AWS("rds") "og:db", .tagged = TAGGED,
+     .members = "{'option_group_name':'db'}"},
+};
+
 static const struct access_row ssm_rows[] = {
     {"PutParameter DeleteParameter DeleteParameters AddTagsToResource RemoveTagsFromResource "
      "GetParameter GetParameterHistory GetParameters ListTagsForResource",
@@ -621,6 +648,13 @@ static const struct access_api {
      "'type':'A','ttl':1,'resource_records':[{'value':'192.0.2.1'}]}}]},"
      "'health_check_id':'$health_check',"
      "'health_check_config':{'type':'HTTP','ip_address':'127.0.0.1'}}"},
+    {"rds", WITH_COUNT(rds_rows), "AddTagsToResource",
+     "{'db_instance_identifier':'DB','db_snapshot_identifier':'db','skip_final_snapshot':true,"
+     "'engine':'postgres','db_instance_class':'db.t3.micro','master_username':'app',"
+     "'master_user_password':'password','subnet_ids':['subnet-us-east-1a'],"
+     "'db_parameter_group_family':'postgres17','engine_name':'postgres','parameters':[{"
+     "'parameter_name':'work_mem','parameter_value':'64','apply_method':'immediate'}],"
+     "'major_engine_version':'17','resource_name':'" AWS("rds") "db:db'}"},
     {"scheduler", WITH_COUNT(scheduler_rows), "TagResource",
      "{'name':'night','group_name':'night','resource_arn':'" AWS(
          "scheduler") "schedule-group/"

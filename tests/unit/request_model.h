@@ -13,9 +13,11 @@
 
 /* Errors that any service may return, regardless of its model. */
 static const char *const common_errors[] = {
-    "SerializationException", "ValidationException",       "AccessDeniedException",
-    "ThrottlingException",    "UnknownOperationException", "AccessDenied",
-    "ValidationError",        "InvalidParameterValue",     "MissingParameter",
+    "SerializationException",    "ValidationException",
+    "AccessDeniedException",     "ThrottlingException",
+    "UnknownOperationException", "AccessDenied",
+    "ValidationError",           "InvalidParameterValue",
+    "MissingParameter",          "InvalidParameterCombination",
 };
 
 static char **model_lines;

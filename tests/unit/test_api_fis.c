@@ -134,8 +134,8 @@ TEST(lists_go_on_behind_their_pages)
     } lists[] = {{"/experimentTemplates", "experimentTemplates", 2},
                  {"/experiments", "experiments", 2},
                  {resolved, "resolvedTargets", 3},
-                 {"/actions", "actions", 13},
-                 {"/targetResourceTypes", "targetResourceTypes", 5}};
+                 {"/actions", "actions", 14},
+                 {"/targetResourceTypes", "targetResourceTypes", 6}};
 
     run_experiment(PAUSE);
     for (int i = 0; i < ROWS(lists); i++) {

@@ -1,0 +1,365 @@
+/* Tests RDS's commands together with the controller's plans. tests/e2e/test_rds.py has engines. */
+#include "proto/base/text.h"
+#include "proto/codec/json.h"
+#include "server/api/rds/api.h"
+#include "server/api/rds/engines.h"
+#include "server/api/secretsmanager/value_from.h"
+#include "server/manager/services/databases/plan.h"
+#include "tests/unit/apply_world.h"
+
+#define DB    "'DBInstanceIdentifier':'db'"
+#define GROUP "'DBParameterGroupName':'pg'"
+#define NEW                                                                                        \
+    "'DBInstanceIdentifier':'new','Engine':'postgres','DBInstanceClass':'db.t3.micro',"            \
+    "'MasterUsername':'app','ManageMasterUserPassword':true,'CopyTagsToSnapshot':true"
+
+static State__Settings settings = STATE__SETTINGS__INIT;
+static struct rng rng;
+static struct buffer printed;
+static unsigned task_count;
+
+static void submit(const ProtobufCMessage *request)
+{
+    const struct operation internal = {.request = request->descriptor, .kind = OPERATION_CHANGES};
+    const struct operation *operation = operation_of_request(request->descriptor);
+    Command__Command *command =
+        command_build(operation ? operation : &internal, request, &(struct stamp){w.now_ms, &rng});
+
+    apply_command(command);
+    command_release(command, request);
+}
+
+/* The result is valid until the next call. */
+static const char *print(const ProtobufCMessage *message)
+{
+    printed.len = 0;
+    json_print(message, &printed);
+    return buffer_text(&printed);
+}
+
+/* Return a read's response, or an error message, or "". In `members`, ' stands for ". */
+static const char *call(const char *name, const char *members)
+{
+    scope(text_free) char *json = mem_format("{%s}", members), *full = mem_format("rds.%s", name);
+    const struct operation *operation = operation_named(full) ?: operation_named(name);
+    scope(message_free) ProtobufCMessage *request = NULL,
+                                         *response = message_new(operation->response);
+    scope(problem_free) Command__Problem *problem = NULL;
+    struct render render = {w.txn, &settings, .response = response};
+
+    for (char *at = json; (at = strchr(at, '\''));)
+        *at = '"';
+    if (json_parse(operation->request, text_bytes(json), &request, &problem) != 0) {
+        buffer_append_text(&printed, problem->text);
+        return buffer_text(&printed);
+    }
+    if (!operation_reads(operation)) {
+        submit(request);
+        return w.result->problem ? w.result->problem->text : "";
+    }
+    render.request = request;
+    ck_assert_int_eq(operation->render(&render), 0);
+    return print(response);
+}
+
+static void change(const char *name, const char *members)
+{
+    ck_assert_str_eq(call(name, members), "");
+}
+
+static void assert_has(const char *text, const char *part)
+{
+    ck_assert_msg(strstr(text, part), "no %s in %.1500s", part, text);
+}
+
+static size_t count(enum table table)
+{
+    size_t found;
+
+    ck_assert_int_eq(txn_count(w.txn, table, &found), 0);
+    return found;
+}
+
+/* Apply the controller's steps until it waits. Backups are left to end_snapshot(). */
+static void reconcile(void)
+{
+    for (bool has_progressed = true; has_progressed;) {
+        struct db_plan plan = {w.txn, &settings, w.now_ms, .backup_secret = "restic"};
+
+        has_progressed = false;
+        ck_assert_int_eq(db_plan_instances(&plan), 0);
+        ck_assert_int_eq(db_plan_snapshots(&plan), 0);
+        for (size_t i = 0; i < plan.count; i++) {
+            if (plan.steps[i].request->descriptor != &operator__backup_volume_request__descriptor) {
+                submit(plan.steps[i].request);
+                ck_assert_done();
+                has_progressed = true;
+            }
+            message_free(plan.steps[i].request);
+            message_free(plan.steps[i].on_refusal);
+        }
+        free(plan.steps);
+    }
+}
+
+static Database__Instance *read_instance(void)
+{
+    Database__Instance *instance = NULL;
+
+    ck_assert_int_eq(db_get(w.txn, &db_instances, "db", &instance), 0);
+    return instance;
+}
+
+static void report_task(State__TaskState state, State__HealthState health)
+{
+    Command__TaskReport line = COMMAND__TASK_REPORT__INIT, *lines = &line;
+    Command__ReportTasks body = COMMAND__REPORT_TASKS__INIT;
+
+    line.task_id = id_of(task_count);
+    line.state = state;
+    line.health = health;
+    body.worker_seq = body.session = body.n_reports = 1;
+    body.reports = &lines;
+    APPLY(REPORT_TASKS, report_tasks, &body);
+    reconcile();
+}
+
+static void end_task(void)
+{
+    reconcile();
+    report_task(STATE__TASK_STATE__TASK_STOPPED, STATE__HEALTH_STATE__HEALTH_NONE);
+}
+
+/* Replace the task with a healthy one of the current generation. */
+static void run_task(void)
+{
+    scope(db_instance_free) Database__Instance *instance = read_instance();
+    scope(db_parts_fini) struct db_parts parts = {0};
+
+    end_task();
+    ck_assert_int_eq(db_parts_read(w.txn, instance, &parts), 0);
+    place_tasks(parts.service->seq, parts.deployment->seq, ++task_count, 1, 1);
+    report_task(STATE__TASK_STATE__TASK_RUNNING, STATE__HEALTH_STATE__HEALTH_HEALTHY);
+}
+
+/* Report the result of the pending snapshot. Return false if there is none. */
+static bool end_snapshot(char *backup_id, char *problem)
+{
+    scope(scan_fini) struct scan scan = scan_all(w.txn, &db_snapshots.table);
+    Database__AdvanceSnapshot advance = DATABASE__ADVANCE_SNAPSHOT__INIT;
+    Database__Snapshot *snapshot;
+
+    reconcile();
+    while (scan_next(&scan, &snapshot) && !db_snapshot_is_pending(snapshot))
+        ;
+    if (!snapshot)
+        return false;
+    advance.name = snapshot->name;
+    advance.id = snapshot->id;
+    advance.backup_id = backup_id;
+    advance.problem = problem;
+    submit(&advance.base);
+    reconcile();
+    return true;
+}
+
+static size_t listed_snapshots(void)
+{
+    json_auto_t *response = json_loads(call("DescribeDBSnapshots", ""), 0, NULL);
+
+    return json_array_size(json_object_get(response, "DBSnapshots"));
+}
+
+#define assert_status(status)                                                                      \
+    assert_has(call("DescribeDBInstances", DB), "\"DBInstanceStatus\":\"" status "\"")
+
+static void allow_snapshots(void)
+{
+    change("UpdateSettings", "'set':[{'name':'rds-backups','value':'/backups'}]");
+}
+
+static void set_up(void)
+{
+    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    Command__RegisterWorker worker = COMMAND__REGISTER_WORKER__INIT;
+
+    world_open();
+    rng_seed(&rng, 1);
+    settings.region = "us-east-1";
+    settings.account = "000000000000";
+    bootstrap.settings = &settings;
+    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
+    for (raise.level = 1; raise.level <= 3; raise.level++)
+        APPLY(RAISE_LEVEL, raise_level, &raise);
+    create_cluster("default");
+    worker.id = id_of(1);
+    worker.cluster = worker.name = "default";
+    worker.zone = "us-east-1a";
+    worker.version = "0.3.0";
+    worker.cpu = worker.memory = 4096;
+    worker.session = 1;
+    APPLY(REGISTER_WORKER, register_worker, &worker);
+    change("CreateDBParameterGroup", GROUP ",'DBParameterGroupFamily':'postgres17'");
+    change("CreateDBInstance", NEW "," DB "," GROUP);
+    run_task();
+    assert_status("creating");
+    run_task();
+    assert_status("available");
+}
+
+static void tear_down(void)
+{
+    buffer_fini(&printed);
+    world_close();
+}
+
+TEST(the_status_follows_the_evidence)
+{
+    change("RebootDBInstance", DB);
+    assert_status("rebooting");
+    run_task();
+    report_task(STATE__TASK_STATE__TASK_RUNNING, STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
+    assert_status("starting");
+    run_task();
+    assert_status("available");
+    lose_worker(1);
+    assert_status("starting");
+}
+
+static const struct {
+    const char *operation, *members, *error;
+} refusals[] = {
+    {"CreateDBInstance", NEW ",'DBInstanceIdentifier':'DB'", "already exists"},
+    {"CreateDBInstance", NEW ",'MultiAZ':true", "rds-file-system"},
+    {"CreateDBInstance", NEW ",'StorageEncrypted':true", "rds-encryption"},
+    {"CreateDBInstance", NEW ",'BackupRetentionPeriod':7", "rds-backups"},
+    {"CreateDBInstance", NEW ",'KmsKeyId':'key'", "KmsKeyId"},
+    {"CreateDBInstance", NEW ",'EnableIAMDatabaseAuthentication':true", "EnableIAM"},
+    {"CreateDBInstance", NEW ",'MasterUsername':'a;b'", "only letters"},
+    {"CreateDBInstance", NEW ",'AvailabilityZone':'nowhere'", "no subnet"},
+    {"CreateDBInstance", NEW ",'Engine':'mysql'," GROUP, "not for mysql"},
+    {"CreateDBInstance", NEW ",'OptionGroupName':'default:mysql-8-0'", "not for postgres"},
+    {"ModifyDBInstance", DB ",'EngineVersion':'18'", "major"},
+    {"ModifyDBInstance", DB ",'DBInstanceClass':'db.t3.small'", "ApplyImmediately"},
+    {"ModifyDBInstance", DB ",'MasterUserPassword':'password'", "either"},
+    {"ModifyDBParameterGroup", GROUP ",'Parameters':[{'ParameterName':'FSYNC'}]", "FSYNC"},
+    {"RebootDBInstance", DB ",'ForceFailover':true", "Multi-AZ"},
+    {"DeleteDBInstance", DB, "SkipFinalSnapshot"},
+    {"DeleteDBInstance", DB ",'FinalDBSnapshotIdentifier':'last'", "rds-backups"},
+    {"DeleteDBParameterGroup", GROUP, "uses"},
+};
+
+TEST(what_cannot_be_honoured_is_refused)
+{
+    for (int i = 0; i < ROWS(refusals); i++)
+        assert_has(call(refusals[i].operation, refusals[i].members), refusals[i].error);
+    change("UpdateSettings", "'set':[{'name':'rds-file-system','value':'fs-1'}]");
+    assert_has(call("CreateDBInstance", NEW ",'MultiAZ':true"), "two zones");
+}
+
+/* Print the newest definition, and return the password that it names. The caller frees that. */
+static char *print_definition(void)
+{
+    scope(db_instance_free) Database__Instance *instance = read_instance();
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    char *password = NULL, *problem = NULL;
+
+    reconcile();
+    ck_assert_int_eq(table_task_definition_newest(w.txn, instance->part_name, &definition), 0);
+    print(&definition->spec->base);
+    ck_assert_int_eq(
+        value_from_read(w.txn, definition->spec->container_definitions[0]->secrets[0]->value_from,
+                        &password, &problem),
+        0);
+    return password;
+}
+
+TEST(changes_reach_the_task_definition)
+{
+    scope(text_free) char *first = print_definition(), *second = NULL;
+
+    change("ModifyDBParameterGroup", GROUP ",'Parameters':[{'ParameterName':'work_mem',"
+                                           "'ParameterValue':'64','ApplyMethod':'immediate'}]");
+    free(print_definition());
+    assert_has(buffer_text(&printed), "[\"serve\",\"--work_mem=64\"]");
+    change("ResetDBParameterGroup", GROUP ",'ResetAllParameters':true");
+    change("ModifyDBInstance",
+           DB ",'EngineVersion':'17.2','DBInstanceClass':'db.r6g.large',"
+              "'ApplyImmediately':true,'RotateMasterUserPassword':true,"
+              "'CloudwatchLogsExportConfiguration':{'EnableLogTypes':['postgresql']}");
+    second = print_definition();
+    ck_assert_str_ne(first, second);
+    assert_has(buffer_text(&printed), "[\"serve\"]");
+    assert_has(buffer_text(&printed), "library/postgres:17.2");
+    assert_has(buffer_text(&printed), "\"memory\":16384");
+    assert_has(buffer_text(&printed), "/aws/rds/instance/db/postgresql");
+}
+
+TEST(an_instance_serves_again_without_its_final_snapshot, .rows = 2)
+{
+    allow_snapshots();
+    change("DeleteDBInstance", DB ",'FinalDBSnapshotIdentifier':'last'");
+    run_task();
+    assert_status("deleting");
+    if (_i == 0)
+        ck_assert(end_snapshot("", "the disk is full"));
+    change("DeleteDBSnapshot", "'DBSnapshotIdentifier':'last'");
+    run_task();
+    assert_status("available");
+    assert_has(buffer_text(&printed), _i == 0 ? "the disk is full" : "it was deleted");
+    ck_assert_uint_eq(count(TABLE_DB_SNAPSHOT), 0);
+}
+
+TEST(automated_snapshots_are_daily_and_expire)
+{
+    Command__NoteService drained = COMMAND__NOTE_SERVICE__INIT;
+
+    allow_snapshots();
+    w.now_ms = db_window_next_ms("12:00-13:00", w.now_ms);
+    change("ModifyDBInstance",
+           DB ",'BackupRetentionPeriod':3,'PreferredBackupWindow':'12:00-13:00'");
+    for (size_t day = 1; day <= 5; day++, w.now_ms++) {
+        ck_assert(end_snapshot("abcd", ""));
+        ck_assert_uint_eq(listed_snapshots(), day < 3 ? day : 3);
+        w.now_ms += DB_DAY_MS - 1;
+        ck_assert(!end_snapshot("abcd", ""));
+    }
+    w.now_ms += 10 * DB_DAY_MS; /* The newest stays while later ones fail. */
+    ck_assert(end_snapshot("", "the disk is full"));
+    ck_assert_uint_eq(listed_snapshots(), 1);
+    w.now_ms += DB_DAY_MS / 24;
+    ck_assert(end_snapshot("abcd", ""));
+
+    change("DeleteDBInstance", DB ",'SkipFinalSnapshot':true,'DeleteAutomatedBackups':false");
+    end_task();
+    drained.service_seq = 1;
+    drained.gone = true;
+    APPLY(NOTE_SERVICE, note_service, &drained);
+    reconcile();
+    ck_assert_uint_eq(count(TABLE_DB_INSTANCE) + count(TABLE_SECRET), 0);
+    ck_assert_uint_eq(listed_snapshots(), 1);
+    w.now_ms += 3 * DB_DAY_MS;
+    reconcile();
+    ck_assert_uint_eq(listed_snapshots(), 0);
+}
+
+TEST(listings_have_filters_pages_and_tags)
+{
+    json_auto_t *page = NULL;
+    scope(text_free) char *marker = NULL;
+
+    change("CreateDBInstance", NEW ",'Engine':'mysql','Tags':[{'Key':'a'},{'Key':'b'}]");
+    change("RemoveTagsFromResource",
+           "'ResourceName':'arn:aws:rds:us-east-1:000000000000:db:new','TagKeys':['a']");
+    allow_snapshots();
+    change("CreateDBSnapshot", "'DBInstanceIdentifier':'new','DBSnapshotIdentifier':'s'");
+    assert_has(call("DescribeDBSnapshots", ""), "\"TagList\":[{\"Key\":\"b\"}]");
+    assert_has(call("DescribeDBInstances", "'Filters':[{'Name':'engine','Values':['mysql']}]"),
+               "[{\"DBInstanceIdentifier\":\"new\"");
+    page = json_loads(call("DescribeDBInstances", "'MaxRecords':1"), 0, NULL);
+    marker = mem_format("'Marker':'%s'", json_string_value(json_object_get(page, "Marker")));
+    assert_has(call("DescribeDBInstances", marker), "[{\"DBInstanceIdentifier\":\"new\"");
+}
+
+SUITE(.set_up = set_up, .tear_down = tear_down);
