@@ -195,11 +195,14 @@ static const struct field_rule export_rules[] = {
 static const struct field_rule parameter_rules[] = {
     {"parameter_name", .required = true, .max = LIMIT_DB_IDENTIFIER_CHARS,
      .text = check_parameter_name},
-    {"parameter_value", .only = "ModifyDBParameterGroup", .max = LIMIT_DB_VALUE_CHARS,
-     .text = check_parameter_value},
-    {.only = "ModifyDBParameterGroup", .check = check_force_ssl},
     {"apply_method", .required = true, .choices = CHOICES("immediate", "pending-reboot")},
     {"source", .unsupported = true},
+    {0},
+};
+
+static const struct field_rule value_rules[] = {
+    {"parameter_value", .max = LIMIT_DB_VALUE_CHARS, .text = check_parameter_value},
+    {.check = check_force_ssl},
     {0},
 };
 
@@ -262,6 +265,7 @@ const struct field_rule rds_rules[] = {
     {"db_parameter_group_family", .required = true, .text = check_family},
     {"description", .max = LIMIT_NAME_CHARS},
     {"parameters", .max = LIMIT_DB_PARAMETERS, .rules = parameter_rules},
+    {"parameters", .only = "ModifyDBParameterGroup", .rules = value_rules},
     {.only = "ResetDBParameterGroup", .check = check_reset},
     {"source", .choices = CHOICES("user")},
     {"option_group_name", .only = "CreateOptionGroup DeleteOptionGroup", NAME,
