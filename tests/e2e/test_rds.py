@@ -24,23 +24,7 @@ IMAGE = f"oci:{databases.IMAGE}:latest"
 PASSWORD = "it's $(a) `b` \\n%s;--'"
 SUBNETS = [f"subnet-us-east-1{zone}" for zone in "abc"]
 COMMON = {"DBInstanceClass": "db.t3.micro", "AllocatedStorage": 20, "MasterUsername": "Master", "DBName": "Shop", "BackupRetentionPeriod": 0}
-
-# The application prints each number, with the time, once its commit is acknowledged.
-APPLICATION = """
-import itertools, os, time, psycopg2
-numbers = itertools.count()
-while True:
-    try:
-        connection = psycopg2.connect(host=os.environ["HOST"], user="Master", dbname="Shop", connect_timeout=2,
-                                      tcp_user_timeout=2000, keepalives_idle=1, keepalives_interval=1)
-        connection.autocommit = True
-        for number in numbers:
-            connection.cursor().execute("insert into numbers values (%s)", (number,))
-            print(number, time.time(), flush=True)
-            time.sleep(0.02)
-    except psycopg2.Error:
-        time.sleep(0.2)
-"""
+APPLICATION = (harness.ROOT / "tests/e2e/rds_app.py").read_text()
 
 
 def add_managed_passwords(rds):
@@ -188,6 +172,9 @@ def test_mariadb_is_restored_as_it_was(site):
     site.rds.modify_db_instance(DBInstanceIdentifier="maria", MasterUserPassword="another password")
     site.wait("maria")
     assert site.mariadb("maria", "select * from kept", "another password") == ["8", "9"]
+    site.cais("volumes", "restore", site.service("maria"), "--replace")
+    site.wait("maria")
+    assert site.mariadb("maria", "select * from kept", "another password") == ["8"]
     site.wait("copy")
     assert site.mariadb("copy", "select * from kept") == ["8"]
     site.rds.delete_db_snapshot(DBSnapshotIdentifier="manual")

@@ -80,10 +80,9 @@ static void check_arn(struct check *check, const char *text)
 static void check_engine(struct check *check, const char *text)
 {
     if (text && !db_engine_named(text))
-        check_parameter(check,
-                        "The engine '" QUOTED
-                        "' is not supported by Cais: use postgres, mysql or mariadb.",
-                        text);
+        check_parameter(
+            check, "Cais does not run the engine '" QUOTED "': use postgres, mysql or mariadb.",
+            text);
 }
 
 static void check_version(struct check *check, const char *text)
@@ -138,9 +137,7 @@ static void check_family(struct check *check, const char *text)
 {
     if (!db_engine_of_family(text))
         check_parameter(
-            check,
-            "The family '" QUOTED
-            "' is not supported by Cais: use one like postgres16, mysql8.0 or mariadb10.11.",
+            check, "The family '" QUOTED "' must be like postgres16, mysql8.0 or mariadb10.11.",
             text);
 }
 
@@ -153,7 +150,7 @@ static void check_parameter_name(struct check *check, const char *text)
 
     if (!is_name(text, ALNUM "_.") ||
         (matches_any(text, fixed) && !text_equals(text, "rds.force_ssl")))
-        check_parameter(check, "The parameter '" QUOTED "' is not supported by Cais.", text);
+        check_parameter(check, "The parameter '" QUOTED "' cannot be set in Cais.", text);
 }
 
 static void check_parameter_value(struct check *check, const char *text)
