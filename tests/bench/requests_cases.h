@@ -66,6 +66,8 @@ static const struct request_case {
      {{"cais:CreateToken", NULL, "made", "description.id"}}},
     {"cais", "RemoveWorker", .members = "{'name':'large-1','force':true}"},
     {"cais", "SetZone", .members = "{'name':'us-east-1a','status':'FENCED'}"},
+    {"cais", "RecordBucketSetting",
+     .members = "{'bucket':'web','name':'acl','document':'private'}"},
     {"cais", "RecordImage",
      .members =
          "{'repository_name':'web','image_tag':'t1','image_digest':'sha256:" HEX32 HEX32 "'}"},
@@ -188,6 +190,15 @@ static const struct request_case {
     {"iam", "UpdateUser", .members = "{'user_name':'trusted','new_user_name':'new'}"},
     {"iam", "UpdateUser", .members = "{'user_name':'u1','new_user_name':'new'}"},
     {"iam", "UpdateGroup", .members = "{'group_name':'g0','new_group_name':'new'}"},
+
+    {"elasticfilesystem",
+     "DeleteFileSystem CreateMountTarget",
+     NULL,
+     {{"elasticfilesystem:DeleteMountTarget"}}},
+    {"elasticfilesystem",
+     "DescribeFileSystemPolicy",
+     NULL,
+     {{"elasticfilesystem:PutFileSystemPolicy"}}},
 
     {"logs", "CreateLogGroup", .members = "{'log_group_name':'new'}"},
     {"logs", "DeleteMetricFilter", NULL, {{"logs:PutMetricFilter"}}},

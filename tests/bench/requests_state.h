@@ -308,6 +308,8 @@ static const struct fill {
                      {"events:PutTargets", "{'rule':'r#'," TO_JOBS "}"}}},
     {5, .steps = {{"events:PutTargets", "{" TO_JOBS "}"}}},
     {20000, .add = add_invocations},
+    {990, .steps = {{"elasticfilesystem:CreateFileSystem", "{'creation_token':'f#'}"}}},
+    {1990, .steps = {{"elasticfilesystem:CreateAccessPoint", "{'client_token':'a#'}"}}},
     {490, .steps = {{"scheduler:CreateScheduleGroup", "{'name':'g#'}"}}},
     {19990, .steps = {{"scheduler:CreateSchedule", "{'name':'s#'}"}}},
 };

@@ -94,8 +94,8 @@ static const struct access_row cais_rows[] = {
     {"DescribeReadiness", "*", .tagged = UNTAGGED},
     {"DescribeMachine RebootMachine", NULL, .tagged = UNTAGGED},
     {"CheckAccess", NULL, .tagged = UNTAGGED},
-    {"ReadTaskLogs ExecInTask ListTaskUsage CheckWorker Backup RecordImage", NULL,
-     .tagged = UNTAGGED},
+    {"ReadTaskLogs ExecInTask ListTaskUsage CheckWorker Backup RecordImage RecordBucketSetting",
+     NULL, .tagged = UNTAGGED},
 };
 
 static const struct access_row cloudtrail_rows[] = {
@@ -422,6 +422,20 @@ static const struct access_row route53_rows[] = {
      "*", .tagged = UNTAGGED},
 };
 
+static const struct access_row efs_rows[] = {
+    {"CreateFileSystem", AWS("elasticfilesystem") "file-system/*", .tagged = UNTAGGED},
+    {"UpdateFileSystem DeleteFileSystem DescribeFileSystems PutLifecycleConfiguration "
+     "DescribeLifecycleConfiguration PutBackupPolicy DescribeBackupPolicy PutFileSystemPolicy "
+     "DescribeFileSystemPolicy DeleteFileSystemPolicy CreateAccessPoint DescribeAccessPoints "
+     "CreateMountTarget DescribeMountTargets TagResource UntagResource ListTagsForResource "
+     "DescribeTags",
+     "$file_system", .tagged = TAGGED},
+    {"DeleteMountTarget ModifyMountTargetSecurityGroups DescribeMountTargetSecurityGroups",
+     "$file_system", TAGGED, .members = "{'mount_target_id':'$mount_target'}"},
+    {"DeleteAccessPoint", "$access_point", TAGGED,
+     .members = "{'access_point_id':'$access_point'}"},
+};
+
 static const struct access_row scheduler_rows[] = {
     {"CreateSchedule UpdateSchedule", AWS("scheduler") "schedule/night/night", TAGGED,
      .also = "iam:PassRole"},
@@ -622,6 +636,10 @@ static const struct access_api {
                                            "t"
                                            "s") "connection/daily/1','invocation_endpoint':'https:/"
                                                 "/a.example/','http_method':'POST'}"},
+    {"elasticfilesystem", WITH_COUNT(efs_rows), "TagResource",
+     "{'file_system_id':'$file_system','resource_id':'$file_system','creation_token':'new',"
+     "'client_token':'new','subnet_id':'$subnet','backup_policy':{'status':'DISABLED'},"
+     "'policy':'$trust'}"},
     {"fis", WITH_COUNT(fis_rows), "TagResource",
      "{" TEMPLATE ",'id':'$template','experiment_template_id':'$template','experiment_id':'$"
      "experiment','resource_arn':'$template_arn','resource_type':'aws:ecs:task'}"},

@@ -430,6 +430,12 @@ static const struct fixture {
     {"ec2:CreateSubnet",
      "{'vpc_id':'$vpc','cidr_block':'10.0.1.0/24','availability_zone':'us-east-1b'}", "subnet",
      "Subnet.SubnetId"},
+    {"elasticfilesystem:CreateFileSystem", "{'creation_token':'t'}", "file_system",
+     "FileSystemArn"},
+    {"elasticfilesystem:CreateAccessPoint", "{'file_system_id':'$file_system','client_token':'t'}",
+     "access_point", "AccessPointArn"},
+    {"elasticfilesystem:CreateMountTarget",
+     "{'file_system_id':'$file_system','subnet_id':'$subnet'}", "mount_target", "MountTargetId"},
     {"ec2:CreateInternetGateway", NULL, "gateway", "InternetGateway.InternetGatewayId"},
     {"ec2:AttachInternetGateway", "{'vpc_id':'$vpc','internet_gateway_id':'$gateway'}", NULL, NULL},
     {"ec2:CreateEgressOnlyInternetGateway", IN_VPC, "egress",
@@ -480,6 +486,7 @@ static inline void add_fixture(const struct fixture *fixture)
 /* Open an empty cluster at this level, and create eve. */
 static inline void open_access_at(uint32_t level)
 {
+    cluster_capability = "cais.efs.any";
     open_cluster();
     for (uint32_t next = 1; next <= level; next++)
         world_raise_level(next);

@@ -66,11 +66,13 @@ static inline void send_register(struct worker *worker)
     request->cpu = 4096;
     request->memory = 4096;
     request->fetches_files = true;
-    request->attributes = mem_new_array(Ecs__Attribute *, 1);
+    request->attributes = mem_new_array(Ecs__Attribute *, 2);
     request->attributes[request->n_attributes++] = mem_new(Ecs__Attribute);
     ecs__attribute__init(request->attributes[0]);
     request->attributes[0]->name = mem_string("ecs.capability.secrets.asm.environment-variables");
     request->attributes[0]->value = mem_string("");
+    request->attributes[request->n_attributes++] = (void *)message_new(&ecs__attribute__descriptor);
+    request->attributes[1]->name = mem_string("cais.efs.pool");
     rpc_send(worker, RPC_REGISTER, &request->base);
 }
 

@@ -256,6 +256,8 @@ static const struct key_row {
      NULL},
     {"ecs:task-memory", "512", SERVICES " " EXPRESSES, NULL},
     {"ecs:task-memory", "2048", "RegisterTaskDefinition", "{'memory':'2 GB'}"},
+    {"elasticfilesystem:CreateAction", "CreateFileSystem", "CreateFileSystem", COST_TAG},
+    {"elasticfilesystem:Encrypted", "true", "CreateFileSystem", "{'encrypted':true}"},
     {"elasticloadbalancing:CreateAction", "CreateRule", "CreateRule", COST_TAG},
     {"elasticloadbalancing:ListenerProtocol", "HTTP", "CreateListener ModifyListener", NULL},
     {"elasticloadbalancing:ResourceTag/env", "prod",
