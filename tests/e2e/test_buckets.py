@@ -1,4 +1,5 @@
 """A lab starts its own S3 store on first use, and the settings of buckets act."""
+import concurrent.futures
 import http.client
 import io
 import json
@@ -169,10 +170,34 @@ def test_other_settings_are_refused_by_name(s3):
         assert name in refusal(call, Bucket="plain", **request)
 
 
+def test_settings_that_are_sent_at_once_are_all_kept(s3):
+    rule = {"ID": "old", "Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}}
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        for bucket in (f"busy-{number}" for number in range(150)):
+            s3.create_bucket(Bucket=bucket)
+            for done in [pool.submit(call, Bucket=bucket, **request) for call, request in (
+                    (s3.put_bucket_encryption, encryption(SSEAlgorithm="AES256")),
+                    (s3.put_bucket_versioning, {"VersioningConfiguration": {"Status": "Enabled"}}),
+                    (s3.put_bucket_tagging, {"Tagging": {"TagSet": [{"Key": "a", "Value": "1"}]}}),
+                    (s3.put_bucket_lifecycle_configuration, {"LifecycleConfiguration": {"Rules": [rule]}}))]:
+                done.result()
+            assert s3.get_bucket_versioning(Bucket=bucket).get("Status") == "Enabled"
+            assert s3.get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]
+            assert s3.get_bucket_tagging(Bucket=bucket)["TagSet"]
+            assert s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"][0]["ID"] == "old"
+
+
+def test_settings_survive_the_leader(lab, s3):
+    s3.create_bucket(Bucket="steady")
+    s3.put_bucket_acl(Bucket="steady", ACL="log-delivery-write")
+    lab.cais("kill", lab.leader())
+    assert len(wait_until("the next leader", lambda: s3.get_bucket_acl(Bucket="steady"))["Grants"]) == 3
+
+
 def test_encrypted_objects_survive_the_store_and_nothing_outlives_the_lab(lab, s3):
     text = os.urandom(4096)
     s3.create_bucket(Bucket="safe")
-    s3.put_bucket_encryption(Bucket="safe", **encryption(SSEAlgorithm="AES256"))
+    s3.put_bucket_encryption(Bucket="safe", **encryption(SSEAlgorithm="aws:kms", KMSMasterKeyID="alias/aws/s3"))
     s3.put_object(Bucket="safe", Key="small", Body=text)
     s3.copy_object(Bucket="safe", Key="copy", CopySource="safe/small")
     s3.upload_fileobj(io.BytesIO(text * 2100), "safe", "parts")

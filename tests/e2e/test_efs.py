@@ -94,6 +94,12 @@ def test_an_access_point_sets_root_owner_and_user(site, efs, fs):
     assert (root.st_uid, root.st_gid, root.st_mode & 0o7777, file.st_uid, file.st_gid) == (1234, 77, 0o750, 1234, 2345)
     assert "does not exist" in site.run("true", {"fileSystemId": fs, "rootDirectory": "/missing"})
 
+    only = {"elasticfilesystem:AccessPointArn": efs.describe_access_points(AccessPointId=point)["AccessPoints"][0]["AccessPointArn"]}
+    efs.put_file_system_policy(FileSystemId=fs, Policy=json.dumps({"Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": "elasticfilesystem:Client*", "Condition": {"StringEquals": only}}]}))
+    assert site.run("echo two >>/v/file", volume, user="5:5") == 0
+    assert "ClientMount" in site.run("true", {"fileSystemId": fs})
+
     efs.delete_access_point(AccessPointId=point)
     assert "no access point" in site.run("true", volume)
     assert "FileSystemInUse" in refusal(efs.delete_file_system, FileSystemId=fs)
@@ -136,7 +142,8 @@ def test_a_policy_decides_who_mounts_writes_and_is_root(site, efs, fs):
     as_role = {**secure, "authorizationConfig": {"iam": "ENABLED"}}
     assert run(site, "busybox mkdir -m 777 /v/open; echo 1 >/v/file", plain, subnets=[subnet]) == 0
     efs.put_file_system_policy(FileSystemId=fs, Policy=json.dumps({"Statement": [
-        {"Effect": "Allow", "Principal": "*", "Action": "elasticfilesystem:ClientMount", "Condition": {"Bool": {"aws:SecureTransport": "true"}}},
+        {"Effect": "Allow", "Principal": "*", "Action": "elasticfilesystem:ClientMount", "Condition": {"Bool": {
+            "aws:SecureTransport": "true", "elasticfilesystem:AccessedViaMountTarget": "true"}}},
         {"Effect": "Allow", "Principal": {"AWS": role}, "Action": "elasticfilesystem:ClientWrite"}]}))
     assert "ClientMount" in run(site, "true", plain)
     assert "needs a task role" in run(site, "true", as_role)

@@ -502,6 +502,7 @@ static const struct {
      "\"stopConditions\":[{\"source\":\"none\"}],\"targets\":{\"t\":{\"resourceType\":"
      "\"aws:ecs:task\",\"resourceTags\":{\"a\":\"b\"},\"selectionMode\":\"ALL\"}},"
      "\"actions\":{\"a\":{\"actionId\":\"aws:ecs:stop-task\",\"targets\":{\"Tasks\":\"t\"}}}}"},
+    {"bucket.Setting", "{\"Bucket\":\"web\",\"Name\":\"?acl|cors\"}"},
     {"efs.CreateFileSystem", "{\"CreationToken\":\"?a|b|c\"}"},
     {"efs.UpdateFileSystem", "{\"FileSystemId\":\"@file_system_id\"}"},
     {"efs.DeleteFileSystem", "{\"FileSystemId\":\"@file_system_id\"}"},

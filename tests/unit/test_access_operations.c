@@ -3,6 +3,7 @@
  * resource tag, request tag or condition key must not reach the core; one allowed by a narrow
  * policy must.
  */
+#include "proto/base/text.h"
 #include "server/policy/keys.h"
 #include "tests/unit/access_rows.h"
 
@@ -368,6 +369,8 @@ TEST(every_supported_key_has_a_row)
     for (size_t i = 0; (key = key_supported_at(i)); i++) {
         size_t len = strlen(key) + (key[strlen(key) - 1] != '/'), at = 0;
 
+        if (text_starts_with(key, "elasticfilesystem:Access"))
+            continue; /* Only mounts have these: tests/e2e/test_efs.py. */
         while (at < ROWS(key_rows) && strncmp(key_rows[at].key, key, len) != 0)
             at++;
         ck_assert_msg(at < ROWS(key_rows), "%s has no row", key);

@@ -306,7 +306,7 @@ static bool is_of(size_t row, const char *type)
     const char *name = operation_at(row)->request->name;
     size_t len = strlen(type);
 
-    return strncmp(name, type, len) == 0 && strcmp(name + len, "Request") == 0;
+    return strncmp(name, type, len) == 0 && (!name[len] || strcmp(name + len, "Request") == 0);
 }
 
 static bool has_verb(size_t row, const char *const verbs[], size_t count)

@@ -261,7 +261,11 @@ static const struct {
      "<CreateBucketConfiguration><LocationConstraint>eu-west-2</LocationConstraint>"
      "</CreateBucketConfiguration>",
      "IllegalLocationConstraintException", ""},
-    {"/b-1", "<CreateBucketConfiguration><Tags/></CreateBucketConfiguration>", "MalformedXML", ""},
+    {"/b-1", "<CreateBucketConfiguration><Bucket/></CreateBucketConfiguration>", "MalformedXML",
+     ""},
+    {"/b-1", "<CreateBucketConfiguration><Tags><Tag/></Tags></CreateBucketConfiguration>",
+     "InvalidTag", ""},
+    {"/b-1?acl", "", "AccessControlListNotSupported", ""},
 };
 
 TEST(a_body_says_what_is_needed, .rows = ROWS(bodies))

@@ -140,6 +140,7 @@ static int create_file_system(struct apply *a, const Efs__CreateFileSystemReques
 
     text_set(&record->creation_token, request->creation_token);
     text_set(&record->performance_mode, text_or(request->performance_mode, "generalPurpose"));
+    text_set(&record->kms_key_id, request->kms_key_id);
     record->created_ms = a->now_ms;
     record->encrypted = request->encrypted;
     if (r == 0)

@@ -77,6 +77,7 @@ static const struct operation operations[] = {
 
 static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "BadRequest"},
+    {NULL, COMMAND__ERROR_CODE__ERROR_VALIDATION, "BadRequest"},
     {NULL, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "InvalidPolicyException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "InternalServerError"},
 };

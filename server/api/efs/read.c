@@ -82,6 +82,7 @@ static int describe_file_system(struct render *render, Fs__FileSystem *record,
     SET(out, number_of_mount_targets, (int32_t)count);
     out->performance_mode = mem_string(record->performance_mode);
     SET(out, encrypted, record->encrypted);
+    out->kms_key_id = mem_string(text_or(record->kms_key_id, NULL));
     out->throughput_mode = mem_string(record->throughput_mode);
     if (record->throughput_mibps > 0)
         SET(out, provisioned_throughput_in_mibps, record->throughput_mibps);

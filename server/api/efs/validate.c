@@ -1,6 +1,7 @@
 #include "proto/base/text.h"
 #include "server/api/efs/api.h"
 #include "server/api/efs/tables.h"
+#include "server/api/kms/keys.h"
 
 static void check_path(struct check *check, const char *path)
 {
@@ -33,6 +34,16 @@ static void check_policy(struct check *check, const char *text)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY,
                      "The condition key \"" QUOTED "\" is not supported.",
                      policy_unsupported_key(policy, false));
+}
+
+static void check_key(struct check *check, const void *message)
+{
+    const Efs__CreateFileSystemRequest *request = message;
+
+    if (request->kms_key_id && !aws_key_matches("elasticfilesystem", request->kms_key_id))
+        check_parameter(check, "KmsKeyId: " AWS_KEY_EXPECTED("elasticfilesystem") ".");
+    if (request->kms_key_id && !request->encrypted)
+        check_parameter(check, "KmsKeyId needs Encrypted.");
 }
 
 static int count_ids(const void *request)
@@ -117,6 +128,8 @@ const struct field_rule efs_rules[] = {
     {"tag_keys", .required = true, .max = 50},
     {"max_items", .min = 1, .max = INT32_MAX},
     {"max_results", .min = 1, .max = INT32_MAX},
+    {"kms_key_id", .max = 2048},
+    {.only = "CreateFileSystem", .check = check_key},
     {.only = "DescribeMountTargets", .check = check_one_id},
     {.only = "DescribeAccessPoints", .check = check_at_most_one_id},
     {0},

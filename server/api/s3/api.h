@@ -22,6 +22,8 @@ enum s3_plan {
     S3_DELETE_BUCKET,
     S3_GET_SETTING, /* See settings.h. */
     S3_CHANGE_SETTING,
+    S3_GET_ENCRYPTION,
+    S3_PUT_ENCRYPTION,
     S3_LIST_TAGS, /* S3 Control's form of the tags that the store holds. */
     S3_CHANGE_TAGS,
 };

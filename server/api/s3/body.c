@@ -58,8 +58,10 @@ static int read_delete(const char *text, struct s3_request *request, struct s3_r
         if (read_object(&object, &request->objects[request->object_count++], refusal) != 0)
             return S3_REFUSED;
     }
+    if (request->object_count == 0)
+        return s3_malformed(refusal);
     print_objects(request, s3_document_text(&document, "Quiet"));
-    return request->object_count > 0 ? 0 : s3_malformed(refusal);
+    return 0;
 }
 
 /* ---- buckets */
@@ -95,24 +97,6 @@ static int read_tags(const char *text, struct s3_request *request, struct s3_ref
     return r != 0 ? r : s3_tags_read(&document, "Tags/Tag", &request->bucket_tags, refusal);
 }
 
-#define BY_DEFAULT "Rule/ApplyServerSideEncryptionByDefault"
-
-/* A store may accept a KMS key that it does not have, and then fail every upload. */
-static int check_encryption(const char *text, struct s3_refusal *refusal)
-{
-    const struct s3_schema schema =
-        S3_SCHEMA("ServerSideEncryptionConfiguration", "Rule", "Rule/BucketKeyEnabled",
-                  (BY_DEFAULT), (BY_DEFAULT "/SSEAlgorithm"));
-    scope(s3_document_fini) struct s3_document document = {0};
-
-    if (s3_document_read(text, &schema, &document, refusal) != 0)
-        return S3_REFUSED;
-    if (text_equals(s3_document_text(&document, BY_DEFAULT "/SSEAlgorithm"), "AES256"))
-        return 0;
-    return s3_refuse(refusal, "InvalidArgument", 400,
-                     "SSEAlgorithm must be AES256: Cais does not serve KMS keys.");
-}
-
 int s3_read_body(struct s3_request *request, struct bytes body, const char *region,
                  struct s3_refusal *out_refusal)
 {
@@ -126,7 +110,7 @@ int s3_read_body(struct s3_request *request, struct bytes body, const char *regi
         return *text ? read_creation(text, region, request, out_refusal) : 0;
     if (row->plan == S3_CHANGE_TAGS && text_equals(row->method, "POST"))
         return read_tags(text, request, out_refusal);
-    if (row->plan == S3_CHANGE_SETTING && text_equals(row->method, "PUT"))
+    if (row->plan != S3_FORWARD && text_equals(row->method, "PUT"))
         return s3_setting_read(request, text, out_refusal);
     if (row->plan != S3_FORWARD)
         return 0;
@@ -134,5 +118,5 @@ int s3_read_body(struct s3_request *request, struct bytes body, const char *regi
         return read_delete(text, request, out_refusal);
     /* The others need no further permissions, but stores require their MD5. */
     buffer_append(&request->body, body.base, body.len);
-    return text_equals(row->selector, "encryption") ? check_encryption(text, out_refusal) : 0;
+    return 0;
 }

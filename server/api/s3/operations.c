@@ -74,9 +74,9 @@ const struct s3_operation s3_operations[] = {
     {READS(GetObjectLockConfiguration), GETS("object-lock", GetBucketObjectLockConfiguration)},
 
     {READS(GetBucketEncryption), ON(BUCKET, "GET"), .selector = "encryption",
-     .action = "s3:GetEncryptionConfiguration"},
+     .action = "s3:GetEncryptionConfiguration", PLAN(GET_ENCRYPTION)},
     {CHANGES(PutBucketEncryption), ON(BUCKET, "PUT"), .selector = "encryption",
-     .action = "s3:PutEncryptionConfiguration", .buffers_body = true},
+     .action = "s3:PutEncryptionConfiguration", PLAN(PUT_ENCRYPTION)},
     {CHANGES(DeleteBucketEncryption), ON(BUCKET, "DELETE"), .selector = "encryption",
      .action = "s3:PutEncryptionConfiguration"},
     {READS_OPENLY(ListObjectsV2), ON(BUCKET, "GET"), .selector = "list-type",

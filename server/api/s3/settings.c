@@ -2,6 +2,7 @@
 
 #include "proto/base/must.h"
 #include "proto/base/text.h"
+#include "server/api/kms/keys.h"
 #include "server/api/s3/cors.h"
 #include "server/api/text.h"
 
@@ -86,6 +87,28 @@ static int read_acl(struct s3_request *request, const char *text, struct s3_refu
     return 0;
 }
 
+/* ---- encryption */
+
+#define ALGORITHM "Rule/ApplyServerSideEncryptionByDefault/SSEAlgorithm"
+#define KEY       "Rule/ApplyServerSideEncryptionByDefault/KMSMasterKeyID"
+
+static const struct s3_schema encryption_schema =
+    S3_SCHEMA("ServerSideEncryptionConfiguration", "Rule", "Rule/BucketKeyEnabled",
+              "Rule/ApplyServerSideEncryptionByDefault", ALGORITHM, KEY);
+
+static int check_encryption(const struct s3_document *document, struct s3_refusal *refusal)
+{
+    const char *algorithm = s3_document_text(document, ALGORITHM);
+
+    for (struct s3_document key = {0}; s3_document_next(document, KEY, &key);)
+        if (*key.items->text && !aws_key_matches("s3", key.items->text))
+            return s3_refuse(refusal, "InvalidArgument", 400,
+                             "KMSMasterKeyID: " AWS_KEY_EXPECTED("s3") ".");
+    if (text_equals(algorithm, "AES256") || text_equals(algorithm, "aws:kms"))
+        return 0;
+    return s3_refuse(refusal, "InvalidArgument", 400, "SSEAlgorithm must be AES256 or aws:kms.");
+}
+
 /* ---- policies */
 
 static int check_policy(const char *text, struct s3_refusal *refusal)
@@ -136,6 +159,7 @@ static const struct kind {
     {"ownershipControls", "OwnershipControlsNotFoundError",
      XML(OwnershipControls, XML(Rule, XML(ObjectOwnership, "BucketOwnerEnforced"))),
      &ownership_schema, check_ownership},
+    {S3_ENCRYPTION, .schema = &encryption_schema, .check = check_encryption},
     {"acl", .initial = "private"},
     {"accelerate", .initial = "<AccelerateConfiguration/>"},
     {"logging", .initial = "<BucketLoggingStatus/>"},

@@ -12,6 +12,7 @@
 
 #define S3_POLICY        "policy"
 #define S3_CORS          "cors"
+#define S3_ENCRYPTION    "encryption"
 #define S3_PUBLIC_ACCESS "publicAccessBlock"
 
 /* Check the body of a PUT, and set request->body to the document to store. Outcomes: enum

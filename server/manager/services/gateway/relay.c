@@ -60,6 +60,7 @@ static struct relay *relay_new(struct upstream *upstream, const struct relay_req
     relay->method = mem_string(request->method);
     relay->url = mem_string(request->url);
     relay->length = request->length;
+    relay->is_serial = request->is_serial;
     relay->response_length = -1;
     atomic_init(&relay->references, 2);
     list_init(&relay->link);

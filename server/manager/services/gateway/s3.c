@@ -309,12 +309,16 @@ static enum MHD_Result begin(struct http_exchange *exchange)
 static bool forward_to_store(struct http_exchange *exchange, struct proxied *proxied,
                              const char *payload, int64_t length, enum MHD_Result *out_result)
 {
+    const struct s3_operation *row = proxied->request.row;
     const struct s3_store_request request = {.method = exchange->method,
                                              .uri = proxied->request.uri,
                                              .headers = proxied->headers,
                                              .header_count = proxied->header_count,
                                              .payload = payload,
-                                             .length = length};
+                                             .length = length,
+                                             .is_serial = row->level == S3_BUCKET &&
+                                                          operation_is_recorded(&row->operation) &&
+                                                          (row->buffers_body || length == 0)};
 
     proxied->relay =
         s3_store_forward(exchange->settings->gateway.s3, exchange->connection, &request);

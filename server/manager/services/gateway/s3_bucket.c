@@ -25,7 +25,9 @@ static int call_store(struct s3_steps *s, const char *method, const char *query,
                                        .uri = uri,
                                        .headers = &header,
                                        .header_count = body.len > 0,
-                                       .length = (int64_t)body.len};
+                                       .length = (int64_t)body.len,
+                                       .is_serial = text_equals(method, "PUT") ||
+                                                    text_equals(method, "DELETE")};
 
     if (body.len > RELAY_FLOW_BYTES)
         return s3_refuse(&s->refusal, "MaxMessageLengthExceeded", 400,
@@ -189,6 +191,38 @@ static int remove_orphans(struct s3_steps *s)
     return s->status == MHD_HTTP_NOT_FOUND ? remove_settings(s) : 0;
 }
 
+/* ---- encryption: the store does it with its own key, which stands for AWS's key for S3 */
+
+static int enable_encryption(struct s3_steps *s)
+{
+    return call_store(s, "PUT", "?encryption=",
+                      "<ServerSideEncryptionConfiguration><Rule>"
+                      "<ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>"
+                      "</ApplyServerSideEncryptionByDefault>"
+                      "</Rule></ServerSideEncryptionConfiguration>");
+}
+
+static int fetch_encryption(struct s3_steps *s)
+{
+    return call_store(s, "GET", "?encryption=", "");
+}
+
+/* The client's own document is returned only while the store says that it encrypts. */
+static int answer_encryption(struct s3_steps *s)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(text_free) char *document = NULL;
+    int r = read_stale(s->exchange->api->config.env, &txn);
+
+    if (r == 0)
+        r = s3_setting_get(txn, s->request->name.bucket, S3_ENCRYPTION, &document);
+    if (document && s->status == MHD_HTTP_OK && strstr(buffer_text(&s->body), "AES256")) {
+        buffer_clear(&s->body);
+        buffer_append_text(&s->body, document);
+    }
+    return err_up(r);
+}
+
 /* ---- tags */
 
 static int fetch_tags(struct s3_steps *s)
@@ -249,6 +283,9 @@ static step *const *const plans[] = {
     [S3_GET_SETTING] = STEPS(find_bucket, require_bucket, catch_up, answer_setting),
     [S3_CHANGE_SETTING] =
         STEPS(find_bucket, require_bucket, catch_up, check_setting, store_setting),
+    [S3_GET_ENCRYPTION] = STEPS(catch_up, fetch_encryption, answer_encryption),
+    [S3_PUT_ENCRYPTION] =
+        STEPS(find_bucket, require_bucket, enable_encryption, require_bucket, store_setting),
     [S3_LIST_TAGS] = STEPS(find_bucket, require_bucket, fetch_tags, answer_tags),
     [S3_CHANGE_TAGS] = STEPS(find_bucket, require_bucket, fetch_tags, change_tags),
 };

@@ -237,7 +237,8 @@ struct relay *s3_store_forward(struct s3_store *store, struct MHD_Connection *co
                                                 .url = url,
                                                 .headers = headers,
                                                 .header_count = signing.header_count + 1,
-                                                .length = request->length};
+                                                .length = request->length,
+                                                .is_serial = request->is_serial};
     char date[DATE_CHARS + 1];
     time_t now = time(NULL);
     struct relay *relay;

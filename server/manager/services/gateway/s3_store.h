@@ -31,6 +31,9 @@ struct s3_store_request {
     size_t header_count;
     const char *payload; /* The body's SHA-256 in hex, or UNSIGNED-PAYLOAD. */
     int64_t length;      /* Body length. */
+    /* It changes a bucket's configuration. Terraform sends several of these at once, and SeaweedFS
+     * would acknowledge all but keep only one. */
+    bool is_serial;
 };
 
 /* Sign a request and start forwarding it. See relay_begin(). */

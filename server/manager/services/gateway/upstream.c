@@ -191,8 +191,30 @@ static void start(struct relay *relay)
     set_method(relay);
     set_callbacks(relay);
     relay->progress_ms = core_loop_now_ms();
-    list_append(&upstream->active, &relay->link);
     must_do(upstream->curl->multi_add_handle(upstream->multi, relay->easy) == CURLM_OK);
+}
+
+static void activate(struct relay *relay)
+{
+    if (!list_is_empty(&relay->link))
+        return;
+    list_append(&relay->upstream->active, &relay->link);
+    relay->progress_ms = core_loop_now_ms();
+    if (!relay->is_serial)
+        start(relay);
+}
+
+static void start_next_serial(struct upstream *upstream)
+{
+    list_each (link, &upstream->active) {
+        struct relay *relay = list_entry(link, struct relay, link);
+
+        if (!relay->is_serial)
+            continue;
+        if (!relay->easy)
+            start(relay);
+        return;
+    }
 }
 
 /* Log a server's failure once, until it responds again. */
@@ -277,7 +299,7 @@ static void update_relay(struct relay *relay)
     if (is_dropped && (!relay->easy || relay->has_sent || relay->length == 0))
         finish(relay, "the client disconnected");
     else if (!relay->easy)
-        start(relay);
+        activate(relay);
     else if (is_paused) /* This may call receive_piece() at once. */
         relay->upstream->curl->easy_pause(relay->easy, CURLPAUSE_CONT);
 }
@@ -348,6 +370,7 @@ static void *thread_main(void *context)
         upstream->curl->multi_perform(upstream->multi, &running);
         end_finished(upstream);
         abort_stalled(upstream);
+        start_next_serial(upstream);
         upstream->curl->multi_poll(upstream->multi, NULL, 0,
                                    list_is_empty(&upstream->active) ? IDLE_POLL_MS : STALL_CHECK_MS,
                                    NULL);

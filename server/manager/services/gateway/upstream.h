@@ -69,6 +69,7 @@ struct relay_request {
     struct bytes *headers;
     size_t header_count;
     int64_t length; /* Body length, or RELAY_LENGTH_UNKNOWN. */
+    bool is_serial; /* Such requests are sent one at a time, in the order of their arrival. */
 };
 
 /* Copies `request`. Return NULL if there are too many relays or the upstream was stopped. The

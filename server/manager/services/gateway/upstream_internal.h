@@ -50,6 +50,7 @@ struct relay {
     struct curl_slist *headers;
     char *method, *url;
     int64_t length;
+    bool is_serial; /* While it waits for its turn it is in upstream.active, without `easy`. */
     char error[CURL_ERROR_SIZE];
     bool has_sent;        /* Part of the body has been sent. */
     uint64_t progress_ms; /* When the server last made progress, or was not being waited for. */
