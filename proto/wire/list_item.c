@@ -2,12 +2,14 @@
 
 #include <string.h>
 
-/* RDS's other structures have the name of their type. */
+/* Other structures have the name of their type. */
 static const struct {
     const char *field, *item;
-} rds_items[] = {
+} items[] = {
     {"attribute_values", "AttributeValue"},
     {"db_parameter_groups", "DBParameterGroup"},
+    {"name_servers", "NameServer"},
+    {"regions", "Region"},
     {"subnet_ids", "SubnetIdentifier"},
     {"values", "Value"},
     {"vpc_security_group_ids", "VpcSecurityGroupId"},
@@ -18,10 +20,10 @@ const char *list_item_name(const ProtobufCMessageDescriptor *type,
 {
     const ProtobufCMessageDescriptor *item = field->descriptor;
 
-    if (strcmp(type->package_name, "rds") != 0)
+    if (strcmp(type->package_name, "rds") != 0 && strcmp(type->package_name, "route53") != 0)
         return "member";
-    for (size_t i = 0; i < sizeof rds_items / sizeof *rds_items; i++)
-        if (strcmp(rds_items[i].field, field->name) == 0)
-            return rds_items[i].item;
+    for (size_t i = 0; i < sizeof items / sizeof *items; i++)
+        if (strcmp(items[i].field, field->name) == 0)
+            return items[i].item;
     return field->type == PROTOBUF_C_TYPE_MESSAGE ? item->short_name : "member";
 }

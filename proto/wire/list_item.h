@@ -1,5 +1,6 @@
 /*
- * The names of list items in forms and XML. Most services call every item "member"; RDS does not:
+ * The names of list items in forms and XML. Most services call every item "member"; RDS and Route
+ * 53 do not:
  *
  *   SubnetIds.SubnetIdentifier.1=subnet-1
  *   <DBInstances><DBInstance>…</DBInstance></DBInstances>

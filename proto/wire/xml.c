@@ -159,33 +159,6 @@ static void print_flat(const ProtobufCMessage *message, const ProtobufCFieldDesc
     }
 }
 
-static void print_item_tag(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
-                           const char *opening, struct buffer *out)
-{
-    const ProtobufCMessageDescriptor *type = field->descriptor;
-
-    buffer_append_text(out, opening);
-    if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
-        buffer_append_text(out, type->short_name);
-    } else {
-        json_name_append(message->descriptor, field->name, out);
-        out->len--; /* The plural's "s". */
-    }
-    buffer_append_text(out, ">");
-}
-
-static void print_rest_list(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
-                            struct buffer *out)
-{
-    const char *items = message_const_member(message, char *, field->offset);
-
-    for (size_t i = 0; i < message_const_member(message, size_t, field->quantifier_offset); i++) {
-        print_item_tag(message, field, "<", out);
-        print_value(field, items + i * message_value_size(field->type), XML_REST, out);
-        print_item_tag(message, field, "</", out);
-    }
-}
-
 /* Route 53's model forbids these lists to be empty, and clients send back what they have read. */
 static bool is_omitted_in_rest(const ProtobufCMessage *message,
                                const ProtobufCFieldDescriptor *field)
@@ -231,9 +204,7 @@ void xml_print(const ProtobufCMessage *message, enum xml_dialect dialect, struct
             (dialect == XML_REST && is_omitted_in_rest(message, field)))
             continue;
         print_tag(message, field, dialect, "<", out);
-        if (field->label == PROTOBUF_C_LABEL_REPEATED && dialect == XML_REST)
-            print_rest_list(message, field, out);
-        else if (field->label == PROTOBUF_C_LABEL_REPEATED)
+        if (field->label == PROTOBUF_C_LABEL_REPEATED)
             print_list(message->descriptor, field, *(const char *const *)(const void *)at,
                        message_const_member(message, size_t, field->quantifier_offset), dialect,
                        out);

@@ -10,9 +10,8 @@
 
 enum xml_dialect {
     XML_QUERY,
-    XML_EC2, /* Member names start with a lower-case letter, and list elements are <item>. */
-    /* REST-XML: list elements have their message's name, or the list's name in the singular. */
-    XML_REST,
+    XML_EC2,  /* Member names start with a lower-case letter, and list elements are <item>. */
+    XML_REST, /* Some empty lists are omitted. */
 };
 
 /* Append a message's members. */

@@ -147,12 +147,12 @@ def follow_the_cluster(lab, inside):
     wait_until("the domain is outside again", lambda: inside.addresses("own.example.org") == ["192.0.2.1"])
 
 
-def resolve_hosted_zones(lab, inside, web, image):
+def resolve_hosted_zones(lab, inside, outside, web, image):
     api, ec2 = lab.client(service="route53"), lab.client(service="ec2")
     own, other = ec2.describe_vpcs()["Vpcs"][0]["VpcId"], ec2.create_vpc(CidrBlock="10.9.0.0/16")["Vpc"]["VpcId"]
     balancer = lab.client(service="elbv2").describe_load_balancers()["LoadBalancers"][0]["DNSName"]
     targets = {"web": "web.shop", "front": balancer, "out": "www.example.org", "many": "many.example.org", "none": "none.test"}
-    Zone(api, "split.test", record("split.test", "A", "192.0.2.10"))
+    Zone(api, "split.test", record("split.test", "A", "192.0.2.10"), record("sub.split.test", "NS", "ns.example.org"))
     Zone(api, "split.test", record("split.test", "A", "192.0.2.11"), VPC=vpc(other))
     Zone(api, "corp", *(record(f"{name}.corp", "CNAME", target) for name, target in targets.items()), VPC=vpc(own))
     wait_until("the private zone resolves", lambda: set(inside.addresses("web.corp")) == {"web.shop.", *web})
@@ -160,6 +160,7 @@ def resolve_hosted_zones(lab, inside, web, image):
     assert inside.addresses("out.corp") == ["www.example.org.", "192.0.2.1"]
     assert len(inside.addresses("many.corp")) == 1 + MANY
     assert "status: NXDOMAIN" in inside.dig("none.corp")
+    assert "status: NXDOMAIN" in inside.dig("a.sub.split.test") and "a.sub.split.test" in outside.asked
     assert inside.addresses("split.test", f"+ednsopt=65053:{other.encode().hex()}") == ["192.0.2.10"]
     Zone(api, "split.test", record("split.test", "A", "192.0.2.12"), VPC=vpc(own))
     wait_until("the private zone hides the public one", lambda: inside.addresses("split.test") == ["192.0.2.12"])
@@ -247,7 +248,7 @@ def test_names_resolve_in_containers(tmp_path):
             wait_until("both tasks are found", lambda: set(inside.addresses("web.shop")) == web)
             resolve_all(lab, inside, outside, web)
             follow_the_cluster(lab, inside)
-            resolve_hosted_zones(lab, inside, web, image)
+            resolve_hosted_zones(lab, inside, outside, web, image)
             flood(lab, other, inside, web)
             lose_the_agent(lab, inside, web)
             upgrade(lab, inside, web)

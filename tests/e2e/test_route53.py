@@ -97,7 +97,7 @@ def test_every_type_is_served(site):
     assert site.dig("+noall", "+answer", "octal.types.test", "TXT").split()[1:] == ["7", "IN", "TXT", '"A"', '"b"']
     assert " tc " in site.dig("many.types.test", "+ignore")
     assert set(site.values("many.types.test")) == set(many)
-    assert site.server.split(":")[0] in site.values(site.values("types.test", "NS")[0])
+    assert site.resolve(site.values("types.test", "NS")[0].rstrip(".")) & site.resolve("managers.elb.internal")
 
 
 def test_wildcards_chains_and_delegations(site):

@@ -1,4 +1,4 @@
-/* Any path, query and body as a REST-JSON request: if it matches, it must be parsed or refused with
+/* Any path, query and body as a REST request: if it matches, it must be parsed or refused with
  * an error message. */
 #include <stdint.h>
 #include <stdlib.h>
@@ -8,7 +8,9 @@
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/ecs.pb-c.h"
+#include "proto/route53.pb-c.h"
 #include "proto/wire/rest.h"
+#include "proto/wire/xml_parse.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -17,6 +19,15 @@ static const char *const templates[] = {
     "GET /{cluster}/{family+}",
     "GET /tasks",
 };
+
+static void parse_xml(struct bytes body)
+{
+    scope(message_free) ProtobufCMessage *message = NULL;
+    scope(problem_free) Command__Problem *problem = NULL;
+
+    if (xml_parse(&route53__change_batch__descriptor, body, &message, &problem) != 0)
+        must(problem->text[0]);
+}
 
 /* The first line is the path, and the rest the body. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -41,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                        &problem) != 0)
             must(problem->text[0]);
     }
+    parse_xml(request.body);
     free(text);
     return 0;
 }
