@@ -83,3 +83,22 @@ def test_workers_follow_a_service_from_zero_to_zero(fresh_lab, monkeypatch, tmp_
     lab.cais("down")
     lab.up()
     assert [(w["state"], w["pool"]) for w in lab.workers().values()] == [("running", "machines")]
+
+
+def test_a_spare_worker_goes_with_its_provider(fresh_lab, monkeypatch):
+    lab = fresh_lab
+    monkeypatch.setenv("CAIS_CAPACITY_IN_AFTER_MS", "2000")
+    lab.up("--managers", "1", "--workers", "0", "--spare-workers", "2", "--runtime", "process")
+    ecs = lab.client()
+    ecs.create_capacity_provider(name="own", autoScalingGroupProvider={
+        "autoScalingGroupArn": "machines", "managedScaling": {"status": "ENABLED", "targetCapacity": 60, "instanceWarmupPeriod": 0}})
+    ecs.create_cluster(clusterName="pool", capacityProviders=["own"])
+
+    def instances():
+        return ecs.list_container_instances(cluster="pool")["containerInstanceArns"]
+
+    wait_until("a worker has joined", instances)
+    ecs.put_cluster_capacity_providers(cluster="pool", capacityProviders=[], defaultCapacityProviderStrategy=[])
+    ecs.delete_capacity_provider(capacityProvider="own")
+    wait_until("it is gone", lambda: not instances() and not lab.workers())
+    ecs.delete_cluster(cluster="pool")

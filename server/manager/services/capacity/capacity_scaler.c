@@ -11,6 +11,7 @@
 #include "proto/task/provider.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/services/capacity/capacity_command.h"
 #include "server/manager/services/capacity/capacity_machines.h"
@@ -21,9 +22,8 @@ enum { INTERVAL_MIN_MS = 250, INTERVAL_MAX_MS = 5000 };
 /* This leader's state for a pool. */
 struct known {
     struct list link;
-    uint64_t cluster_seq;
-    char *name;
-    bool is_seen; /* Seen in the current round. */
+    struct managed_pool pool; /* As it was last seen. */
+    bool is_seen;             /* Seen in the current round. */
     struct pool_memory memory;
     struct capacity_backoff grow, remove;
     uint64_t tried_seq; /* The worker whose removal was last attempted. */
@@ -195,12 +195,11 @@ static struct known *find_or_add_pool(struct capacity_scaler *scaler,
 
     list_each (link, &scaler->known) {
         known = list_entry(link, struct known, link);
-        if (known->cluster_seq == pool->cluster_seq && strcmp(known->name, pool->name) == 0)
+        if (known->pool.cluster_seq == pool->cluster_seq &&
+            strcmp(known->pool.name, pool->name) == 0)
             return known;
     }
     known = mem_new(struct known);
-    known->cluster_seq = pool->cluster_seq;
-    known->name = mem_string(pool->name);
     list_append(&scaler->known, &known->link);
     return known;
 }
@@ -216,7 +215,6 @@ static void forget_unseen(struct capacity_scaler *scaler)
             continue;
         }
         list_remove(link);
-        free(known->name);
         free(known);
     }
 }
@@ -228,6 +226,7 @@ static void evaluate_pool(struct capacity_scaler *scaler, const struct managed_p
     int r;
 
     evaluation.known->is_seen = true;
+    evaluation.known->pool = *pool;
     if (!controller_call(&scaler->controller, NULL, NULL)) /* The tables must show all changes. */
         return;
     r = capacity_machines_read(scaler->controller.host.env, pool, core_loop_wall_ms(), &machines);
@@ -236,6 +235,37 @@ static void evaluate_pool(struct capacity_scaler *scaler, const struct managed_p
     /* Otherwise the count is out of date. */
     else if (machines.ready_count == pool->reservation.machines)
         act(&evaluation);
+}
+
+static bool is_deleted(struct env *env, const char *provider)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(text_free) char *pool = NULL;
+
+    return read_stale(env, &txn) == 0 && table_provider_pool(txn, provider, &pool) == 0 && !pool;
+}
+
+/* In a lab, nobody else would stop the idle workers of a deleted provider that had no group, and
+ * they would block DeleteCluster. So its pool is remembered until it is empty. */
+static void empty_abandoned_pool(struct capacity_scaler *scaler, struct known *known)
+{
+    scope(capacity_machines_fini) struct capacity_machines machines = {0};
+    const struct evaluation evaluation = {scaler, &known->pool, known, &machines};
+    struct env *env = scaler->controller.host.env;
+
+    if (known->is_seen ||
+        capacity_machines_read(env, &known->pool, core_loop_wall_ms(), &machines) < 0)
+        return;
+    known->is_seen = machines.count > 0;
+    known->memory = (struct pool_memory){0};
+    if (!is_deleted(env, known->pool.provider))
+        return;
+    for (size_t i = 0; i < machines.count; i++)
+        if (!machines.items[i].has_tasks) {
+            machines.items[i].state = MACHINE_LEAVING;
+            machines.items[i].action = MACHINE_REMOVE;
+        }
+    remove_due(&evaluation, core_loop_now_ms() + INTERVAL_MAX_MS);
 }
 
 static struct capacity_scaler *scaler_of(struct controller *controller)
@@ -253,6 +283,9 @@ static uint64_t capacity_run(struct controller *controller)
     for (size_t i = 0; controller_leads(controller) && core_managed_pool(core, i, &pool); i++)
         if (scaler->command.line && !pool.has_group)
             evaluate_pool(scaler, &pool);
+    list_each (link, &scaler->known)
+        if (scaler->groups.is_lab)
+            empty_abandoned_pool(scaler, list_entry(link, struct known, link));
     forget_unseen(scaler);
     return core_loop_now_ms() + scaler->interval_ms;
 }
