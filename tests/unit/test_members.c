@@ -28,7 +28,7 @@
 #include "server/manager/http/http_internal.h"
 #include "tests/unit/cases.h"
 
-enum { LINE_CHARS = 400, PATH_PARTS = 16, EFFECTS_MAX = 1000 };
+enum { LINE_CHARS = 400, PATH_PARTS = 16, EFFECTS_MAX = 2000 };
 
 #define REFUSED "is not supported by Cais"
 

@@ -1,4 +1,5 @@
 /* An instance's settings: their defaults, what they need of the cluster, and its password. */
+#include <ctype.h>
 #include <errno.h>
 
 #include "proto/base/text.h"
@@ -193,6 +194,8 @@ static void set_defaults(struct apply *a, const struct db_engine *engine,
                 apply_text(a, "default.%s%.*s", engine->name,
                            db_major_len(engine, spec->engine_version), spec->engine_version));
     set_default(&spec->preferred_backup_window, "03:00-03:30");
+    for (char *at = spec->preferred_maintenance_window; at && *at; at++)
+        *at = (char)tolower((unsigned char)*at);
     if (!spec->has_port)
         SET(spec, port, engine->port);
     if (spec->max_allocated_storage == spec->allocated_storage) /* That turns it off. */

@@ -53,8 +53,6 @@ static int new_snapshot(struct apply *a, const Database__Instance *instance, con
     snapshot->instance_id = mem_string(instance->id);
     snapshot->spec = inherited_settings(instance->spec);
     snapshot->backup = (Database__Backup *)message_new(&database__backup__descriptor);
-    if (r == 0 && instance->spec->copy_tags_to_snapshot)
-        r = db_add_tags(a, snapshot, instance);
     return out_up(r != 0 ? r : db_repository(a, "A snapshot", &snapshot->backup->repository));
 }
 
@@ -65,6 +63,8 @@ static int add_snapshot(struct apply *a, const Database__Instance *instance, con
     int r = new_snapshot(a, instance, name, &snapshot);
 
     snapshot->kind = kind;
+    if (r == 0 && instance->spec->copy_tags_to_snapshot)
+        r = db_add_tags(a, snapshot, instance);
     return out_up(r != 0 ? r : table_put(a->txn, &db_snapshots.table, snapshot));
 }
 
@@ -100,8 +100,10 @@ int db_create_snapshot(struct apply *a, const void *message)
                          instance->name);
     if (r == 0)
         r = new_snapshot(a, instance, request->db_snapshot_identifier, &snapshot);
-    if (r == 0)
+    if (r == 0 && request->n_tags > 0)
         r = db_add_tags(a, snapshot, request);
+    else if (r == 0 && instance->spec->copy_tags_to_snapshot)
+        r = db_add_tags(a, snapshot, instance);
     return out_up(r != 0 ? r : db_save(a, &db_snapshots, snapshot));
 }
 

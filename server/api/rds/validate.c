@@ -69,6 +69,11 @@ static void check_sql_name(struct check *check, const char *text)
         check_parameter(check, "The name '" QUOTED "' is reserved by the engine.", text);
 }
 
+static void check_network_id(struct check *check, const char *text)
+{
+    check_length(check, "The id of a subnet or security group", text, LIMIT_NAME_CHARS);
+}
+
 static void check_arn(struct check *check, const char *text)
 {
     if (!db_kind_of_arn(text))
@@ -227,7 +232,7 @@ const struct field_rule rds_rules[] = {
     {"port", .min = 1150, .max = 65535},
     {"db_port_number", .min = 1150, .max = 65535},
     {"availability_zone", .max = LIMIT_NAME_CHARS},
-    {"vpc_security_group_ids", .max = LIMIT_DB_SECURITY_GROUPS},
+    {"vpc_security_group_ids", .max = LIMIT_DB_SECURITY_GROUPS, .text = check_network_id},
     {"backup_retention_period", .max = LIMIT_DB_RETENTION_DAYS},
     {"preferred_backup_window", .text = check_window},
     {"enable_cloudwatch_logs_exports", LOG_TYPES},
@@ -253,7 +258,7 @@ const struct field_rule rds_rules[] = {
     {"db_subnet_group_name", .only = "CreateDBSubnetGroup ModifyDBSubnetGroup DeleteDBSubnetGroup",
      NAME, .text = check_group_name},
     {"db_subnet_group_description", .max = LIMIT_NAME_CHARS},
-    {"subnet_ids", .required = true, .max = LIMIT_DB_SUBNETS},
+    {"subnet_ids", .required = true, .max = LIMIT_DB_SUBNETS, .text = check_network_id},
     {"db_parameter_group_name",
      .only = "CreateDBParameterGroup ModifyDBParameterGroup ResetDBParameterGroup "
              "DeleteDBParameterGroup",
