@@ -253,7 +253,7 @@ static inline void check_in_cbor(const ProtobufCMessageDescriptor *type, const j
     /* JSON checks the count first; CBOR may hit another error earlier. */
     if (strstr(buffer_text(expected), "Request body has more than"))
         ck_assert_int_ne(r, 0);
-    else
+    else if (!strstr(buffer_text(expected), "Request body exceeds")) /* CBOR is shorter. */
         check_same("CBOR", &found, expected);
 }
 

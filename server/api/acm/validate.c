@@ -120,9 +120,8 @@ static const struct field_rule filter_rules[] = {
 /* Only ACM's defaults, which Terraform modules send. */
 static const struct field_rule option_rules[] = {
     {"certificate_transparency_logging_preference", .choices = CHOICES("ENABLED"),
-     .error = "Options.CertificateTransparencyLoggingPreference {value} is not supported by Cais."},
-    {"export", .choices = CHOICES("DISABLED"),
-     .error = "Options.Export {value} is not supported by Cais."},
+     .error = "Options.CertificateTransparencyLoggingPreference must be ENABLED."},
+    {"export", .choices = CHOICES("DISABLED"), .error = "Options.Export must be DISABLED."},
     {0},
 };
 

@@ -59,7 +59,8 @@ static void check_record_name(struct check *check, const char *name)
 static void check_type(struct check *check, const char *type)
 {
     if (!rdata_type_named(type))
-        check_parameter(check, "Type " QUOTED " is not supported by Cais.", type);
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+                     "Type " QUOTED " is not supported by Cais.", type);
 }
 
 static void check_values(struct check *check, const void *message)
@@ -214,7 +215,7 @@ static void check_probe(struct check *check, const void *message)
 static const struct field_rule check_config_rules[] = {
     {"type", .required = true},
     {"type", .choices = CHOICES("HTTP", "HTTPS", "HTTP_STR_MATCH", "HTTPS_STR_MATCH", "TCP"),
-     .error = "Type {value} is not supported by Cais."},
+     .error = "Type must be HTTP, HTTPS, HTTP_STR_MATCH, HTTPS_STR_MATCH or TCP, not {value}."},
     {"request_interval", .min = 10, .max = 30},
     {.check = check_probe},
     {0},
