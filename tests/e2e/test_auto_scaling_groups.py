@@ -2,6 +2,7 @@
 import base64
 import datetime
 
+import pytest
 from harness import ZONES, wait_until
 
 NAME = {"AutoScalingGroupName": "machines"}
@@ -79,3 +80,20 @@ def test_workers_follow_a_group(fresh_lab, monkeypatch):
 
     create_group(DesiredCapacity=3, AvailabilityZones=ZONES[1:2])  # The same spares, in a new cluster of the same name.
     wait_until("the lab's limit is reported", lambda: has(2) and "machines has 2 of 3 workers" in activities())
+
+
+@pytest.mark.parametrize(("command", "message"), [
+    ("f() { echo $* $CAPACITY_ZONES $CAPACITY_INSTANCE_TYPE $CAPACITY_IMAGE_ID >&2; exit 1; }; f",
+     f"grow default machines 2 {ZONES[0]},{ZONES[1]} t3.large ami-1"),
+    (None, "no --capacity-command")], ids=["failing", "missing"])
+def test_a_failed_launch_is_reported(fresh_lab, monkeypatch, command, message):
+    monkeypatch.setenv("CAIS_CAPACITY_IN_AFTER_MS", "1000")
+    if command:
+        monkeypatch.setenv("CAIS_CAPACITY_COMMAND", command)
+    fresh_lab.up("--managers", "1", "--workers", "0", "--spare-workers", "0", "--runtime", "process")
+    scaling = fresh_lab.client(service="autoscaling")
+    scaling.create_launch_configuration(LaunchConfigurationName="old", ImageId="ami-1", InstanceType="t3.large")
+    scaling.create_auto_scaling_group(**NAME, MinSize=2, MaxSize=2, LaunchConfigurationName="old", AvailabilityZones=ZONES[:2])
+    activity = wait_until("the launch fails", lambda: scaling.describe_scaling_activities(**NAME)["Activities"])[0]
+    assert (activity["StatusCode"], activity["Progress"]) == ("Failed", 100)
+    assert message in activity["StatusMessage"]

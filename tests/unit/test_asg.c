@@ -5,7 +5,7 @@
 #include "tests/unit/access_world.h"
 #include "tests/unit/cases.h"
 
-#define SHOP         "RUNTX0NMVVNURVI9c2hvcA==" /* ECS_CLUSTER=shop */
+#define USER_DATA    "RUNTX0NMVVNURVI9c2hvcA==" /* ECS_CLUSTER=shop */
 #define GROUP        "AutoScalingGroups.0."
 #define VERSION      "LaunchTemplateVersionSet.0."
 #define TEMPLATE_WEB "'launch_template':{'launch_template_name':'web'}"
@@ -154,7 +154,7 @@ TEST(a_missing_cluster_is_created_until_it_is_taken_over)
 {
     ok("autoscaling:CreateLaunchConfiguration",
        "'launch_configuration_name':'old','image_id':'ami-1','instance_type':'t2.micro','user_data'"
-       ":'" SHOP "'");
+       ":'" USER_DATA "'");
     ok(CREATE, SIZED "'launch_configuration_name':'old'");
     refused("autoscaling:DeleteLaunchConfiguration", "'launch_configuration_name':'old'",
             "is attached");
@@ -296,6 +296,8 @@ TEST(instances_get_security_groups_and_become_targets)
     ok("ecs:ListAttributes", "'target_type':'container-instance','attribute_name':'security-groups'"
                              ",'attribute_value':'$firewall'");
     ck_assert_uint_eq(count_at(last, "attributes"), 3);
+    ok("autoscaling:DescribeScalingActivities", "");
+    ck_assert_ptr_nonnull(strstr(text_at(last, "Activities.0.Cause"), "not enforced"));
     ck_assert_uint_eq(count_targets(), 3);
     ok("autoscaling:TerminateInstanceInAutoScalingGroup", "'instance_id':'w3'");
     ck_assert_uint_eq(count_targets(), 2);

@@ -28,7 +28,8 @@ static bool run(const char *line, unsigned timeout_ms, const char *argument,
     *logged = '\0';
     log_divert(capture_log, NULL);
     is_done = capacity_command_run(
-        &command, &(struct capacity_order){"remove", "default", "machines", argument}, backoff);
+        &command, &(struct capacity_order){"remove", "default", "machines", .argument = argument},
+        backoff);
     ck_assert_uint_eq(command.done_count, is_done);
     ck_assert_uint_eq(command.failed_count, !is_done && *logged);
     return is_done;

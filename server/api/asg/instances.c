@@ -5,6 +5,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/text.h"
 #include "proto/network/worker_groups.h"
+#include "proto/task/attributes.h"
 #include "server/api/asg/apply.h"
 #include "server/api/ecs/instance/apply.h"
 #include "server/api/ecs/tables.h"
@@ -218,6 +219,23 @@ int asg_protect(struct apply *a, Fleet__Group *group, const void *message)
 
 /* ---- joining */
 
+/* The activity states what the template requests but the instance does not get. */
+static void record_launch(struct apply *a, Fleet__Group *group, const char *name,
+                          const State__Worker *worker)
+{
+    bool is_unguarded =
+        *group->launch->security_groups && !attribute_find(worker, SECURITY_GROUPS_ATTRIBUTE);
+    const char *cause = apply_text(
+        a,
+        "Its worker has registered. Cais has not run user data, and has not created or encrypted "
+        "disks.%s",
+        is_unguarded ? " The worker cannot filter traffic, so its security groups are not enforced."
+                     : "");
+
+    end_activity(
+        start_activity(a, group, apply_text(a, "Launching a new instance: %s", name), cause), NULL);
+}
+
 static int join(struct apply *a, Fleet__Group *group, uint64_t worker_seq)
 {
     Fleet__Instance *instance, *former;
@@ -246,11 +264,7 @@ static int join(struct apply *a, Fleet__Group *group, uint64_t worker_seq)
         set_security_groups(loaded, group->launch->security_groups);
     if (group->launching > 0 && --group->launching == 0)
         group->launch_deadline_ms = 0;
-    end_activity(
-        start_activity(
-            a, group, apply_text(a, "Launching a new instance: %s", name),
-            "Its worker has registered. Cais has not run user data or created block devices."),
-        NULL);
+    record_launch(a, group, name, loaded->worker);
     return err_up(r);
 }
 

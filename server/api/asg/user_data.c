@@ -74,7 +74,7 @@ static const char *find_value(const char *text, const char *end, struct bytes va
             if (*value++ == '=') {
                 value += *at == '=' ? 0 : strspn(value, BLANKS);
                 value += strspn(value, QUOTES);
-                found = strcspn(value, WORD_END) > 0 ? value : found;
+                found = strchr(WORD_END, *value) ? found : value;
             }
         }
         at -= at > word;

@@ -91,15 +91,14 @@ static void check_one_group(struct check *check, const void *request)
     const ProtobufCFieldDescriptor *field = ((const ProtobufCMessage *)request)->descriptor->fields;
     Asg__Tag *const *tags = message_const_member(request, Asg__Tag **, field->offset);
 
-    for (size_t i = 1; i < message_const_member(request, size_t, field->quantifier_offset); i++)
-        if (!text_same(tags[i]->resource_id, tags[0]->resource_id))
+    for (size_t i = 0; i < message_const_member(request, size_t, field->quantifier_offset); i++)
+        if (!tags[i]->resource_id || !text_same(tags[i]->resource_id, tags[0]->resource_id))
             check_parameter(check, "All Tags must have the same ResourceId.");
 }
 
 static const struct field_rule tag_rules[] = {
     {"key", .required = true, .max = LIMIT_TAG_KEY_CHARS, .text = check_tag_key},
     {"value", .max = LIMIT_TAG_VALUE_CHARS},
-    {"resource_id", .only = TAGGING, .required = true},
     {"resource_type", .choices = CHOICES("auto-scaling-group")},
     {0},
 };
