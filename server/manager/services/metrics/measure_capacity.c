@@ -1,4 +1,5 @@
 #include "proto/base/text.h"
+#include "server/api/asg/api.h"
 #include "server/api/asg/tables.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/planning/reservations.h"
@@ -51,14 +52,17 @@ int measure_scaling_groups(struct env *env, struct measured *measured)
         return err_up(r);
     scan = scan_all(txn, &asg_table);
     while (scan_next(&scan, &group)) {
-        for (size_t i = 0; i < group->n_metrics; i++) {
+        /* `measured` keeps the name of a metric, so it must be the static string. */
+        for (const char *const *metric = asg_metrics; *metric; metric++) {
             const struct measured_name name = {
                 .space = "AWS/AutoScaling",
-                .metric = group->metrics[i],
+                .metric = *metric,
                 .unit = "None",
                 .dimensions = {{"AutoScalingGroupName", group->name}}};
             double value = group_metric(group, name.metric);
 
+            if (!text_in_array(*metric, group->metrics, group->n_metrics))
+                continue;
             measured_gauge(
                 measured, &name,
                 &(struct metric_set){.count = 1, .sum = value, .min = value, .max = value});
