@@ -453,7 +453,7 @@ static const struct fixture {
      "AssociationId"},
     {"ec2:CreateLaunchTemplate", LAUNCH_TEMPLATE, "launch", "LaunchTemplate.LaunchTemplateId"},
     {"ec2:ImportKeyPair", KEY_PAIR("ann"), "key_pair", "KeyPairId"},
-    {"ec2:CreateTags", "{'resource_id':['$launch','$key_pair']}", NULL, NULL},
+    {"ec2:CreateTags", "{'resource_id':['$vpce','$launch','$key_pair']}", NULL, NULL},
     {"iam:CreateInstanceProfile", "{'instance_profile_name':'web'}", NULL, NULL},
     {"autoscaling:CreateLaunchConfiguration", "{" LAUNCH_CONFIGURATION "}", NULL, NULL},
     {"autoscaling:CreateAutoScalingGroup", "{" MACHINES "}", NULL, NULL},
