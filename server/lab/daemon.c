@@ -178,6 +178,8 @@ static void node_changed(void *owner, size_t node, bool running)
 
     if (daemon->front && daemon->layout->nodes[node].manager)
         front_set_running(daemon->front, node, running);
+    if (daemon->fabric && running)
+        fabric_set_halted(daemon->fabric, node, false);
 }
 
 static int prepare_node(void *owner, size_t node)

@@ -107,6 +107,9 @@ static void add_manager(struct launch *launch, const struct layout *layout, size
     add_flag(launch, "--api-port", mem_format("%u", options->api_port));
     add_flag(launch, "--rpc-port", mem_format("%u", options->api_port + 1));
     add_flag(launch, "--peer-port", mem_format("%u", options->api_port + 2));
+    if (!getenv("CAIS_PROBE_PORT"))
+        add_flag(launch, "--probe-port",
+                 mem_format("%u", options->api_port + LAYOUT_PROBE_PORT_OFFSET));
     add_flag(launch, "--advertise", mem_string(text_of(layout->nodes[node].proxy, text)));
     add_flag(
         launch, "--api-names", /* Clients connect directly or through the lab's endpoint. */

@@ -31,6 +31,7 @@ enum {
     LAYOUT_PORTS = 3,              /* API, worker RPC, peers. */
     LAYOUT_PANEL_PORT_OFFSET =
         1, /* The panel (panel/panel.h) uses the port after the endpoint's. */
+    LAYOUT_PROBE_PORT_OFFSET = 2, /* At workers' addresses (links/probe_ports.h). */
     LAYOUT_NAME_SIZE = 16,
     LAYOUT_ZONE_SIZE = 48,
 };

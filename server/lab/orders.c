@@ -140,6 +140,8 @@ static bool kill_node(struct order *order, size_t node, const char **out_why)
     pid_t pid = supervisor_pid(order->daemon->supervisor, node);
     size_t tasks = 0;
 
+    if (order->tasks)
+        fabric_set_halted(order->daemon->fabric, node, true);
     if (is_alive && supervisor_signal(order->daemon->supervisor, node, SIGKILL) == 0)
         add_output(order, "%s killed (pid %d)", name_of(order, node), (int)pid);
     if (order->tasks && !order->daemon->layout->nodes[node].manager)

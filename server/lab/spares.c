@@ -116,6 +116,7 @@ void spares_remove(struct daemon *daemon, const struct layout_pool *pool, const 
     if (layout_find(daemon->layout, name, &node) == LAYOUT_UNKNOWN ||
         daemon->layout->nodes[node].manager || !is_in_pool(daemon, node, pool))
         return;
+    fabric_set_halted(daemon->fabric, node, true);
     if (supervisor_pid(daemon->supervisor, node) > 0)
         supervisor_signal(daemon->supervisor, node, SIGKILL);
     dir = daemon_node_dir(daemon, node);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
 #include "proto/base/err.h"
@@ -28,6 +29,7 @@
 enum {
     WORKER_HEARTBEATS = 3, /* Heartbeats within the timeout after which a worker counts as lost. */
     WORKER_HEARTBEAT_MAX_MS = 10000, /* Maximum interval between heartbeats. */
+    ELECTION_MS = 300,               /* The adaptive timeout before anything is measured. */
     JOURNAL_BYTES = 4 << 20,
     RESERVE_BYTES = 8 << 20,
 };
@@ -112,6 +114,11 @@ void manager_send(void *context, uint64_t to, struct bytes frame)
     transport_send(&((struct manager *)context)->transport, to, frame);
 }
 
+static bool probe_machine(void *context, const char *address, const struct machine_probe *probe)
+{
+    return transport_probe(&((struct manager *)context)->transport, address, probe);
+}
+
 static void push_to_peers(void *context)
 {
     transport_push(&((struct manager *)context)->transport);
@@ -163,6 +170,27 @@ static unsigned worker_heartbeat_ms(unsigned lost_ms)
     return interval_ms < WORKER_HEARTBEAT_MAX_MS ? interval_ms : WORKER_HEARTBEAT_MAX_MS;
 }
 
+/* A timeout that the operator has set is fixed. Otherwise it starts within its bounds, and adapts.
+ */
+static void set_timeouts(const struct manager_options *options, struct core_config *config)
+{
+    config->election_ms = options->election_ms;
+    if (options->election_ms == 0) {
+        config->election_min_ms = MAX(options->election_min_ms, 2 * options->heartbeat_ms);
+        config->election_max_ms = options->election_max_ms;
+        config->election_ms =
+            MIN(MAX(ELECTION_MS, config->election_min_ms), config->election_max_ms);
+    }
+    config->worker_lost_ms = options->worker_lost_ms;
+    if (!manager_options_is_set(options, "worker-lost-ms")) {
+        config->worker_lost_min_ms = options->worker_lost_min_ms;
+        config->worker_lost_max_ms = MAX(options->worker_lost_max_ms, options->worker_lost_min_ms);
+        config->worker_lost_ms = MIN(MAX(options->worker_lost_ms, config->worker_lost_min_ms),
+                                     config->worker_lost_max_ms);
+    }
+    config->worker_heartbeat_ms = worker_heartbeat_ms(config->worker_lost_ms);
+}
+
 /* A full disk may have no space for the note; the manager runs without it. */
 static void note_fatal_entries(struct manager *manager, struct core_config *config)
 {
@@ -193,10 +221,7 @@ int manager_open_core(struct manager *manager)
         .reserve_bytes = RESERVE_BYTES,
         .incoming = manager->store.incoming,
         .commit_delay_ms = manager->options.commit_delay_ms,
-        .election_ms = manager->options.election_ms,
         .raft_heartbeat_ms = manager->options.heartbeat_ms,
-        .worker_heartbeat_ms = worker_heartbeat_ms(manager->options.worker_lost_ms),
-        .worker_lost_ms = manager->options.worker_lost_ms,
         .healthy_after_ms = manager->options.healthy_after_ms,
         .manager_lost_ms = manager->options.manager_lost_ms,
         .reservations_ms = capacity_scaler_interval_ms(&manager->options),
@@ -212,6 +237,7 @@ int manager_open_core(struct manager *manager)
         .token_made = on_token_created,
         .authority = {startup->credentials.authority.base, startup->credentials.authority.len},
         .authority_key = {startup->authority_key.base, startup->authority_key.len},
+        .probe = manager->options.probe_port ? probe_machine : NULL,
         .wake = wake,
         .work = queue_work,
         .context = manager,
@@ -231,6 +257,7 @@ int manager_open_core(struct manager *manager)
     }
     if (getrandom(&config.seed, sizeof config.seed, 0) != sizeof config.seed)
         return err_new(-EIO);
+    set_timeouts(&manager->options, &config);
     note_fatal_entries(manager, &config);
     r = core_open(&config, core_loop_now_ms(), core_loop_wall_ms(), &manager->core);
     if (r < 0)

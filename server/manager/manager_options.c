@@ -200,13 +200,29 @@ const struct flag manager_flags[] = {
      "maximum size of its logs, in MiB; the oldest are deleted first; 0 stores none [4096]",
      FIELD(logs_mb), 0, LOGS_MB_MAX},
     {"election-timeout-ms", "MS",
-     "a follower without a leader starts an election after one to two times this [300]",
+     "a follower without a leader starts an election after one to two times this [it follows "
+     "measured delays]",
      FIELD(election_ms), 50, 60000},
+    {"election-timeout-min-ms", "MS", "lower bound of that timeout if it is not set [140]",
+     FIELD(election_min_ms), 50, 60000},
+    {"election-timeout-max-ms", "MS", "upper bound of that timeout if it is not set [3000]",
+     FIELD(election_max_ms), 50, 60000},
     {"heartbeat-ms", "MS", "interval between a leader's heartbeats [50]", FIELD(heartbeat_ms), 5,
      10000},
     {"worker-lost-ms", "MS",
-     "a worker's tasks are replaced after it has been silent this long [3000]",
+     "a worker's tasks are replaced after it has been silent this long, whatever the state of its "
+     "machine [3000, less if the machine is unreachable, more if it answers]",
      FIELD(worker_lost_ms), 1000, 3600000},
+    {"worker-lost-min-ms", "MS",
+     "lower bound of that time if it is not set, for a machine that no manager reaches [300]",
+     FIELD(worker_lost_min_ms), 300, 3600000},
+    {"worker-lost-max-ms", "MS",
+     "upper bound of that time if it is not set, for a silent agent whose machine answers [15000]",
+     FIELD(worker_lost_max_ms), 1000, 3600000},
+    {"probe-port", "PORT",
+     "TCP port at which workers' machines are probed; nothing needs to listen there; 0 sends no "
+     "probes [4514]",
+     FIELD(probe_port), 0, UINT16_MAX},
     {"test-commit-delay-ms", "MS", "for tests: how long deferred tables may wait for their commit",
      FIELD(commit_delay_ms), 0, 1000, .is_hidden = true},
     {"healthy-after-ms", "MS",
@@ -423,6 +439,11 @@ char *manager_options_set(struct manager_options *options, const struct setting 
     return error;
 }
 
+bool manager_options_is_set(const struct manager_options *options, const char *name)
+{
+    return options->values[setting_named(name) - setting_catalog] != NULL;
+}
+
 static void check(struct argp_state *state, struct manager_options *out)
 {
     settings_refuse(state, manager_options_check_settings(out));
@@ -431,7 +452,12 @@ static void check(struct argp_state *state, struct manager_options *out)
     check_start_mode(state, out);
     if (out->capacity_command && !out->capacity_command[strspn(out->capacity_command, " \t")])
         settings_error(state, "--capacity-command is empty: name a program, or omit the flag");
-    if (out->heartbeat_ms * 2 > out->election_ms)
+    if (out->election_min_ms > out->election_max_ms)
+        settings_error(state,
+                       "--election-timeout-min-ms must be at most --election-timeout-max-ms");
+    if (!out->election_ms && out->heartbeat_ms * 2 > out->election_max_ms)
+        settings_error(state, "--heartbeat-ms must be at most half of --election-timeout-max-ms");
+    if (out->election_ms && out->heartbeat_ms * 2 > out->election_ms)
         settings_error(state, "--heartbeat-ms must be at most half of --election-timeout-ms");
 }
 
@@ -472,7 +498,9 @@ void manager_options_parse(int argc, char **argv, struct manager_options *out)
         .region = "us-east-1",
         .account = "000000000000",
         .commit_delay_ms = CORE_COMMIT_DELAY_MS,
-        .election_ms = 300,
+        .election_min_ms = 140,
+        .election_max_ms = 3000,
+        .probe_port = 4514,
         .heartbeat_ms = 50,
         .max_level = levels_known.highest,
         .audit_mb = AUDIT_MB,

@@ -91,9 +91,11 @@ struct manager_options {
     unsigned metrics_mb; /* If 0, no metrics are stored. */
     unsigned metrics_every_ms;
     unsigned commit_delay_ms;
-    unsigned election_ms;
+    unsigned election_ms; /* 0 if it adapts. */
+    unsigned election_min_ms, election_max_ms;
     unsigned heartbeat_ms;
-    unsigned worker_lost_ms;
+    unsigned worker_lost_ms, worker_lost_min_ms, worker_lost_max_ms;
+    unsigned probe_port; /* 0 for no probes. */
     unsigned healthy_after_ms;
     unsigned scale_out_after_ms, scale_in_after_ms;
     unsigned experiment_limit; /* In percent. */
@@ -124,3 +126,6 @@ char *manager_options_set(struct manager_options *options, const struct setting 
                           const char *value);
 /* Check the form of the cluster's settings, and that they fit together. */
 char *manager_options_check_settings(const struct manager_options *options);
+
+/* Return whether the operator has given this cluster setting a value. */
+bool manager_options_is_set(const struct manager_options *options, const char *name);

@@ -40,7 +40,8 @@ static int open_peers(struct manager *manager)
         .highest_level = manager->options.max_level,
     };
 
-    return err_up(transport_open(&manager->transport, &config));
+    return err_up(
+        transport_open(&manager->transport, &config, (uint16_t)manager->options.probe_port));
 }
 
 static void set_blackout(void *context, bool is_dead)

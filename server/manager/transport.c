@@ -21,6 +21,13 @@ void transport_send_vigil(struct transport *transport, uint64_t to, struct bytes
             peers_send(transport->peers, transport->members[i].id, frame);
 }
 
+bool transport_probe(struct transport *transport, const char *address,
+                     const struct machine_probe *probe)
+{
+    return transport->prober && !transport->is_silent &&
+           prober_send(transport->prober, address, probe);
+}
+
 void transport_push(struct transport *transport)
 {
     if (transport->peers)
@@ -67,6 +74,14 @@ static void on_frame(void *context, Peer__PeerFrame *frame)
     }
     core_receive(transport->core_loop->core, frame);
     core_loop_due(transport->core_loop);
+}
+
+static void on_probe_answered(void *context, const struct machine_probe *probe)
+{
+    struct core_loop *core_loop = ((struct transport *)context)->core_loop;
+
+    if (core_loop->core && core_probe_answered(core_loop->core, probe, core_loop_now_ms()))
+        core_loop_due(core_loop);
 }
 
 static void on_peer_lost(void *context, uint64_t peer)
@@ -136,8 +151,11 @@ void transport_init(struct transport *transport, struct core_loop *core_loop)
     *transport = (struct transport){.core_loop = core_loop};
 }
 
-int transport_open(struct transport *transport, const struct peers_config *config)
+int transport_open(struct transport *transport, const struct peers_config *config,
+                   uint16_t probe_port)
 {
+    const struct prober_config probing = {*config->source, probe_port, on_probe_answered,
+                                          transport};
     struct peers_config full_config = *config;
     int r;
 
@@ -149,9 +167,11 @@ int transport_open(struct transport *transport, const struct peers_config *confi
     full_config.joining = on_join_request;
     full_config.context = transport;
     r = peers_open(transport->core_loop->timer.loop, &full_config, &transport->peers);
-    if (r == 0)
-        peers_set(transport->peers, transport->members, transport->member_count);
-    return err_up(r);
+    if (r < 0)
+        return err_up(r);
+    peers_set(transport->peers, transport->members, transport->member_count);
+    transport->prober = prober_open(transport->core_loop->timer.loop, &probing);
+    return 0;
 }
 
 static void on_closed(void *context)
@@ -163,6 +183,7 @@ static void on_closed(void *context)
 
 void transport_close(struct transport *transport)
 {
+    prober_close(steal(transport->prober));
     if (transport->peers)
         peers_close(transport->peers, on_closed, transport);
 }

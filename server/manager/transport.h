@@ -1,13 +1,14 @@
 /*
  * Carries frames between the core and the other managers (peers.h). Frames of operator sessions go
- * to the remote broker instead, and queries to all managers go to `inquiries`. Runs on the core's
- * loop.
+ * to the remote broker instead, and queries to all managers go to `inquiries`. Also carries probes
+ * of workers' machines. Runs on the core's loop.
  */
 #pragma once
 
 #include "server/manager/consensus/members/inquiries.h"
 #include "server/manager/consensus/members/peers.h"
 #include "server/manager/core_loop.h"
+#include "server/manager/detection/prober.h"
 #include "server/manager/remote/remote.h"
 #include "server/manager/services/dns/live_managers.h"
 #include "server/manager/services/experiments/blackout.h"
@@ -15,6 +16,7 @@
 struct transport {
     struct core_loop *core_loop; /* The core's loop. Once it has ended, frames are dropped. */
     struct peers *peers;         /* NULL unless open; frames are dropped then. */
+    struct prober *prober;       /* NULL unless open. */
     struct remote_broker *remote_broker; /* NULL if there are no operator sessions. */
     struct inquiries *inquiries;         /* NULL if queries to all managers are not handled. */
     struct blackout *blackout;           /* If NULL, vigil frames are not answered. */
@@ -30,10 +32,13 @@ struct transport {
 void transport_init(struct transport *transport, struct core_loop *core_loop);
 
 /* Listen for other managers and connect to them. The callbacks in `config` are ignored. */
-int transport_open(struct transport *transport, const struct peers_config *config);
+int transport_open(struct transport *transport, const struct peers_config *config,
+                   uint16_t probe_port);
 
 /* The core's callbacks (core_config). */
 void transport_send(struct transport *transport, uint64_t to, struct bytes frame);
+bool transport_probe(struct transport *transport, const char *address,
+                     const struct machine_probe *probe);
 void transport_push(struct transport *transport);
 void transport_answer(struct transport *transport, uint64_t guest, struct bytes frame);
 void transport_set_members(struct transport *transport, const struct member *members, size_t count);

@@ -6,6 +6,9 @@ WRITE_TIMEOUT_S. A pause lasts from the kill to the first acknowledgement of a w
 A killed process's connections close, which its peers notice at once; those of a machine without power do not. So there
 are also rounds with SIGSTOP instead (`failover_silent_`), and rounds in which the leader is healthy but all its links
 drop everything (`failover_cut_`). In both, only a timeout detects the failure.
+
+In those rounds the writer's own timeout and the front end's polls add to the pause. So they are repeated with a writer
+that calls a follower, which forwards its writes (`_follower_`).
 """
 import http.client
 import os
@@ -131,12 +134,20 @@ def run(rounds):
                 with Writer(f"127.0.0.1:{lab.port}", f"{how.name.replace('_', '-')}-{number}") as writer:
                     measured.append(one(lab, writer, how))
                 acknowledged += [name for _, _, name in writer.acknowledged]
+        forwarded = {Silent: [], Cut: []}
+        for how, measured in forwarded.items():
+            for number in range(rounds or ROUNDS):
+                with Writer(lab.managers()[random.choice(lab.followers())]["api"], f"follower-{how.__name__}-{number}") as writer:
+                    measured.append(one(lab, writer, how))
+                acknowledged += [name for _, _, name in writer.acknowledged]
         handed_over = [hand_over(lab, number) for number in range(rounds or ROUNDS)]
         wait_for_a_marker(lab)
         lost = lost_anywhere(lab, acknowledged)
         after = lab.identities(lab.wait_serving(TASKS))
     return {
         **{name: value for how, measured in pauses.items() for name, value in summary(how.name, measured).items()},
+        **summary("failover_silent_follower_ms", forwarded[Silent]),
+        **summary("failover_cut_follower_ms", forwarded[Cut]),
         **summary("transfer_ms", [pause for pause, _ in handed_over]),
         "transfer_failed_writes": sum(errors for _, errors in handed_over),
         "failover_tasks_restarted": sum(after.get(task) != was for task, was in before.items()),

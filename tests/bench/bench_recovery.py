@@ -3,6 +3,7 @@
 The time starts before the lab gets the command. It ends when DescribeServices shows the desired number running and
 DescribeTasks shows each as RUNNING, none on the lost worker. Both are polled every 20 ms.
 """
+import random
 import statistics
 import time
 
@@ -12,6 +13,7 @@ import harness
 ROUNDS = common.size(7, 1)
 TASKS = common.size(12, 2)
 EVERY_S = 0.02
+SETTLE_S = common.size(1, 0)  # A worker that has just registered has not answered enough probes.
 RECOVERY_MAX_S = 60
 
 
@@ -35,6 +37,7 @@ def run(rounds):
 def one(lab, api):
     """Kill the worker with the most tasks, and return the ms until they run elsewhere. Then restore all workers."""
     tasks = lab.wait_serving(TASKS)
+    time.sleep(SETTLE_S + random.uniform(0, 0.1))  # Any moment between two probes.
     by_worker = {}
     for task in tasks:
         by_worker.setdefault(task.worker, []).append(task)

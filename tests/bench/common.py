@@ -116,10 +116,10 @@ def run(words, timeout, cwd=ROOT, **variables):
 
 
 @contextlib.contextmanager
-def processors_busy():
-    """Run two busy loops per CPU, in their own sessions like tasks."""
+def processors_busy(per_cpu=2):
+    """Run busy loops, in their own sessions like tasks."""
     loops = [subprocess.Popen(["sh", "-c", "while [ -d /proc/$PPID ]; do :; done"], start_new_session=True)
-             for _ in range(size(2 * os.cpu_count(), 1))]
+             for _ in range(size(per_cpu * os.cpu_count(), 1))]
     try:
         yield
     finally:

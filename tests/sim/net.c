@@ -146,6 +146,20 @@ static uint64_t delay(struct net *net, size_t from, size_t to)
            sim_around(&host->delay, quality->jitter_us);
 }
 
+uint64_t net_probe_us(struct net *net, size_t from, const char *name)
+{
+    uint64_t lost_ppm = 2 * ((uint64_t)net->quality.resent_ppm + net->quality.lost_ppm), there_us;
+    size_t to = 0;
+
+    while (to < net->host_count && strcmp(net->hosts[to].name, name) != 0)
+        to++;
+    if (to == net->host_count || !net->hosts[to].has_power || net_is_cut(net, from, to) ||
+        net_is_cut(net, to, from) || rng_below(&net->hosts[from].loss, 1000000) < lost_ppm)
+        return UINT64_MAX;
+    there_us = delay(net, from, to);
+    return there_us + delay(net, to, from);
+}
+
 static void schedule_arrival(struct packet *packet, uint64_t after_us)
 {
     struct pipe *to = packet->to;

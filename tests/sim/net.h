@@ -113,6 +113,10 @@ void net_slow(struct net *net, size_t host, uint64_t us);
  * notified. */
 void net_break(struct net *net, size_t a, size_t b);
 
+/* Return the round trip of a probe that the kernel of the named host answers, or UINT64_MAX if it
+ * or its answer is lost. */
+uint64_t net_probe_us(struct net *net, size_t from, const char *name);
+
 /* ---- connections */
 
 /* Open a connection, which fails after timeout_us without a response. Never returns NULL. */

@@ -149,6 +149,7 @@ void manager_die(struct sim_manager *manager, bool has_power)
     sim_unset(sim, &manager->turn);
     sim_unset(sim, &manager->pending_crash);
     net_stop(manager->config.net, manager->host, has_power);
+    manager_drop_probes(manager);
     join_free(steal(manager->join));
     if (manager->serve)
         serve_stop(manager->serve);
@@ -308,6 +309,7 @@ struct sim_manager *sim_manager_new(const struct sim_manager_config *config)
     struct rng rng;
 
     manager->config = *config;
+    list_init(&manager->probe_answers);
     manager->program = config->plan->level;
     if (manager->program > 0 && config->first_count == 0)
         manager->program++;

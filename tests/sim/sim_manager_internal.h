@@ -38,6 +38,7 @@ struct sim_manager {
     struct core_work *work;              /* Background work in progress. */
     struct fatal_entry fatal; /* The entry that last killed the process; index 0 if none. */
     struct event turn, pending_crash, restart, work_ends;
+    struct list probe_answers; /* On their way to it. */
     uint64_t busy_until_us;
     uint64_t turn_count, immediate_turns;
     uint64_t seen_changes, seen_index;       /* As of the last inspection of the log. */
@@ -83,6 +84,10 @@ void manager_work_due(struct event *event);
 /* Return the levels of the newest program. An older program is the same code, limited to its
  * level. */
 struct levels manager_levels(const struct sim_manager *manager);
+
+/* ---- sim_manager_probes.c: probes of workers' machines */
+bool manager_probe(void *manager, const char *address, const struct machine_probe *probe);
+void manager_drop_probes(struct sim_manager *manager);
 
 /* ---- sim_manager_facts.c: reporting facts */
 void manager_report_fact(struct sim_manager *manager, struct fact fact);

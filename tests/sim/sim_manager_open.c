@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
@@ -244,6 +245,14 @@ static int open_core(struct sim_manager *manager)
         .context = manager,
     };
 
+    if (plan->is_adaptive) { /* With a script's timeouts, these are about a real manager's bounds.
+                              */
+        config.election_min_ms = MAX(plan->election_ms / 2, 2 * plan->raft_heartbeat_ms);
+        config.election_max_ms = MAX(plan->election_ms * 3 / 2, 3000);
+        config.worker_lost_min_ms = 300;
+        config.worker_lost_max_ms = plan->worker_lost_ms + 12000;
+        config.probe = manager_probe;
+    }
     if (manager->is_first) {
         config.first = manager->config.first;
         config.first_count = manager->config.first_count;

@@ -117,6 +117,7 @@ struct sim_plan {
     bool has_experiments; /* A client starts experiments. */
     bool has_backups;     /* Managers take backups and copy them. */
     bool has_metrics;     /* Managers measure the cluster and send the metrics to Prometheus. */
+    bool is_adaptive;     /* Timeouts follow measurements, and machines are probed. */
     bool has_leases;      /* There is an exclusive service. */
     bool has_volumes;     /* Workers report and move their shared volumes. */
     bool has_stateful;    /* A client runs services with volumes and members. */

@@ -345,6 +345,13 @@ static void draw_stateful(struct draw *draw, const struct sim *sim)
     draw->plan->has_volumes = draw->plan->has_stateful = rng_below(&draw->rng, 4) == 0;
 }
 
+/* Give half of the clusters adaptive timeouts. Uses a separate random stream. */
+static void draw_detection(struct draw *draw, const struct sim *sim)
+{
+    sim_stream(sim, SIM_PLAN, 13, &draw->rng);
+    draw->plan->is_adaptive = rng_below(&draw->rng, 2) == 0;
+}
+
 void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct sim_plan *out)
 {
     struct sim sim;
@@ -371,6 +378,7 @@ void swarm_draw(uint64_t seed, const struct swarm_overrides *overrides, struct s
     draw_map(&draw, &sim);
     draw_leases(&draw, &sim);
     draw_stateful(&draw, &sim);
+    draw_detection(&draw, &sim);
 }
 
 /* ---- reducing a plan */
@@ -476,6 +484,8 @@ void swarm_print(const struct sim_plan *plan, FILE *to)
         fprintf(to, "backups\n");
     if (plan->has_metrics)
         fprintf(to, "metrics\n");
+    if (plan->is_adaptive)
+        fprintf(to, "adaptive timeouts\n");
     if (plan->has_leases)
         fprintf(to, "leases; drift %uppm\n", plan->lease_drift_ppm);
     if (plan->has_stateful)

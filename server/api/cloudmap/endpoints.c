@@ -158,6 +158,14 @@ static void set_traffic(struct endpoint *endpoint, const State__ServiceDeploymen
     endpoint->is_green = deployment_seq == shifting->deployment_seq;
 }
 
+static bool is_task_healthy(const State__TaskStatus *status, const State__Worker *worker)
+{
+    if (worker->silent_ms != 0) /* The worker is lost, and the task's service waits for it. */
+        return false;
+    return (status->health == STATE__HEALTH_STATE__HEALTH_NONE && !status->silent) ||
+           status->health == STATE__HEALTH_STATE__HEALTH_HEALTHY;
+}
+
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
     struct task_scan *task_scan = context;
@@ -179,8 +187,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     if (task_scan->endpoint_seq && !endpoint_of(task_scan))
         return WALK_CONTINUE;
     add_endpoint(task_scan->out, instance_of(task_scan, task, status),
-                 (status->health == STATE__HEALTH_STATE__HEALTH_NONE && !status->silent) ||
-                     status->health == STATE__HEALTH_STATE__HEALTH_HEALTHY);
+                 is_task_healthy(status, task_scan->worker));
     set_traffic(&task_scan->out->items[task_scan->out->count - 1], task_scan->shifting,
                 task->deployment_seq);
     return WALK_CONTINUE;

@@ -13,7 +13,7 @@
 
 struct endpoint {
     Discovery__Instance *instance; /* For a task: its id, address and location. */
-    bool is_healthy;               /* True unless a health check reports otherwise. */
+    bool is_healthy;               /* True unless a health check fails or its worker is lost. */
     /* For Service Connect: the relative share of calls for the task's revision, and whether a
      * deployment is shifting them to it. */
     uint32_t traffic;

@@ -1,6 +1,7 @@
 #include "server/lab/links/acceptor.h"
 
 #include <errno.h>
+#include <linux/filter.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -98,6 +99,13 @@ int acceptor_open(uv_loop_t *loop, const struct acceptor_options *options, struc
     acceptor->backoff.data = acceptor;
     uv_poll_start(&acceptor->poll, UV_READABLE, readable);
     *out = acceptor;
+    return 0;
+}
+
+int acceptor_set_filter(struct acceptor *acceptor, const struct sock_fprog *program)
+{
+    if (setsockopt(acceptor->fd, SOL_SOCKET, SO_ATTACH_FILTER, program, sizeof *program) < 0)
+        return err_new(-errno);
     return 0;
 }
 

@@ -8,6 +8,7 @@
 #include <uv.h>
 
 struct acceptor;
+struct sock_fprog;
 
 /* accepted() receives ownership of a non-blocking socket. */
 struct acceptor_options {
@@ -18,6 +19,9 @@ struct acceptor_options {
 
 /* Start listening. May return -EADDRINUSE and similar errors. The caller closes *out. */
 int acceptor_open(uv_loop_t *loop, const struct acceptor_options *options, struct acceptor **out);
+
+/* Replace the socket filter, which sees each packet before TCP does. Copies `program`. */
+int acceptor_set_filter(struct acceptor *acceptor, const struct sock_fprog *program);
 
 /* Stop listening. A later loop iteration frees `acceptor`. Accepts NULL. */
 void acceptor_close(struct acceptor *acceptor);

@@ -15,10 +15,12 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/base/rng.h"
+#include "proto/limits/consensus.h"
 #include "server/base/log.h"
 #include "server/base/low_latency.h"
 #include "server/lab/links/acceptor.h"
 #include "server/lab/links/loop_thread.h"
+#include "server/lab/links/probe_ports.h"
 #include "server/lab/links/relay.h"
 
 /* A listener on one port of a manager's proxy address. */
@@ -50,7 +52,8 @@ struct fabric {
     const struct conditions *conditions; /* NULL if there are none. */
     struct timers *timers;
     struct rng rng;
-    struct link *links; /* Indexed by callee and caller. */
+    struct link *links;             /* Indexed by callee and caller. */
+    struct probe_port *probe_ports; /* Indexed by node. Only workers are probed. */
     struct proxy_port *listeners;
     size_t listener_count;
     struct list wires;
@@ -91,11 +94,29 @@ static void cache_lines(struct fabric *fabric)
     }
 }
 
+static void update_probe_port(struct fabric *fabric, size_t worker)
+{
+    struct impairment round_trips[LIMIT_MANAGERS];
+    int r;
+
+    for (size_t i = 0; i < fabric->layout->manager_count; i++) {
+        const struct link *link = link_of(fabric, worker, i);
+
+        round_trips[i] = impairment_add(link->lines[RELAY_OUT], link->lines[RELAY_BACK]);
+    }
+    r = probe_port_update(&fabric->probe_ports[worker], loop_thread_loop(fabric->thread),
+                          fabric->layout, worker, round_trips);
+    if (r < 0)
+        log_error("fabric.failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
+}
+
 static void refresh(void *context)
 {
     struct fabric *fabric = context;
 
     cache_lines(fabric);
+    for (size_t i = fabric->layout->manager_count; i < fabric->layout->node_count; i++)
+        update_probe_port(fabric, i);
     list_each (link, &fabric->wires) {
         struct wire *wire = list_entry(link, struct wire, link);
 
@@ -108,6 +129,26 @@ static void refresh(void *context)
 void fabric_refresh(struct fabric *fabric)
 {
     loop_thread_call(fabric->thread, refresh, fabric);
+}
+
+struct halting {
+    struct fabric *fabric;
+    size_t worker;
+    bool is_halted;
+};
+
+static void set_halted(void *context)
+{
+    const struct halting *halting = context;
+
+    halting->fabric->probe_ports[halting->worker].is_halted = halting->is_halted;
+    update_probe_port(halting->fabric, halting->worker);
+}
+
+void fabric_set_halted(struct fabric *fabric, size_t node, bool is_halted)
+{
+    if (!fabric->layout->nodes[node].manager)
+        loop_thread_call(fabric->thread, set_halted, &(struct halting){fabric, node, is_halted});
 }
 
 /* ---- connections */
@@ -340,6 +381,7 @@ int fabric_open(const struct layout *layout, const struct faults *faults, uint64
     fabric->faults = faults;
     fabric->listeners = mem_new_array(struct proxy_port, layout->manager_count * LAYOUT_PORTS);
     fabric->links = mem_new_array(struct link, layout->manager_count * layout->node_count);
+    fabric->probe_ports = mem_new_array(struct probe_port, layout->node_count);
     rng_seed(&fabric->rng, seed);
     list_init(&fabric->wires);
     loop_thread_call(thread, open_listeners, &opening);
@@ -357,6 +399,8 @@ static void close_handles(void *context)
 
     for (size_t i = 0; i < fabric->listener_count; i++)
         acceptor_close(fabric->listeners[i].gate);
+    for (size_t i = 0; i < fabric->layout->node_count; i++)
+        probe_port_close(&fabric->probe_ports[i]);
     list_each (link, &fabric->wires)
         relay_reset(list_entry(link, struct wire, link)->relay);
     timers_close(fabric->timers);
@@ -370,6 +414,7 @@ void fabric_close(struct fabric *fabric)
     loop_thread_close(fabric->thread);
     must(fabric->wire_count == 0);
     free(fabric->links);
+    free(fabric->probe_ports);
     free(fabric->listeners);
     free(fabric);
 }

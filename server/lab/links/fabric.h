@@ -37,6 +37,9 @@ void fabric_attach(struct fabric *fabric, struct traffic *traffic);
 /* Apply changed faults to all current and future connections. */
 void fabric_refresh(struct fabric *fabric);
 
+/* Set whether a node's machine is off or frozen, and so answers no probes (probe_ports.h). */
+void fabric_set_halted(struct fabric *fabric, size_t node, bool is_halted);
+
 /* Reset the connections between marked pairs (faults_pairs()), in either direction. Return how
  * many. */
 size_t fabric_reset(struct fabric *fabric, const bool *pairs);

@@ -36,6 +36,11 @@ size_t dispatch_awaited(const struct dispatch *dispatch)
     return dispatch->awaited;
 }
 
+bool dispatch_has_crowd(const struct dispatch *dispatch)
+{
+    return dispatch->connected > SESSIONS_CROWD;
+}
+
 void dispatch_register_again(struct dispatch *dispatch)
 {
     for (size_t seq = 0; seq < dispatch->sessions.count; seq++)
@@ -56,6 +61,7 @@ static int identify(struct core *core, struct rpc *rpc, const char *worker_id, u
     if (*out) {
         (*out)->last_seen_ms = core->now_ms;
         (*out)->is_back = true;
+        liveness_agent_called(&(*out)->liveness, core->now_ms);
     } else {
         dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REGISTER);
     }
@@ -70,7 +76,7 @@ static int handle_pull(struct core *core, struct rpc *rpc)
 
     if (r < 0 || !session)
         return err_up(r);
-    if (request->examined)
+    if (request->examined || health_is_agent_silent(session))
         health_record(core, session, request->impairment);
     if (session->is_outdated)
         dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REGISTER);

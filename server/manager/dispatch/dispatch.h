@@ -20,6 +20,12 @@ struct worker_timeouts {
      * no grace period. */
     uint64_t return_until_ms;
     bool is_stored; /* The disk records that the grace period is active. */
+
+    struct peak late;           /* How late checks have been. */
+    uint64_t cautious_until_ms; /* Until then, unanswered probes prove nothing. */
+    size_t probed_seq;          /* The worker that was last considered for a probe. */
+    bool is_rapid;              /* Checks are more frequent, because a machine is suspected. */
+    bool has_late_agents;       /* As of the last check. */
 };
 
 /* Sessions whose Pull is waiting for its turn to be answered (pulls.h). */
@@ -41,6 +47,8 @@ struct dispatch {
 void dispatch_init(struct dispatch *dispatch);
 /* Return how many connected workers have not reconnected to this leader yet. */
 size_t dispatch_awaited(const struct dispatch *dispatch);
+/* Return whether more workers are connected than can reconnect at once. */
+bool dispatch_has_crowd(const struct dispatch *dispatch);
 
 /* Make each worker register again at its next Pull. */
 void dispatch_register_again(struct dispatch *dispatch);

@@ -88,12 +88,19 @@ void pulls_add_order(struct core *core, struct session *session, uint64_t index,
     enqueue(core, session);
 }
 
+void pulls_expire(const struct core *core, struct session *session)
+{
+    if (session->pull)
+        session->pull->deadline_ms = core->now_ms;
+}
+
 int pulls_heartbeat(struct core *core, struct session *session)
 {
     if (!session->pull || core->now_ms < session->pull->deadline_ms)
         return 0;
     if (has_new_orders(session))
         return err_up(send_orders(core, session));
+    session->liveness.prompted_ms = core->now_ms;
     answer_nothing_new(core, session);
     return 0;
 }

@@ -24,3 +24,6 @@ void pulls_end(struct core *core, struct session *session, Worker__Outcome outco
 
 /* Answer as many queued workers as the rate allows. */
 int pulls_turn(struct core *core);
+
+/* Make the next pulls_heartbeat() answer the waiting Pull, if any, so that the agent calls. */
+void pulls_expire(const struct core *core, struct session *session);

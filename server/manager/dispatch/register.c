@@ -101,6 +101,11 @@ static void confirm_registration(struct core *core, struct rpc *rpc, uint64_t wo
     Worker__RegisterResponse *response = dispatch_register_response(core, WORKER__OUTCOME__OK);
     struct session *session = sessions_get(&core->dispatch.sessions, worker_seq);
 
+    if (!session->connected || session->number != request->session)
+        session->liveness = (struct liveness){0};
+    liveness_agent_called(&session->liveness, core->now_ms);
+    free(session->probe_address);
+    session->probe_address = mem_string(request->address);
     session->number = request->session;
     session->last_seen_ms = core->now_ms;
     session->losing = session->is_outdated = false;

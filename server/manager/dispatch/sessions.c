@@ -15,6 +15,7 @@ void sessions_clear(struct sessions *sessions)
         free(sessions->items[i]->impairment);
         free(sessions->items[i]->address);
         free(sessions->items[i]->name);
+        free(sessions->items[i]->probe_address);
         free(sessions->items[i]);
     }
     free(sessions->items);
@@ -105,7 +106,7 @@ size_t sessions_awaited(const struct sessions *sessions)
 }
 
 /* Load from the tables a worker that this leader has not seen before. */
-static int load_session(struct session *session, struct txn *txn)
+static int read_tables(struct session *session, struct txn *txn)
 {
     State__Worker *worker = NULL;
     State__WorkerUsage *usage = NULL;
@@ -119,6 +120,8 @@ static int load_session(struct session *session, struct txn *txn)
         free(session->impairment);
         session->impairment = worker->health_ms ? mem_string(worker->impairment) : NULL;
         pending_orders_reset(&session->pending, usage->changed_index);
+        free(session->probe_address);
+        session->probe_address = mem_string(worker->address);
         session->is_known = true;
     }
     if (worker)
@@ -126,6 +129,11 @@ static int load_session(struct session *session, struct txn *txn)
     if (usage)
         state__worker_usage__free_unpacked(usage, NULL);
     return r < 0 ? err_up(r) : 0;
+}
+
+int session_load(struct session *session, struct txn *txn)
+{
+    return session->is_known ? 0 : err_up(read_tables(session, txn));
 }
 
 int sessions_identify(struct sessions *sessions, struct txn *txn, const char *worker_id,
@@ -139,8 +147,7 @@ int sessions_identify(struct sessions *sessions, struct txn *txn, const char *wo
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     session = sessions_get(sessions, seq);
-    if (!session->is_known)
-        r = load_session(session, txn);
+    r = session_load(session, txn);
     if (r < 0)
         return err_up(r);
     if (session->number == number && session->connected)

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "server/manager/detection/liveness.h"
 #include "server/manager/dispatch/pending_orders.h"
 #include "server/manager/dispatch/rpc.h"
 
@@ -33,6 +34,9 @@ struct session {
     uint64_t version; /* Version of its orders (pending_orders.h). */
     struct pending_orders pending;
     struct list queued; /* Link in the queue for responses (pulls.h), if it is queued. */
+
+    char *probe_address; /* Its address according to the tables; NULL until they are read. */
+    struct liveness liveness;
 };
 
 struct sessions {
@@ -51,6 +55,9 @@ struct session *sessions_find(const struct sessions *sessions, uint64_t worker_s
 /* Create a session for each worker that is connected according to the tables, as if it was seen
  * now. */
 int sessions_begin(struct sessions *sessions, struct txn *txn, uint64_t now_ms);
+
+/* Load the session from the tables, unless it is known. */
+int session_load(struct session *session, struct txn *txn);
 
 /* Return the number of connected workers. */
 size_t sessions_connected(const struct sessions *sessions);

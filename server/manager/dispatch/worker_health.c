@@ -8,6 +8,9 @@
 
 enum { REPORT_INTERVAL_MS = 5000 };
 
+static const char agent_silent[] =
+    "its agent is silent, but its machine answers, so its tasks are not replaced yet";
+
 static bool has_changed(const struct session *session, const char *impairment)
 {
     return strnlen(impairment, LIMIT_REASON_CHARS + 1) <= LIMIT_REASON_CHARS &&
@@ -51,4 +54,17 @@ void health_record(struct core *core, struct session *session, const char *impai
     session->impairment = mem_string(impairment);
     session->health_due_ms = core->now_ms + REPORT_INTERVAL_MS;
     report(core, session);
+}
+
+void health_record_agent_silent(struct core *core, struct session *session)
+{
+    free(session->impairment);
+    session->impairment = mem_string(agent_silent);
+    session->health_due_ms = 0;
+    report(core, session);
+}
+
+bool health_is_agent_silent(const struct session *session)
+{
+    return session->impairment && strcmp(session->impairment, agent_silent) == 0;
 }

@@ -4,14 +4,20 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/api/fis/machines/injections.h"
+#include "server/api/render.h"
 #include "server/api/state/tables.h"
+#include "server/base/log.h"
+#include "server/manager/dispatch/machine_probes.h"
 #include "server/manager/dispatch/pulls.h"
+#include "server/manager/dispatch/worker_health.h"
 #include "storage/log.h"
 
 enum {
     CHECK_INTERVAL_MS = 100,
     STALLED_MS =
         1000,        /* A check this late indicates a stall of this manager, not silent workers. */
+    LATE_MS = 20,    /* With adaptive timeouts, even this lateness does not count as silence. */
     LOSE_BATCH = 10, /* Maximum workers per command; fewer if they have LOSE_TASKS tasks. */
     LOSE_TASKS = 250,
     RETURN_MS = 5 * 60 * 1000,
@@ -34,9 +40,36 @@ static void lose_applied(struct core *core, struct proposal *proposal,
 }
 
 struct silent {
+    enum liveness_verdict verdict;
     struct session *sessions[LOSE_BATCH];
     size_t count;
     size_t tasks; /* Total tasks of these workers. */
+};
+
+static bool is_adaptive(const struct core *core)
+{
+    return core->config.worker_lost_max_ms != 0;
+}
+
+/* Return for how long all of these workers have been silent. */
+static unsigned silence_of(const struct core *core, const struct silent *silent)
+{
+    uint64_t since_ms = 0;
+
+    if (!is_adaptive(core))
+        return core->config.worker_lost_ms;
+    for (size_t i = 0; i < silent->count; i++) {
+        since_ms = MAX(since_ms, silent->sessions[i]->last_seen_ms);
+        if (silent->verdict == LIVENESS_UNREACHABLE)
+            since_ms = MAX(since_ms, silent->sessions[i]->liveness.answered_ms);
+    }
+    return (unsigned)(core->now_ms - since_ms);
+}
+
+static const char *const reasons[LIVENESS_LOSSES] = {
+    [LIVENESS_TIMED_OUT] = "not heard of",
+    [LIVENESS_UNREACHABLE] = "no manager has reached its machine",
+    [LIVENESS_AGENT_GONE] = "its machine answers, but its agent has been silent",
 };
 
 static void lose(struct core *core, const struct silent *silent)
@@ -58,8 +91,8 @@ static void lose(struct core *core, const struct silent *silent)
         body->sessions[body->n_sessions++] = session->number;
         session->losing = true;
     }
-    body->silent_ms = core->config.worker_lost_ms;
-    body->reason = mem_format("not heard of for %u ms", core->config.worker_lost_ms);
+    body->silent_ms = silence_of(core, silent);
+    body->reason = mem_format("%s for %u ms", reasons[silent->verdict], (unsigned)body->silent_ms);
     command->body_case = COMMAND__COMMAND__BODY_LOSE_WORKERS;
     command->lose_workers = body;
     seqs = mem_copy(body->worker_seqs, count * sizeof *seqs);
@@ -86,7 +119,7 @@ static int add_silent(struct core *core, struct session *session, struct silent 
     state__worker_usage__free_unpacked(usage, NULL);
     if (silent->count == LOSE_BATCH || silent->tasks >= LOSE_TASKS) {
         lose(core, silent);
-        *silent = (struct silent){0};
+        *silent = (struct silent){.verdict = silent->verdict};
     }
     return 0;
 }
@@ -114,29 +147,98 @@ static void note_stragglers(struct core *core, uint64_t late)
     }
 }
 
-static bool is_lost(const struct core *core, const struct session *session)
-{
-    uint64_t silent_since_ms = MAX(session->last_seen_ms, core->dispatch.timeouts.straggled_ms);
+/* ---- verdicts */
 
-    if (session->losing || core->now_ms < silent_since_ms + core->config.worker_lost_ms)
-        return false;
-    return session->is_back || core->now_ms >= core->dispatch.timeouts.return_until_ms;
+/* One check of all sessions. */
+struct check {
+    struct liveness_rules rules;
+    uint64_t stalled_ms; /* Time since the last check that does not count as silence. */
+    struct silent lost[LIVENESS_LOSSES]; /* By verdict. */
+};
+
+static enum liveness_verdict judge(const struct core *core, const struct session *session,
+                                   const struct liveness_rules *rules)
+{
+    uint64_t silent_ms =
+        core->now_ms - MAX(session->last_seen_ms, core->dispatch.timeouts.straggled_ms);
+    enum liveness_verdict verdict;
+
+    if (session->losing ||
+        (!session->is_back && core->now_ms < core->dispatch.timeouts.return_until_ms))
+        return LIVENESS_ALIVE;
+    if (!is_adaptive(core))
+        return silent_ms < core->config.worker_lost_ms ? LIVENESS_ALIVE : LIVENESS_TIMED_OUT;
+    verdict = liveness_judge(&session->liveness, rules, silent_ms);
+    /* An agent that has not found this leader yet cannot refute a suspicion. */
+    return verdict == LIVENESS_UNREACHABLE && !session->is_back ? LIVENESS_ALIVE : verdict;
 }
 
-/* `late` is the time since the last check of all sessions. */
-static int check_session(struct core *core, struct session *session, uint64_t late,
-                         struct silent *silent)
+/* Report that only the agent is silent, unless an experiment simulates a power loss there: then the
+ * kernel answers, but the tasks are dead. */
+static int handle_silent_agent(struct core *core, struct session *session, struct check *check)
 {
-    int r;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    bool is_off = false;
+    int r = table_worker(core->txn, session->worker_seq, &worker);
 
-    if (late > STALLED_MS)
-        session->last_seen_ms += late;
-    if (session->last_seen_ms > core->now_ms)
-        session->last_seen_ms = core->now_ms;
-    r = pulls_heartbeat(core, session);
-    if (r == 0 && is_lost(core, session))
-        r = add_silent(core, session, silent);
-    return err_up(r);
+    if (r == 0)
+        r = injections_cut_power(core->txn, worker->id, &is_off);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    if (is_off)
+        return err_up(add_silent(core, session, &check->lost[LIVENESS_TIMED_OUT]));
+    log_warning("worker.agent_silent worker=\"%s\" lost_after_ms=%u", worker->name,
+                core->config.worker_lost_max_ms);
+    health_record_agent_silent(core, session);
+    return 0;
+}
+
+static int check_session(struct core *core, struct session *session, struct check *check)
+{
+    enum liveness_verdict verdict;
+    int r = pulls_heartbeat(core, session);
+
+    if (r < 0)
+        return err_up(r);
+    if (check->stalled_ms > 0) {
+        session->last_seen_ms = MIN(session->last_seen_ms + check->stalled_ms, core->now_ms);
+        liveness_excuse(&session->liveness, core->now_ms, check->stalled_ms);
+    }
+    if (liveness_is_agent_late(&check->rules, core->now_ms - session->last_seen_ms))
+        core->dispatch.timeouts.has_late_agents = true;
+    verdict = judge(core, session, &check->rules);
+    if (verdict == LIVENESS_ALIVE)
+        return 0;
+    if (verdict != LIVENESS_AGENT_SILENT)
+        return err_up(add_silent(core, session, &check->lost[verdict]));
+    if (health_is_agent_silent(session) || propose_should_wait(core))
+        return 0;
+    return err_up(handle_silent_agent(core, session, check));
+}
+
+static void check_init(struct check *check, struct core *core)
+{
+    struct worker_timeouts *timeouts = &core->dispatch.timeouts;
+    uint64_t since_ms = core->now_ms - timeouts->checked_ms;
+    uint64_t late_ms = core->now_ms - MIN(worker_timeouts_deadline(core), core->now_ms);
+    /* Workers stay with a deposed leader until its election timeout has passed. */
+    uint64_t election_ms = raft_node_election_ms(core->raft) - core->config.election_ms;
+
+    peak_add(&timeouts->late, core->now_ms, MIN(late_ms, STALLED_MS));
+    *check = (struct check){
+        .rules = {.now_ms = core->now_ms,
+                  .min_ms = core->config.worker_lost_min_ms,
+                  .max_ms = core->config.worker_lost_max_ms,
+                  .timeout_ms = core->config.worker_lost_ms + election_ms,
+                  .heartbeat_ms = core->config.worker_heartbeat_ms,
+                  .late_ms = peak_ms(&timeouts->late, core->now_ms)},
+    };
+    if (since_ms > STALLED_MS)
+        check->stalled_ms = since_ms;
+    else if (is_adaptive(core) && late_ms >= LATE_MS)
+        check->stalled_ms = late_ms;
+    for (int verdict = 0; verdict < LIVENESS_LOSSES; verdict++)
+        check->lost[verdict].verdict = (enum liveness_verdict)verdict;
 }
 
 /* ---- the grace period for reconnecting */
@@ -178,23 +280,28 @@ int worker_timeouts_adopt(struct core *core, uint32_t left_ms)
 int worker_timeouts_check(struct core *core)
 {
     uint64_t late = core->now_ms - core->dispatch.timeouts.checked_ms;
-    struct silent silent = {0};
+    struct check check;
     int r = worker_timeouts_left_ms(core) ? 0 : set_grace_period(core, core->txn, 0);
 
+    check_init(&check, core);
     core->dispatch.timeouts.checked_ms = core->now_ms;
     core->dispatch.timeouts.more = false;
     core->dispatch.connected = sessions_connected(&core->dispatch.sessions);
     core->dispatch.awaited = sessions_awaited(&core->dispatch.sessions);
     note_stragglers(core, late);
+    if (r == 0 && is_adaptive(core) && core->config.probe)
+        r = machine_probes_check(core, &check.rules);
+    core->dispatch.timeouts.has_late_agents = false;
     for (size_t seq = 0; seq < core->dispatch.sessions.count && r == 0; seq++) {
         struct session *session = core->dispatch.sessions.items[seq];
 
         if (!session || !session->connected)
             continue;
-        r = check_session(core, session, late, &silent);
+        r = check_session(core, session, &check);
     }
-    if (silent.count > 0)
-        lose(core, &silent);
+    for (size_t i = 0; i < LIVENESS_LOSSES; i++)
+        if (check.lost[i].count > 0)
+            lose(core, &check.lost[i]);
     if (!core->dispatch.timeouts.more)
         core->dispatch.timeouts.since_ms = core->now_ms;
     return err_up(r);
@@ -215,7 +322,8 @@ bool worker_timeouts_are_due(const struct core *core)
 
 uint64_t worker_timeouts_deadline(const struct core *core)
 {
-    return core->dispatch.timeouts.checked_ms + CHECK_INTERVAL_MS;
+    return core->dispatch.timeouts.checked_ms +
+           (core->dispatch.timeouts.is_rapid ? LIVENESS_RAPID_MS : CHECK_INTERVAL_MS);
 }
 
 bool zone_loss_suspected(const struct core *core)

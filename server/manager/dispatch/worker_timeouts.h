@@ -1,7 +1,7 @@
 /*
  * Timeouts of workers' heartbeats. A worker that is silent for worker_lost_ms is declared lost by a
- * command. When a zone is lost, its workers are declared lost as fast as the commands can be
- * applied.
+ * command; evidence about its machine may shorten or extend that time (machine_probes.h). When a
+ * zone is lost, its workers are declared lost as fast as the commands can be applied.
  *
  * The timeout restarts when this manager becomes leader, and when it was stalled itself, because a
  * fault in the control plane must never cost a healthy task. It also restarts while hundreds of

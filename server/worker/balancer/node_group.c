@@ -127,7 +127,13 @@ void node_group_use(struct node_group *group, const struct node_group_config *co
 /* ---- choosing the targets that get requests */
 
 /* How suitable a target is; only the best ones get requests. */
-enum suitability { UNSUITABLE, LAST_RESORT, HEALTHY_ELSEWHERE, HEALTHY_HERE };
+enum suitability {
+    UNSUITABLE,
+    LAST_RESORT,
+    ON_LOST_WORKER, /* It has not failed its health checks yet. */
+    HEALTHY_ELSEWHERE,
+    HEALTHY_HERE
+};
 
 /* A deployment can shift all of a group's requests to new targets at once. By then another node has
  * found them healthy, but this node may not have yet. */
@@ -140,11 +146,13 @@ static enum suitability suitability(const struct node_group *group,
         return UNSUITABLE;
     switch ((int)target_health(group->checks[group->slot_indexes[i]])) {
     case HEALTHY:
-        return HEALTHY_HERE;
+        return target->is_on_lost_worker ? ON_LOST_WORKER : HEALTHY_HERE;
     case UNHEALTHY:
         return LAST_RESORT;
     default:
-        return (int)target->health == HEALTHY ? HEALTHY_ELSEWHERE : UNSUITABLE;
+        if ((int)target->health != HEALTHY)
+            return UNSUITABLE;
+        return target->is_on_lost_worker ? ON_LOST_WORKER : HEALTHY_ELSEWHERE;
     }
 }
 
@@ -310,7 +318,8 @@ static State__HealthState reported_health(const struct target_checks *checks,
                                           const struct slot *slot, const Balancer__Target *target)
 {
     State__HealthState health = target_health(checks);
-    bool is_spare = target->draining || (target->is_in_other_zone && !slot->wanted.is_open);
+    bool is_spare = target->draining || ((target->is_in_other_zone || target->is_on_lost_worker) &&
+                                         !slot->wanted.is_open);
 
     return health == STATE__HEALTH_STATE__HEALTH_HEALTHY && !slot->found.is_open && !is_spare
                ? STATE__HEALTH_STATE__HEALTH_UNKNOWN

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/err.h"
 #include "proto/base/mem.h"
 
 const struct record_table injection_table = {TABLE_INJECTION, &impair__injection__descriptor,
@@ -21,6 +22,22 @@ static char *format_failure(const Impair__Part *part, const char *problem)
     if (*part->task_id)
         return mem_format("Task %s on worker %s: %s.", part->task_id, part->name, problem);
     return mem_format("%s %s: %s.", part->manager ? "Manager" : "Worker", part->name, problem);
+}
+
+int injections_cut_power(struct txn *txn, const char *worker_id, bool *out)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &injection_table);
+    const Impair__Injection *injection;
+
+    *out = false;
+    while (scan_next(&scan, &injection)) {
+        if (!injection->fault || injection->fault->kind_case != IMPAIR__FAULT__KIND_POWER_LOSS ||
+            !injection_may_proceed(injection))
+            continue;
+        for (size_t i = 0; i < injection->n_parts; i++)
+            *out |= strcmp(injection->parts[i]->worker_id, worker_id) == 0;
+    }
+    return err_up(scan.error);
 }
 
 uint64_t injection_remaining_ms(const Impair__Injection *injection, uint64_t now_ms)

@@ -33,6 +33,9 @@ bool injection_is_done(const Impair__Injection *injection, uint64_t now_ms, char
  * failed. */
 bool injection_may_proceed(const Impair__Injection *injection);
 
+/* Set *out to whether an injection simulates a power loss on this worker. */
+int injections_cut_power(struct txn *txn, const char *worker_id, bool *out);
+
 uint64_t injection_remaining_ms(const Impair__Injection *injection, uint64_t now_ms);
 
 /* Return the reporting machine's part if this outcome would change it, or NULL. */

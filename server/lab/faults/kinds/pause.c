@@ -73,10 +73,12 @@ static size_t stop_nodes(struct fault *fault, struct daemon *daemon)
             pause->holds[i] = supervisor_signal(daemon->supervisor, i, SIGSTOP) == 0;
         else
             pause->holds[i] = state == PROC_STOPPED && pause_of_node(daemon->active_faults, i);
-        if (pause->holds[i])
-            fault_report(fault, "%s hangs (pid %d)", daemon->layout->nodes[i].name,
-                         (int)supervisor_pid(daemon->supervisor, i));
-        count += pause->holds[i];
+        if (!pause->holds[i])
+            continue;
+        fabric_set_halted(daemon->fabric, i, true);
+        fault_report(fault, "%s hangs (pid %d)", daemon->layout->nodes[i].name,
+                     (int)supervisor_pid(daemon->supervisor, i));
+        count++;
     }
     return count;
 }
@@ -177,10 +179,13 @@ static void continue_machines(struct fault *fault, struct daemon *daemon)
             !is_held(daemon->active_faults, task, true) && !power_is_cut(daemon->power, task->node))
             proc_signal(&task->supervisor, SIGCONT);
     }
-    for (size_t i = 0; i < daemon->layout->node_count; i++)
-        if (pause->holds[i] && !pause_of_node(daemon->active_faults, i) &&
-            supervisor_signal(daemon->supervisor, i, SIGCONT) == 0)
-            fault_report(fault, "%s resumes", daemon->layout->nodes[i].name);
+    for (size_t i = 0; i < daemon->layout->node_count; i++) {
+        if (!pause->holds[i] || pause_of_node(daemon->active_faults, i) ||
+            supervisor_signal(daemon->supervisor, i, SIGCONT) != 0)
+            continue;
+        fabric_set_halted(daemon->fabric, i, false);
+        fault_report(fault, "%s resumes", daemon->layout->nodes[i].name);
+    }
 }
 
 static void end_pause(struct fault *fault, struct daemon *daemon)

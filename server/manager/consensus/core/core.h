@@ -19,6 +19,7 @@
 #include "server/manager/consensus/core/call.h"
 #include "server/manager/consensus/core/core_work.h"
 #include "server/manager/consensus/members/member.h"
+#include "server/manager/detection/machine_probe.h"
 #include "server/manager/dispatch/rpc.h"
 #include "storage/env/env.h"
 
@@ -58,10 +59,12 @@ struct core_config {
     /* How long changes to deferred tables may wait for their commit (visibility.h), plus up to 100
      * ms under load. 0 disables the delay. */
     unsigned commit_delay_ms;
-    unsigned election_ms;
+    unsigned election_ms, election_min_ms, election_max_ms; /* As in raft_node_config. */
     unsigned raft_heartbeat_ms;
     unsigned worker_heartbeat_ms; /* Maximum time that a worker's Pull waits for updates. */
     unsigned worker_lost_ms; /* A worker's tasks are replaced after it has been silent this long. */
+    /* Bounds within which evidence shortens or extends that time. If 0, it is fixed. */
+    unsigned worker_lost_min_ms, worker_lost_max_ms;
     /* A task without health checks is healthy once it has been RUNNING this long. */
     unsigned healthy_after_ms;
     unsigned manager_lost_ms; /* A standby replaces a voter that has been silent this long. */
@@ -104,6 +107,9 @@ struct core_config {
     /* Delivers the response to core_certify(): a certificate (PEM), or the reason why there is
      * none. Borrows both. */
     void (*certified)(void *context, const char *problem, struct bytes certificate);
+    /* Probe a worker's machine, and call core_probe_answered() later if it answers. Returns whether
+     * the probe was sent. Borrows its arguments. May be NULL. */
+    bool (*probe)(void *context, const char *address, const struct machine_probe *probe);
     /* Requests a turn. Called from any thread. */
     void (*wake)(void *context);
     /* Called on the core's thread to run `work` on another thread, followed by a turn. If NULL, the
@@ -140,6 +146,9 @@ uint64_t core_deadline(const struct core *core);
  * broke. These and the following functions run on the core's thread, between turns. */
 void core_receive(struct core *core, Peer__PeerFrame *frame);
 void core_peer_lost(struct core *core, uint64_t peer);
+
+/* Report a machine's answer to config.probe. Return whether that makes a turn due. */
+bool core_probe_answered(struct core *core, const struct machine_probe *probe, uint64_t now_ms);
 
 /* Report that a peer has connected and sent `hello`, or has disconnected if it is NULL. Borrows
  * `hello`. */

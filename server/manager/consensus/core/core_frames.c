@@ -9,6 +9,7 @@
 #include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/consensus/core/forward.h"
 #include "server/manager/consensus/raft/snapshot_fetch.h"
+#include "server/manager/dispatch/machine_probes.h"
 #include "server/manager/dispatch/worker_timeouts.h"
 
 /* A received frame that has not been handled yet. */
@@ -60,7 +61,8 @@ static int receive_frame(struct core *core, const Peer__PeerFrame *frame)
         return err_up(worker_timeouts_adopt(core, frame->append->return_ms));
     if (r == RAFT_NODE_REFUSED)
         log_refused(core, frame);
-    else if (r == 0 && !snapshot_fetch_receive(core, frame) && !certify_receive(core, frame))
+    else if (r == 0 && !snapshot_fetch_receive(core, frame) && !certify_receive(core, frame) &&
+             !machine_probes_receive(core, frame))
         forward_receive(core, frame);
     return r < 0 ? err_up(r) : 0;
 }

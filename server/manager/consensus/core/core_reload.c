@@ -38,6 +38,8 @@ static int load(struct core *core)
         .first_count = core->config.first_count,
         .keep_entries = core->config.keep_entries,
         .election_ms = core->config.election_ms,
+        .election_min_ms = core->config.election_min_ms,
+        .election_max_ms = core->config.election_max_ms,
         .heartbeat_ms = core->config.raft_heartbeat_ms,
         .seed = rng_next(&core->rng),
         .send = core_hold_for_raft,

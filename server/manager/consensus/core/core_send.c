@@ -15,6 +15,15 @@ static uint64_t applied_index(const struct core *core)
     return core->raft ? raft_node_applied_index(core->raft) : core->visible_index;
 }
 
+/* An election makes all workers reconnect. With a crowd, that costs more than a shorter timeout
+ * saves. */
+static unsigned election_advice_ms(const struct core *core)
+{
+    unsigned ms = core->raft ? raft_node_advice_ms(core->raft) : 0;
+
+    return ms < core->config.election_ms && dispatch_has_crowd(&core->dispatch) ? 0 : ms;
+}
+
 void core_hold_for_raft(void *context, uint64_t to, const Peer__PeerFrame *frame)
 {
     const struct core *core = context;
@@ -33,6 +42,7 @@ void core_hold_for_raft(void *context, uint64_t to, const Peer__PeerFrame *frame
         append = *frame->append;
         append.applied = applied_index(core);
         append.return_ms = worker_timeouts_left_ms(core);
+        append.election_ms = election_advice_ms(core);
         copy.append = &append;
     }
     core_hold(context, to, &copy);

@@ -3,6 +3,7 @@
  * when the leader is known to be lost (docs/dev/consensus.md).
  */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "proto/base/err.h"
 #include "server/manager/consensus/raft/raft_internal.h"
@@ -62,7 +63,7 @@ static void campaign_early(struct raft_node *node)
 static bool is_early_fresh(const struct raft_node *node)
 {
     return node->early.request.candidate_id != 0 &&
-           node->now_ms < node->early.at_ms + node->config.election_ms;
+           node->now_ms < node->early.at_ms + node->election_ms;
 }
 
 void raft_node_save_early_vote(struct raft_node *node, const struct raft_request_vote *request)
@@ -102,7 +103,7 @@ static int replay_early_vote(struct raft_node *node)
  * ranked campaign, instead of a randomized timer of up to twice as long. */
 static uint64_t silent_at(const struct raft_node *node)
 {
-    uint64_t at = node->leader_heard_ms + node->config.election_ms;
+    uint64_t at = node->leader_heard_ms + node->silence_ms;
 
     if (raft_node_leads(node) || node->lost_leader != 0 || raft_node_leader(node) == 0)
         return UINT64_MAX;
@@ -114,8 +115,7 @@ void raft_node_turn_ended(struct raft_node *node, uint64_t now_ms)
     uint64_t busy_ms = now_ms > node->now_ms ? now_ms - node->now_ms : 0;
 
     if (busy_ms >= node->config.heartbeat_ms)
-        node->grace_until_ms =
-            now_ms + (busy_ms < node->config.election_ms ? busy_ms : node->config.election_ms);
+        node->grace_until_ms = now_ms + (busy_ms < node->election_ms ? busy_ms : node->election_ms);
 }
 
 /* A stalled disk often stalls all managers on a machine, so the leader is probably about to
@@ -156,7 +156,7 @@ static bool has_lost_quorum(const struct raft_node *node)
         if (node->members[i].id == node->config.self)
             return false; /* libraft counts correctly. */
         voters++;
-        heard += node->now_ms < node->heard_ms[i] + ISOLATED_ELECTIONS * node->config.election_ms;
+        heard += node->now_ms < node->heard_ms[i] + ISOLATED_ELECTIONS * node->election_ms;
     }
     return heard <= voters / 2;
 }
@@ -165,6 +165,7 @@ int raft_node_tick(struct raft_node *node)
 {
     struct raft_event event = {.type = RAFT_TIMEOUT};
 
+    raft_node_update_timeouts(node);
     if (node->now_ms >= silent_at(node))
         raft_node_peer_lost(node, raft_node_leader(node));
     if (may_replay_early_vote(node)) {
@@ -193,5 +194,7 @@ uint64_t raft_node_deadline(const struct raft_node *node)
         at = node->campaign_at_ms;
     if (may_replay_early_vote(node))
         at = node->now_ms;
+    if (raft_node_adapts(node) && silent_at(node) != UINT64_MAX) /* To notice its own stalls. */
+        at = MIN(at, node->now_ms + node->config.heartbeat_ms * 5 / 4);
     return silent_at(node) < at ? silent_at(node) : at;
 }

@@ -9,6 +9,7 @@
 #include "proto/limits/consensus.h"
 #include "server/manager/consensus/raft/raft_node.h"
 #include "server/manager/consensus/raft/raft_wire.h"
+#include "server/manager/detection/election_timer.h"
 
 /* What is known of another voter's responses, for reads. Reset when the term or this node's state
  * changes. */
@@ -75,6 +76,15 @@ struct raft_node {
         uint64_t id, term, seq;
     } heard; /* The newest processed Append from the current leader. */
 
+    /* Timeouts (raft_timing.c). Both are config.election_ms unless they adapt. */
+    unsigned silence_ms;  /* A leader that is silent this long is lost. */
+    unsigned election_ms; /* For everything else. It is never below config.election_ms. */
+    struct {
+        struct election_timer timer;
+        uint64_t due_ms;          /* The deadline as of the last turn's end. */
+        uint64_t round, round_ms; /* The seq whose round trip is timed, or 0, and its start. */
+    } timing;
+
     /* Early campaign (docs/dev/consensus.md). */
     uint64_t leader_heard_ms; /* When the newest Append from this term's leader arrived. */
     uint64_t grace_until_ms;  /* No leader is considered silent before this time. */
@@ -101,6 +111,15 @@ int raft_node_reopen(struct raft_node *node, const struct log_vote *vote);
 /* raft_campaign.c. If a pre-vote request is about to be refused because the leader is still
  * reachable, save it for when this node loses the leader too. */
 void raft_node_save_early_vote(struct raft_node *node, const struct raft_request_vote *request);
+
+/* raft_timing.c. The time_ functions record the start of a turn, an Append from the leader (before
+ * `heard` is updated), and an Append that was sent. */
+void raft_node_init_timing(struct raft_node *node);
+bool raft_node_adapts(const struct raft_node *node);
+void raft_node_time_turn(struct raft_node *node);
+void raft_node_time_append(struct raft_node *node, const Peer__Append *append);
+void raft_node_time_send(struct raft_node *node);
+void raft_node_update_timeouts(struct raft_node *node);
 
 /* raft_members.c. */
 int raft_node_pump_transfer(struct raft_node *node);

@@ -144,7 +144,7 @@ static uint64_t best_successor(const struct raft_node *node)
     for (size_t i = 0; i < node->member_count; i++) {
         const struct member *member = &node->members[i];
         uint64_t match = raft_node_match(node, member->id);
-        bool is_reachable = node->now_ms < node->heard_ms[i] + node->config.election_ms;
+        bool is_reachable = node->now_ms < node->heard_ms[i] + node->election_ms;
 
         if (!may_succeed(node, member))
             continue;
@@ -197,7 +197,7 @@ int raft_node_pump_transfer(struct raft_node *node)
 
     if (!raft_node_leads(node) || node->transfer.to == 0)
         return 0;
-    if (node->now_ms >= node->transfer.began_ms + node->config.election_ms) {
+    if (node->now_ms >= node->transfer.began_ms + node->election_ms) {
         node->transfer.to = 0; /* The transfer times out, as libraft's own does by its clock. */
         return 0;
     }

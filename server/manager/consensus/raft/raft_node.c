@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
@@ -72,7 +73,7 @@ static int store(struct raft_node *node, uint64_t index, const struct raft_entry
  * response says how far it got. */
 static size_t append_budget(const struct raft_node *node, uint64_t to)
 {
-    bool is_reachable = node->now_ms < raft_node_last_seen_ms(node, to) + node->config.election_ms;
+    bool is_reachable = node->now_ms < raft_node_last_seen_ms(node, to) + node->election_ms;
 
     return is_reachable ? LIMIT_APPENDS_BYTES : LIMIT_PROBE_BYTES;
 }
@@ -98,6 +99,7 @@ static int send_append(struct raft_node *node, const struct raft_message *messag
         wire.append.prev_log_index = next - 1;
         wire.append.prev_log_term = prev_term;
         wire.append.seq = ++node->seq;
+        raft_node_time_send(node);
         for (; next < end && bytes < LIMIT_APPEND_BYTES && sent + bytes < budget; next++, count++) {
             struct log_entry entry;
             Peer__Entry *to;
@@ -292,6 +294,7 @@ int raft_node_begin(struct raft_node *node, struct txn *txn, uint64_t now_ms)
     must(now_ms >= node->now_ms);
     node->txn = txn;
     node->now_ms = now_ms;
+    raft_node_time_turn(node);
     if (node->unreported_index == 0)
         return 0;
     event.persisted_entries.index = node->unreported_index;
@@ -329,6 +332,7 @@ int raft_node_end(struct raft_node *node)
     node->offered_snapshot = false;
     node->term_dirty = false;
     node->applied_dirty = false;
+    node->timing.due_ms = MAX(raft_node_deadline(node), node->now_ms);
     node->txn = NULL;
     return 0;
 }

@@ -47,6 +47,8 @@ struct raft_node_config {
     size_t first_count;
     /* A follower waits between one and two times this long before it campaigns. */
     unsigned election_ms;
+    /* Bounds within which the timeout follows measured delays. If 0, election_ms is fixed. */
+    unsigned election_min_ms, election_max_ms;
     unsigned heartbeat_ms;
     uint64_t seed;
     /* Applied entries to retain for lagging followers. 0 means LIMIT_KEPT_ENTRIES. */
@@ -99,6 +101,12 @@ int raft_node_tick(struct raft_node *node);
 
 /* Return when raft_node_tick() next has work to do, on the clock of raft_node_begin(). */
 uint64_t raft_node_deadline(const struct raft_node *node);
+
+/* Return how long this node now waits for its leader or, if it leads, for a majority. */
+unsigned raft_node_election_ms(const struct raft_node *node);
+
+/* On the leader: return the value for Append.election_ms. */
+unsigned raft_node_advice_ms(const struct raft_node *node);
 
 /* Return how many commands may be submitted now. */
 size_t raft_node_capacity(const struct raft_node *node);

@@ -186,7 +186,7 @@ static int init_core(struct raft_node *node)
         return err_new(-ENOMEM);
     raft->tracer = NULL; /* The default one formats every step into one static buffer. */
     raft_seed(raft, (unsigned)rng_next(&node->rng));
-    raft_set_election_timeout(raft, node->config.election_ms);
+    raft_set_election_timeout(raft, node->election_ms);
     raft_set_heartbeat_timeout(raft, node->config.heartbeat_ms);
     raft_set_pre_vote(raft, true);
     raft_set_max_inflight_entries(raft, INFLIGHT_ENTRIES);
@@ -223,6 +223,7 @@ int raft_node_open(const struct raft_node_config *config, struct txn *txn, uint6
     node->txn = txn;
     node->now_ms = now_ms;
     node->hold_index = UINT64_MAX;
+    raft_node_init_timing(node);
     if (node->config.keep_entries == 0)
         node->config.keep_entries = LIMIT_KEPT_ENTRIES;
     rng_seed(&node->rng, config->seed);

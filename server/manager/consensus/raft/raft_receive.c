@@ -214,6 +214,7 @@ static int receive_append(struct raft_node *node, struct raft_message *message,
     if (!agrees)
         return RAFT_NODE_REFUSED;
     node->lost_leader = 0; /* There is a live leader. */
+    raft_node_time_append(node, append);
     node->leader_heard_ms = node->now_ms;
     record_leader_seq(node, message->server_id, message->append_entries.term, append->seq);
     r = drop_ticket(node, append);
@@ -313,7 +314,7 @@ static int receive_append_result(struct raft_node *node, struct raft_message *me
 static bool hears_a_leader(const struct raft_node *node)
 {
     return raft_node_leader(node) != 0 && node->lost_leader == 0 &&
-           node->now_ms < node->leader_heard_ms + node->config.election_ms;
+           node->now_ms < node->leader_heard_ms + node->election_ms;
 }
 
 /* Rule 10: this node is not a voter according to its log, but may be one by an entry that it is

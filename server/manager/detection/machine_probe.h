@@ -1,0 +1,15 @@
+/*
+ * Identifies a probe of a worker's machine. The core passes it to its owner, and gets it back if
+ * the machine answers.
+ */
+#pragma once
+
+#include <stdint.h>
+
+enum { MACHINE_PROBE_MS = 900 }; /* Later answers are ignored. The kernel retries after 1 s. */
+
+struct machine_probe {
+    uint64_t worker_seq;
+    uint64_t manager; /* The manager that needs the result. */
+    uint64_t sent_ms;
+};

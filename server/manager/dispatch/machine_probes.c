@@ -1,0 +1,190 @@
+#include "server/manager/dispatch/machine_probes.h"
+
+#include <sys/param.h>
+
+#include "proto/base/err.h"
+#include "server/manager/dispatch/pulls.h"
+
+enum {
+    INTERVAL_MS = 100, /* Between routine probes, for each ROUTINE_PROBES workers. */
+    ROUTINE_PROBES = 32,
+    CHECK_PROBES = 64, /* The maximum in one check. */
+};
+
+/* ---- witnesses */
+
+static void request_probes(struct core *core, const struct session *session, uint64_t witnesses)
+{
+    Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
+    Peer__ProbeMachine request = PEER__PROBE_MACHINE__INIT;
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+
+    request.worker_seq = session->worker_seq;
+    request.address = session->probe_address;
+    frame.from = core->config.id;
+    frame.body_case = PEER__PEER_FRAME__BODY_PROBE_MACHINE;
+    frame.probe_machine = &request;
+    for (size_t i = 0; i < count; i++)
+        if (witnesses >> i & 1)
+            core_hold(core, members[i].id, &frame);
+}
+
+static void report_probe(struct core *core, const struct machine_probe *probe, bool is_answered)
+{
+    Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
+    Peer__MachineProbed report = PEER__MACHINE_PROBED__INIT;
+
+    report.worker_seq = probe->worker_seq;
+    report.is_answered = is_answered;
+    frame.from = core->config.id;
+    frame.body_case = PEER__PEER_FRAME__BODY_MACHINE_PROBED;
+    frame.machine_probed = &report;
+    core_hold(core, probe->manager, &frame);
+}
+
+static void receive_request(struct core *core, uint64_t from, const Peer__ProbeMachine *request)
+{
+    const struct machine_probe probe = {request->worker_seq, from, core->now_ms};
+
+    if (core->config.probe && from == raft_node_leader(core->raft) &&
+        core->config.probe(core->config.context, request->address, &probe))
+        report_probe(core, &probe, false);
+}
+
+static void receive_report(struct core *core, uint64_t from, const Peer__MachineProbed *report)
+{
+    struct session *session = sessions_find(&core->dispatch.sessions, report->worker_seq);
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *witness = member_find(members, count, from);
+
+    if (!session || !witness)
+        return;
+    if (report->is_answered)
+        liveness_witness_answered(&session->liveness, core->now_ms);
+    else
+        liveness_witness_probed(&session->liveness, core->now_ms, (size_t)(witness - members));
+}
+
+bool machine_probes_receive(struct core *core, const Peer__PeerFrame *frame)
+{
+    if (frame->body_case == PEER__PEER_FRAME__BODY_PROBE_MACHINE)
+        receive_request(core, frame->from, frame->probe_machine);
+    else if (frame->body_case == PEER__PEER_FRAME__BODY_MACHINE_PROBED)
+        receive_report(core, frame->from, frame->machine_probed);
+    else
+        return false;
+    return true;
+}
+
+/* Choose all other live voters. Return whether they are a majority with this manager; if not, it
+ * may be the one that is cut off. */
+static bool choose_witnesses(const struct core *core, uint64_t *out)
+{
+    size_t count, voters = 0, live = 0;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+
+    *out = 0;
+    for (size_t i = 0; i < count; i++) {
+        uint64_t silent_ms = core->now_ms - raft_node_last_seen_ms(core->raft, members[i].id);
+        bool is_self = members[i].id == core->config.id;
+
+        if (members[i].role != MEMBER_VOTER)
+            continue;
+        voters++;
+        if (!is_self && silent_ms >= raft_node_election_ms(core->raft))
+            continue;
+        live++;
+        *out |= (uint64_t)!is_self << i;
+    }
+    return live > voters / 2;
+}
+
+/* ---- the leader's probes */
+
+bool core_probe_answered(struct core *core, const struct machine_probe *probe, uint64_t now_ms)
+{
+    struct session *session = sessions_find(&core->dispatch.sessions, probe->worker_seq);
+
+    if (probe->manager != core->config.id) {
+        report_probe(core, probe, true);
+        return true;
+    }
+    if (session)
+        liveness_answered(&session->liveness, now_ms, probe->sent_ms);
+    return false;
+}
+
+static bool is_watched(const struct session *session)
+{
+    return session && session->connected && !session->losing;
+}
+
+/* Return the number of suspects. Their agents are made to call, because a new firewall rule may
+ * have stopped only the probes. */
+static size_t find_suspects(struct core *core)
+{
+    size_t count = 0;
+
+    for (size_t seq = 0; seq < core->dispatch.sessions.count; seq++) {
+        struct session *session = core->dispatch.sessions.items[seq];
+
+        if (is_watched(session) && liveness_suspect(&session->liveness, core->now_ms)) {
+            pulls_expire(core, session);
+            count++;
+        }
+    }
+    return count;
+}
+
+static int send_probe(struct core *core, struct session *session,
+                      const struct liveness_rules *rules)
+{
+    const struct machine_probe probe = {session->worker_seq, core->config.id, core->now_ms};
+    int r = session_load(session, core->txn);
+
+    if (r < 0 || !session->probe_address)
+        return err_up(r);
+    if (liveness_needs_witnesses(&session->liveness, rules, core->now_ms - session->last_seen_ms))
+        request_probes(core, session, rules->witnesses);
+    if (core->config.probe(core->config.context, session->probe_address, &probe))
+        liveness_probed(&session->liveness, core->now_ms);
+    return 0;
+}
+
+/* Each check continues where the last one reached its limit. */
+static int send_probes(struct core *core, const struct liveness_rules *rules)
+{
+    const struct sessions *sessions = &core->dispatch.sessions;
+    size_t *seq = &core->dispatch.timeouts.probed_seq;
+    int r = 0;
+
+    for (size_t i = 0, sent = 0; i < sessions->count && sent < CHECK_PROBES && r == 0; i++) {
+        struct session *session;
+
+        *seq = *seq + 1 < sessions->count ? *seq + 1 : 0;
+        session = sessions->items[*seq];
+        if (!is_watched(session) ||
+            !liveness_needs_probe(&session->liveness, rules, core->now_ms - session->last_seen_ms))
+            continue;
+        r = send_probe(core, session, rules);
+        sent++;
+    }
+    return err_up(r);
+}
+
+int machine_probes_check(struct core *core, struct liveness_rules *rules)
+{
+    struct worker_timeouts *timeouts = &core->dispatch.timeouts;
+    size_t workers = core->dispatch.connected;
+    bool is_crowd = dispatch_has_crowd(&core->dispatch);
+    size_t suspects = is_crowd ? 0 : find_suspects(core);
+
+    if (!choose_witnesses(core, &rules->witnesses) || liveness_is_mass_silence(suspects, workers))
+        timeouts->cautious_until_ms = core->now_ms + rules->timeout_ms;
+    rules->is_cautious = is_crowd || core->now_ms < timeouts->cautious_until_ms;
+    rules->interval_ms = is_crowd ? 0 : INTERVAL_MS * howmany(workers, ROUTINE_PROBES);
+    timeouts->is_rapid = suspects > 0 && !rules->is_cautious;
+    return is_crowd && !timeouts->has_late_agents ? 0 : err_up(send_probes(core, rules));
+}

@@ -1,0 +1,72 @@
+"""Probes of workers' machines: a silent agent keeps its tasks, and an unreachable machine loses them and its requests."""
+import json
+import os
+import urllib.request
+
+import pytest
+
+import balanced
+from harness import HANG_S, wait_until, worker_of
+
+
+@pytest.fixture(scope="module")
+def probed(lab):
+    """The lab without a fixed timeout. A silent agent gets an hour, so only evidence can lose a worker."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.delenv("CAIS_WORKER_LOST_MS")
+        patch.setenv("CAIS_WORKER_LOST_MAX_MS", "3600000")
+        lab.down()
+        lab.up("--workers", 3, "--zones", 1)
+    return lab
+
+
+def listed(lab, name):
+    workers = json.loads(lab.verb("workers", "list", "--json", "--dir", lab.directory).stdout)["workers"]
+    return next(worker for worker in workers if worker["name"] == name)
+
+
+def is_agent_silent(lab, name):
+    return "its agent is silent, but its machine answers" in listed(lab, name).get("impairment", "")
+
+
+def test_a_killed_agent_keeps_its_tasks(probed):
+    tasks = probed.web(3)
+    before, name = probed.identities(tasks), worker_of(probed, tasks[0])
+    probed.cais("kill", name)
+    wait_until("the silence is reported", lambda: is_agent_silent(probed, name))
+    probed.cais("start", name)
+    wait_until("the report is withdrawn", lambda: not is_agent_silent(probed, name))
+    assert probed.identities(probed.wait_serving(3)) == before
+
+
+def test_another_manager_vouches_for_a_machine_that_the_leader_cannot_reach(probed):
+    tasks = probed.web(3)
+    before, name, leader = probed.identities(tasks), worker_of(probed, tasks[0]), probed.leader()
+    probed.cais("cut", name, leader)
+    wait_until("the silence is reported", lambda: is_agent_silent(probed, name) or probed.leader() != leader)
+    probed.cais("heal")
+    wait_until("the report is withdrawn", lambda: not is_agent_silent(probed, name))
+    assert probed.identities(probed.wait_serving(3)) == before
+
+
+@pytest.mark.parametrize("fault, repair", [("kill w2 --tasks", "start w2"), ("inject outage w2", "heal"), ("inject pause w2", "heal")])
+def test_a_machine_that_does_not_answer_is_lost(probed, fault, repair):
+    probed.cais(*fault.split())
+    wait_until("it is lost", lambda: not listed(probed, "w2")["connected"])
+    probed.cais(*repair.split())
+    wait_until("it is back", lambda: listed(probed, "w2")["connected"])
+
+
+@pytest.mark.skipif(not os.path.exists("/usr/sbin/haproxy"), reason="haproxy is not installed")
+def test_a_task_that_stays_on_a_lost_worker_gets_no_requests(probed):
+    def answering():
+        return {urllib.request.urlopen(f"http://{host}:{port}/", timeout=HANG_S).headers["X-Task"] for _ in range(12)}
+
+    host, port = balanced.served(probed)
+    probed.client().tag_resource(resourceArn=probed.service("hello")["serviceArn"], tags=[{"key": "cais:lost-after", "value": "never"}])
+    workers = {task.id: worker_of(probed, task) for task in probed.tasks(service="hello")}
+    name = max(workers.values())  # w1 is the load balancer node.
+    probed.cais("cut", name, "*")
+    wait_until("only the others answer", lambda: answering() == {task for task in workers if workers[task] != name})
+    probed.cais("heal")
+    wait_until("all answer again", lambda: answering() == set(workers))
