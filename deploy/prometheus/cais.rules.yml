@@ -241,7 +241,7 @@ groups:
         annotations:
           summary: >-
             The managers of {{ $labels.job }} keep electing new leaders. Look for a slow disk or
-            network, or raise election-timeout-ms.
+            network, or raise election-timeout-min-ms.
 
       - alert: CaisVersionsDiffer
         expr: count by (job) (count by (job, version) (cais_build_info)) > 1

@@ -4,7 +4,7 @@
  * There are two signs of life: calls from the agent, and the answers of the machine's kernel to
  * probes. A machine that has answered reliably and then misses a probe is *suspected*: it is probed
  * rapidly, also by the other managers (the *witnesses*), and its agent is made to call. Any sign of
- * life ends the suspicion. docs/dev/failure-detection.md has the reasons.
+ * life ends the suspicion. See docs/reference/failure-detection.md.
  */
 #pragma once
 

@@ -3,12 +3,14 @@
 #include <sys/param.h>
 
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 #include "server/manager/dispatch/pulls.h"
 
 enum {
     INTERVAL_MS = 100, /* Between routine probes, for each ROUTINE_PROBES workers. */
     ROUTINE_PROBES = 32,
     CHECK_PROBES = 64, /* The maximum in one check. */
+    TOGETHER_MS = 1000,
 };
 
 /* ---- witnesses */
@@ -121,21 +123,46 @@ static bool is_watched(const struct session *session)
     return session && session->connected && !session->losing;
 }
 
-/* Return the number of suspects. Their agents are made to call, because a new firewall rule may
- * have stopped only the probes. */
-static size_t find_suspects(struct core *core)
+/* Return whether a manager on another machine has just gone silent too, as when a zone's network
+ * fails. */
+static bool is_silent_with_manager(const struct core *core, const struct session *suspect)
 {
-    size_t count = 0;
+    uint64_t election_ms = raft_node_election_ms(core->raft);
+    size_t count;
+    const struct member *members = raft_node_members(core->raft, &count, NULL);
+
+    for (size_t i = 0; i < count; i++) {
+        uint64_t seen_ms = raft_node_last_seen_ms(core->raft, members[i].id);
+
+        if (members[i].id != core->config.id && core->now_ms >= seen_ms + election_ms &&
+            suspect->liveness.answered_ms < seen_ms + TOGETHER_MS &&
+            !text_equals(suspect->probe_address, members[i].host))
+            return true;
+    }
+    return false;
+}
+
+struct suspects {
+    size_t count;
+    bool with_manager;
+};
+
+/* The suspects' agents are made to call, because a new firewall rule may have stopped only the
+ * probes. */
+static struct suspects find_suspects(struct core *core)
+{
+    struct suspects suspects = {0};
 
     for (size_t seq = 0; seq < core->dispatch.sessions.count; seq++) {
         struct session *session = core->dispatch.sessions.items[seq];
 
-        if (is_watched(session) && liveness_suspect(&session->liveness, core->now_ms)) {
-            pulls_expire(core, session);
-            count++;
-        }
+        if (!is_watched(session) || !liveness_suspect(&session->liveness, core->now_ms))
+            continue;
+        pulls_expire(core, session);
+        suspects.count++;
+        suspects.with_manager |= is_silent_with_manager(core, session);
     }
-    return count;
+    return suspects;
 }
 
 static int send_probe(struct core *core, struct session *session,
@@ -179,12 +206,13 @@ int machine_probes_check(struct core *core, struct liveness_rules *rules)
     struct worker_timeouts *timeouts = &core->dispatch.timeouts;
     size_t workers = core->dispatch.connected;
     bool is_crowd = dispatch_has_crowd(&core->dispatch);
-    size_t suspects = is_crowd ? 0 : find_suspects(core);
+    struct suspects suspects = is_crowd ? (struct suspects){0} : find_suspects(core);
 
-    if (!choose_witnesses(core, &rules->witnesses) || liveness_is_mass_silence(suspects, workers))
+    if (!choose_witnesses(core, &rules->witnesses) || suspects.with_manager ||
+        liveness_is_mass_silence(suspects.count, workers))
         timeouts->cautious_until_ms = core->now_ms + rules->timeout_ms;
     rules->is_cautious = is_crowd || core->now_ms < timeouts->cautious_until_ms;
     rules->interval_ms = is_crowd ? 0 : INTERVAL_MS * howmany(workers, ROUTINE_PROBES);
-    timeouts->is_rapid = suspects > 0 && !rules->is_cautious;
+    timeouts->is_rapid = suspects.count > 0 && !rules->is_cautious;
     return is_crowd && !timeouts->has_late_agents ? 0 : err_up(send_probes(core, rules));
 }
