@@ -6,7 +6,7 @@ import urllib.request
 import pytest
 
 import balanced
-from harness import HANG_S, wait_until, worker_of
+from harness import HANG_S, resolve, wait_until, worker_of
 
 
 @pytest.fixture(scope="module")
@@ -70,3 +70,22 @@ def test_a_task_that_stays_on_a_lost_worker_gets_no_requests(probed):
     wait_until("only the others answer", lambda: answering() == {task for task in workers if workers[task] != name})
     probed.cais("heal")
     wait_until("all answer again", lambda: answering() == set(workers))
+
+
+def test_a_task_that_stays_on_a_lost_worker_leaves_dns(probed):
+    def resolved():
+        return set(resolve("db.internal", probed.managers()[probed.leader()]["api"]))
+
+    ecs, discovery = probed.client(), probed.client(service="servicediscovery")
+    discovery.create_private_dns_namespace(Name="internal", Vpc=probed.client(service="ec2").describe_vpcs()["Vpcs"][0]["VpcId"])
+    registry = discovery.create_service(Name="db", NamespaceId=discovery.list_namespaces()["Namespaces"][0]["Id"],
+                                        DnsConfig={"DnsRecords": [{"Type": "A", "TTL": 1}]})["Service"]["Arn"]
+    probed.web(3)
+    ecs.create_service(serviceName="db", taskDefinition="web", desiredCount=3, placementConstraints=[{"type": "distinctInstance"}],
+                       serviceRegistries=[{"registryArn": registry}], tags=[{"key": "cais:lost-after", "value": "never"}])
+    wait_until("all three are listed", lambda: len(resolved()) == 3)
+    probed.cais("cut", "w3", "*")
+    wait_until("only the others are listed", lambda: resolved() == {"127.1.2.1", "127.1.2.2"})
+    assert len(probed.tasks(service="db")) == 3
+    probed.cais("heal")
+    wait_until("it is listed again", lambda: len(resolved()) == 3)

@@ -142,8 +142,7 @@ static bool is_unreachable(const struct liveness *liveness, const struct livenes
     uint64_t wait_ms =
         rules->interval_ms + ANSWER_MARGIN_MS + DELAY_FACTOR * MAX(delay_ms, rules->late_ms);
 
-    return !rules->is_cautious && suspicion->probes >= SUSPECT_PROBES &&
-           (rules->witnesses & ~suspicion->tried) == 0 &&
+    return suspicion->probes >= SUSPECT_PROBES && (rules->witnesses & ~suspicion->tried) == 0 &&
            rules->now_ms >= suspicion->since_ms + wait_ms &&
            rules->now_ms >= liveness->answered_ms + rules->min_ms;
 }
@@ -165,7 +164,7 @@ enum liveness_verdict liveness_judge(const struct liveness *liveness,
 {
     uint64_t timeout_ms;
 
-    if (silent_ms >= rules->min_ms && is_unreachable(liveness, rules))
+    if (!rules->is_cautious && silent_ms >= rules->min_ms && is_unreachable(liveness, rules))
         return LIVENESS_UNREACHABLE;
     if (silent_ms <= rules->heartbeat_ms)
         return LIVENESS_ALIVE;
