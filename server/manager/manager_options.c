@@ -210,8 +210,8 @@ const struct flag manager_flags[] = {
     {"heartbeat-ms", "MS", "interval between a leader's heartbeats [50]", FIELD(heartbeat_ms), 5,
      10000},
     {"worker-lost-ms", "MS",
-     "a worker's tasks are replaced after it has been silent this long, whatever the state of its "
-     "machine [3000, less if the machine is unreachable, more if it answers]",
+     "a worker's tasks are replaced after it has been silent this long; unless this is set, sooner "
+     "if its machine is unreachable, and later if it answers [3000]",
      FIELD(worker_lost_ms), 1000, 3600000},
     {"worker-lost-min-ms", "MS",
      "lower bound of that time if it is not set, for a machine that no manager reaches [300]",
