@@ -53,6 +53,7 @@ struct plan_item {
     uint32_t from_step;
     bool sets_waits; /* PLAN_NOTE: `waits` replaces the service's. */
     struct waits waits;
+    bool needs_all_members; /* PLAN_STOP: as in command.StopTasks. */
 };
 
 /* All zeroes is an empty plan. */

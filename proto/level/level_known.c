@@ -625,6 +625,7 @@ static const struct level_row rows[] = {
     {&rds__remove_tags_from_resource_request__descriptor, NULL, 3},
     {&rds__cloudwatch_logs_export_configuration__descriptor, NULL, 3},
     {&member__slot__descriptor, NULL, 3},
+    {&command__stop_tasks__descriptor, "needs_all_members", 3},
     {&network__member_name__descriptor, NULL, 3},
     {&network__virtual_service__descriptor, NULL, 3},
     {&state__registry__descriptor, "virtual_address", 3},

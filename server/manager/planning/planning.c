@@ -108,6 +108,7 @@ static Command__Command *stop_command(struct core *core, const struct plan_item 
     body->task_seqs = mem_copy(item->seqs, item->count * sizeof *item->seqs);
     body->reason = mem_string(item->reason);
     body->event_id = new_uuid(core);
+    body->needs_all_members = item->needs_all_members;
     command->body_case = COMMAND__COMMAND__BODY_STOP_TASKS;
     command->stop_tasks = body;
     return command;

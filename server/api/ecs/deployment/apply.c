@@ -13,6 +13,7 @@
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/exclusive.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/ecs/task/tied.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/policy.h"
@@ -268,6 +269,8 @@ int apply_stop_tasks(struct apply *a, const void *message)
                 ? need_service(a, body->service_seq, &service)
                 : 0;
 
+    if (r == 0 && service && body->needs_all_members)
+        r = tied_need_all_members(a, service->service);
     if (r != 0)
         return out_up(r);
     text_cut(body->reason, TEXT_REASON_BYTES);

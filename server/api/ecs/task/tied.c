@@ -126,6 +126,30 @@ static int check_member(struct apply *a, const struct placing *placing, const St
     return err_up(r);
 }
 
+static bool is_serving(const State__TaskStatus *status)
+{
+    return status && status->state == STATE__TASK_STATE__TASK_RUNNING && !status->desired_stopped &&
+           !status->silent && status->health != STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
+}
+
+int tied_need_all_members(struct apply *a, const State__Service *service)
+{
+    for (State__Member member = STATE__MEMBER__INIT; member.number < service->desired_count;
+         member.number++) {
+        const State__Task task = {.service_seq = service->seq, .member = &member};
+        scope(slot_free) Member__Slot *slot = NULL;
+        struct task_pair last = {0};
+        int r = read_slot(a, &task, &slot, &last);
+
+        if (r < 0)
+            return err_up(r);
+        if (!is_serving(last.status))
+            return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                "Member %u is no longer healthy.", member.number);
+    }
+    return 0;
+}
+
 int tied_check(struct apply *a, const struct placing *placing, const Command__Placement *placement,
                const State__Worker *worker, const char **out_refusal)
 {

@@ -14,6 +14,9 @@ extern const struct record_table member_slot_table;
 int tied_check(struct apply *a, const struct placing *placing, const Command__Placement *placement,
                const State__Worker *worker, const char **out_refusal);
 
+/* Refuse the command unless every member of the service runs, and none is unhealthy. */
+int tied_need_all_members(struct apply *a, const State__Service *service);
+
 /* Record a new task in its member's slot, and in the copies of its volumes. */
 int tied_place(struct apply *a, const struct placing *placing, const State__Task *task,
                const State__Worker *worker);
