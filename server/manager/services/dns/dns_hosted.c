@@ -74,7 +74,7 @@ static int get_node(const struct step *step, const char *name, Hosted__Node **ou
 
 static bool is_delegation(const struct step *step, const Hosted__Node *node)
 {
-    return hosted_node_set(node, "NS") && !text_equals(node->name, step->zone->name);
+    return node && hosted_node_set(node, "NS") && !text_equals(node->name, step->zone->name);
 }
 
 /* Walk down from the apex to the name, or to a delegation above it. Where a label is missing, the
@@ -118,7 +118,7 @@ static int add_soa(struct step *step)
     scope(hosted_node_free) Hosted__Node *apex = NULL;
     int r = get_node(step, step->zone->name, &apex);
 
-    if (r == 0)
+    if (apex)
         r = add_records(step, apex, LDNS_RR_TYPE_SOA, section);
     if (ldns_rr_list_rr_count(section) > 0) {
         ldns_rr *soa = ldns_rr_list_rr(section, 0);
@@ -138,7 +138,7 @@ static int add_glue(struct step *step, const char *server)
     scope(hosted_node_free) Hosted__Node *node = NULL;
     int r = get_node(step, name, &node);
 
-    if (r != 0 || node->n_sets == 0)
+    if (!node || node->n_sets == 0)
         return r < 0 ? err_up(r) : 0;
     r = add_records(step, node, LDNS_RR_TYPE_A, section);
     return render_up(r != 0 ? r : add_records(step, node, LDNS_RR_TYPE_AAAA, section));

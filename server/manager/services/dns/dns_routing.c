@@ -150,7 +150,8 @@ static const Route53__ResourceRecordSet *draw(struct candidates *candidates)
     if (total == 0)
         at = random_below(candidates->count);
     else
-        for (uint32_t lot = random_below(total); lot >= weight_of(sets[at]); at++)
+        for (uint32_t lot = random_below(total);
+             at + 1 < candidates->count && lot >= weight_of(sets[at]); at++)
             lot -= weight_of(sets[at]);
     set = sets[at];
     sets[at] = sets[--candidates->count];
