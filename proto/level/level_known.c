@@ -435,6 +435,8 @@ static const struct level_row rows[] = {
     {&scaling__predictive_scaling_policy_configuration__descriptor, NULL, 3},
     {&scaling__predictive_metrics__descriptor, NULL, 3},
     {&scaling__metric_queries__descriptor, NULL, 3},
+    {&vpc__endpoint__descriptor, NULL, 3},
+    {&vpc__resource__descriptor, "asn", 3},
     {&command__change_volume__descriptor, NULL, 3},
     {&command__change_bucket__descriptor, NULL, 3},
     {&bucket__setting__descriptor, NULL, 3},
