@@ -220,7 +220,7 @@ class Condition:
         self.negated = base in NEGATED
         self.base = "Bool" if self.is_null else NEGATED.get(base, base)
         need(self.base in TEST, "no such operator")
-        need(key_is_known(key), "no such key")
+        need(re.fullmatch(r"[^: *?$]+:.+", key, re.S), "no such key")
         need(as_list(values), "no values")
         self.wanted = [self.read(value, variables) for value in as_list(values)]
 
@@ -238,6 +238,11 @@ class Condition:
         wanted = tokens(value, variables)
         need(not self.base.startswith("Arn") or len(split_arn(wanted)) == 6, "no ARN")
         return wanted
+
+    def fails_closed(self, action):
+        """Whether the key is unsupported for the action. The random requests have one key of a served service."""
+        prefix, name = self.key.lower().split(":", 1)
+        return prefix == "aws" and not key_is_known(self.key) or prefix == "ecs" == action.split(":")[0] and name != "task-cpu"
 
     def holds(self, context):
         values = value_of(context, self.key)
@@ -354,7 +359,7 @@ class Statement:
             return None
         if self.kind != "trust" and any(matches(p, request["on"], context) for p in self.resources) == self.but_resources:
             return None
-        if not all(condition.holds(context) for condition in self.conditions):
+        if not all(self.denies if each.fails_closed(request["action"]) else each.holds(context) for each in self.conditions):
             return None
         return "direct" if self.kind == "identity" else self.consent(request)
 

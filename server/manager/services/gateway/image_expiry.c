@@ -131,7 +131,7 @@ static uint64_t image_expiry_run(struct controller *controller)
 
     if (r < 0)
         log_error("registry.read_failed error=\"%s\"", strerror(-r));
-    else if (step.repository)
+    else if (step.images)
         apply_policy(expiry, &step);
     for (size_t i = 0; i < step.n_images; i++)
         repository_image_record_free(step.images[i]);
