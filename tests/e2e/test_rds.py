@@ -60,7 +60,7 @@ class Site:
         with contextlib.suppress(AssertionError):
             wait_until(name, lambda: self.describe(name)["DBInstanceStatus"] in (status, "failed"), bound=120, every=0.3)
         instance = self.describe(name)
-        assert instance["DBInstanceStatus"] == status, (instance["StatusInfos"], self.cais("logs", self.service(name))[-2000:])
+        assert instance["DBInstanceStatus"] == status, str(instance["StatusInfos"]) + self.cais("logs", self.service(name))[-2000:]
         return instance
 
     def service(self, name):
@@ -256,7 +256,7 @@ def test_a_final_snapshot_has_every_commit(site, application):
     site.wait_saved(DBSnapshotIdentifier="final")
     site.rds.restore_db_instance_from_db_snapshot(DBInstanceIdentifier="again", DBSnapshotIdentifier="final", MultiAZ=True, VpcSecurityGroupIds=[site.group])
     password = site.secrets.get_secret_value(SecretId="rds!backups")["SecretString"]
-    listing = subprocess.check_output(["restic", "-r", site.lab.directory / "rds-backups", "--no-cache", "--no-lock", "snapshots", "--json"],
+    listing = subprocess.check_output(["restic", "-r", *site.lab.directory.glob("rds-backups/*"), "--no-cache", "--no-lock", "snapshots", "--json"],
                                       env=os.environ | {"RESTIC_PASSWORD": password})
     assert len(json.loads(listing)) == 1, "the deleted snapshot has left the repository"
     site.wait("again")
@@ -281,5 +281,7 @@ def test_deletion_leaves_only_manual_snapshots(site):
     assert site.ecs.list_task_definition_families(status="ACTIVE")["families"] == ["app"]
     assert not site.lab.client(service="servicediscovery").list_namespaces()["Namespaces"]
     assert [secret["Name"] for secret in site.secrets.list_secrets()["SecretList"]] == ["rds!backups"]
+    site.rds.delete_db_snapshot(DBSnapshotIdentifier="final")
+    wait_until("its password is deleted too", lambda: not site.secrets.list_secrets()["SecretList"])
     assert not list(site.lab.directory.glob("file-systems/fs-rds/*"))
     wait_until("the volumes are deleted", lambda: not list(site.lab.directory.glob("w*/volumes/rds-*")))

@@ -4,6 +4,7 @@
 
 #include "server/api/operator/settings/stored.h"
 #include "server/api/secretsmanager/api.h"
+#include "server/api/secretsmanager/tables.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/services/databases/plan.h"
@@ -108,6 +109,7 @@ static void drop_plan(struct controller *controller)
     databases->is_waiting = databases->has_progressed = false;
 }
 
+/* *out is 0 if RDS is unused, so that the core need not be woken. */
 static int count_records(struct env *env, size_t *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -115,7 +117,11 @@ static int count_records(struct env *env, size_t *out)
 
     if (r == 0)
         r = txn_count(txn, TABLE_DB_INSTANCE, out);
-    return err_up(r < 0 || *out > 0 ? r : txn_count(txn, TABLE_DB_SNAPSHOT, out));
+    if (r == 0 && *out == 0)
+        r = txn_count(txn, TABLE_DB_SNAPSHOT, out);
+    if (r == 0 && *out == 0)
+        r = table_count(txn, &secret_table, key_text(DB_BACKUP_SECRET), out);
+    return err_up(r);
 }
 
 static int build_plan(struct controller *controller, struct db_plan *plan)

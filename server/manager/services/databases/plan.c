@@ -4,6 +4,7 @@
 
 #include "proto/base/text.h"
 #include "proto/codec/json.h"
+#include "server/api/secretsmanager/tables.h"
 #include "server/base/random_bytes.h"
 
 enum { PASSWORD_CHARS = 28 };
@@ -39,6 +40,21 @@ int db_random_password(char **out)
     for (size_t i = 0; i < PASSWORD_CHARS; i++)
         text[i] = (unsigned char)alphabet[text[i] % (sizeof alphabet - 1)];
     *out = mem_string((char *)text);
+    return 0;
+}
+
+/* Each generated password has its own directory, since no later one could open the repository. */
+int db_repository_of(const struct db_plan *plan, const Database__Backup *backup, char **out)
+{
+    scope(secret_record_free) State__Secret *secret = NULL;
+    int r = text_equals(plan->backup_secret, DB_BACKUP_SECRET)
+                ? table_get(plan->txn, &secret_table, key_text(DB_BACKUP_SECRET), &secret)
+                : 0;
+
+    if (r < 0)
+        return err_up(r);
+    *out = secret ? mem_format("%s/%s", backup->repository, secret->suffix)
+                  : mem_string(backup->repository);
     return 0;
 }
 

@@ -48,6 +48,9 @@ int db_plan_add_json(struct db_plan *plan, const ProtobufCMessageDescriptor *typ
 /* The caller frees *out. */
 int db_random_password(char **out);
 
+/* Get the location of the backup's repository. The caller frees *out. */
+int db_repository_of(const struct db_plan *plan, const Database__Backup *backup, char **out);
+
 /* *out stays NULL if the instance has no volume. The caller frees it. */
 int db_volume_read(struct txn *txn, const Database__Instance *instance,
                    const struct db_parts *parts, Volume__Volume **out);

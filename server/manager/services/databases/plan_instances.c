@@ -265,6 +265,8 @@ static int restore_volume(struct subject *s)
 {
     const Database__Instance *instance = s->instance;
     const Volume__Job *last = s->volume ? s->volume->last_job : NULL;
+    scope(text_free) char *repository = NULL;
+    int r;
 
     if (!instance->restored || (last && !*last->problem))
         return 0;
@@ -273,10 +275,13 @@ static int restore_volume(struct subject *s)
         return DB_PLANNED;
     if (last && last->ended_ms > instance->problem_ms)
         return report_problem(s, last->problem);
+    r = db_repository_of(s->plan, instance->restored, &repository);
+    if (r < 0)
+        return err_up(r);
     return DB_REQUEST(s->plan, operator__restore_volume, "{ss ss ss ss sb s{ss ss}}", "cluster",
                       instance->cluster, "name", instance->part_name, "worker", s->parts.worker->id,
                       "snapshot", instance->restored->id, "replace", true, "plan", "repository",
-                      instance->restored->repository, "secret", s->plan->backup_secret);
+                      repository, "secret", s->plan->backup_secret);
 }
 
 /* Remove the copies of a deleted instance, and those that failovers leave behind. */

@@ -20,6 +20,7 @@ struct pass {
     struct source *sources;
     size_t source_count;
     bool has_job;
+    bool has_snapshot;        /* One that is not deleted. */
     Database__Snapshot *next; /* The oldest one whose job could start. */
 };
 
@@ -181,16 +182,19 @@ static int start_job(struct pass *pass)
     const Database__Instance *instance = source_of(pass, snapshot)->instance;
     struct db_plan *plan = pass->plan;
     json_auto_t *forget = json_array();
+    scope(text_free) char *repository = NULL;
     int r = create_secret(plan);
 
     if (r == 0)
         r = list_deleted(pass, forget);
     if (r == 0)
+        r = db_repository_of(plan, snapshot->backup, &repository);
+    if (r == 0)
         r = DB_REQUEST(plan, operator__backup_volume, "{ss ss sb s{ss ss ss+ ss sO si}}", "cluster",
                        instance->cluster, "name", instance->part_name, "createRepository", true,
-                       "plan", "repository", snapshot->backup->repository, "secret",
-                       plan->backup_secret, "before", DB_SCRIPT_RUN "back_up # ", snapshot->id,
-                       "after", DB_SCRIPT_RUN "drop_backup", "forget", forget, "keep", 0);
+                       "plan", "repository", repository, "secret", plan->backup_secret, "before",
+                       DB_SCRIPT_RUN "back_up # ", snapshot->id, "after",
+                       DB_SCRIPT_RUN "drop_backup", "forget", forget, "keep", 0);
     if (r < 0)
         return err_up(r);
     plan->steps[plan->count - 1].on_refusal = advance_new(snapshot, "", "");
@@ -204,6 +208,7 @@ static void visit(struct pass *pass, const Database__Snapshot *snapshot)
     const struct source *source = source_of(pass, snapshot);
     ProtobufCMessage *result;
 
+    pass->has_snapshot |= !snapshot->is_deleted;
     if (!db_snapshot_is_pending(snapshot)) {
         if (snapshot->is_deleted ? is_forgotten(pass, snapshot->backup)
                                  : has_expired(pass, snapshot))
@@ -221,6 +226,24 @@ static void visit(struct pass *pass, const Database__Snapshot *snapshot)
     }
 }
 
+/* Without an instance, no job can remove deleted snapshots. Deleting the generated password makes
+ * them unreadable instead. */
+static int delete_password(struct db_plan *plan)
+{
+    scope(scan_fini) struct scan scan = scan_all(plan->txn, &db_snapshots.table);
+    const Database__Snapshot *snapshot;
+    int r = table_has(plan->txn, &secret_table, key_text(DB_BACKUP_SECRET));
+
+    if (r == 0)
+        r = DB_REQUEST(plan, secrets__delete_secret, "{ss sb}", "SecretId", DB_BACKUP_SECRET,
+                       "ForceDeleteWithoutRecovery", true);
+    if (r < 0)
+        return err_up(r);
+    while (text_equals(plan->backup_secret, DB_BACKUP_SECRET) && scan_next(&scan, &snapshot))
+        db_plan_add(plan, advance_new(snapshot, "", ""));
+    return err_up(scan.error);
+}
+
 /* A job starts only when no other step is due: it would overwrite the last job's result, and be
  * refused while a failover's old copy of the volume exists. */
 int db_plan_snapshots(struct db_plan *plan)
@@ -232,7 +255,9 @@ int db_plan_snapshots(struct db_plan *plan)
     scan.error = read_sources(&pass);
     while (scan_next(&scan, &snapshot))
         visit(&pass, snapshot);
-    if (scan.error < 0 || !pass.next || pass.has_job || plan->count > 0)
+    if (scan.error < 0 || pass.has_job || plan->count > 0)
         return err_up(scan.error);
-    return err_up(start_job(&pass));
+    if (pass.source_count == 0 && !pass.has_snapshot)
+        return err_up(delete_password(plan));
+    return pass.next ? err_up(start_job(&pass)) : 0;
 }
