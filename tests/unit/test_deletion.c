@@ -16,7 +16,7 @@
 /* Response members that differ between two identically created resources. */
 #define VOLATILE "(time|date|timestamp|modified|edat|id|ids|arn|arns|revision|publicip)$"
 
-enum { KINDS = 79, LINES_MAX = 2000, DAY_MS = 24 * 60 * 60 * 1000 };
+enum { KINDS = 88, LINES_MAX = 2000, DAY_MS = 24 * 60 * 60 * 1000 };
 
 SCOPED(FILE *, fclose);
 

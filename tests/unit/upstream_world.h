@@ -46,7 +46,7 @@ static struct relay *start_relay(struct MHD_Connection *connection, const char *
     struct bytes headers[] = {{"X-Empty:", 8}, {"X-Test: yes", 11}};
     scope(text_free) char *url =
         world.url ? mem_string(world.url) : mem_format("http://127.0.0.1:%u%s", world.port, path);
-    const struct relay_request request = {method, url, headers, 2, length_of(connection)};
+    const struct relay_request request = {method, url, headers, 2, length_of(connection), false};
 
     return relay_begin(world.upstream, connection, &request);
 }
