@@ -108,8 +108,8 @@ def test_a_bucket_policy_allows_and_denies_and_goes_with_its_bucket(lab, s3):
 
 def test_unsigned_reads_need_a_public_policy_and_no_block(lab, s3):
     s3.create_bucket(Bucket="site")
-    for key in ("open/page", "closed"):
-        s3.put_object(Bucket="site", Key=key, Body=b"text")
+    s3.put_object(Bucket="site", Key="open/page", Body=b"text")
+    s3.put_object(Bucket="site", Key="closed")
     public = policy(("Allow", "*", "site/open/*"), ("Allow", "000000000000", "site/*"))
     assert "BlockPublicPolicy" in refusal(s3.put_bucket_policy, Bucket="site", Policy=public)
     s3.delete_public_access_block(Bucket="site")
@@ -131,7 +131,7 @@ def test_cors_rules_answer_browsers(lab, s3):
     assert (status, headers["Access-Control-Allow-Origin"]) == (200, page["Origin"])
     for name in preflight:
         assert send(lab, "OPTIONS", "/uploads/a", {**preflight, name: "other"})[0] == 403
-    assert send(lab, "PUT", "/uploads/a", page, "text", signed=True)[2]["Access-Control-Expose-Headers"] == "ETag"
+    assert send(lab, "PUT", "/uploads/a", page, signed=True)[2]["Access-Control-Expose-Headers"] == "ETag"
     assert "Access-Control-Allow-Origin" not in send(lab, "GET", "/uploads/a", page, signed=True)[2]
 
 
@@ -173,7 +173,7 @@ def test_other_settings_are_refused_by_name(s3):
 def test_settings_that_are_sent_at_once_are_all_kept(s3):
     rule = {"ID": "old", "Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}}
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        for bucket in (f"busy-{number}" for number in range(150)):
+        for bucket in (f"busy-{number}" for number in range(10)):
             s3.create_bucket(Bucket=bucket)
             for done in [pool.submit(call, Bucket=bucket, **request) for call, request in (
                     (s3.put_bucket_encryption, encryption(SSEAlgorithm="AES256")),

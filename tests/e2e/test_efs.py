@@ -44,11 +44,6 @@ def refusal(call, **request):
     return str(raised.value)
 
 
-def mount_in_default_vpc(site, efs, fs):
-    subnets = site.lab.client(service="ec2").describe_subnets(Filters=[{"Name": "default-for-az", "Values": ["true"]}])["Subnets"]
-    return efs.create_mount_target(FileSystemId=fs, SubnetId=subnets[0]["SubnetId"])
-
-
 def run(site, script, volume, role=None, **network):
     arn = site.ecs.register_task_definition(
         family="job", networkMode="awsvpc" if network else "none", **({"taskRoleArn": role} if role else {}),
@@ -87,7 +82,7 @@ def test_an_access_point_sets_root_owner_and_user(site, efs, fs):
         "Path": "/apps/one", "CreationInfo": {"OwnerUid": 1234, "OwnerGid": 77, "Permissions": "750"}})["AccessPointId"]
     volume = {"fileSystemId": fs, "transitEncryption": "ENABLED", "authorizationConfig": {"accessPointId": point}}
     assert "no mount target" in site.run("true", volume)
-    target = mount_in_default_vpc(site, efs, fs)
+    target = efs.create_mount_target(FileSystemId=fs, SubnetId="subnet-us-east-1a")
     assert site.run("echo one >/v/file", volume) == 0
     assert site.run("test -s /v/one/file", {"fileSystemId": fs, "rootDirectory": "/apps"}, zone="b") == 0
     root, file = ((site.top / "pool" / fs / "apps/one" / name).stat() for name in (".", "file"))
@@ -136,7 +131,7 @@ def test_a_task_needs_a_mount_target_in_its_zone_that_admits_it(site, efs, fs):
 def test_a_policy_decides_who_mounts_writes_and_is_root(site, efs, fs):
     trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ecs-tasks.amazonaws.com"}}
     role = site.lab.client(service="iam").create_role(RoleName="writer", AssumeRolePolicyDocument=json.dumps({"Statement": [trust]}))["Role"]["Arn"]
-    subnet = mount_in_default_vpc(site, efs, fs)["SubnetId"]
+    subnet = efs.create_mount_target(FileSystemId=fs, SubnetId="subnet-us-east-1a")["SubnetId"]
     plain = {"fileSystemId": fs}
     secure = {**plain, "transitEncryption": "ENABLED"}
     as_role = {**secure, "authorizationConfig": {"iam": "ENABLED"}}

@@ -3,6 +3,7 @@
 
 #include "proto/base/text.h"
 #include "proto/task/attributes.h"
+#include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/efs/api.h"
@@ -267,15 +268,17 @@ static int read_network(struct apply *a, struct inventory *out)
 }
 
 static int set_subnet(struct apply *a, struct inventory *network, Fs__MountTarget *target,
-                      const char *id)
+                      const char *name)
 {
+    const char *zone = subnet_is_cais_id(name) ? NULL : subnet_zone(name);
+    scope(text_free) char *id = zone ? subnet_id_of_zone(zone) : mem_string(name);
     int r = inventory_find(network, id) ? 0 : inventory_add_zones(network, a->txn);
     const Vpc__Resource *subnet = kind_of(id) == KIND_SUBNET ? inventory_find(network, id) : NULL;
 
     if (r < 0)
         return err_up(r);
     if (!subnet)
-        return refuse(a, "SubnetNotFound", "The subnet '" QUOTED "' does not exist.", id);
+        return refuse(a, "SubnetNotFound", "The subnet '" QUOTED "' does not exist.", name);
     text_set(&target->subnet_id, id);
     text_set(&target->vpc_id, subnet->vpc_id);
     text_set(&target->zone, subnet->zone);
