@@ -19,13 +19,19 @@ UNCOLLECTED = {"GOGC": "off", "GOMEMLIMIT": "2GiB"}
 needed = pytest.mark.skipif(not (INSTALLED / "bin" / "terraform").exists(), reason="no Terraform: deploy/install-terraform")
 
 
+def provider_version():
+    """Return the major version of the installed provider."""
+    (directory,) = INSTALLED.glob("plugins/registry.terraform.io/hashicorp/aws/*")
+    return int(directory.name.partition(".")[0])
+
+
 @contextlib.contextmanager
-def provider():
+def provider(environment, wrapper):
     """Run one provider for all of a test's commands, as its developers do. Terraform would start several per command, at
     seconds of CPU time each. Yields the settings that point Terraform to it."""
     (program,) = INSTALLED.glob("plugins/registry.terraform.io/hashicorp/aws/*/*/terraform-provider-aws*")
-    child = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", program, "-debug"], stdin=subprocess.DEVNULL,
-                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, **UNCOLLECTED})
+    child = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *wrapper, program, "-debug"], stdin=subprocess.DEVNULL,
+                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment)
     drain = threading.Thread(target=lambda: all(True for _ in child.stdout), daemon=True)
     try:
         told = next((line for line in child.stdout if "TF_REATTACH_PROVIDERS='" in line), None)
@@ -38,8 +44,8 @@ def provider():
 
 
 @contextlib.contextmanager
-def terraform_in(work, lab):
-    """Run Terraform on the files in this directory, and return its output."""
+def terraform_in(work, lab, wrapper=()):
+    """Run Terraform on the files in this directory, and return its output. `wrapper` precedes the provider's command line."""
     (work / "rc").touch()  # Ignore the user's own settings.
     environment = {**os.environ, **UNCOLLECTED, "TF_CLI_CONFIG_FILE": str(work / "rc"), "CHECKPOINT_DISABLE": "1", "TF_IN_AUTOMATION": "1",
                    "TF_VAR_endpoint": lab.endpoint}
@@ -47,10 +53,10 @@ def terraform_in(work, lab):
     def run(verb, *words):
         done = subprocess.run([INSTALLED / "bin" / "terraform", verb, "-no-color", *words], cwd=work, env=environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
-                              timeout=3 * harness.HANG_S)  # An aws_lb alone waits for a minute.
+                              timeout=5 * harness.HANG_S)  # An aws_lb alone waits for a minute.
         assert done.returncode == 0, done.stdout[-6000:]
         return done.stdout
-    with provider() as told:
+    with provider(environment, wrapper) as told:
         environment |= told
         run("init", f"-plugin-dir={INSTALLED / 'plugins'}")
         yield run
