@@ -49,6 +49,7 @@ def terraform_in(work, lab, wrapper=()):
     (work / "rc").touch()  # Ignore the user's own settings.
     environment = {**os.environ, **UNCOLLECTED, "TF_CLI_CONFIG_FILE": str(work / "rc"), "CHECKPOINT_DISABLE": "1", "TF_IN_AUTOMATION": "1",
                    "TF_VAR_endpoint": lab.endpoint}
+    environment.pop("AWS_CA_BUNDLE", None)  # With one, a provider 4 or 5 cannot be configured a second time.
 
     def run(verb, *words):
         done = subprocess.run([INSTALLED / "bin" / "terraform", verb, "-no-color", *words], cwd=work, env=environment,
