@@ -9,6 +9,7 @@
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
 #include "proto/task/provider.h"
+#include "server/api/asg/tables.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
@@ -237,12 +238,13 @@ static void evaluate_pool(struct capacity_scaler *scaler, const struct managed_p
         act(&evaluation);
 }
 
-static bool is_deleted(struct env *env, const char *provider)
+static bool is_abandoned(struct env *env, const struct managed_pool *managed)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(text_free) char *pool = NULL;
 
-    return read_stale(env, &txn) == 0 && table_provider_pool(txn, provider, &pool) == 0 && !pool;
+    return read_stale(env, &txn) == 0 && table_provider_pool(txn, managed->provider, &pool) == 0 &&
+           !pool && table_has(txn, &asg_table, key_text(managed->name)) == TABLE_ABSENT;
 }
 
 /* In a lab, nobody else would stop the idle workers of a deleted provider that had no group, and
@@ -258,7 +260,7 @@ static void empty_abandoned_pool(struct capacity_scaler *scaler, struct known *k
         return;
     known->is_seen = machines.count > 0;
     known->memory = (struct pool_memory){0};
-    if (!is_deleted(env, known->pool.provider))
+    if (!is_abandoned(env, &known->pool))
         return;
     for (size_t i = 0; i < machines.count; i++)
         if (!machines.items[i].has_tasks) {
