@@ -134,7 +134,7 @@ static bool is_serving(const State__TaskStatus *status)
 
 int tied_need_all_members(struct apply *a, const State__Service *service)
 {
-    for (State__Member member = STATE__MEMBER__INIT; member.number < service->desired_count;
+    for (State__Member member = STATE__MEMBER__INIT; member.number <= service->desired_count;
          member.number++) {
         const State__Task task = {.service_seq = service->seq, .member = &member};
         scope(slot_free) Member__Slot *slot = NULL;
@@ -143,9 +143,10 @@ int tied_need_all_members(struct apply *a, const State__Service *service)
 
         if (r < 0)
             return err_up(r);
-        if (!is_serving(last.status))
+        /* One beyond the count shows that the service was scaled in, and has to stop first. */
+        if (is_serving(last.status) != (member.number < service->desired_count))
             return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                                "Member %u is no longer healthy.", member.number);
+                                "Member %u has changed since this was planned.", member.number);
     }
     return 0;
 }
