@@ -137,7 +137,7 @@ def run(rounds):
         forwarded = {Silent: [], Cut: []}
         for how, measured in forwarded.items():
             for number in range(rounds or ROUNDS):
-                with Writer(lab.managers()[random.choice(lab.followers())]["api"], f"follower-{how.__name__}-{number}") as writer:
+                with Writer(a_follower(lab), f"follower-{how.__name__}-{number}") as writer:
                     measured.append(one(lab, writer, how))
                 acknowledged += [name for _, _, name in writer.acknowledged]
         handed_over = [hand_over(lab, number) for number in range(rounds or ROUNDS)]
@@ -154,6 +154,14 @@ def run(rounds):
         "failover_acked": len(acknowledged),
         "failover_acked_lost": len(lost),
     }
+
+
+def a_follower(lab):
+    """Return a follower's address. Just after a failover, the lab may still name the old leader."""
+    def followers():
+        apis = {name: manager["api"] for name, manager in lab.managers().items()}
+        return common.Api(apis.pop(lab.leader())).status()["ready"] and list(apis.values())
+    return random.choice(harness.wait_until("the lab knows the leader", followers))
 
 
 def summary(name, pauses):

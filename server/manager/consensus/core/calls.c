@@ -252,6 +252,8 @@ void calls_leadership(struct core *core)
 
     if (leader != core->calls.known_leader && core->calls.known_leader != 0)
         forward_leader_changed(core, core->calls.known_leader);
+    if (leader != 0)
+        forward_leader_known(core, leader);
     core->calls.known_leader = leader;
     if (!core->ready)
         reads_requeue(core);

@@ -77,6 +77,10 @@ static void receive_forwarded(struct core *core, uint64_t from, Peer__Forwarded 
 
 void forward_leader_changed(struct core *core, uint64_t to)
 {
+    /* Only a timeout that follows the leader's delays shows that it is more than slow. */
+    if (core->config.election_max_ms != 0 &&
+        core->now_ms >= raft_node_last_seen_ms(core->raft, to) + raft_node_election_ms(core->raft))
+        core->forwarding.silent_leader = to;
     list_each (link, &core->forwarding.calls) {
         struct call *call = list_entry(link, struct call, link);
 
@@ -89,6 +93,13 @@ void forward_leader_changed(struct core *core, uint64_t to)
             call->deadline_ms = core->now_ms + FORMER_LEADER_WAIT_MS;
         }
     }
+}
+
+void forward_leader_known(struct core *core, uint64_t leader)
+{
+    if (core->forwarding.silent_leader != 0 && core->forwarding.silent_leader != leader)
+        forward_peer_lost(core, core->forwarding.silent_leader);
+    core->forwarding.silent_leader = 0;
 }
 
 void forward_peer_lost(struct core *core, uint64_t to)

@@ -21,6 +21,7 @@ struct forwarding {
     uint64_t number;
     /* Forward nothing before this time, because the known leader replied that it does not lead. */
     uint64_t after_ms;
+    uint64_t silent_leader; /* The last leader, if it timed out and has no successor yet; or 0. */
 };
 
 /* Follower only: forward this call to the leader. */
@@ -33,6 +34,10 @@ void forward_receive(struct core *core, const Peer__PeerFrame *frame);
  * writes, even after transferring leadership, so those wait briefly and then finish as
  * CALL_UNKNOWN. */
 void forward_leader_changed(struct core *core, uint64_t to);
+
+/* Handle a known leader. Calls to a predecessor that went silent end as after a broken connection.
+ */
+void forward_leader_known(struct core *core, uint64_t leader);
 
 /* Handle a broken connection to `to`. Reads forwarded to it are retried, and writes finish as
  * CALL_UNKNOWN. */
