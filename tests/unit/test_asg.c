@@ -321,8 +321,10 @@ TEST(a_group_checks_what_it_refers_to)
     refused(CREATE, SIZED "'launch_configuration_name':'old'", "security group");
     ok("ec2:DescribeSubnets", "'filter':[{'name':'availability-zone','value':['us-east-1b']}]");
     save("subnet", "SubnetSet.0.SubnetId");
-    ok(CREATE, SIZED TEMPLATE_WEB ",'vpc_zone_identifier':'$subnet'");
+    json_object_set_new(variables, "list", json_sprintf(",,%s", expanded("$subnet")));
+    ok(CREATE, SIZED TEMPLATE_WEB ",'vpc_zone_identifier':'$list'");
     ck_assert_str_eq(text_at(ok(DESCRIBE, ""), GROUP "AvailabilityZones.0"), "us-east-1b");
+    ck_assert_str_eq(text_at(last, GROUP "VPCZoneIdentifier"), expanded("$subnet"));
     ok("ec2:DeleteLaunchTemplate", "'launch_template_name':'web'");
     ok(UPDATE, "'max_size':0");
 }

@@ -130,10 +130,12 @@ int asg_set_desired(struct apply *a, Fleet__Group *group, const void *message)
     return out_up(set_desired(a, group, request->desired_capacity));
 }
 
-/* Replace the zones with those of the subnets. */
+/* Replace the zones with those of the subnets, and drop empty items from their list: Terraform's
+ * provider 2 sends some, and expects none back. */
 static int derive_zones(struct apply *a, Asg__AutoScalingGroup *spec)
 {
     scope(text_free) char *list = mem_string(spec->vpc_zone_identifier);
+    scope(buffer_fini) struct buffer ids = {0};
     scope(inventory_fini) struct inventory inventory = {0};
     const State__Settings *settings;
     char *rest;
@@ -153,7 +155,9 @@ static int derive_zones(struct apply *a, Asg__AutoScalingGroup *spec)
         if (!subnet || kind_of(id) != KIND_SUBNET)
             return asg_refuse(a, "The subnet ID '" QUOTED "' does not exist", id);
         asg_set_member(&spec->availability_zones, &spec->n_availability_zones, subnet->zone, true);
+        buffer_append_format(&ids, "%s%s", ids.len ? "," : "", id);
     }
+    message_set_text(&spec->vpc_zone_identifier, mem_string(buffer_text(&ids)));
     return 0;
 }
 
