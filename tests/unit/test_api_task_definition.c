@@ -22,6 +22,20 @@ TEST(a_task_definition_is_echoed_with_its_revision)
     json_decref(json);
 }
 
+TEST(the_root_directory_beside_an_access_point_is_shown)
+{
+    json_t *json =
+        ecs_ok("RegisterTaskDefinition",
+               "{\"family\":\"files\",\"containerDefinitions\":[{\"name\":\"a\",\"image\":\"a\","
+               "\"memory\":8}],\"volumes\":[{\"name\":\"v\",\"efsVolumeConfiguration\":{"
+               "\"fileSystemId\":\"fs-12345678\",\"transitEncryption\":\"ENABLED\","
+               "\"authorizationConfig\":{\"accessPointId\":\"fsap-12345678\"}}}]}");
+
+    ck_assert_str_eq(text_at(json, "taskDefinition.volumes.0.efsVolumeConfiguration.rootDirectory"),
+                     "/");
+    json_decref(json);
+}
+
 TEST(ignored_exit_codes_are_echoed)
 {
     json_t *json =

@@ -61,10 +61,23 @@ static void read_exit_codes(Ecs__RegisterTaskDefinitionRequest *spec)
     }
 }
 
+/* Terraform's provider 4 omits the root directory beside an authorizationConfig, and replaces the
+ * definition in each plan unless it reads "/" back, as from ECS. */
+static void add_root_directories(Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    for (size_t i = 0; i < spec->n_volumes; i++) {
+        Ecs__EFSVolumeConfiguration *efs = spec->volumes[i]->efs_volume_configuration;
+
+        if (efs && efs->authorization_config && !efs->root_directory)
+            efs->root_directory = mem_string("/");
+    }
+}
+
 /* Move the registered members into the response. */
 static void add_spec(Ecs__TaskDefinition *definition, Ecs__RegisterTaskDefinitionRequest *spec)
 {
     read_exit_codes(spec);
+    add_root_directories(spec);
     empty_lists_restore(spec);
     MOVE_LIST(definition, container_definitions, spec, container_definitions);
     MOVE_LIST(definition, volumes, spec, volumes);
