@@ -29,6 +29,9 @@ def provider_version():
 def provider(environment, wrapper):
     """Run one provider for all of a test's commands, as its developers do. Terraform would start several per command, at
     seconds of CPU time each. Yields the settings that point Terraform to it."""
+    if provider_version() < 5:  # It does not survive being reused for a large stack.
+        yield {}
+        return
     (program,) = INSTALLED.glob("plugins/registry.terraform.io/hashicorp/aws/*/*/terraform-provider-aws*")
     child = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *wrapper, program, "-debug"], stdin=subprocess.DEVNULL,
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment)
@@ -49,7 +52,7 @@ def terraform_in(work, lab, wrapper=()):
     (work / "rc").touch()  # Ignore the user's own settings.
     environment = {**os.environ, **UNCOLLECTED, "TF_CLI_CONFIG_FILE": str(work / "rc"), "CHECKPOINT_DISABLE": "1", "TF_IN_AUTOMATION": "1",
                    "TF_VAR_endpoint": lab.endpoint}
-    environment.pop("AWS_CA_BUNDLE", None)  # With one, a provider 4 or 5 cannot be configured a second time.
+    environment.pop("AWS_CA_BUNDLE", None)  # With one, provider 5 cannot be configured a second time.
 
     def run(verb, *words):
         done = subprocess.run([INSTALLED / "bin" / "terraform", verb, "-no-color", *words], cwd=work, env=environment,
