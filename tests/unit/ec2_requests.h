@@ -1,4 +1,6 @@
-/* Sends EC2 requests to the cluster of api_cluster.h, and checks their responses. */
+/*
+ * Sends EC2 requests to the cluster of api_cluster.h, and checks their responses.
+ */
 #pragma once
 
 #include "tests/unit/api_cluster.h"
