@@ -437,6 +437,7 @@ static const struct level_row rows[] = {
     {&scaling__metric_queries__descriptor, NULL, 3},
     {&vpc__endpoint__descriptor, NULL, 3},
     {&vpc__resource__descriptor, "asn", 3},
+    {&vpc__resource__descriptor, "former_vpc_id", 3},
     {&command__change_volume__descriptor, NULL, 3},
     {&command__change_bucket__descriptor, NULL, 3},
     {&bucket__setting__descriptor, NULL, 3},

@@ -459,6 +459,8 @@ TEST(a_vpn_gateway_is_attached_to_one_vpc_and_gets_no_routes)
     expect_refused("DetachVpnGateway&VpnGatewayId=$second&VpcId=$vpc",
                    "InvalidVpnGatewayAttachment.NotFound");
     expect_ok("DetachVpnGateway&VpnGatewayId=$vpn&VpcId=$vpc");
+    expect_contains("DescribeVpnGateways&Filter.1.Name=attachment.vpc-id&Filter.1.Value.1=$vpc",
+                    "<state>detached<");
     expect_ok("DeleteVpnGateway&VpnGatewayId=$vpn");
     expect_refused("DescribeVpnGateways&VpnGatewayId.1=$vpn", "InvalidVpnGatewayID.NotFound");
 }

@@ -69,6 +69,7 @@ int change_detach_vpn_gateway(struct ec2_change *c, const void *message)
     if (!same(gateway->vpc_id, vpc->id))
         return change_refuse(c, "InvalidVpnGatewayAttachment.NotFound", "%s is not attached to %s.",
                              gateway->id, vpc->id);
+    gateway->former_vpc_id = gateway->vpc_id;
     gateway->vpc_id = UNCONST("");
     return 0;
 }

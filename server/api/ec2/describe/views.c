@@ -136,8 +136,12 @@ static void *vpn_gateway_view(struct inventory *inventory, const Vpc__Resource *
     view->type = UNCONST("ipsec.1");
     view->availability_zone = *gateway->zone ? gateway->zone : NULL;
     SET(view, amazon_side_asn, gateway->asn);
-    if (*gateway->vpc_id)
+    if (*gateway->vpc_id) {
         APPEND(inventory, view, attachments, attachment_view(inventory, gateway, "attached"));
+    } else if (*gateway->former_vpc_id) {
+        APPEND(inventory, view, attachments, attachment_view(inventory, gateway, "detached"));
+        view->attachments[0]->vpc_id = gateway->former_vpc_id;
+    }
     SHOW_TAGS(view, gateway);
     return view;
 }
