@@ -88,7 +88,7 @@ void operation_targets_init(struct operation_targets *targets)
 {
     const struct operation *operation;
 
-    must(operation_count() <= OPERATION_SLOTS * 4 / 5);
+    must(operation_count() <= OPERATION_SLOTS * 2 / 3);
     *targets = (struct operation_targets){0};
     for (size_t i = 0; (operation = operation_at(i)); i++) {
         uint32_t at;

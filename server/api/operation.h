@@ -227,7 +227,7 @@ const ProtobufCMessageDescriptor *record_type(enum table table);
 /* Return the operation with this name, including its prefix, or NULL. */
 const struct operation *operation_named(const char *name);
 /* A hash table of all operations by X-Amz-Target, in which each request is looked up. */
-enum { OPERATION_SLOTS = 1024 };
+enum { OPERATION_SLOTS = 2048 };
 struct operation_targets {
     const struct operation *slots[OPERATION_SLOTS]; /* NULL: free. */
 };
