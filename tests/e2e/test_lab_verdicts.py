@@ -100,14 +100,14 @@ def test_isolate_cuts_tasks_off(tmp_path):
 
 
 def test_isolate_cuts_off_the_scenarios_own_clients(tmp_path):
-    (tmp_path / "client.py").write_text("""import os, pathlib, socket, time
+        os.mkfifo(tmp_path / "isolated")
+    (tmp_path / "client.py").write_text("""import os, pathlib, signal, socket
 held = socket.create_connection((os.environ["WEB_HOST"], int(os.environ["WEB_PORT"])))
 os.system("busybox wget -qO- -Y off $WEB_URL && touch accepted")
-while not os.path.exists("isolated"):
-    time.sleep(0.05)
+open("isolated").read()
 held.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
 pathlib.Path("answer").write_bytes(held.recv(100))
-time.sleep(600)
+signal.pause()
 """)
     _, output, _ = play(tmp_path, """
         service web count 1 runs python3 app.py 200
@@ -115,7 +115,7 @@ time.sleep(600)
         load web command python3 client.py
         wait until command test -e accepted
         isolate web
-        expect command touch isolated
+        expect command cp /dev/null isolated
         expect command curl -sm1 --noproxy '*' $WEB_URL   # no
         exec web -- busybox wget -qO- -Y off $WEB_URL
         expect command test ! -e answer
