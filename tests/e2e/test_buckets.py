@@ -8,6 +8,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import urllib.request
 
 import botocore.auth
 import botocore.awsrequest
@@ -170,8 +171,46 @@ def test_other_settings_are_refused_by_name(s3):
         assert name in refusal(call, Bucket="plain", **request)
 
 
+def test_a_lifecycle_rule_acts_or_is_refused(lab, s3):
+    def put_rule(**changes):
+        s3.put_bucket_lifecycle_configuration(Bucket="aging", LifecycleConfiguration={"Rules": [
+            {"Status": "Enabled", "Filter": {"Prefix": "logs/"}, "Expiration": {"Days": 2}, **changes}]})
+
+    def days_left():
+        """Return the lifetime that the store gives a new object, or 0."""
+        key = f"logs/{os.urandom(8).hex()}"
+        s3.put_object(Bucket="aging", Key=key)
+        port = re.search(r"filer\.port=(\d+)", (lab.directory / "s3" / "options").read_text())[1]
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/buckets/aging/{key}?metadata=true", timeout=harness.HANG_S) as response:
+            return json.load(response)["TtlSec"] / 86400
+
+    versioning = {"Bucket": "aging", "VersioningConfiguration": {"Status": "Enabled"}}
+    assert "NoSuchBucket" in refusal(put_rule) and "NoSuchBucket" in refusal(s3.put_bucket_versioning, **versioning)
+    s3.create_bucket(Bucket="aging")
+    put_rule()
+    wait_until("new objects expire", lambda: days_left() == 2)
+    others = {"Filter": {"Tag": {"Key": "a", "Value": "1"}}, "Expiration": {"Date": "2040-01-01"},
+              "NoncurrentVersionExpiration": {"NoncurrentDays": 1}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}}
+    for name, value in others.items():
+        assert name in refusal(put_rule, **{name: value})
+    assert "support Versioning" in refusal(s3.put_bucket_versioning, **versioning)
+    put_rule(Status="Disabled", **others)
+    wait_until("new objects stay", lambda: days_left() == 0)
+    s3.put_bucket_versioning(**versioning)
+    assert "support Versioning" in refusal(put_rule)
+
+
+def test_emptied_directories_do_not_hide_a_buckets_objects(s3):
+    s3.create_bucket(Bucket="sparse")
+    for key in ("a/a/1", "b/1", "c/1", "d/1", "z/z/kept"):
+        s3.put_object(Bucket="sparse", Key=key)
+        if key.endswith("1"):
+            s3.delete_object(Bucket="sparse", Key=key)
+    assert "BucketNotEmpty" in refusal(s3.delete_bucket, Bucket="sparse")
+
+
 def test_settings_that_are_sent_at_once_are_all_kept(s3):
-    rule = {"ID": "old", "Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}}
+    rule = {"ID": "old", "Status": "Disabled", "Filter": {}, "Expiration": {"Days": 1}}
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for bucket in (f"busy-{number}" for number in range(10)):
             s3.create_bucket(Bucket=bucket)

@@ -457,7 +457,7 @@ static bool authorize_buffered(struct http_exchange *exchange, struct proxied *p
         *out_result = answer_refused(exchange, &refusal);
         return false;
     }
-    return is_allowed(exchange, out_result) && (proxied->request.row->plan != S3_FORWARD ||
+    return is_allowed(exchange, out_result) && (s3_steps_needed(exchange, &proxied->request) ||
                                                 forward_buffered(exchange, proxied, out_result));
 }
 
@@ -583,7 +583,7 @@ static enum MHD_Result finish(struct http_exchange *exchange)
 
     if (!proxied->is_checked && !check_body(exchange, proxied, &result))
         return result;
-    if (proxied->request.row->plan != S3_FORWARD)
+    if (s3_steps_needed(exchange, &proxied->request))
         return continue_steps(exchange, proxied);
     while (proxied->last.len > 0) {
         if (!relay_space(proxied->relay, &room))

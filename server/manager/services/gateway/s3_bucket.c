@@ -3,6 +3,7 @@
 #include "proto/base/must.h"
 #include "proto/base/text.h"
 #include "proto/sigv4/canonical.h"
+#include "server/api/s3/lifecycle.h"
 #include "server/api/s3/settings.h"
 #include "server/api/s3/tags.h"
 #include "server/base/log.h"
@@ -10,33 +11,45 @@
 #include "server/manager/services/gateway/s3_checksum.h"
 #include "server/manager/services/gateway/s3_store.h"
 
+/* Terraform sets this with lifecycle rules, and waits until it reads the same value. */
+#define MINIMUM_SIZE "x-amz-transition-default-minimum-object-size"
+
 /* A step returns 0 to go on, -errno, S3_REFUSED, or one of these. */
 enum step_outcome { STEP_ANSWERED = S3_REFUSED + 1, STEP_SUSPENDED, STEP_CLOSED };
 typedef int step(struct s3_steps *s);
 
 /* ---- calls to the store */
 
+static int refuse_size(struct s3_steps *s)
+{
+    return s3_refuse(&s->refusal, "MaxMessageLengthExceeded", 400, "Your request was too large.");
+}
+
 static int call_store(struct s3_steps *s, const char *method, const char *query, const char *text)
 {
     scope(text_free) char *uri = mem_format("/%s%s", s->request->name.bucket, query);
     scope(buffer_fini) struct buffer payload = {0}, md5 = {0};
-    struct bytes body = text_bytes(text), header;
+    const char *size =
+        MHD_lookup_connection_value(s->exchange->connection, MHD_HEADER_KIND, MINIMUM_SIZE);
+    scope(text_free) char *size_header = size ? mem_format(MINIMUM_SIZE ": %s", size) : NULL;
+    struct bytes body = text_bytes(text), headers[2];
     struct s3_store_request request = {.method = method,
                                        .uri = uri,
-                                       .headers = &header,
-                                       .header_count = body.len > 0,
+                                       .headers = headers,
                                        .length = (int64_t)body.len,
                                        .is_serial = text_equals(method, "PUT") ||
                                                     text_equals(method, "DELETE")};
 
     if (body.len > RELAY_FLOW_BYTES)
-        return s3_refuse(&s->refusal, "MaxMessageLengthExceeded", 400,
-                         "Your request was too large.");
+        return refuse_size(s);
     canonical_hash(&payload, body);
     request.payload = buffer_text(&payload);
     buffer_append_text(&md5, "content-md5: ");
     s3_append_md5(body, &md5);
-    header = text_bytes(buffer_text(&md5));
+    if (body.len > 0)
+        headers[request.header_count++] = text_bytes(buffer_text(&md5));
+    if (size_header)
+        headers[request.header_count++] = text_bytes(size_header);
     s->relay =
         s3_store_forward(s->exchange->settings->gateway.s3, s->exchange->connection, &request);
     if (!s->relay)
@@ -273,6 +286,64 @@ static int tag_new_bucket(struct s3_steps *s)
     return s->request->bucket_tags.count > 0 ? store_tags(s, NULL) : 0;
 }
 
+/* ---- a store with basic lifecycle rules, which exclude versioning */
+
+static int check_rules(struct s3_steps *s)
+{
+    if (s->request->body.len > RELAY_FLOW_BYTES) /* Before the old rules are removed. */
+        return refuse_size(s);
+    return s3_lifecycle_check(buffer_text(&s->request->body), &s->expires, &s->refusal);
+}
+
+static int refuse_combination(struct s3_steps *s)
+{
+    return s3_refuse(&s->refusal, "InvalidRequest", 400,
+                     "The store does not support Versioning, even if it is suspended, together "
+                     "with an enabled lifecycle rule.");
+}
+
+static int fetch_versioning(struct s3_steps *s)
+{
+    return call_store(s, "GET", "?versioning=", "");
+}
+
+static int exclude_versioning(struct s3_steps *s)
+{
+    const char *text = buffer_text(&s->body);
+
+    return s->expires && (strstr(text, ">Enabled<") || strstr(text, ">Suspended<"))
+               ? refuse_combination(s)
+               : require_bucket(s);
+}
+
+static int fetch_rules(struct s3_steps *s)
+{
+    return call_store(s, "GET", "?lifecycle=", "");
+}
+
+static int exclude_rules(struct s3_steps *s)
+{
+    return strstr(buffer_text(&s->body), "<Status>Enabled<") ? refuse_combination(s) : 0;
+}
+
+/* SeaweedFS would go on applying a rule that the new configuration omits or disables. */
+static int remove_rules(struct s3_steps *s)
+{
+    return call_store(s, "DELETE", "?lifecycle=", "");
+}
+
+static int forward_document(struct s3_steps *s)
+{
+    return call_store(s, "PUT", strchr(s->request->uri, '?'), buffer_text(&s->request->body));
+}
+
+static int answer_empty(struct s3_steps *s)
+{
+    s->status = MHD_HTTP_OK;
+    buffer_clear(&s->body);
+    return 0;
+}
+
 /* ---- plans */
 
 #define STEPS(...) ((step *const[]){__VA_ARGS__, NULL})
@@ -290,9 +361,34 @@ static step *const *const plans[] = {
     [S3_CHANGE_TAGS] = STEPS(find_bucket, require_bucket, fetch_tags, change_tags),
 };
 
+/* Each checks again after its change, so that two simultaneous requests cannot both succeed. */
+static step *const *const put_basic_lifecycle =
+    STEPS(check_rules, fetch_versioning, exclude_versioning, remove_rules, forward_document,
+          fetch_versioning, exclude_versioning, answer_empty);
+static step *const *const put_basic_versioning =
+    STEPS(fetch_rules, exclude_rules, forward_document, require_bucket, fetch_rules, exclude_rules,
+          answer_empty);
+
+static step *const *plan_of(const struct http_exchange *exchange, const struct s3_operation *row)
+{
+    if (s3_store_has_basic_lifecycle(exchange->settings->gateway.s3) &&
+        text_equals(row->method, "PUT")) {
+        if (text_equals(row->selector, "lifecycle"))
+            return put_basic_lifecycle;
+        if (text_equals(row->selector, "versioning"))
+            return put_basic_versioning;
+    }
+    return plans[row->plan];
+}
+
+bool s3_steps_needed(const struct http_exchange *exchange, const struct s3_request *request)
+{
+    return plan_of(exchange, request->row) != NULL;
+}
+
 static int advance(struct s3_steps *s)
 {
-    step *const *plan = plans[s->request->row->plan];
+    step *const *plan = plan_of(s->exchange, s->request->row);
 
     must(plan);
     if (s->relay)

@@ -21,6 +21,7 @@ struct s3_steps {
 
     struct http_exchange *exchange;
     struct s3_request *request;
+    bool expires; /* The request has an enabled lifecycle rule. */
     size_t next_index;
     struct relay *relay; /* The request to the store that is in flight, or NULL. */
     bool is_optional;    /* The steps go on if the store denies or lacks that request. */
@@ -33,6 +34,8 @@ enum s3_steps_state {
     S3_STEPS_CLOSED,  /* The API is closing. */
 };
 
+/* Return false if the request is simply forwarded. */
+bool s3_steps_needed(const struct http_exchange *exchange, const struct s3_request *request);
 /* Execute an authorized request whose body has been read. */
 enum s3_steps_state s3_steps_continue(struct s3_steps *steps, struct http_exchange *exchange,
                                       struct s3_request *request);

@@ -19,7 +19,7 @@ enum { DATE_CHARS = 16, DAY_CHARS = 8, OWN_HEADERS = 3 };
 
 struct s3_store {
     char *url, *host;
-    char *key, *secret, *region;
+    char *key, *secret, *region, *lifecycle;
     struct upstream *upstream;
 };
 
@@ -48,7 +48,8 @@ static void parse_line(struct s3_store *store, const char *line, size_t len)
         char **field;
     } known[] = {{"aws_access_key_id", &store->key},
                  {"aws_secret_access_key", &store->secret},
-                 {"region", &store->region}};
+                 {"region", &store->region},
+                 {"lifecycle", &store->lifecycle}};
     const char *equals = memchr(line, '=', len);
     struct bytes name = trimmed(line, equals ? equals : line);
 
@@ -152,7 +153,13 @@ void s3_store_free(struct s3_store *store)
     free(store->key);
     free(store->secret);
     free(store->region);
+    free(store->lifecycle);
     free(store);
+}
+
+bool s3_store_has_basic_lifecycle(const struct s3_store *store)
+{
+    return text_equals(store->lifecycle, "basic");
 }
 
 /* ---- requests */

@@ -11,7 +11,7 @@ struct s3_store;
 struct s3_store_config {
     const char *url; /* "http://10.0.0.7:8333", without a path. */
     /* A file in the format of ~/.aws/credentials with aws_access_key_id, aws_secret_access_key and,
-     * unless it is us-east-1, region. */
+     * unless it is us-east-1, region. See also s3_store_has_basic_lifecycle(). */
     const char *keys;
     const char *authority; /* See upstream_config.authority. */
 };
@@ -21,6 +21,10 @@ char *s3_store_open(const struct s3_store_config *config, struct s3_store **out)
 /* See upstream_stop() and upstream_free(). */
 void s3_store_stop(struct s3_store *store);
 void s3_store_free(struct s3_store *store);
+
+/* Return whether the keys file has "lifecycle = basic": the store ignores most lifecycle rules
+ * (server/api/s3/lifecycle.h), and all those of a bucket with versioning. */
+bool s3_store_has_basic_lifecycle(const struct s3_store *store);
 
 struct s3_store_request {
     const char *method;
