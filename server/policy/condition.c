@@ -144,6 +144,12 @@ static bool has_globs(const struct condition *condition)
                                      condition->comparison->type == OPERAND_BINARY);
 }
 
+/* Requests omit the claims whose names have capital letters (server/api/sts/access.c). */
+static bool is_supported_claim(const char *key)
+{
+    return key_is_claim(key) && !strpbrk(key + strcspn(key, ":"), "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+}
+
 static void each_variable(const struct condition *condition, policy_key_seen *seen, void *context)
 {
     for (size_t n = 0; n < condition->count && has_globs(condition); n++)
@@ -187,7 +193,7 @@ static bool parse_tests(struct policy_parser *parser, const char *name, json_t *
             return false;
         each_variable(condition, key_record_unsupported, &condition->unsupported);
         if (key_is_unsupported(condition->key) &&
-            !(parser->kind == POLICY_TRUST && key_is_claim(key)))
+            !(parser->kind == POLICY_TRUST && is_supported_claim(key)))
             condition->unsupported = condition->key;
     }
     return true;

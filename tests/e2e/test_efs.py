@@ -145,3 +145,15 @@ def test_a_policy_decides_who_mounts_writes_and_is_root(site, efs, fs):
     assert run(site, "cat /v/file; busybox touch /v/open/new 2>&1 | busybox grep Read-only", secure, role) == 0
     assert run(site, "echo >/v/open/new; ! busybox touch /v/new", as_role, role) == 0
     assert (site.top / "pool" / fs / "open/new").stat().st_uid == 65534
+
+
+def test_a_deny_applies_to_mounts_or_is_refused(site, efs, fs):
+    def deny_if(**condition):
+        every = {"Principal": "*", "Action": "*"}
+        efs.put_file_system_policy(FileSystemId=fs, Policy=json.dumps({"Statement": [
+            {"Effect": "Allow", **every}, {"Effect": "Deny", "Condition": condition, **every}]}))
+
+    efs.create_mount_target(FileSystemId=fs, SubnetId="subnet-us-east-1a")
+    assert "aws:SourceIp" in refusal(deny_if, IpAddress={"aws:sourceip": "10.0.0.0/8"})
+    deny_if(Bool={"aws:PrincipalIsAWSService": "false"})
+    assert "ClientMount" in run(site, "true", {"fileSystemId": fs})

@@ -136,14 +136,16 @@ def test_a_secrets_policy_allows_and_denies_reads(lab):
     secrets.put_resource_policy(SecretId="db", ResourcePolicy=policy("Deny", di, "secretsmanager:GetSecretValue", Resource="*"))
     denied = as_di.client("secretsmanager")
     assert "explicit deny" in error_of(denied.get_secret_value, SecretId="db")
+    assert "managed by RDS" in error_of(secrets.put_resource_policy, SecretId="rds!db-1", ResourcePolicy=policy("Deny", "*", "*"))
     secrets.delete_resource_policy(SecretId="db")
     assert "ResourcePolicy" not in secrets.get_resource_policy(SecretId="db")
     assert denied.get_secret_value(SecretId="db")["SecretString"] == "word"
 
 
 def test_a_secrets_policy_decides_whether_a_task_starts(lab):
-    def outcome(effect, principal, **more):
-        secrets.put_resource_policy(SecretId=arn, ResourcePolicy=policy(effect, principal, "secretsmanager:GetSecretValue", Resource="*"))
+    def outcome(effect, principal, condition=None, **more):
+        rest = {"Condition": condition} if condition else {}
+        secrets.put_resource_policy(SecretId=arn, ResourcePolicy=policy(effect, principal, "secretsmanager:GetSecretValue", Resource="*", **rest))
         ecs.register_task_definition(family="job", **more, containerDefinitions=[
             {"name": "job", "image": "busybox", "memory": 16, "command": ["sh", "-c", "exit $CODE"], "secrets": [{"name": "CODE", "valueFrom": arn}]}])
         [placed] = wait_until("a place", lambda: ecs.run_task(taskDefinition="job")["tasks"])
@@ -157,6 +159,8 @@ def test_a_secrets_policy_decides_whether_a_task_starts(lab):
     assert outcome("Allow", {"AWS": role}, executionRoleArn=role) == 7
     assert "explicit deny" in outcome("Deny", {"AWS": role}, executionRoleArn=role)
     assert "explicit deny" in outcome("Deny", "*"), "omitting the role is no way around it"
+    for condition in ({"Bool": {"aws:PrincipalIsAWSService": "false"}}, {"DateGreaterThan": {"aws:CurrentTime": "2020-01-01T00:00:00Z"}}):
+        assert "explicit deny" in outcome("Deny", "*", condition, executionRoleArn=role)
 
 
 def test_each_service_accepts_only_its_own_key(lab):

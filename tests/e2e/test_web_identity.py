@@ -181,6 +181,14 @@ def test_only_a_role_that_names_the_provider_can_be_assumed(cluster, issuer):
         {"Federated": f"{ACCOUNT}oidc-provider/token.actions.githubusercontent.com"}))
 
 
+def test_a_deny_on_a_claim_with_capitals_fails_closed(cluster, issuer):
+    document = json.loads(trust({"Federated": cluster.provider}))
+    condition = {"StringEquals": {f"{issuer.url().removeprefix('https://')}:clientId": "guest"}}
+    document["Statement"].append(document["Statement"][0] | {"Effect": "Deny", "Condition": condition})
+    cluster.iam.create_role(RoleName="staff", AssumeRolePolicyDocument=json.dumps(document))
+    assert "explicit deny" in error_of(assume, cluster, issuer.token(clientId="guest"), "staff")
+
+
 def test_the_provider_decides_which_audiences_count(cluster, issuer):
     iam, token = cluster.iam, issuer.token(name="second")
     arn = iam.create_open_id_connect_provider(Url=issuer.url("second"), ThumbprintList=[], Tags=[{"Key": "a", "Value": "1"}])["OpenIDConnectProviderArn"]

@@ -118,7 +118,7 @@ static Worker__PullResponse *add_as(const char *role, const char *value_from, co
     settings.region = "us-east-1";
     settings.account = "000000000000";
     ck_assert_int_eq(dispatch_add_secrets(w.txn, &settings,
-                                          &(struct secrets_wanted){&definition, role}, response),
+                                          &(struct secrets_wanted){&definition, role}, 0, response),
                      0);
     return response;
 }

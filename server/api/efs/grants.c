@@ -121,6 +121,7 @@ static void put_role_keys(struct access *access, struct access_need *need,
     access_key(access, need, "aws:PrincipalAccount", access->settings->account);
     access_key(access, need, "aws:PrincipalArn", role->arn);
     access_key(access, need, "aws:PrincipalType", "AssumedRole");
+    access_key(access, need, "aws:userid", access_text(access, "%s:cais", role->record->id));
     for (size_t i = 0; i < role->record->n_tags; i++) {
         const Secrets__Tag *tag = role->record->tags[i];
 
@@ -143,6 +144,8 @@ static bool allows(const struct mount *mount, const Fs__FileSystem *file_system,
 
     access_key(&access, need, "aws:SecureTransport",
                efs_wants_encryption(mount->volume) ? "true" : "false");
+    access_key(&access, need, "aws:PrincipalIsAWSService", "false");
+    access_key(&access, need, "aws:ViaAWSService", "false");
     access_key(&access, need, "aws:RequestedRegion", mount->settings->region);
     access_key(&access, need, "aws:ResourceAccount", mount->settings->account);
     access_key(&access, need, "elasticfilesystem:AccessedViaMountTarget", "true");

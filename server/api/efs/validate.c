@@ -21,6 +21,20 @@ static void check_permissions(struct check *check, const char *text)
             check, "Permissions must be 3 or 4 octal digits that allow something, such as 755.");
 }
 
+/* A mount has no address, and is only checked when its task starts. */
+static void check_mount_key(void *check, const char *key)
+{
+    static const char *const absent[] = {"aws:CurrentTime",    "aws:EpochTime",
+                                         "aws:SourceIp",       "aws:SourceVpc",
+                                         "aws:TokenIssueTime", "aws:VpcSourceIp"};
+
+    for (size_t i = 0; i < sizeof absent / sizeof *absent; i++)
+        if (strcasecmp(key, absent[i]) == 0)
+            check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY,
+                         "The condition key \"%s\" is not supported: mounts do not have it.",
+                         absent[i]);
+}
+
 static void check_policy(struct check *check, const char *text)
 {
     scope(text_free) char *error = NULL;
@@ -34,6 +48,8 @@ static void check_policy(struct check *check, const char *text)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY,
                      "The condition key \"" QUOTED "\" is not supported.",
                      policy_unsupported_key(policy, false));
+    else
+        policy_each_key(policy, check_mount_key, check);
 }
 
 static void check_key(struct check *check, const void *message)

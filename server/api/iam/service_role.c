@@ -42,6 +42,8 @@ int service_role_find(struct txn *txn, const State__Settings *settings, const ch
 static void put_account_keys(struct access *access, struct access_need *need)
 {
     access_key(access, need, "aws:PrincipalAccount", access->settings->account);
+    access_key(access, need, "aws:PrincipalIsAWSService", "false");
+    access_key(access, need, "aws:ViaAWSService", "false");
     access_key(access, need, "aws:RequestedRegion", access->settings->region);
     access_key(access, need, "aws:SecureTransport", "true");
     access_key(access, need, "aws:ResourceAccount", access->settings->account);

@@ -140,7 +140,8 @@ static const struct field_rule filter_rules[] = {
 
 const struct field_rule secret_rules[] = {
     {"secret_id", .text = check_secret_id},
-    {"secret_id", .only = "PutSecretValue UpdateSecret UpdateSecretVersionStage DeleteSecret",
+    {"secret_id",
+     .only = "PutSecretValue UpdateSecret UpdateSecretVersionStage DeleteSecret PutResourcePolicy",
      .text = check_not_of_rds},
     {"name", .text = check_secret_name},
     {"kms_key_id", .text = check_key},

@@ -535,7 +535,7 @@ int dispatch_add_external_values(const struct core *core, const State__Settings 
 {
     struct registry_hosts hosts = {.name = core->config.registry};
     char **addresses;
-    int r = dispatch_add_secrets(core->txn, settings, wanted, response);
+    int r = dispatch_add_secrets(core->txn, settings, wanted, core->wall_ms, response);
 
     if (r == 0 && core->config.has_store)
         r = dispatch_add_files(core->txn, settings, wanted, core->wall_ms, response);

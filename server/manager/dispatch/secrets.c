@@ -6,6 +6,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
 #include "proto/limits/secrets.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/secret.h"
@@ -23,7 +24,19 @@ struct requester {
     const State__Settings *settings;
     struct principal *role; /* The execution role; NULL if it was never created. */
     const char *role_arn;   /* As in the task; "" without a role. */
+    uint64_t now_ms;
 };
+
+static void put_time_keys(struct access *access, uint64_t now_ms)
+{
+    scope(buffer_fini) struct buffer text = {0};
+
+    timestamp_print((int64_t)now_ms, &text);
+    access_key(access, &access->request_keys, "aws:CurrentTime",
+               access_text(access, "%s", buffer_text(&text)));
+    access_key(access, &access->request_keys, "aws:EpochTime",
+               access_text(access, "%llu", (unsigned long long)(now_ms / 1000)));
+}
 
 /* Check the action that ECS performs as the execution role. If it is denied, sets *out_problem,
  * which the caller frees. */
@@ -31,8 +44,10 @@ static int authorize_role(const struct requester *requester, const char *value_f
                           char **out_problem)
 {
     struct access access = {.txn = requester->txn, .settings = requester->settings};
-    int r = access_value(&access, value_from);
+    int r;
 
+    put_time_keys(&access, requester->now_ms);
+    r = access_value(&access, value_from);
     if (r >= 0)
         *out_problem = requester->role ? service_role_refusal(requester->role, &access)
                                        : service_without_role_refusal(&access);
@@ -127,10 +142,12 @@ int dispatch_find_role(struct txn *txn, const State__Settings *settings,
 }
 
 int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
-                         const struct secrets_wanted *wanted, Worker__PullResponse *response)
+                         const struct secrets_wanted *wanted, uint64_t now_ms,
+                         Worker__PullResponse *response)
 {
     scope(principal_free) struct principal *role = NULL;
-    struct requester requester = {.txn = txn, .settings = settings, .role_arn = ""};
+    struct requester requester = {
+        .txn = txn, .settings = settings, .role_arn = "", .now_ms = now_ms};
     int r;
 
     if (!task_definition_uses_secrets(wanted->definition))

@@ -25,7 +25,8 @@ int dispatch_find_role(struct txn *txn, const State__Settings *settings,
  * value, or why there is none. If it names one member of a JSON secret, only that member is sent.
  * If the task's execution role exists, it must allow the access. */
 int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
-                         const struct secrets_wanted *wanted, Worker__PullResponse *response);
+                         const struct secrets_wanted *wanted, uint64_t now_ms,
+                         Worker__PullResponse *response);
 
 /* Return whether the definition's secrets are sure to fit, or no response has more space. */
 bool dispatch_secrets_fit(const Ecs__RegisterTaskDefinitionRequest *definition,
