@@ -16,6 +16,7 @@
 #include "server/api/ecs/service/cleared_fields.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/unsupported.h"
+#include "server/api/secretsmanager/api.h"
 #include "server/api/sns/api.h"
 #include "server/api/sqs/api.h"
 #include "server/base/log.h"
@@ -258,6 +259,19 @@ static enum MHD_Result answer_throttled(struct http_exchange *exchange)
                        NULL);
 }
 
+/* Return the operation that serves the request at the cluster's level. */
+static const struct operation *operation_at_level(const struct http_exchange *exchange)
+{
+    const struct core_handle *handle = &exchange->api->config.handle;
+    struct core_status status;
+
+    if (exchange->operation->request != delete_absent_secret_policy.request)
+        return exchange->operation;
+    handle->status(handle->core, &status);
+    return status.level < LEVEL_STRICT_POLICIES ? &delete_absent_secret_policy
+                                                : exchange->operation;
+}
+
 /* Takes ownership of `request`. If its task definition is missing here or not pinned, apply might
  * find one whose roles were never checked. Such a request waits for a linearizable read, and then
  * for authorize_again(). */
@@ -267,7 +281,7 @@ static enum MHD_Result submit(struct http_exchange *exchange, ProtobufCMessage *
     bool is_held = exchange->operation->compose || exchange->lacks_definition;
 
     exchange->parsed_request = is_held ? steal(request) : NULL;
-    return exchange_submit(exchange, exchange->operation, request,
+    return exchange_submit(exchange, operation_at_level(exchange), request,
                            !is_held && wants_stale(exchange), secret)
                ? MHD_YES
                : MHD_NO; /* MHD_NO when shutting down. */
