@@ -16,6 +16,7 @@
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/express/express.h"
 #include "server/api/ecs/task/task_role.h"
+#include "server/api/s3/api.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/tables.h"
@@ -98,25 +99,26 @@ static int need_secrets(struct access *access, Ecs__Secret *const *secrets, size
     return err_up(r);
 }
 
-static void need_file(struct access *access, const char *arn)
+static int need_file(struct access *access, const char *arn)
 {
     const char *object = arn ? arn_resource_part(arn, "s3") : NULL;
 
-    if (object)
-        access_action(access, "s3:GetObject", access_text(access, "arn:aws:s3:::%s", object));
+    return object ? err_up(access_s3_file(access, object)) : 0;
 }
 
 /* Require access to the files and secrets that workers fetch for a container. */
 static int need_fetched(struct access *access, const Ecs__ContainerDefinition *container)
 {
     const Ecs__LogConfiguration *logging = firelens_logging(container);
-    int r;
+    int r = 0;
 
-    for (size_t i = 0; i < container->n_environment_files; i++)
-        need_file(access, container->environment_files[i]->value);
-    need_file(access, firelens_object(container));
-    r = need_secrets(access, container->secrets, container->n_secrets,
-                     container->repository_credentials);
+    for (size_t i = 0; i < container->n_environment_files && r == 0; i++)
+        r = need_file(access, container->environment_files[i]->value);
+    if (r == 0)
+        r = need_file(access, firelens_object(container));
+    if (r == 0)
+        r = need_secrets(access, container->secrets, container->n_secrets,
+                         container->repository_credentials);
     if (r == 0 && logging)
         r = need_secrets(access, logging->secret_options, logging->n_secret_options, NULL);
     return err_up(r);

@@ -128,6 +128,20 @@ static int add_policy(struct access *access, const char *bucket)
     return 0;
 }
 
+int access_s3_file(struct access *access, const char *object)
+{
+    const char *arn = access_text(access, "arn:aws:s3:::%s", object);
+    const char *bucket = access_text(access, "%.*s", (int)strcspn(object, "/"), object);
+
+    for (size_t len = strlen(arn); len > 0; len = alias_length(arn)) {
+        arn = access_text(access, "%.*s", (int)len, arn);
+        access_action(access, "s3:GetObject", arn);
+        if (!s3_key_is_safe(object, false))
+            break; /* The gateway refuses it. */
+    }
+    return s3_bucket_is_valid(bucket) ? err_up(add_policy(access, bucket)) : 0;
+}
+
 void s3_declare_needs(struct access *access)
 {
     need_all(access);

@@ -134,6 +134,8 @@ bool s3_header_is_ignorable(const char *name, const char *value);
 access_collector access_s3;
 /* The same without the buckets' policies, so it reads no tables. */
 void s3_declare_needs(struct access *access);
+/* Require permission to read "BUCKET/KEY", which a worker will fetch for the caller. */
+int access_s3_file(struct access *access, const char *object);
 
 /* The operator API's RecordBucketSetting, with which the gateway stores a setting. */
 extern const struct record_table bucket_setting_table;
