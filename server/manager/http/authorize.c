@@ -32,6 +32,9 @@ struct authorization {
     struct policy_principal principal;
     struct policy_named session_policies[SESSION_POLICIES];
     size_t session_count;
+    /* The last resource's policy, parsed. A thousand needs of DeleteObjects share it. */
+    const char *resource_document;
+    struct policy *resource_policy;
     struct audit_record *record; /* NULL if the call is not audited. */
     bool only_identifies;        /* The call was already refused. */
     bool was_stale;              /* The tables that were read were missing an acknowledged write. */
@@ -120,13 +123,24 @@ static struct policy *read_policy(const char *document, enum policy_kind kind)
     return policy;
 }
 
+/* Return NULL if there is no document or it cannot be parsed. Borrowed until the next call. */
+static const struct policy *resource_policy(struct authorization *authorization,
+                                            const char *document, enum policy_kind kind)
+{
+    if (document != authorization->resource_document) {
+        policy_free(authorization->resource_policy);
+        authorization->resource_policy = document ? read_policy(document, kind) : NULL;
+        authorization->resource_document = document;
+    }
+    return authorization->resource_policy;
+}
+
 static void evaluate_need(struct authorization *authorization, const struct policy_set *own,
                           const struct access_need *need)
 {
     const char *document = need->trust_policy ? need->trust_policy : need->resource_policy;
-    scope(policy_free) struct policy *policy =
-        document ? read_policy(document, need->trust_policy ? POLICY_TRUST : POLICY_RESOURCE)
-                 : NULL;
+    const struct policy *policy = resource_policy(
+        authorization, document, need->trust_policy ? POLICY_TRUST : POLICY_RESOURCE);
     const struct policy_named resource = {policy, need->trust_policy ? "the role's trust policy"
                                                                      : "the resource's policy"};
     struct policy_request question = {.principal = authorization->principal};
@@ -359,6 +373,7 @@ static void authorize_guarded(void *context)
         needs_policy_check(authorization) && authorization->access.is_definition_missing;
     for (size_t i = 0; i < authorization->session_count; i++)
         policy_free((struct policy *)(uintptr_t)authorization->session_policies[i].policy);
+    policy_free(authorization->resource_policy);
     access_fini(&authorization->access);
     if (r >= 0)
         return;
