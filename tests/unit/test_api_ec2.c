@@ -2,6 +2,7 @@
 #include "proto/task/task_network.h"
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/inventory/records.h"
+#include "server/api/ec2/inventory/tombstones.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/ec2/map/layout.h"
 #include "server/api/ec2/map/map.h"
@@ -481,11 +482,45 @@ TEST(an_address_stays_with_its_nat_gateway)
     expect_refused("DisassociateAddress&AssociationId=$link", "OperationNotPermitted");
     expect_refused("DeleteSubnet&SubnetId=$subnet", "DependencyViolation");
     expect_ok("DeleteNatGateway&NatGatewayId=$nat");
+    expect_refused("DescribeNatGateways&NatGatewayId.1=$nat", "NotFound"); /* Below level 3. */
     expect_refused("DisassociateAddress&AssociationId=$link", "InvalidAssociationID.NotFound");
     expect_refused("ReleaseAddress&AllocationId=$eip&NetworkBorderGroup=x",
                    "InvalidAddress.NotFound");
     expect_ok("ReleaseAddress&AllocationId=$eip&NetworkBorderGroup=us-east-1");
     expect_refused("DescribeAddresses&PublicIp.1=203.0.113.1", "InvalidAddress.NotFound");
+}
+
+TEST(a_deleted_nat_gateway_is_described_by_id_and_holds_nothing)
+{
+    world.time_ms = (uint64_t)time(NULL) * 1000; /* Reads use the real clock. */
+    world_raise_level(3);
+    make_vpc();
+    make_nat_gateway();
+    expect_ok("DeleteNatGateway&NatGatewayId=$nat");
+    expect_refused("DeleteNatGateway&NatGatewayId=$nat", "NotFound");
+    expect_refused("CreateTags&ResourceId.1=deleted-$nat&Tag.1.Key=a", "InvalidID");
+    expect_ok("ReleaseAddress&AllocationId=$eip");
+    expect_ok("DeleteSubnet&SubnetId=$subnet");
+    expect_ok("DeleteVpc&VpcId=$vpc");
+    expect_contains("DescribeNatGateways&NatGatewayId.1=$nat&NatGatewayId.2=$nat" IN_VPC,
+                    "<state>deleted</state>");
+    ck_assert_uint_eq(count_matches("DescribeNatGateways", "<natGatewayId>"), 0);
+}
+
+TEST(tombstones_are_limited_in_number_and_age)
+{
+    scope(inventory_fini) struct inventory inventory = {0};
+    Vpc__Resource gateway = VPC__RESOURCE__INIT;
+
+    for (unsigned ms = 0; ms <= TOMBSTONES_MAX; ms++) {
+        gateway.id = inventory_text(&inventory, "nat-%u", ms);
+        tombstone_add(&inventory, &gateway, ms);
+    }
+    tombstone_reveal(&inventory, "nat-0", TOMBSTONES_MAX);
+    tombstone_reveal(&inventory, "nat-1", TOMBSTONE_LIFETIME_MS + 1);
+    ck_assert_uint_eq(inventory.count, TOMBSTONES_MAX);
+    tombstone_add(&inventory, &gateway, TOMBSTONE_LIFETIME_MS + TOMBSTONES_MAX - 1);
+    ck_assert_uint_eq(inventory.count, 1);
 }
 
 /* ---- security groups and ACLs */

@@ -1,6 +1,7 @@
 /* Internet gateways, NAT gateways, and the Elastic IP addresses that NAT gateways require. */
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/describe/views.h"
+#include "server/api/ec2/inventory/tombstones.h"
 #include "server/api/render.h"
 
 /* ---- internet gateways */
@@ -230,6 +231,8 @@ int change_delete_nat_gateway(struct ec2_change *c, const void *message)
     if (!gateway)
         return APPLY_REFUSED;
     inventory_remove(c->inventory, gateway);
+    if (c->inventory->settings->level >= TOMBSTONE_LEVEL)
+        tombstone_add(c->inventory, gateway, c->a->now_ms);
     response->nat_gateway_id = gateway->id;
     return 0;
 }

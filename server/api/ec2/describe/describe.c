@@ -8,6 +8,7 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/records.h"
+#include "server/api/ec2/inventory/tombstones.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/page.h"
 #include "server/api/text.h"
@@ -356,6 +357,8 @@ int render_listing(struct render *render)
     packed_rules_each (rule, &page.inventory)
         if ((kind == KIND_RULE || kind == KIND_NONE) && may_pass(&page.list_params, rule))
             inventory_unpack(&page.inventory, rule);
+    for (size_t i = 0; kind == KIND_NAT_GATEWAY && i < page.list_params.ids.count; i++)
+        tombstone_reveal(&page.inventory, text_at(page.list_params.ids, i), render->now_ms);
     if (token && page_position(name, token, (uint8_t *)page.after, &len) != 0)
         check_parameter(&check, "The token is invalid.");
     check_requested_exist(&check, &page);

@@ -168,6 +168,11 @@ static void *nat_gateway_view(struct inventory *inventory, const Vpc__Resource *
     Ec2__NatGatewayAddress *address = VIEW(inventory, nat_gateway_address);
 
     view->nat_gateway_id = gateway->id;
+    if (*gateway->former_vpc_id) {
+        view->vpc_id = gateway->former_vpc_id;
+        view->state = UNCONST("deleted");
+        return view;
+    }
     view->vpc_id = gateway->vpc_id;
     view->subnet_id = gateway->subnet_id;
     view->state = UNCONST("available");

@@ -144,5 +144,5 @@ Vpc__Resource *inventory_get(struct inventory *inventory, const char *id)
 
     if (record)
         inventory_unpack_group(inventory, record->group_id);
-    return inventory_find(inventory, id);
+    return kind_of(id) == KIND_NONE ? NULL : inventory_find(inventory, id); /* Hide tombstones. */
 }

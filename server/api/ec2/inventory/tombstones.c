@@ -1,0 +1,55 @@
+#include "server/api/ec2/inventory/tombstones.h"
+
+#include "proto/base/text.h"
+
+#define PREFIX "deleted-"
+
+static bool has_expired(const Vpc__Resource *tombstone, uint64_t now_ms)
+{
+    return tombstone->created_ms + TOMBSTONE_LIFETIME_MS <= now_ms;
+}
+
+static void prune(struct inventory *inventory, uint64_t now_ms)
+{
+    const Vpc__Resource *oldest = NULL;
+    size_t count = 0;
+
+    for (size_t i = inventory->count; i > 0; i--) {
+        const Vpc__Resource *item = inventory->items[i - 1];
+
+        if (!text_starts_with(item->id, PREFIX))
+            continue;
+        if (has_expired(item, now_ms)) {
+            inventory_remove(inventory, item);
+            continue;
+        }
+        count++;
+        if (!oldest || item->created_ms < oldest->created_ms)
+            oldest = item;
+    }
+    if (count >= TOMBSTONES_MAX)
+        inventory_remove(inventory, oldest);
+}
+
+void tombstone_add(struct inventory *inventory, const Vpc__Resource *gateway, uint64_t now_ms)
+{
+    char *id = inventory_text(inventory, PREFIX "%s", gateway->id);
+    Vpc__Resource *tombstone;
+
+    prune(inventory, now_ms);
+    tombstone = inventory_find(inventory, id); /* An id may be used again. */
+    if (!tombstone)
+        tombstone = inventory_add(inventory, id, UNCONST(""));
+    tombstone->former_vpc_id = gateway->vpc_id;
+    tombstone->created_ms = now_ms;
+}
+
+void tombstone_reveal(struct inventory *inventory, const char *id, uint64_t now_ms)
+{
+    const Vpc__Resource *tombstone =
+        inventory_find(inventory, inventory_text(inventory, PREFIX "%s", id));
+
+    if (tombstone && !has_expired(tombstone, now_ms) && !inventory_find(inventory, id))
+        inventory_add(inventory, UNCONST(id), UNCONST(""))->former_vpc_id =
+            tombstone->former_vpc_id;
+}
