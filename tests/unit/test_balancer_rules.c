@@ -618,6 +618,39 @@ TEST(attributes_of_listeners_do_what_they_say)
 }
 
 static const struct {
+    const char *method, *headers, *status;
+} strictest[] = {
+    {"GET", "x-fine_too: a\tb\r\n", "200"},
+    {"POST", "content-length: 0\r\n", "200"},
+    {"POST", "content-length: 0\r\ncontent-length: 0\r\n", "200"},
+    {"GET", "content-length: 0\r\n", "400"},
+    {"GET", "x-name: caf\xc3\xa9\r\n", "400"},
+    {"GET", "x-name: a\x01\r\n", "400"},
+    {"POST", "Transfer_Encoding: chunked\r\n", "400"},
+};
+
+TEST(the_strictest_mode_rejects_what_the_default_forwards)
+{
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
+
+    add_target(group, 1, ONE);
+    add_listener(lb_config, 1, PORT, forward(group));
+    set(add_listener(lb_config, 2, PORT + 1, forward(group)), "routing.http.desync_mitigation_mode",
+        "strictest");
+    serve(1, lb_config);
+    until_answers(PORT, ONE);
+    for (size_t i = 0; i < ROWS(strictest); i++) {
+        const char *method = strictest[i].method, *headers = strictest[i].headers;
+
+        ck_assert_mem_eq(ask_with(PORT, request_for(method, "/", headers)), "HTTP/1.1 200", 12);
+        ck_assert_mem_eq(ask_with(PORT + 1, request_for(method, "/", headers)) +
+                             strlen("HTTP/1.1 "),
+                         strictest[i].status, 3);
+    }
+}
+
+static const struct {
     const char *is_preserved;
     unsigned port;
     const char *sent, *got;

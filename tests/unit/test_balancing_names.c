@@ -112,6 +112,16 @@ TEST(what_0_2_0_refuses_is_taken_from_level_3_on)
     ck_assert_int_eq(attribute_check(OF_NETWORK_GROUP, key, "false", 3), ATTRIBUTE_IS_VALID);
 }
 
+TEST(the_strictest_mode_needs_level_3_and_monitor_is_unsupported)
+{
+    static const char key[] = "routing.http.desync_mitigation_mode";
+
+    ck_assert_int_eq(attribute_check(OF_APPLICATION, key, "strictest", 2),
+                     ATTRIBUTE_IS_UNSUPPORTED);
+    ck_assert_int_eq(attribute_check(OF_APPLICATION, key, "strictest", 3), ATTRIBUTE_IS_VALID);
+    ck_assert_int_eq(attribute_check(OF_APPLICATION, key, "monitor", 3), ATTRIBUTE_IS_UNSUPPORTED);
+}
+
 TEST(what_was_not_changed_has_its_default)
 {
     Elbv2__Attribute delay = ELBV2__ATTRIBUTE__INIT, *changed[] = {&delay}, **all = NULL;

@@ -13,8 +13,9 @@ enum form {
     BOOLEAN_FROM_LEVEL_3, /* Like BOOLEAN from level 3 on, and DEFAULT_ONLY below it. */
     NUMBER,               /* From `low` to `high`. */
     NUMBER_OR_DEFAULT,
-    CHOICE, /* One of `choices`, which are separated by spaces. */
-    TEXT,   /* Printable, at most `high` bytes. */
+    CHOICE,             /* One of `choices`, which are separated by spaces. */
+    OTHER_FROM_LEVEL_3, /* Like DEFAULT_ONLY, but level 3 also supports `choices`. */
+    TEXT,               /* Printable, at most `high` bytes. */
 };
 
 /* One attribute. Each resource type has a table of these, in response order. */
@@ -55,7 +56,7 @@ static const struct row application_rows[] = {
     {"routing.http.preserve_host_header.enabled", OFF, BOOLEAN, 0, 0, NULL},
     {"routing.http.xff_header_processing.mode", "append", CHOICE, 0, 0, "append preserve remove"},
     {"routing.http.x_amzn_tls_version_and_cipher_suite.enabled", OFF, BOOLEAN, 0, 0, NULL},
-    {"routing.http.desync_mitigation_mode", "defensive", DEFAULT_ONLY, 0, 0, NULL},
+    {"routing.http.desync_mitigation_mode", "defensive", OTHER_FROM_LEVEL_3, 0, 0, "strictest"},
     {"waf.fail_open.enabled", OFF, DEFAULT_ONLY, 0, 0, NULL},
     {"zonal_shift.config.enabled", OFF, DEFAULT_ONLY, 0, 0, NULL},
     {0},
@@ -218,6 +219,9 @@ enum attribute_outcome attribute_check(enum attribute_owner owner, const char *k
     switch (row->form) {
     case DEFAULT_ONLY:
         return ATTRIBUTE_IS_UNSUPPORTED;
+    case OTHER_FROM_LEVEL_3:
+        return level >= 3 && word_is_among(value, row->choices) ? ATTRIBUTE_IS_VALID
+                                                                : ATTRIBUTE_IS_UNSUPPORTED;
     case BOOLEAN:
     case BOOLEAN_FROM_LEVEL_3:
         is_valid = word_is_among(value, ON " " OFF);

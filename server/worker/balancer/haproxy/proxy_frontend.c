@@ -301,6 +301,20 @@ static void append_challenges(struct buffer *out, const Balancer__AcmeChallenges
         out, " if { path_reg '^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$' } acme_host\n");
 }
 
+/* Reject the HTTP/1 requests that HAProxy's parser accepts, but a target's might split differently.
+ */
+static void append_strictest(struct buffer *out)
+{
+    buffer_append_text(
+        out,
+        "    acl ambiguous req.hdrs -m reg '[^[:print:]\\t\\r\\n]'\n"
+        "    acl ambiguous req.hdr_names -i -m reg '(^|,)(content_length|transfer_encoding)(,|$)'\n"
+        "    acl has_body req.fhdr(content-length) -m found\n"
+        "    acl has_body req.fhdr(transfer-encoding) -m found\n"
+        "    acl http1 fc_http_major eq 1\n"
+        "    http-request deny deny_status 400 if http1 ambiguous || http1 METH_GET has_body\n");
+}
+
 static void append_http(struct buffer *out, const struct proxy_file *file,
                         const Balancer__Listener *listener)
 {
@@ -318,6 +332,8 @@ static void append_http(struct buffer *out, const struct proxy_file *file,
     proxy_log_append_frontend(out, listener);
     if (listener_has_access_log(listener))
         append_actions(out, file, listener, actions_append_log_vars);
+    if (SETTING_IS(listener, "routing.http.desync_mitigation_mode", "strictest"))
+        append_strictest(out);
     append_pick(out, file, listener, "http-request");
     if (strcmp(listener->protocol, "HTTP") == 0)
         append_challenges(out, file->configuration->acme_challenges);
