@@ -27,7 +27,8 @@ struct page page_begin_named(struct render *render, const char *listing, struct 
                              const char *token, size_t size)
 {
     if (token && page_position(listing, token, scan.key.at, &scan.key.len) != 0) {
-        page_refuse(render);
+        if (!render->problem)
+            page_refuse(render);
         scan.done = true;
     }
     return (struct page){.render = render, .listing = listing, .scan = scan, .remaining = size};
