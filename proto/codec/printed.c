@@ -45,7 +45,6 @@ static const struct terse_type terse[] = {
     {&ecs__container_override__descriptor, {NULL}},
     {&ecs__container__descriptor, {"network_bindings", "network_interfaces"}},
     {&ecs__deployment__descriptor, {NULL}},
-    {&ecs__express_gateway_container__descriptor, {"environment", "secrets"}},
     {&ecs__service_managed_ebs_volume__descriptor, {NULL}},
     {&acm__certificate_detail__descriptor,
      {"subject_alternative_names", "in_use_by", "key_usages", "extended_key_usages"}},
