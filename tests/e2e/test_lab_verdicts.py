@@ -100,7 +100,7 @@ def test_isolate_cuts_tasks_off(tmp_path):
 
 
 def test_isolate_cuts_off_the_scenarios_own_clients(tmp_path):
-        os.mkfifo(tmp_path / "isolated")
+    os.mkfifo(tmp_path / "isolated")
     (tmp_path / "client.py").write_text("""import os, pathlib, signal, socket
 held = socket.create_connection((os.environ["WEB_HOST"], int(os.environ["WEB_PORT"])))
 os.system("busybox wget -qO- -Y off $WEB_URL && touch accepted")

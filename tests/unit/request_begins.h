@@ -614,10 +614,10 @@ static const struct {
     {"asg.DeleteLaunchConfiguration", "{\"LaunchConfigurationName\":\"?a|b\"}"},
     {"asg.CreateAutoScalingGroup",
      "{" SCALING_GROUP ",\"MinSize\":0,\"MaxSize\":3,\"AvailabilityZones\":[\"us-east-1a\"],"
-                       "\"LaunchConfigurationName\":\"?a|b\"}"},
+     "\"LaunchConfigurationName\":\"?a|b\"}"},
     {"asg.CreateAutoScalingGroup",
      "{" SCALING_GROUP ",\"MinSize\":0,\"MaxSize\":3,\"AvailabilityZones\":[\"us-east-1a\"],"
-                       "\"LaunchTemplate\":{\"LaunchTemplateName\":\"?web|api\"}}"},
+     "\"LaunchTemplate\":{\"LaunchTemplateName\":\"?web|api\"}}"},
     {"asg.UpdateAutoScalingGroup", "{" SCALING_GROUP "}"},
     {"asg.DeleteAutoScalingGroup", "{" SCALING_GROUP "}"},
     {"asg.SuspendProcesses", "{" SCALING_GROUP "}"},

@@ -234,7 +234,7 @@ static const struct {
     {"PutParameter", "{\"Name\":\"b\",\"Type\":\"Text\",\"Value\":\"x\"}", "ValidationException",
      "Type must be String, StringList or SecureString."},
     {"PutParameter", "{\"Name\":\"b\",\"Type\":\"SecureString\",\"Value\":\"x\",\"KeyId\":\"k\"}",
-     "ValidationException", "KeyId is not supported by Cais."},
+     "ValidationException", "KeyId is not supported: Cais has no KMS keys"},
     {"PutParameter", "{\"Name\":\"b\",\"Type\":\"String\",\"Value\":\"x\",\"Tier\":\"Advanced\"}",
      "ValidationException", "Tier is not supported"},
     {"GetParameter", "{\"Name\":\"x\"}", "ParameterNotFound", "Parameter x not found."},

@@ -22,8 +22,8 @@ static const char *const suspicious[] = {
 /* Return whether a member only names something, and so holds no secret. */
 static bool is_name(const char *field)
 {
-    static const char *const ends[] = {"_id",   "_ids",  "_arn",      "_arns",
-                                       "_name", "_type", "value_from"};
+    static const char *const ends[] = {"_id",   "_ids",  "_arn",    "_arns",
+                                       "_name", "_type", "_status", "value_from"};
     size_t len = strlen(field);
 
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
