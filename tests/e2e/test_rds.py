@@ -102,6 +102,7 @@ def site(lab):
         made.rds.create_db_parameter_group(DBParameterGroupName=group, DBParameterGroupFamily=family, Description=group)
         made.set_parameter(group, "max_connections", "42", "pending-reboot")
     made.set_parameter("maria", "character_set_client", "latin2", "immediate")
+    made.set_parameter("maria", "time_zone", "Asia/Tokyo", "immediate")
     made.create("ha", Engine="postgres", MultiAZ=True, ManageMasterUserPassword=True, DBSubnetGroupName="two", Tags=[{"Key": "drill", "Value": "yes"}])
     made.create("pg", Engine="postgres", MasterUserPassword=PASSWORD, DBParameterGroupName="pg", AvailabilityZone="us-east-1c", Port=5433,
                 DeletionProtection=True, StorageEncrypted=True, EnableCloudwatchLogsExports=["postgresql"])
@@ -127,6 +128,9 @@ def test_an_available_instance_answers_with_its_settings(site):
 
     site.wait("maria")
     assert site.mariadb("maria", "create table kept as select 8; select @@max_connections, @@global.character_set_client") == ["42", "latin2"]
+    assert site.mariadb("maria", "select hour(from_unixtime(0))") == ["9"]
+    # Such a view can be restored only after its definer.
+    site.mariadb("maria", "create function one() returns int return 1; create view seen as select * from kept where one()")
     site.rds.create_db_snapshot(DBInstanceIdentifier="maria", DBSnapshotIdentifier="manual")
 
 
@@ -176,7 +180,7 @@ def test_mariadb_is_restored_as_it_was(site):
     site.wait("maria")
     assert site.mariadb("maria", "select * from kept", "another password") == ["8"]
     site.wait("copy")
-    assert site.mariadb("copy", "select * from kept") == ["8"]
+    assert site.mariadb("copy", "select * from seen") == ["8"]
     site.rds.delete_db_snapshot(DBSnapshotIdentifier="manual")
     for name in ("maria", "copy"):
         site.rds.delete_db_instance(DBInstanceIdentifier=name, SkipFinalSnapshot=True)

@@ -108,12 +108,13 @@ static const char mysql[] =
     "! has mariadbd || server=mariadbd client=mariadb tool=mariadb-\n"
     "admin='--no-defaults --user=root --socket=/tmp/mysql.sock'\n"
     "answers() { ${tool}admin $admin ping; }\n"
+    /* Without --flush-privileges, a restore fails at a view whose definer is not loaded yet. */
     "dump() {\n"
     "  mkdir $1\n"
     "  ${tool}dump $admin --all-databases --single-transaction --routines --events --hex-blob \\\n"
-    "    --max-allowed-packet=1G >$1/all.sql\n"
+    "    --flush-privileges --max-allowed-packet=1G >$1/all.sql\n"
     "}\n"
-    /* Some of RDS's parameters are not server options. Named time zones are not installed. */
+    /* Some of RDS's parameters are not server options. The time zone tables are empty. */
     "exec_server() {\n"
     "  data=$1; shift\n"
     "  echo 'SET sql_mode = NO_BACKSLASH_ESCAPES;' >/tmp/init.sql\n"
@@ -124,7 +125,9 @@ static const char mysql[] =
     "      printf 'SET GLOBAL %s = %s;\\n' ${name#--} \"$(sql_string \"$value\")\" \\\n"
     "        >>/tmp/init.sql ;;\n"
     "    --time_zone=UTC) set -- \"$@\" --default-time-zone=+00:00 ;;\n"
-    "    --time_zone=*) set -- \"$@\" \"--default-time-zone=$value\" ;;\n"
+    "    --time_zone=*)\n"
+    "      if [ -f \"/usr/share/zoneinfo/$value\" ]; then export TZ=\"$value\"\n"
+    "      else set -- \"$@\" \"--default-time-zone=$value\"; fi ;;\n"
     "    *) set -- \"$@\" \"$option\" ;;\n"
     "    esac\n"
     "  done\n"
