@@ -178,11 +178,26 @@ static void allow_snapshots(void)
     change("UpdateSettings", "'set':[{'name':'rds-backups','value':'/backups'}]");
 }
 
+static void join_worker(unsigned number, char *zone, char *version, char *attribute_name)
+{
+    Command__RegisterWorker worker = COMMAND__REGISTER_WORKER__INIT;
+    Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT, *attributes = &attribute;
+
+    attribute.name = attribute_name;
+    worker.id = worker.name = id_of(number);
+    worker.cluster = "default";
+    worker.zone = zone;
+    worker.version = version;
+    worker.cpu = worker.memory = 4096;
+    worker.session = worker.n_attributes = 1;
+    worker.attributes = &attributes;
+    APPLY(REGISTER_WORKER, register_worker, &worker);
+}
+
 static void set_up(void)
 {
     Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-    Command__RegisterWorker worker = COMMAND__REGISTER_WORKER__INIT;
 
     world_open();
     rng_seed(&rng, 1);
@@ -193,13 +208,7 @@ static void set_up(void)
     for (raise.level = 1; raise.level <= 3; raise.level++)
         APPLY(RAISE_LEVEL, raise_level, &raise);
     create_cluster("default");
-    worker.id = id_of(1);
-    worker.cluster = worker.name = "default";
-    worker.zone = "us-east-1a";
-    worker.version = "0.3.0";
-    worker.cpu = worker.memory = 4096;
-    worker.session = 1;
-    APPLY(REGISTER_WORKER, register_worker, &worker);
+    join_worker(1, "us-east-1a", "0.3.0", "plain");
     change("CreateDBParameterGroup", GROUP ",'DBParameterGroupFamily':'postgres17'");
     change("CreateDBInstance", NEW "," DB "," GROUP);
     run_task();
@@ -254,8 +263,37 @@ TEST(what_cannot_be_honoured_is_refused)
 {
     for (int i = 0; i < ROWS(refusals); i++)
         assert_has(call(refusals[i].operation, refusals[i].members), refusals[i].error);
+}
+
+TEST(parameters_cannot_run_commands_name_paths_or_skip_passwords)
+{
+    static const char *const parameters[][2] = {{"archive_command", "true"},
+                                                {"wsrep_notify_cmd", "true"},
+                                                {"skip_gr", "1"},
+                                                {"enable_skip_grant_tables", "1"},
+                                                {"innodb_log_group_home", "/tmp"},
+                                                {"log_error", "../log"}};
+
+    for (int i = 0; i < ROWS(parameters); i++) {
+        scope(text_free) char *members =
+            mem_format(GROUP ",'Parameters':[{'ParameterName':'%s','ParameterValue':'%s','"
+                             "ApplyMethod':'immediate'}]",
+                       parameters[i][0], parameters[i][1]);
+
+        assert_has(call("ModifyDBParameterGroup", members), "Cais");
+    }
+}
+
+TEST(multi_az_counts_only_workers_that_could_take_over)
+{
     change("UpdateSettings", "'set':[{'name':'rds-file-system','value':'fs-1'}]");
+    join_worker(2, "us-east-1b", "0.3.0", "cais.efs.fs-1");
+    join_worker(3, "us-east-1c", "0.2.0", "cais.efs.fs-1");
     assert_has(call("CreateDBInstance", NEW ",'MultiAZ':true"), "two zones");
+    join_worker(4, "us-east-1c", "0.3.0", "cais.efs.fs-1");
+    change("CreateDBInstance", NEW ",'MultiAZ':true");
+    assert_has(call("ModifyDBInstance", DB ",'MultiAZ':true,'ApplyImmediately':true"),
+               "has the data");
 }
 
 /* Print the newest definition, and return the password that it names. The caller frees that. */
@@ -291,6 +329,7 @@ TEST(changes_reach_the_task_definition)
     second = print_definition();
     ck_assert_str_ne(first, second);
     assert_has(buffer_text(&printed), "[\"serve\"]");
+    assert_has(buffer_text(&printed), "agentVersion >= 0.3");
     assert_has(buffer_text(&printed), "library/postgres:17.2");
     assert_has(buffer_text(&printed), "\"memory\":16384");
     assert_has(buffer_text(&printed), "/aws/rds/instance/db/postgresql");

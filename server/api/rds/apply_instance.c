@@ -126,8 +126,9 @@ static int reboot(struct apply *a, Database__Instance *instance, bool fails_over
         return refuse_state(a, "The DB instance %s is not available.", instance->name);
     r = db_find_zone(a->txn, instance, parts.worker->zone, &other_zone);
     if (r == 0 && !other_zone)
-        return refuse_state(a, "No other zone of the DB instance %s has an active worker.",
-                            instance->name);
+        return refuse_state(
+            a, "No other zone of the DB instance %s has an active worker with its file system.",
+            instance->name);
     if (r == 0)
         r = db_restart(a, instance, "rebooting");
     text_set(&instance->avoided_zone, parts.worker->zone);

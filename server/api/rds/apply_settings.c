@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "proto/base/text.h"
+#include "proto/level/agent_version.h"
 #include "proto/limits/rds.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/attach/vpc_choice.h"
@@ -128,12 +129,16 @@ static int resolve_network(struct apply *a, Database__Instance *instance)
 static int resolve_multi_az(struct apply *a, Database__Instance *instance)
 {
     scope(text_free) char *file_system = NULL, *first = NULL, *second = NULL;
+    scope(db_parts_fini) struct db_parts parts = {0};
     int r = db_setting(a, "rds-file-system", &file_system);
 
     if (r == 0 && !file_system)
         return db_refuse_combination(
             a, "MultiAZ needs a file system that the workers of several zones share: name it with "
                "`cais settings set rds-file-system=fs-ID`.");
+    text_set(&instance->file_system, file_system);
+    if (r == 0)
+        r = db_parts_read(a->txn, instance, &parts);
     if (r == 0)
         r = db_find_zone(a->txn, instance, NULL, &first);
     if (r == 0)
@@ -141,11 +146,15 @@ static int resolve_multi_az(struct apply *a, Database__Instance *instance)
     if (r < 0)
         return err_up(r);
     if (!second)
-        return db_refuse(
-            a, "DBSubnetGroupDoesNotCoverEnoughAZs",
-            "MultiAZ needs workers of the cluster %s in two zones of the subnet group.",
-            instance->cluster);
-    text_set(&instance->file_system, file_system);
+        return db_refuse(a, "DBSubnetGroupDoesNotCoverEnoughAZs",
+                         "MultiAZ needs workers of the cluster %s in two zones of the subnet "
+                         "group, with the file system %.64s and release " AGENT_STATEFUL_RELEASE
+                         " or later.",
+                         instance->cluster, file_system);
+    if (parts.worker && !db_worker_can_take_over(parts.worker, file_system))
+        return db_refuse_combination(
+            a, "MultiAZ needs the file system %.64s on the worker %.64s, which has the data.",
+            file_system, parts.worker->name);
     free(steal(instance->spec->availability_zone));
     return 0;
 }

@@ -3,6 +3,9 @@
 #include <inttypes.h>
 
 #include "proto/base/text.h"
+#include "proto/efs/efs_volume.h"
+#include "proto/level/agent_version.h"
+#include "proto/task/attributes.h"
 #include "proto/task/provider.h"
 #include "server/api/ec2/attach/vpc_choice.h"
 #include "server/api/ecs/tables.h"
@@ -134,8 +137,18 @@ const char *db_status(const Database__Instance *instance, const struct db_parts 
 
 /* ---- zones */
 
+bool db_worker_can_take_over(const State__Worker *worker, const char *file_system)
+{
+    char attribute[EFS_ATTRIBUTE_BYTES];
+
+    efs_attribute(efs_id_is_pooled(file_system) ? EFS_POOL : file_system, NULL, attribute);
+    return agent_is_stateful(worker->version) &&
+           (attribute_find(worker, attribute) || attribute_find(worker, EFS_ANY_ATTRIBUTE));
+}
+
 struct zone_search {
     const struct vpc_choice *vpc;
+    const char *file_system;
     const char *except;
     char **out;
 };
@@ -153,6 +166,7 @@ static int visit_worker(void *context, struct txn *txn, uint64_t seq)
         return r < 0 ? err_up(r) : WALK_CONTINUE;
     if (!usage->connected || worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE ||
         provider_is_fargate(worker->capacity_provider) ||
+        !db_worker_can_take_over(worker, search->file_system) ||
         text_equals(search->except, worker->zone) || !vpc_choice_subnet(search->vpc, worker->zone))
         return WALK_CONTINUE;
     *search->out = mem_string(worker->zone);
@@ -170,6 +184,6 @@ int db_find_zone(struct txn *txn, const Database__Instance *instance, const char
         r = table_cluster_by_name(txn, instance->cluster, &cluster);
     if (r == 0)
         r = table_workers(txn, cluster->seq, 0, visit_worker,
-                          &(struct zone_search){&vpc, except, out_zone});
+                          &(struct zone_search){&vpc, instance->file_system, except, out_zone});
     return r < 0 ? err_up(r) : 0;
 }

@@ -43,7 +43,11 @@ static inline bool db_is_available(const Database__Instance *instance, const str
 /* Return DBInstanceStatus, which may point into `instance`. */
 const char *db_status(const Database__Instance *instance, const struct db_parts *parts);
 
+/* Return whether the worker has the file system, and an agent that runs exclusive tasks. */
+bool db_worker_can_take_over(const State__Worker *worker, const char *file_system);
+
 /* Find a zone of the instance's subnets, other than `except`, that has an active and connected
- * worker. *out_zone stays NULL if there is none; the caller frees it. `except` may be NULL. */
+ * worker that can take over. *out_zone stays NULL if there is none; the caller frees it. `except`
+ * may be NULL. */
 int db_find_zone(struct txn *txn, const Database__Instance *instance, const char *except,
                  char **out_zone);

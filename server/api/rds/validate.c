@@ -146,12 +146,14 @@ static void check_family(struct check *check, const char *text)
             text);
 }
 
-/* Cais sets these itself, or they would endanger the data, or only AWS's engines have them. */
+/* Cais sets these itself, or they would endanger the data, or only AWS's engines have them. MariaDB
+ * also accepts abbreviated names, so values are checked for paths too. */
 static void check_parameter_name(struct check *check, const char *text)
 {
-    const char *const *fixed = CHOICES(
-        "port", "listen_addresses", "bind_address", "*socket*", "*dir", "*_directory", "*_file",
-        "user", "ssl", "fsync", "full_page_writes", "skip_grant*", "skip_net*", "loose_*", "rds.*");
+    const char *const *fixed =
+        CHOICES("port", "listen_addresses", "bind_address", "*socket*", "*dir", "*_directory",
+                "*_file", "user", "ssl", "fsync", "full_page_writes", "*_command", "*_cmd",
+                "wsrep*", "*skip_g*", "*skip_ne*", "loose_*", "rds.*");
 
     if (!is_name(text, ALNUM "_.") ||
         (matches_any(text, fixed) && !text_equals(text, "rds.force_ssl")))
@@ -162,6 +164,8 @@ static void check_parameter_value(struct check *check, const char *text)
 {
     if (!text || !is_printable(text))
         check_parameter(check, "ParameterValue is required, and must be printable ASCII.");
+    else if (matches_any(text, CHOICES("/*", "*../*")))
+        check_unsupported(check, true, "A path in ParameterValue");
     else
         check_unsupported(check, strchr(text, '{'), "A formula in ParameterValue");
 }

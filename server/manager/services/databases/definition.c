@@ -148,6 +148,8 @@ json_t *db_definition(const State__Settings *settings, const Database__Instance 
                                                  runs_engine(instance) ? name : ""));
     }
     json_object_set_new(container, "mountPoints", mounts);
-    return json_pack("{ss ss so s[o]}", "family", name, "networkMode", "awsvpc", "volumes", volumes,
-                     "containerDefinitions", container);
+    /* An older agent could not back up, restore, move or delete the volume. */
+    return json_pack("{ss ss so s[o] s[{ss ss}]}", "family", name, "networkMode", "awsvpc",
+                     "volumes", volumes, "containerDefinitions", container, "placementConstraints",
+                     "type", "memberOf", "expression", "agentVersion >= 0.3");
 }
