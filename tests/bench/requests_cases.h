@@ -13,6 +13,11 @@
 #define SERVICE_TASK "a0000000000000000000000000000001"
 #define LARGE_WORKER "b0000000000000000000000000000001"
 
+/* The claims are {"iss":"https://ci.test","sub":"s","aud":"c","exp":1}. */
+#define WEB_TOKEN                                                                                  \
+    "eyJhbGciOiJSUzI1NiJ9."                                                                        \
+    "eyJpc3MiOiJodHRwczovL2NpLnRlc3QiLCJzdWIiOiJzIiwiYXVkIjoiYyIsImV4cCI6MX0.AAAAAA"
+
 #define NEW_SERVICE(more)                                                                          \
     {                                                                                              \
         "ecs:CreateService", "{'service_name':'new'," more "}"                                     \
@@ -235,4 +240,9 @@ static const struct request_case {
      "{'receipt_handle':'$made','entries':[{'id':'1','receipt_handle':'$made','visibility_timeout':"
      "1}]}",
      {RECEIVED}},
+
+    {"sts",
+     "AssumeRoleWithWebIdentity",
+     "{'web_identity_token':'" WEB_TOKEN "'}",
+     {{"iam:AddClientIDToOpenIDConnectProvider"}}},
 };

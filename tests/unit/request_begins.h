@@ -5,6 +5,10 @@
  */
 #pragma once
 
+#include "proto/task/task_network.h"
+
+#define DEFAULT_VPC "\"VPC\":{\"VPCId\":\"" VPC_ID "\",\"VPCRegion\":\"us-east-1\"}"
+
 /* A certificate for example.com, valid from 1970 to 2099, as base64-encoded PEM. */
 #define CERTIFICATE                                                                                \
     "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJSakNCN2FBREFnRUNBZ01CQXFzd0NnWUlLb1pJemow"         \
@@ -307,20 +311,20 @@ static const struct {
                                  "\"a\",\"Value\":\"b\"}]}"},
     {"acm.RemoveTagsFromCertificate",
      "{\"CertificateArn\":\"@certificate_arn\",\"Tags\":[{\"Key\":\"a\"}]}"},
+    /* In this order, the associations find a private zone and a second VPC. */
+    {"ec2.CreateVpc", "{\"CidrBlock\":\"10.9.0.0/16\"}"},
+    {"route53.CreateHostedZone", "{\"Name\":\"a.test\",\"CallerReference\":\"c\"," DEFAULT_VPC "}"},
+    {"route53.AssociateVpcWithHostedZone", "{\"HostedZoneId\":\"@hosted_zone_id\",\"VPC\":{"
+                                           "\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-1\"}}"},
+    {"route53.DisassociateVpcFromHostedZone",
+     "{\"HostedZoneId\":\"@hosted_zone_id\"," DEFAULT_VPC "}"},
     {"route53.CreateHostedZone", "{\"Name\":\"?a.test|test\",\"CallerReference\":\"?a|b\"}"},
-    {"route53.CreateHostedZone", "{\"Name\":\"a.test\",\"CallerReference\":\"c\",\"VPC\":{"
-                                 "\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-1\"}}"},
     {"route53.GetHostedZone", "{\"Id\":\"@hosted_zone_id\"}"},
     {"route53.DeleteHostedZone", "{\"Id\":\"@hosted_zone_id\"}"},
     {"route53.UpdateHostedZoneComment", "{\"Id\":\"@hosted_zone_id\"}"},
     {"route53.GetChange", "{\"Id\":\"C1\"}"},
     {"route53.GetDnssec", "{\"HostedZoneId\":\"@hosted_zone_id\"}"},
     {"route53.ListResourceRecordSets", "{\"HostedZoneId\":\"@hosted_zone_id\"}"},
-    {"route53.AssociateVpcWithHostedZone", "{\"HostedZoneId\":\"@hosted_zone_id\",\"VPC\":{"
-                                           "\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-1\"}}"},
-    {"route53.DisassociateVpcFromHostedZone",
-     "{\"HostedZoneId\":\"@hosted_zone_id\",\"VPC\":{\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-"
-     "1\"}}"},
     {"route53.ListHostedZonesByVpc", "{\"VPCId\":\"@vpc_id\",\"VPCRegion\":\"us-east-1\"}"},
     {"route53.ChangeResourceRecordSets",
      "{\"HostedZoneId\":\"@hosted_zone_id\",\"ChangeBatch\":{\"Changes\":[{\"Action\":\"?UPSERT|"

@@ -414,7 +414,8 @@ static void populate(void)
     for (size_t i = 0; i < sizeof request_seeds / sizeof *request_seeds; i++)
         for (size_t row = 0; row < operation_count(); row++)
             if (is_of(row, request_seeds[i].type) && is_selected(row) &&
-                HAS_VERB(row, "Create", "Register", "Put", "Run", "Import"))
+                HAS_VERB(row, "Create", "Register", "Put", "Run", "Import", "AssociateVpcWith",
+                         "DisassociateVpcFrom"))
                 step(row, request_seeds[i].json, 0);
     for (size_t row = 0; row < operation_count(); row++)
         if (HAS_VERB(row, "List") && is_selected(row))
