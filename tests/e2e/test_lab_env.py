@@ -43,3 +43,13 @@ def test_a_lab_names_the_other_region_and_hides_real_keys(tmp_path, monkeypatch)
         wait_until("the status names the client's region", lambda: "--region ap-south-1" in lab.cais("status").stdout)
     finally:
         lab.down()
+
+
+def test_a_lab_can_stand_in_for_another_architecture(fresh_lab, monkeypatch):
+    other = "x86_64" if os.uname().machine == "aarch64" else "arm64"
+    monkeypatch.setenv("CAIS_ATTRIBUTE", f"ecs.cpu-architecture={other}")
+    fresh_lab.up("--managers", "1", "--workers", "1", "--runtime", "hollow")
+    ecs = fresh_lab.client()
+    ecs.register_task_definition(family="web", runtimePlatform={"cpuArchitecture": other.upper()},
+                                 containerDefinitions=[{"name": "web", "image": "web", "memory": 16}])
+    assert len(ecs.run_task(taskDefinition="web")["tasks"]) == 1
