@@ -413,7 +413,8 @@ static void check_balancing_attributes(void)
 
         attributes_append(of, NULL, 0, &all, &count);
         for (size_t i = 0; i < count; i++) {
-            if (attribute_check(of, all[i]->key, "other", levels_known.highest) !=
+            /* No attribute's default, and the only other value of desync_mitigation_mode. */
+            if (attribute_check(of, all[i]->key, "strictest", levels_known.highest) !=
                 ATTRIBUTE_IS_UNSUPPORTED)
                 need_row("attribute", all[i]->key);
             elbv2__attribute__free_unpacked(all[i], NULL);
