@@ -253,9 +253,9 @@ const struct flag manager_flags[] = {
     {"rds-file-system", "fs-ID",
      "the workers' shared file system for new Multi-AZ DB instances [none]",
      FIELD(rds.file_system)},
-    {"rds-encryption", "none|disks|waived",
-     "for DB instances with StorageEncrypted: refuse them; declare that the workers' disks and the "
-     "shared file system are encrypted; or accept them unencrypted [none]",
+    {"rds-encryption", "MODE",
+     "for DB instances with StorageEncrypted: none refuses them; disks declares that the workers' "
+     "disks and the shared file system are encrypted; waived accepts them unencrypted [none]",
      FIELD(rds.encryption)},
     {"rds-backups", "REPOSITORY", "the restic repository for new DB snapshots [none]",
      FIELD(rds.backups)},
