@@ -22,6 +22,7 @@ LINES = {"logs", "events", "audit"}  # They print an object a line.
 SCRIPT = """
 lab up: --api 127.0.0.1:{port} --workers 3 --runtime process
 lab status:
+lab env:
 status:
 version:
 version: --check

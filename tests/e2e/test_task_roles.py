@@ -158,7 +158,9 @@ SERVICES = {
     "CloudTrail": ("cloudtrail", "CloudTrail_20131101."), "CloudWatch": ("monitoring", "GraniteServiceVersion20100801."),
     "CloudWatch Logs": ("logs", "Logs_20140328."), "SNS": ("sns", "AmazonSimpleNotificationService."),
     "SQS": ("sqs", "AmazonSQS."), "EventBridge": ("events", "AWSEvents."), "Scheduler": ("scheduler", "AWSChronosService."),
-    "Fault Injection Service": ("fis", "FaultInjectionSimulator."),
+    "Fault Injection Service": ("fis", "FaultInjectionSimulator."), "KMS": ("kms", "TrentService."),
+    "EFS": ("elasticfilesystem", "MagnolioAPIService_v20150201."), "RDS": ("rds", "AmazonRDSv19."),
+    "Auto Scaling": ("autoscaling", "AutoScaling_2011_01_01."),
 }
 
 

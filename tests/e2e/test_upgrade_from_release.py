@@ -113,7 +113,7 @@ def service(cluster, old):
 def default_rule(cluster):
     """Whom the default security group lets in."""
     (group,) = cluster.client("m1", service="ec2").describe_security_groups()["SecurityGroups"]
-    return group["IpPermissions"][0]
+    return {"PrefixListIds": [], **group["IpPermissions"][0]}  # 0.2.0 lacks that member.
 
 
 def test_forth_and_back_and_forth(cluster, service, old, old_level):
