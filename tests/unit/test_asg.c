@@ -95,7 +95,7 @@ static void remove_machine(uint64_t worker_seq)
 
 /* Apply the leader's decision at this time after the last update, by managed scaling if `pool` is
  * not NULL. Return the worker that it terminates, or 0. */
-static uint64_t decide(uint64_t later_ms, const struct managed_pool *pool)
+static uint64_t decide(uint64_t later_ms, struct managed_pool *pool)
 {
     Fleet__Step *step = (Fleet__Step *)message_new(&fleet__step__descriptor);
     struct group_view view = {.in_after_ms = IN_AFTER_MS};
@@ -104,6 +104,8 @@ static uint64_t decide(uint64_t later_ms, const struct managed_pool *pool)
 
     ck_assert_int_eq(group_view_read(world.env, "pool", &view), 0);
     view.wall_ms = view.group->resized_ms + later_ms;
+    if (pool && !pool->resized_ms) /* It is counted now. */
+        pool->resized_ms = view.group->resized_ms;
     if (pool ? group_plan_resize(&view, pool, &memory, 0, step)
              : group_plan_termination(&view, step))
         apply_step(*step);
@@ -239,6 +241,20 @@ TEST(managed_scaling_stays_within_the_sizes)
     pool.reservation.needed = 2; /* The machines never came, and are no longer needed. */
     decide(DAY_MS, &pool);
     ck_assert_int_eq(number_at(ok(DESCRIBE, ""), GROUP "DesiredCapacity"), 2);
+}
+
+TEST(managed_scaling_ignores_a_count_from_before_the_group)
+{
+    struct managed_pool pool = {.cluster = "default",
+                                .rules = {.target_percent = 100, .min_step = 1, .max_step = 10},
+                                .resized_ms = 1};
+
+    ok(CREATE, SIZED TEMPLATE_WEB ",'min_size':0,'desired_capacity':3");
+    decide(DAY_MS, &pool);
+    ck_assert_int_eq(number_at(ok(DESCRIBE, ""), GROUP "DesiredCapacity"), 3);
+    pool.resized_ms = 0;
+    decide(DAY_MS, &pool);
+    ck_assert_int_eq(number_at(ok(DESCRIBE, ""), GROUP "DesiredCapacity"), 0);
 }
 
 TEST(a_deleted_group_waits_for_machines_on_their_way)

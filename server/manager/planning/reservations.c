@@ -56,7 +56,9 @@ static int add_managed(struct pool_list *pool_list, const State__Cluster *cluste
 {
     const Ecs__AutoScalingGroupProvider *group = provider->spec->auto_scaling_group_provider;
     struct managed_pool *pool;
-    int r = table_has(pool_list->core->txn, &asg_table, key_text(provider_pool(provider->spec)));
+    scope(asg_free) Fleet__Group *record = NULL;
+    int r = table_get(pool_list->core->txn, &asg_table, key_text(provider_pool(provider->spec)),
+                      &record);
 
     pool_list->pools = mem_resize(pool_list->pools, pool_list->count + 1, sizeof *pool_list->pools);
     pool = &pool_list->pools[pool_list->count++];
@@ -70,6 +72,7 @@ static int add_managed(struct pool_list *pool_list, const State__Cluster *cluste
                                    ECS__MANAGED_TERMINATION_PROTECTION__VALUE__ENABLED;
     reservation_of(pool_list->core->view, cluster->seq, pool->name, &pool->reservation);
     pool->has_group = r == 0 || provider->had_group;
+    pool->resized_ms = record ? record->resized_ms : 0;
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -20,7 +20,8 @@ struct managed_pool {
     char name[LIMIT_NAME_CHARS + 1];
     struct pool_rules rules;
     bool manages_protection; /* managedTerminationProtection */
-    bool has_group; /* An Auto Scaling group controls its size, or did until it was deleted. */
+    bool has_group;      /* An Auto Scaling group controls its size, or did until it was deleted. */
+    uint64_t resized_ms; /* That group's, at the time of this count. */
     struct reservation reservation;
 };
 

@@ -226,8 +226,9 @@ bool group_plan_resize(const struct group_view *view, const struct managed_pool 
         ready += pool.machines[i].state == MACHINE_READY;
     }
     step->desired = desired;
-    /* Unless the counts agree, the reservation is out of date. */
-    if (ready == managed->reservation.machines && !asg_is_suspended(group, "AlarmNotification")) {
+    /* Ignore a reservation that counted other machines, or predates a client's change. */
+    if (ready == managed->reservation.machines && managed->resized_ms == group->resized_ms &&
+        !asg_is_suspended(group, "AlarmNotification")) {
         uint32_t total = pool_decide(&pool, memory, now_ms);
 
         if (total > 0 && size >= desired)
