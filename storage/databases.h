@@ -144,7 +144,8 @@ struct txn;
     X(SCALING_GROUP, scaling_group)           /* name -> fleet.Group */                            \
     X(LAUNCH_CONFIGURATION, launch_configuration) /* name -> asg.LaunchConfiguration */            \
     X(TEMPLATE_VERSION, template_version)         /* id, number -> fleet.TemplateVersion */        \
-    X(INSTANCE_PROFILE, instance_profile)         /* name -> fleet.InstanceProfile */
+    X(INSTANCE_PROFILE, instance_profile)         /* name -> fleet.InstanceProfile */              \
+    X(PENDING_ALARM, pending_alarm)               /* height, name -> state.PendingAlarm */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

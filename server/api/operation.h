@@ -85,6 +85,9 @@ struct operation {
     /* Adds data that needs no table to a rendered response. Unlike a write's renderer, it does not
      * run on the core's thread. May be NULL. */
     void (*complete)(const void *request, void *response);
+    /* A write whose renderer reads too much for the core's thread. It runs afterwards like a
+     * read's, without the result, so the write must be to tables that are not deferred. */
+    bool renders_as_read;
 };
 
 /* A server error contains this phrase if the call is safe to retry, whatever it changes. */

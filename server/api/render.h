@@ -75,6 +75,7 @@ struct render {
     State__TaskDefinition *definition;
     /* For operations that report the condition of services; or NULL (operator_services.proto). */
     const struct Operator__RequestErrors *request_errors;
+    const struct log_sizes *log_sizes; /* For DescribeLogGroups; or NULL (log_store.h). */
 };
 
 /* Set an optional scalar. */

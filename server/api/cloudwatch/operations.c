@@ -124,7 +124,7 @@ const struct api_definition cloudwatch_api = {
     API_ROWS(statuses, status_count),
     API_ROWS(query_errors, query_error_count),
     API_ROWS(commands, command_count),
-    API_TABLES(&alarm_table, &alarm_event_table, &dashboard_table),
+    API_TABLES(&alarm_table, &alarm_event_table, &pending_alarm_table, &dashboard_table),
     .rules = alarm_rules,
     .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
     .bad_token = "The NextToken is invalid.",

@@ -81,6 +81,7 @@ enum queue_timer_kind {
     TIMER_TOKEN,    /* A token expires. */
     TIMER_FAN_OUT,  /* A topic's message goes to more queues (sns/fan_out.h). */
     TIMER_DELETION, /* More records of deleted resources are removed (state/deletions.h). */
+    TIMER_ALARMS,   /* More composite alarms are evaluated (cloudwatch/alarms/cascade.h). */
 };
 
 struct queue_timer {

@@ -52,6 +52,7 @@ struct apply {
     struct buffer state_changes; /* Entries for the state change log. */
     struct held_bus *bus;        /* See events/flow/bus_write.h. NULL until the command uses it. */
     size_t deletion_work; /* Deletion work that this command has done so far (deletions.h). */
+    size_t fan_out_work;  /* The same for messages and alarms (sns/fan_out.h). */
 };
 
 /* Pass an outcome or an error up to the caller. */

@@ -81,6 +81,7 @@ struct api_config {
     const char *name;      /* This manager's name. */
     const char *zone;
     struct request_errors *request_errors; /* Borrowed; may be NULL. */
+    struct log_service *logs;              /* The same. */
 };
 
 /* Listen and serve. Copies `config`; borrows handle.core, env and the strings until api_close().

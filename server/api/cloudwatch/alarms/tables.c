@@ -3,7 +3,7 @@
 #include "proto/codec/outline.h"
 #include "storage/record.h"
 
-enum { FIELD_STATE = 6 }; /* Field number in state.Alarm. */
+enum { FIELD_STATE = 6, FIELD_HEIGHT = 11 }; /* Field numbers in state.Alarm. */
 
 static struct key alarm_key(bool composite, const char *name)
 {
@@ -21,6 +21,8 @@ const struct record_table alarm_table = {TABLE_ALARM, &state__alarm__descriptor,
                                          .key_of = key_of_alarm};
 const struct record_table alarm_event_table = {TABLE_ALARM_EVENT, &state__alarm_event__descriptor,
                                                .key = {0}};
+const struct record_table pending_alarm_table = {
+    TABLE_PENDING_ALARM, &state__pending_alarm__descriptor, .key = {"height", "name"}};
 
 const struct api_resource alarm_kind = {
     .table = &alarm_table,
@@ -50,7 +52,8 @@ int table_alarm(struct txn *txn, const char *name, void *out)
     return r > 0 ? r : err_up(r < 0 ? r : record_unpack(packed, alarm_table.type, out));
 }
 
-int table_alarm_state(struct txn *txn, const char *name, State__AlarmState *out)
+int table_alarm_summary(struct txn *txn, const char *name, State__AlarmState *out_state,
+                        uint32_t *out_height)
 {
     struct outline_member member;
     struct bytes packed;
@@ -59,11 +62,19 @@ int table_alarm_state(struct txn *txn, const char *name, State__AlarmState *out)
     if (r != 0)
         return r > 0 ? r : err_up(r);
     /* Protobuf omits a field whose value is 0. */
-    *out = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA;
+    *out_height = 0;
+    *out_state = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA;
     while (outline_next(&packed, &member))
         if (member.number == FIELD_STATE)
-            *out = (State__AlarmState)member.value;
+            *out_state = (State__AlarmState)member.value;
+        else if (member.number == FIELD_HEIGHT)
+            *out_height = (uint32_t)member.value;
     return 0;
+}
+
+int table_alarm_state(struct txn *txn, const char *name, State__AlarmState *out)
+{
+    return table_alarm_summary(txn, name, out, &(uint32_t){0});
 }
 
 struct scan scan_alarms(struct txn *txn, bool composite, const char *after_name)
