@@ -304,7 +304,7 @@ static void decide(struct balance *balance, struct txn *txn)
 
     if (!balance->is_silent)
         receive_reports(balance, txn);
-    must_succeed(verdicts_decide(balance->verdicts, txn, time, &command, &drains));
+    must_succeed(verdicts_decide(balance->verdicts, txn, NULL, time, &command, &drains));
     if (command)
         ask(balance, &report_targets, &command->base);
 }

@@ -87,7 +87,7 @@ static Balancer__Configuration *read_configuration(void)
 {
     Balancer__Configuration *out = NULL;
 
-    ck_assert_int_eq(configuration_read(w.txn, &settings, &node, &out), 0);
+    ck_assert_int_eq(configuration_read(w.txn, NULL, &settings, &node, &out), 0);
     return out;
 }
 

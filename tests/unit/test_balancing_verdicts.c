@@ -101,9 +101,9 @@ static State__HealthState decide_at(uint64_t now_ms, bool *out_drained)
     State__HealthState health = UNKNOWN;
     bool drains;
 
-    ck_assert_int_eq(
-        verdicts_decide(verdicts, w.txn, (struct verdict_time){now_ms, now_ms}, &command, &drains),
-        0);
+    ck_assert_int_eq(verdicts_decide(verdicts, w.txn, NULL, (struct verdict_time){now_ms, now_ms},
+                                     &command, &drains),
+                     0);
     *out_drained = false;
     if (!command)
         return UNKNOWN;

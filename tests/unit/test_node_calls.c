@@ -39,13 +39,14 @@ uint64_t __wrap_core_loop_now_ms(void)
     return clock_ms;
 }
 
-int __wrap_configuration_read(struct txn *txn, const State__Settings *settings,
-                              const State__Worker *worker, Balancer__Configuration **out)
+int __wrap_configuration_read(struct txn *txn, struct target_cache *cache,
+                              const State__Settings *settings, const State__Worker *worker,
+                              Balancer__Configuration **out)
 {
     Balancer__Configuration configuration = BALANCER__CONFIGURATION__INIT;
     Balancer__TargetGroup group = BALANCER__TARGET_GROUP__INIT, *groups = &group;
 
-    (void)txn, (void)settings, (void)worker;
+    (void)txn, (void)cache, (void)settings, (void)worker;
     configuration.groups = &groups;
     configuration.n_groups = has_group;
     *out = (Balancer__Configuration *)message_copy(&configuration.base);

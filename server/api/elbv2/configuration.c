@@ -15,6 +15,7 @@
 
 struct reading {
     struct txn *txn;
+    struct target_cache *cache;
     const State__Settings *settings;
     const State__Worker *node;
     const char *addresses;
@@ -258,7 +259,8 @@ static int read_all(struct reading *reading)
     reading->out->cookie_key = cookie_key(reading->settings);
     arns_sort_unique(&reading->groups);
     arns_sort_unique(&reading->certificates);
-    r = configuration_add_groups(reading->txn, reading->node, &reading->groups, reading->out);
+    r = configuration_add_groups(reading->txn, reading->cache, reading->node, &reading->groups,
+                                 reading->out);
     if (r == 0)
         r = configuration_add_certificates(reading->txn, &reading->certificates, reading->out);
     if (r == 0)
@@ -288,10 +290,10 @@ static int build_with(int (*fill)(struct reading *reading), struct reading *read
     return 0;
 }
 
-int configuration_read(struct txn *txn, const State__Settings *settings, const State__Worker *node,
-                       Balancer__Configuration **out)
+int configuration_read(struct txn *txn, struct target_cache *cache, const State__Settings *settings,
+                       const State__Worker *node, Balancer__Configuration **out)
 {
-    struct reading reading = {.txn = txn, .settings = settings, .node = node};
+    struct reading reading = {.txn = txn, .cache = cache, .settings = settings, .node = node};
 
     return err_up(build_with(read_all, &reading, out));
 }

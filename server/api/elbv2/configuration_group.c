@@ -11,6 +11,7 @@
 
 struct reading {
     struct txn *txn;
+    struct target_cache *cache;
     const State__Worker *node;
     Balancer__TargetGroup *group;
     bool is_zonal;
@@ -72,16 +73,16 @@ static int add_targets(struct reading *reading, const State__TargetGroup *record
     int r = targets_are_zonal(reading->txn, record, &reading->is_zonal);
 
     if (r == 0)
-        r = targets_read(reading->txn, record, each_target, reading);
+        r = target_cache_read(reading->cache, reading->txn, record, each_target, reading);
     worker_record_free(reading->worker);
     return err_up(r);
 }
 
-static int add_group(struct txn *txn, const State__Worker *node, const char *arn,
-                     Balancer__Configuration *out)
+static int add_group(struct txn *txn, struct target_cache *cache, const State__Worker *node,
+                     const char *arn, Balancer__Configuration *out)
 {
     scope(target_group_record_free) State__TargetGroup *record = NULL;
-    struct reading reading = {.txn = txn, .node = node};
+    struct reading reading = {.txn = txn, .cache = cache, .node = node};
     int r = table_target_group_by_arn(txn, arn, &record);
 
     if (r != 0 || !record->spec)
@@ -101,13 +102,13 @@ static int add_group(struct txn *txn, const State__Worker *node, const char *arn
     return err_up(add_targets(&reading, record));
 }
 
-int configuration_add_groups(struct txn *txn, const State__Worker *node, const struct arns *arns,
-                             Balancer__Configuration *out)
+int configuration_add_groups(struct txn *txn, struct target_cache *cache, const State__Worker *node,
+                             const struct arns *arns, Balancer__Configuration *out)
 {
     int r = 0;
 
     for (size_t i = 0; i < arns->count && r == 0; i++)
-        r = add_group(txn, node, arns->items[i], out);
+        r = add_group(txn, cache, node, arns->items[i], out);
     return err_up(r);
 }
 

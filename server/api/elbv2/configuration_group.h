@@ -5,7 +5,7 @@
 #pragma once
 
 #include "proto/balancer.pb-c.h"
-#include "server/api/elbv2/tables.h"
+#include "server/api/elbv2/target_cache.h"
 
 struct arns {
     char **items;
@@ -14,8 +14,8 @@ struct arns {
 void arns_add(struct arns *arns, const char *arn); /* Copies `arn`. Ignores NULL and "". */
 
 /* Add the target groups or certificates with these ARNs, skipping any that no longer exist. */
-int configuration_add_groups(struct txn *txn, const State__Worker *node, const struct arns *arns,
-                             Balancer__Configuration *out);
+int configuration_add_groups(struct txn *txn, struct target_cache *cache, const State__Worker *node,
+                             const struct arns *arns, Balancer__Configuration *out);
 int configuration_add_certificates(struct txn *txn, const struct arns *arns,
                                    Balancer__Configuration *out);
 

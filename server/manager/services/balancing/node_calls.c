@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "proto/base/endian.h"
 #include "proto/base/err.h"
@@ -27,6 +28,8 @@ enum {
     IDLE_MS = 500,          /* The interval while no node is calling. */
     SCAN_PAUSE_FACTOR = 10, /* The pause after a scan is at least this multiple of its CPU time. */
     WAIT_MS = 1000, /* Maximum wait of a call; the calls also serve as a node's heartbeat. */
+    COMMAND_VERDICTS = 500,
+    COMMANDS_IN_FLIGHT = 8,
     VERSION_BYTES = 8,
 };
 
@@ -55,7 +58,8 @@ struct node_calls {
     bool has_deadline;         /* The passage of time alone may change something. */
     uint64_t reported_index;   /* The tables contain the last report from this index on. */
     bool is_reporting;
-    atomic_bool report_done; /* Set by the core's thread once that report was applied or refused. */
+    Command__ReportTargets *unsent; /* The rest of that report, or NULL. */
+    atomic_uint in_flight;          /* Its commands that the core has not applied or refused yet. */
 };
 
 static void node_free(struct node *node)
@@ -73,6 +77,7 @@ static void forget_all(struct node_calls *calls)
         node_free(list_entry(calls->nodes.next, struct node, link));
     if (calls->verdicts && calls->config.traffic)
         group_traffic_forget(calls->config.traffic);
+    message_free((ProtobufCMessage *)steal(calls->unsent));
     verdicts_free(steal(calls->verdicts));
 }
 
@@ -110,8 +115,8 @@ static uint64_t version_of(const Balancer__Configuration *configuration)
 }
 
 /* Compute the node's configuration, and send it if the node has a different one. */
-static int serve(struct node_calls *calls, struct txn *txn, const State__Settings *settings,
-                 struct node *node)
+static int serve(struct node_calls *calls, struct txn *txn, struct target_cache *cache,
+                 const State__Settings *settings, struct node *node)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
     Balancer__Configuration *configuration = NULL;
@@ -120,7 +125,7 @@ static int serve(struct node_calls *calls, struct txn *txn, const State__Setting
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    r = configuration_read(txn, settings, worker, &configuration);
+    r = configuration_read(txn, cache, settings, worker, &configuration);
     if (r < 0)
         return err_up(r);
     version = version_of(configuration);
@@ -148,7 +153,7 @@ static void change_done(struct call *call)
     if (call->result)
         command__command_result__free_unpacked(call->result, NULL);
     command__report_targets__free_unpacked(change->command, NULL);
-    atomic_store(&change->calls->report_done, true);
+    atomic_fetch_sub(&change->calls->in_flight, 1);
     free(change);
 }
 
@@ -170,18 +175,33 @@ static void submit(struct node_calls *calls, Command__ReportTargets *command)
                                  .request = &command->base,
                                  .done = change_done};
     calls->is_reporting = true;
+    atomic_fetch_add(&calls->in_flight, 1);
     core_submit(calls->config.core, &change->call);
 }
 
-static int decide(struct node_calls *calls, struct txn *txn)
+/* A scan is expensive, so all of its verdicts are used, in commands that are quick to apply. */
+static void submit_unsent(struct node_calls *calls)
+{
+    while (calls->unsent && atomic_load(&calls->in_flight) < COMMANDS_IN_FLIGHT) {
+        Command__ReportTargets *rest = calls->unsent;
+        Command__ReportTargets *command = (void *)message_new(&command__report_targets__descriptor);
+
+        command->n_verdicts = MIN(rest->n_verdicts, COMMAND_VERDICTS);
+        rest->n_verdicts -= command->n_verdicts;
+        command->verdicts =
+            mem_copy(rest->verdicts + rest->n_verdicts, command->n_verdicts * sizeof(void *));
+        if (rest->n_verdicts == 0)
+            message_free((ProtobufCMessage *)steal(calls->unsent));
+        submit(calls, command);
+    }
+}
+
+static int decide(struct node_calls *calls, struct txn *txn, struct target_cache *cache)
 {
     const struct verdict_time time = {core_loop_now_ms(), core_loop_wall_ms()};
-    Command__ReportTargets *command = NULL;
-    int r = verdicts_decide(calls->verdicts, txn, time, &command, &calls->has_deadline);
 
-    if (r == 0 && command)
-        submit(calls, command);
-    return err_up(r);
+    return err_up(
+        verdicts_decide(calls->verdicts, txn, cache, time, &calls->unsent, &calls->has_deadline));
 }
 
 /* ---- scans */
@@ -189,6 +209,7 @@ static int decide(struct node_calls *calls, struct txn *txn)
 static int scan_tables(struct node_calls *calls)
 {
     scope(txn_abort) struct txn *txn = NULL;
+    scope(target_cache_fini) struct target_cache cache = {0};
     scope(settings_record_free) State__Settings *settings = NULL;
     int r = read_stale(calls->config.env, &txn);
 
@@ -197,11 +218,11 @@ static int scan_tables(struct node_calls *calls)
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     list_each (link, &calls->nodes) {
-        r = serve(calls, txn, settings, list_entry(link, struct node, link));
+        r = serve(calls, txn, &cache, settings, list_entry(link, struct node, link));
         if (r < 0)
             return err_up(r);
     }
-    return calls->is_reporting ? 0 : err_up(decide(calls, txn));
+    return calls->is_reporting ? 0 : err_up(decide(calls, txn, &cache));
 }
 
 static void expire_calls(struct node_calls *calls, uint64_t now_ms)
@@ -225,7 +246,7 @@ static void expire_calls(struct node_calls *calls, uint64_t now_ms)
  * tables reach the current commit index. */
 static void check_report_done(struct node_calls *calls, const struct core_status *status)
 {
-    if (!atomic_exchange(&calls->report_done, false))
+    if (!calls->is_reporting || calls->unsent || atomic_load(&calls->in_flight) > 0)
         return;
     calls->is_reporting = false;
     calls->reported_index = status->commit_index;
@@ -266,8 +287,9 @@ static uint64_t tick(void *context)
             if (r < 0)
                 log_error("balancing.failed error=\"%s\"", strerror(-r));
         }
+        submit_unsent(calls);
     }
-    return list_is_empty(&calls->nodes) ? IDLE_MS : POLL_MS;
+    return list_is_empty(&calls->nodes) && !calls->unsent ? IDLE_MS : POLL_MS;
 }
 
 /* ---- calls */

@@ -10,8 +10,8 @@
 #include "server/api/elbv2/targets.h"
 
 enum {
-    VERDICTS_MAX = 500, /* Per command. */
-    UNSURE_MS = 3000,   /* Maximum wait for an undecided node. */
+    VERDICTS_MAX = 200000, /* Per decision. */
+    UNSURE_MS = 3000,      /* Maximum wait for an undecided node. */
 };
 
 /* A node and its last reports. */
@@ -219,6 +219,7 @@ static void add_opinion(const struct node *node, uint64_t group_seq, uint64_t nu
 
 struct decision {
     const struct verdicts *verdicts;
+    struct target_cache *cache;
     const State__TargetGroup *group;
     struct verdict_time time;
     Command__ReportTargets *out;
@@ -291,7 +292,9 @@ static int each_target(void *context, const struct target *target)
     verdict->number = target->number;
     verdict->health = health;
     verdict->drained = drained;
-    ADD(decision->out, verdicts, verdict);
+    decision->out->verdicts =
+        message_array_grow(decision->out->verdicts, decision->out->n_verdicts, sizeof(void *));
+    decision->out->verdicts[decision->out->n_verdicts++] = verdict;
     return decision->out->n_verdicts < VERDICTS_MAX ? WALK_CONTINUE : WALK_STOP;
 }
 
@@ -300,7 +303,8 @@ static int decide_groups(struct decision *decision, struct txn *txn)
     scope(scan_fini) struct scan scan = scan_all(txn, &target_group_table);
 
     while (decision->out->n_verdicts < VERDICTS_MAX && scan_next(&scan, &decision->group))
-        scan.error = targets_read(txn, decision->group, each_target, decision);
+        scan.error =
+            target_cache_read(decision->cache, txn, decision->group, each_target, decision);
     return err_up(scan.error);
 }
 
@@ -314,10 +318,10 @@ static void forget_silent(struct verdicts *verdicts, uint64_t now_ms)
     }
 }
 
-int verdicts_decide(struct verdicts *verdicts, struct txn *txn, struct verdict_time time,
-                    Command__ReportTargets **out, bool *out_waits)
+int verdicts_decide(struct verdicts *verdicts, struct txn *txn, struct target_cache *cache,
+                    struct verdict_time time, Command__ReportTargets **out, bool *out_waits)
 {
-    struct decision decision = {.verdicts = verdicts, .time = time};
+    struct decision decision = {.verdicts = verdicts, .cache = cache, .time = time};
     int r;
 
     forget_silent(verdicts, time.now_ms);

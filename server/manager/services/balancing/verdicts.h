@@ -14,7 +14,7 @@
 
 #include "proto/balancer.pb-c.h"
 #include "proto/command.pb-c.h"
-#include "storage/env/env.h"
+#include "server/api/elbv2/target_cache.h"
 
 enum {
     NODE_SILENT_MS = 5000,  /* A node that has been silent this long is not waited for. */
@@ -42,6 +42,6 @@ struct verdict_time {
 
 /* Compare the reports with the tables. Sets *out to a command that the caller frees, or to NULL if
  * nothing changes. *out_waits is set if the passage of time may change something, so call again
- * soon. */
-int verdicts_decide(struct verdicts *verdicts, struct txn *txn, struct verdict_time time,
-                    Command__ReportTargets **out, bool *out_waits);
+ * soon. The caller splits a command that is too large. `cache` may be NULL. */
+int verdicts_decide(struct verdicts *verdicts, struct txn *txn, struct target_cache *cache,
+                    struct verdict_time time, Command__ReportTargets **out, bool *out_waits);

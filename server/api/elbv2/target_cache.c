@@ -1,0 +1,82 @@
+#include "server/api/elbv2/target_cache.h"
+
+#include <search.h>
+#include <string.h>
+
+#include "proto/base/must.h"
+#include "proto/base/sorted.h"
+#include "proto/codec/message.h"
+
+struct cached_group {
+    uint64_t seq; /* Must be first, because groups are compared as numbers. */
+    ProtobufCAllocator memory;
+    struct target *targets;
+    size_t count;
+    int error;
+};
+
+static void cached_group_free(void *item)
+{
+    struct cached_group *cached = item;
+
+    free(cached->targets);
+    free(cached);
+}
+
+void target_cache_fini(struct target_cache *cache)
+{
+    tdestroy(cache->groups, cached_group_free);
+    arena_fini(&cache->arena);
+}
+
+static void *copy(struct cached_group *cached, const void *from, size_t size)
+{
+    return memcpy(cached->memory.alloc(cached->memory.allocator_data, size), from, size);
+}
+
+static int add_target(void *context, const struct target *target)
+{
+    struct cached_group *cached = context;
+    State__TargetHealth health = STATE__TARGET_HEALTH__INIT;
+    struct target kept = *target;
+
+    kept.address = copy(cached, target->address, strlen(target->address) + 1);
+    if (target->health) {
+        health.state = target->health->state;
+        health.reason = copy(cached, target->health->reason, strlen(target->health->reason) + 1);
+        kept.health = copy(cached, &health, sizeof health);
+    }
+    cached->targets = message_array_grow(cached->targets, cached->count, sizeof kept);
+    cached->targets[cached->count++] = kept;
+    return WALK_CONTINUE;
+}
+
+static const struct cached_group *load(struct target_cache *cache, struct txn *txn,
+                                       const State__TargetGroup *group)
+{
+    struct cached_group *cached, **found = tfind(&group->seq, &cache->groups, numbers_compare);
+
+    if (found)
+        return *found;
+    cached = mem_new(struct cached_group);
+    cached->seq = group->seq;
+    cached->memory = arena_allocator(&cache->arena);
+    cached->error = targets_read(txn, group, add_target, cached);
+    must_do(tsearch(cached, &cache->groups, numbers_compare));
+    return cached;
+}
+
+int target_cache_read(struct target_cache *cache, struct txn *txn, const State__TargetGroup *group,
+                      int (*each)(void *context, const struct target *target), void *context)
+{
+    const struct cached_group *cached;
+    int r;
+
+    if (!cache)
+        return err_up(targets_read(txn, group, each, context));
+    cached = load(cache, txn, group);
+    r = cached->error;
+    for (size_t i = 0; i < cached->count && r == 0; i++)
+        r = each(context, &cached->targets[i]);
+    return r < 0 ? err_up(r) : 0;
+}
