@@ -634,6 +634,8 @@ static const struct level_row rows[] = {
     {&rds__cloudwatch_logs_export_configuration__descriptor, NULL, 3},
     {&member__slot__descriptor, NULL, 3},
     {&command__stop_tasks__descriptor, "needs_all_members", 3},
+    {&network__host__descriptor, "isolation", 3},
+    {&network__isolation__descriptor, NULL, 3},
     {&network__member_name__descriptor, NULL, 3},
     {&network__virtual_service__descriptor, NULL, 3},
     {&state__registry__descriptor, "virtual_address", 3},

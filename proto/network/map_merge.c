@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/sorted.h"
 #include "proto/codec/message.h"
+#include "proto/network/map_scope.h"
 #include "proto/task/task_network.h"
 
 void map_free(Network__Map *map)
@@ -14,14 +16,6 @@ void map_free(Network__Map *map)
 }
 
 /* ---- validation */
-
-static bool is_sorted(const uint64_t *seqs, size_t count)
-{
-    for (size_t i = 1; i < count; i++)
-        if (seqs[i - 1] >= seqs[i])
-            return false;
-    return true;
-}
 
 static bool layout_is_valid(const Network__Layout *layout)
 {
@@ -48,23 +42,11 @@ bool map_is_valid(const Network__Map *map)
     for (size_t i = 0; i < map->n_peers; i++)
         if (!map->peers[i]->host || (i > 0 && map->peers[i - 1]->seq >= map->peers[i]->seq))
             return false;
-    return is_sorted(map->tasks_gone, map->n_tasks_gone) &&
-           is_sorted(map->peers_gone, map->n_peers_gone);
+    return map_scope_is_valid(map->version->scope) &&
+           numbers_ascend(map->peers_gone, map->n_peers_gone);
 }
 
 /* ---- merging */
-
-static int compare_seqs(const void *a, const void *b)
-{
-    uint64_t one = *(const uint64_t *)a, other = *(const uint64_t *)b;
-
-    return (one > other) - (one < other);
-}
-
-static bool contains_seq(uint64_t seq, const uint64_t *seqs, size_t count)
-{
-    return count > 0 && bsearch(&seq, seqs, count, sizeof *seqs, compare_seqs);
-}
 
 /* The subnet determines the VPC, so vpc_id is not compared. */
 static int compare_attachments(const Network__Attachment *a, const Network__Attachment *b)
@@ -78,6 +60,12 @@ static int compare_attachments(const Network__Attachment *a, const Network__Atta
     if (order == 0)
         order = a->public_address - b->public_address;
     return order != 0 ? order : a->ipv6 - b->ipv6;
+}
+
+static int compare_cohorts(const void *a, const void *b)
+{
+    return compare_attachments((*(Network__Cohort *const *)a)->attachment,
+                               (*(Network__Cohort *const *)b)->attachment);
 }
 
 Network__Cohort *map_cohort(Network__Map *map, const Network__Attachment *attachment)
@@ -110,7 +98,7 @@ static void cohort_remove(Network__Cohort *cohort, const Network__Map *change)
     size_t kept = 0;
 
     for (size_t i = 0; i < cohort->n_task_seqs; i++) {
-        if (contains_seq(cohort->task_seqs[i], change->tasks_gone, change->n_tasks_gone))
+        if (numbers_contain(change->tasks_gone, change->n_tasks_gone, cohort->task_seqs[i]))
             continue;
         cohort->task_seqs[kept] = cohort->task_seqs[i];
         cohort->addresses[kept++] = cohort->addresses[i];
@@ -140,7 +128,8 @@ static void merge_cohorts(Network__Map *map, const Network__Map *change)
     for (size_t i = 0; i < change->n_cohorts; i++)
         cohort_append(map_cohort(map, change->cohorts[i]->attachment), change->cohorts[i]);
     for (size_t i = 0; i < map->n_cohorts; i++) {
-        if (map->cohorts[i]->n_task_seqs > 0)
+        if (map->cohorts[i]->n_task_seqs > 0 &&
+            map_scope_selects(map->version->scope, map->cohorts[i]->attachment))
             map->cohorts[kept++] = map->cohorts[i];
         else
             message_free(&map->cohorts[i]->base);
@@ -160,7 +149,7 @@ static void merge_peers(Network__Map *map, Network__Map *change)
         while (next < change->n_peers && change->peers[next]->seq <= old->seq)
             peers[count++] = change->peers[next++];
         if ((count > 0 && peers[count - 1]->seq == old->seq) ||
-            contains_seq(old->seq, change->peers_gone, change->n_peers_gone))
+            numbers_contain(change->peers_gone, change->n_peers_gone, old->seq))
             message_free(&old->base);
         else
             peers[count++] = old;
@@ -178,18 +167,21 @@ bool map_merge(Network__Map **map, Network__Map *response)
     scope(map_free) Network__Map *change = response;
 
     if (response->complete) {
+        if (change->n_cohorts > 1)
+            qsort(change->cohorts, change->n_cohorts, sizeof(void *), compare_cohorts);
         map_free(*map);
         *map = steal(change);
         return true;
     }
     if (!*map)
         return false;
-    (*map)->version->number = change->version->number;
-    (*map)->version->time_ms = change->version->time_ms;
+    message_free(&(*map)->version->base);
+    (*map)->version = steal(change->version);
     if (change->layout) {
         message_free(&(*map)->layout->base);
         (*map)->layout = steal(change->layout);
     }
+    numbers_sort(change->tasks_gone, change->n_tasks_gone);
     merge_cohorts(*map, change);
     merge_peers(*map, change);
     return true;

@@ -26,6 +26,11 @@ static inline unsigned worker_subnet_index(uint32_t address)
     return address / WORKER_SUBNET_ADDRESSES % WORKER_SUBNETS;
 }
 
+static inline uint32_t worker_subnet_at(unsigned index)
+{
+    return 0x0a400000 + index * WORKER_SUBNET_ADDRESSES;
+}
+
 struct subnet_set {
     bool has[WORKER_SUBNETS];
 };

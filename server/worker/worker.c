@@ -57,6 +57,7 @@ struct worker {
     struct balancer *balancer; /* NULL unless this worker is a load balancer node. */
     struct name_agent *names;  /* NULL if tasks have no networks of their own. */
     struct routes *routes;     /* Owned here until it is handed to `map`. */
+    struct map_tasks map_tasks;
     struct map_watch *map;
     struct impairer *impairer;   /* NULL if fault injection is disabled. */
     struct volume_sync *volumes; /* NULL if tasks are hollow. */
@@ -270,6 +271,7 @@ static int open_core(struct worker *worker, const struct worker_config *config)
         .store = worker->store,
         .runtime = worker->runtime,
         .link = worker->link,
+        .map_tasks = config->oci ? &worker->map_tasks : NULL,
         .boot_id = boot_id,
         .cluster = config->cluster,
         .name = config->name,
@@ -352,6 +354,7 @@ static void close_parts(struct worker *worker)
     oci_choice_close(worker->choice);
     metadata_close(worker->metadata);
     worker_core_free(worker->core);
+    map_tasks_fini(&worker->map_tasks);
     if (worker->link)
         worker->link->ops->close(worker->link);
     if (worker->runtime)
@@ -436,6 +439,7 @@ static void open_map(struct worker *worker, uv_loop_t *loop, const struct worker
         .link = worker->link,
         .identity = worker_core_identity(worker->core),
         .dir = worker->dir,
+        .tasks = &worker->map_tasks,
         .has_readers = worker->runs_programs,
         .reconcilers =
             {

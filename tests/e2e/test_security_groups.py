@@ -1,6 +1,7 @@
 """A database's task is reached by the tasks of one group alone, in a lab with containers, also while agents are dead.
 
 The story has a network and a /run of its own."""
+import ipaddress
 import json
 import pathlib
 import subprocess
@@ -111,6 +112,31 @@ def call_from_a_private_subnet(lab):
     (node,) = wait_until("the load balancer has a node", lambda: harness.resolve(balancer["DNSName"], lab.managers()[lab.leader()]["api"]))
     (task,) = running(ecs, 1, serviceName="private")
     wait_reached(task, f"{node}:{LISTENER}")
+    return vpc, task
+
+
+def known_to(lab, task):
+    """How many workers have the task's address in their maps."""
+    packed = ipaddress.ip_address(address_of(task)).packed[::-1]
+    return sum(packed in (lab.directory / worker / "network-map").read_bytes() for worker in lab.workers())
+
+
+def cross_workers_in_a_vpc(lab, vpc, caller):
+    """The caller's worker knows none of the tasks that it calls, so their worker keeps the VPCs apart."""
+    ecs, ec2 = lab.client(), lab.client(service="ec2")
+    subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.0.2.0/24", AvailabilityZone="us-east-1b")["Subnet"]["SubnetId"]
+    inner, outer = (ec2.create_security_group(GroupName="open", Description="open", **where)["GroupId"] for where in ({"VpcId": vpc}, {}))
+    serve(ecs, "inner", [inner], [subnet])
+    serve(ecs, "outer", [outer], ZONES[1:])
+    (inside,), (outside,) = (running(ecs, 1, serviceName=name) for name in ("inner", "outer"))
+    assert known_to(lab, caller) == 1
+    for group in (inner, outer):
+        ec2.authorize_security_group_ingress(GroupId=group, IpProtocol="tcp", FromPort=80, ToPort=80, CidrIp="0.0.0.0/0")
+    (stranger,) = running(ecs, 1, serviceName="db")
+    wait_reached(caller, address_of(inside))
+    wait_reached(stranger, address_of(outside))
+    assert is_dropped(caller, address_of(outside)) and is_dropped(stranger, address_of(inside))
+    assert (known_to(lab, caller), known_to(lab, inside)) == (2, 1)
 
 
 def test_security_groups_filter(tmp_path):
@@ -125,7 +151,7 @@ def test_security_groups_filter(tmp_path):
         try:
             guard_the_database(lab, image)
             guard_a_listener(lab)
-            call_from_a_private_subnet(lab)
+            cross_workers_in_a_vpc(lab, *call_from_a_private_subnet(lab))
         finally:
             lab.down()
         assert not filter_tables()

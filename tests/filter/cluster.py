@@ -11,6 +11,7 @@ LISTENERS = [443, 8082]
 STRANGERS = ["198.51.100.7", "203.0.113.9", "10.0.1.5", "2001:db8:ffff::7"]
 BLOCKS = ["0.0.0.0/0", "0.0.0.0/0", "::/0", "10.0.0.0/16", "10.0.1.0/24", "10.0.1.0/25", "10.64.0.0/10", "10.100.0.0/22", "192.0.2.0/24",
           "198.51.100.0/24", "2001:db8::/56", "2001:db8:ffff::/48", "fd0c:a15::/96"]
+BY_CALLERS, INBOUND = 0, 2  # network.Isolation
 ROUTES = ["0.0.0.0/0", "198.51.100.0/24", "198.0.0.0/8", "::/0"]
 
 
@@ -28,6 +29,7 @@ class Cluster:
         # The second worker shares the machine of the first, which is the one that is looked at.
         self.peers = [{"seq": i + 1, "worker_id": name, "address": address, "host": {"subnet": number_of(f"10.100.{4 * i}.0")}, "group_ids": []}
                       for i, (name, address) in enumerate([("own", ADDRESS), ("near", "127.1.0.2"), ("far", "192.0.2.3"), ("farther", "192.0.2.4")])]
+        self.change_isolation()
         self.nodes, self.others, self.last_address = [], {}, 1
         for group in self.groups:
             group.update(ingress=self.rules(group), egress=self.rules(group))
@@ -77,6 +79,15 @@ class Cluster:
         peer = self.chance.choice([self.peers[0], *self.peers])
         peer["group_ids"] = sorted(self.chance.sample(self.groups_of(self.chance.choice(VPCS)), self.chance.randrange(3)))
 
+    def change_isolation(self):
+        self.is_part = self.chance.random() < 0.8
+        for peer in self.peers:
+            peer["host"]["isolation"] = INBOUND if self.is_part and self.chance.random() < 0.9 else BY_CALLERS
+
+    def isolates(self, address):
+        """Whether the worker of this task checks its callers' VPC."""
+        return any(peer["host"] == {"subnet": int(address) & ~1023, "isolation": INBOUND} for peer in self.peers)
+
     def change_nodes(self):
         self.nodes = [{"worker_seq": peer["seq"], "attachment": self.attachment(),
                        "listeners": [{"address": peer["address"], "port": port} for port in LISTENERS if self.chance.random() < 0.7]}
@@ -92,13 +103,15 @@ class Cluster:
 
     def change(self):
         self.chance.choice([self.change_rules, self.change_rules, self.change_routes, self.change_acl, self.change_worker, self.change_nodes,
-                            self.replace_member])()
+                            self.replace_member, self.change_isolation])()
 
     def layout(self):
         return {"subnets": self.subnets, "default_subnet": self.default_subnet, "groups": self.groups, "nodes": self.nodes}
 
-    def map(self):
-        return {"layout": self.layout(), "peers": self.peers, "cohorts": [
+    def map(self, tasks=()):
+        """With a scope, worker.c reduces the map to what these tasks need."""
+        own = [{"attachment": task["attachment"] or {}} for task in tasks if task["mode"] != "host"]
+        return {"version": {"scope": {}} if self.is_part else {}, "layout": self.layout(), "peers": self.peers, "cohorts": own + [
             {"attachment": attachment, "task_seqs": [int(address)], "addresses": [int(address)]} for address, attachment in self.others.items()]}
 
     def machine(self, peers, kind, address, **more):

@@ -17,6 +17,7 @@ class Party:
     attachments: list = dataclasses.field(default_factory=list)  # A task's one, or those of a machine's load balancers.
     groups: list = dataclasses.field(default_factory=list)
     network: dict = None  # What the worker has made for it.
+    isolates: bool = False  # A task of another worker, which checks the VPC of callers.
 
 
 @dataclasses.dataclass
@@ -39,7 +40,8 @@ def meant(groups):
 
 
 class Model:
-    def __init__(self, layout, worker_groups):
+    def __init__(self, layout, worker_groups, isolates):
+        self.isolates = isolates
         self.groups = {group["id"]: group for group in layout["groups"]}
         self.subnets = {subnet["id"]: subnet for subnet in layout["subnets"]}
         self.default_subnet = {**layout["default_subnet"], "cidr": str(CLUSTER)}
@@ -90,6 +92,8 @@ class Model:
             return route["internet"]
         if other.kind == "stranger":
             return direction == "egress" and (route["nat"] or (route["internet"] and attachment["public_address"]))
+        if direction == "egress" and other.isolates:
+            return True
         return other.kind != "task" or attachment["vpc_id"] in (DEFAULT_VPC, other.attachments[0]["vpc_id"])
 
     def task_allows(self, task, direction, packet, other):
@@ -108,6 +112,10 @@ class Model:
 
     def may_arrive(self, packet):
         source, destination = packet.source, packet.destination
+        if self.isolates and packet.is_new and source.kind == "task" and destination.network and not packet.by_public_address:
+            vpc = destination.attachments[0]["vpc_id"] if destination.kind == "task" else DEFAULT_VPC
+            if not source.is_own and source.attachments[0]["vpc_id"] != vpc:
+                return False
         if destination.is_own and destination.kind == "task":
             return self.task_allows(destination, "ingress", packet, source)
         guards = self.worker_groups if destination.kind == "container" and source.kind != "container" else packet.guards

@@ -42,7 +42,8 @@ def value_of(expression, packet):
     if "concat" in expression:
         return tuple(value_of(part, packet) for part in expression["concat"])
     if "&" in expression:
-        return value_of(expression["&"][0], packet) & value_of(expression["&"][1], packet)
+        value, mask = (value_of(part, packet) for part in expression["&"])
+        return type(value)(int(value) & int(mask))
     if "|" in expression:
         return value_of(expression["|"][0], packet) | value_of(expression["|"][1], packet)
     if key_of(expression) not in packet:

@@ -18,6 +18,8 @@
 #include "proto/base/mem.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "proto/network/map_merge.h"
+#include "proto/network/map_needs.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/network.h"
 #include "server/worker/runtime/task_dir.h"
@@ -62,12 +64,34 @@ static int begin(const char *dir)
     return r < 0 ? r : filter_enable(dir, &worker, true);
 }
 
+/* Reduce the map to the part that the worker needs. Cohorts without tasks stand for its own tasks,
+ * and those without a VPC for bridge tasks. */
+static void narrow(Network__Map *map)
+{
+    const Network__Attachment **own =
+        mem_new_array(const Network__Attachment *, map->n_cohorts + 1);
+    struct map_subjects subjects = {.attachments = own, .own = map_peer(map, "own")};
+    Network__Map *delta = (Network__Map *)message_new(&network__map__descriptor);
+
+    for (size_t i = 0; i < map->n_cohorts; i++)
+        if (map->cohorts[i]->n_task_seqs == 0)
+            own[subjects.count++] =
+                *map->cohorts[i]->attachment->vpc_id ? map->cohorts[i]->attachment : NULL;
+    delta->version = (Network__Version *)message_new(&network__version__descriptor);
+    delta->version->scope = map_needs(map, &subjects);
+    (void)map_merge(&map, delta);
+    free(own);
+}
+
 static int change_map(const char *dir)
 {
     scope(message_free) ProtobufCMessage *map = read_input(&network__map__descriptor);
     long began_us = cpu_time_us();
-    int r = message_file_write(dir, "network-map", map);
+    int r;
 
+    if (((Network__Map *)map)->version->scope)
+        narrow((Network__Map *)map);
+    r = message_file_write(dir, "network-map", map);
     if (r == 0)
         r = filter_update(dir, (Network__Map *)map, false, &problem);
     printf("%ld\n", cpu_time_us() - began_us);

@@ -1,7 +1,7 @@
 /*
  * S19: a version of the network map has the same contents in the tables of every leader and in
  * every worker's copy. So no change is missing from the journal, and updates add up to the whole
- * map.
+ * map. A part of the map is reported together with the tasks outside its scope.
  *
  * L10: the copy of each running worker reaches the leader's version.
  */

@@ -6,8 +6,9 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
+#include "proto/network/map_scope.h"
 #include "server/api/command_build.h"
-#include "server/api/ec2/map/map.h"
+#include "server/api/ec2/map/map_index.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "tests/sim/api_client.h"
@@ -18,6 +19,8 @@
 enum {
     TICK_US = 2 * SIM_S,
     WATCH_MAX_US = 6 * SIM_S, /* Between two updates of one copy. */
+    SCOPE_US = 20 * SIM_S,    /* Between two changes of a scope. */
+    LOADED_MEMBERS = 16,      /* Per tick. */
     NEW_GROUP_PPM = 15000,    /* Per tick. */
     NEW_HOST_PPM = 3000,      /* This and the next two are per update. */
     LOST_COPY_PPM = 3000,
@@ -28,6 +31,7 @@ _Static_assert(WATCH_MAX_US + TICK_US < FACT_MAP_DELAY_MS * SIM_MS, "or L10 fail
 
 struct watcher {
     Network__Map *copy; /* NULL until the first response. */
+    Network__Map *part; /* A second copy, with a scope. */
     uint32_t overlay_port;
     uint64_t due_us;
 };
@@ -37,6 +41,7 @@ struct map_workload {
     struct api_client client;
     uint64_t groups;
     struct sim_manager *leader, *old_leader;
+    struct map_index index; /* The leader's. */
     struct watcher watchers[PLAN_WORKERS];
 };
 
@@ -162,6 +167,81 @@ static void update_copy(struct map_workload *maps, uint32_t index, struct sim_ma
         report_map(maps->workload.world, FACT_MAP_COPY, index + 1, *copy);
 }
 
+/* ---- parts */
+
+/* Return some of the keys of the map's tasks. The caller frees the result. */
+static Network__Scope *choose_scope(const Network__Map *whole, uint64_t choice)
+{
+    Network__Scope *wanted = map_scope_new();
+
+    for (size_t i = 0; i < whole->n_cohorts; i++) {
+        for (size_t j = 0; j < attachment_key_count(whole->cohorts[i]->attachment); j++) {
+            uint64_t key = attachment_key(whole->cohorts[i]->attachment, j);
+
+            if (id_combine(id_of_number(key), id_of_number(choice)).high % 3 == 0)
+                map_scope_add(wanted, key);
+        }
+    }
+    return wanted;
+}
+
+/* A part is right if adding the tasks outside its scope gives the whole map. */
+static void report_part(struct world *world, uint32_t node, const Network__Map *part,
+                        const Network__Map *whole)
+{
+    scope(map_free) Network__Map *sum = (Network__Map *)message_copy(&part->base);
+    Network__Map rest = NETWORK__MAP__INIT;
+
+    rest.version = whole->version;
+    rest.cohorts = mem_new_array(Network__Cohort *, whole->n_cohorts + 1);
+    for (size_t i = 0; i < whole->n_cohorts; i++)
+        if (!map_scope_selects(part->version->scope, whole->cohorts[i]->attachment))
+            rest.cohorts[rest.n_cohorts++] = whole->cohorts[i];
+    if (map_merge(&sum, (Network__Map *)message_copy(&rest.base)))
+        report_map(world, FACT_MAP_COPY, node, sum);
+    free(rest.cohorts);
+}
+
+/* A part for which the leader has no news must be right too, in the scope that is still wanted. */
+static void update_part(struct map_workload *maps, uint32_t index, const Network__Map *whole)
+{
+    struct world *world = maps->workload.world;
+    struct watcher *watcher = &maps->watchers[index];
+    scope(map_scope_free) Network__Scope *wanted =
+        choose_scope(whole, world->sim.now_us / SCOPE_US + index);
+    const struct map_part part = {.known = watcher->part ? watcher->part->version : NULL,
+                                  .wanted = wanted};
+    scope(buffer_fini) struct buffer packed = {0};
+
+    if (!part.known || !map_scope_covers(wanted, part.known->scope) ||
+        map_part_news(&maps->index, &part) != MAP_NEWS_NONE) {
+        Network__Map *response;
+
+        must_do(map_part_pack(&maps->index, &part, &packed));
+        response = network__map__unpack(NULL, packed.len, packed.base);
+        must(response && map_is_valid(response));
+        (void)map_merge(&watcher->part, response);
+    } else if (part.known->number == whole->version->number) {
+        return;
+    }
+    report_part(world, index + 1, watcher->part, whole);
+}
+
+static void update_index(struct map_workload *maps)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    struct core_status status;
+
+    if (!sim_manager_status(maps->leader, &status) || status.level < MAP_PARTS_LEVEL) {
+        map_index_fini(&maps->index);
+        return;
+    }
+    must_succeed(sim_manager_read(maps->leader, &txn));
+    must_do(map_index_update(&maps->index, txn, LOADED_MEMBERS) >= 0);
+}
+
+/* ---- watching */
+
 static bool has_map(const struct sim_manager *manager)
 {
     struct core_status status;
@@ -169,7 +249,7 @@ static bool has_map(const struct sim_manager *manager)
     return manager && sim_manager_status(manager, &status) && status.level >= MAP_FIRST_LEVEL;
 }
 
-static void watch(struct map_workload *maps, uint32_t index)
+static void watch(struct map_workload *maps, uint32_t index, const Network__Map *whole)
 {
     struct workload *workload = &maps->workload;
     const struct world *world = workload->world;
@@ -185,6 +265,8 @@ static void watch(struct map_workload *maps, uint32_t index)
         update_copy(maps, index, maps->old_leader);
     } else if (!maps->leader->paused && !net_is_cut(world->net, maps->leader->host, host)) {
         update_copy(maps, index, maps->leader);
+        if (maps->index.is_loaded)
+            update_part(maps, index, whole);
         update_host(maps, index);
     }
 }
@@ -208,13 +290,16 @@ static uint64_t tick(struct workload *workload)
 
     if (!has_map(leader))
         return TICK_US;
-    if (leader != maps->leader)
+    if (leader != maps->leader) {
         maps->old_leader = maps->leader;
+        map_index_fini(&maps->index);
+    }
     maps->leader = leader;
+    update_index(maps);
     map = read_map(leader, NULL);
     report_map(workload->world, FACT_MAP, leader->config.number, map);
     for (uint32_t i = 0; i < workload->world->plan.workers; i++)
-        watch(maps, i);
+        watch(maps, i, map);
     if (api_client_poll(&maps->client) && workload_injects(workload, NEW_GROUP_PPM))
         create_group(maps);
     return TICK_US;
@@ -224,8 +309,11 @@ static void map_workload_free(struct workload *workload)
 {
     struct map_workload *maps = (struct map_workload *)workload;
 
-    for (size_t i = 0; i < PLAN_WORKERS; i++)
+    for (size_t i = 0; i < PLAN_WORKERS; i++) {
         map_free(maps->watchers[i].copy);
+        map_free(maps->watchers[i].part);
+    }
+    map_index_fini(&maps->index);
     free(maps);
 }
 

@@ -428,6 +428,34 @@ TEST(an_acl_wants_rules_for_answers_too, .rows = 2)
     ck_assert(is_dropped(web, address_of(db), 22));
 }
 
+TEST(a_part_without_the_tasks_that_an_acl_denies_fails_closed)
+{
+    static Network__Scope none = NETWORK__SCOPE__INIT;
+    static Network__Acl acl = NETWORK__ACL__INIT;
+    static struct rule_list in, out;
+    scope(text_free) char *problem = NULL;
+    Supervise__Network *db, *web;
+
+    allow_ingress(DB, ALL, ALL, "0.0.0.0/0");
+    subnets[FAR].vpc_id = subnets[NEAR].vpc_id = VPC_ID;
+    subnets[FAR].cidr = "10.0.2.0/24";
+    publish_map();
+    db = task_in(one, DB, &subnets[FAR]);
+    web = task_in(other, WEB, &subnets[NEAR]);
+    subnets[FAR].acl = &acl;
+    acl.ingress = in.list;
+    acl.egress = out.list;
+    add_rule(&in, &acl.n_ingress, IPPROTO_TCP, 22, "10.0.1.0/24")->deny = true;
+    add_rule(&in, &acl.n_ingress, ALL, ALL, "0.0.0.0/0");
+    add_rule(&out, &acl.n_egress, ALL, ALL, "0.0.0.0/0");
+    map.version->scope = &none;
+    publish_map();
+    serve(db, "0.0.0.0", 5432);
+    ck_assert_reply(web, address_of(db), 5432, address_of(web));
+    ck_assert(is_dropped(web, address_of(db), 22));
+    ck_assert_int_eq(filter_await(one, db->attachment, 0, &problem), FILTER_REFUSED);
+}
+
 /* ---- machines */
 
 TEST(a_machine_and_its_containers_are_of_its_workers_groups, .rows = 2)

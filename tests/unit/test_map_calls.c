@@ -18,6 +18,7 @@ static uv_loop_t loop;
 static struct map_calls *calls;
 static size_t bytes_sent, reads, status_calls;
 static uint64_t clock_ms;
+static Network__Scope *wanted; /* The scope of all requests. */
 
 /* ---- mocks */
 
@@ -105,7 +106,7 @@ static Network__Version lead_with_map_of(size_t bytes)
 
     settings.region = "us-east-1";
     settings.account = "000000000000";
-    settings.level = 2;
+    settings.level = wanted ? MAP_PARTS_LEVEL : MAP_FIRST_LEVEL;
     body.settings = &settings;
     APPLY(BOOTSTRAP, bootstrap, &body);
     create_cluster("default");
@@ -123,6 +124,7 @@ static Network__Version lead_with_map_of(size_t bytes)
 
 static void stop_leading(void)
 {
+    wanted = NULL;
     map_calls_close(calls);
     uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_int_eq(uv_loop_close(&loop), 0);
@@ -140,6 +142,7 @@ static void watch_as(unsigned worker, struct caller *caller, Network__Version *v
     request.worker_id = id_of(worker);
     request.session = 1;
     request.version = version;
+    request.scope = wanted;
     len = network__watch_request__pack(&request, packed);
     ck_assert(map_calls_handle(calls, (struct grpc_call *)caller, "/worker.Dispatcher/Watch",
                                (struct bytes){packed, len}));
@@ -308,6 +311,47 @@ TEST(a_change_of_rules_does_not_wait_for_a_pause)
     end_change();
     wait_for_poll();
     ck_assert(callers[0].has_ended);
+    stop_leading();
+}
+
+/* ---- parts */
+
+TEST(a_wider_scope_replaces_the_call_and_is_answered_at_once)
+{
+    static uint64_t keys[] = {2, 1};
+    static Network__Scope none = NETWORK__SCOPE__INIT, some = NETWORK__SCOPE__INIT;
+    struct caller first, second;
+    Network__Version version;
+
+    wanted = &none;
+    lead_with_map_of(0);
+    version = join(3);
+    version.scope = &none;
+    watch(&first, &version);
+    wait_for_poll();
+    ck_assert(!first.has_ended);
+    wanted = &some;
+    some.keys = keys;
+    some.n_keys = 2;
+    watch(&second, &version);
+    ck_assert_int_eq(second.status, GRPC_INVALID_ARGUMENT);
+    some.n_keys = 1;
+    watch(&second, &version);
+    ck_assert_int_eq(first.status, GRPC_CANCELLED);
+    ck_assert(second.has_ended && second.status == GRPC_OK);
+    stop_leading();
+}
+
+TEST(an_agent_that_was_downgraded_with_a_part_gets_the_whole_map)
+{
+    Network__Scope none = NETWORK__SCOPE__INIT;
+    Network__Version version = lead_with_map_of(10000);
+    struct caller caller;
+
+    version.scope = &none;
+    watch(&caller, &version);
+    wait_for(&caller);
+    ck_assert_uint_gt(bytes_sent, 10000);
     stop_leading();
 }
 

@@ -3,9 +3,10 @@
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
 #include "proto/network/map_merge.h"
+#include "proto/network/map_scope.h"
 #include "proto/network/worker_groups.h"
 #include "proto/task/task_network.h"
-#include "server/api/ec2/map/map.h"
+#include "server/api/ec2/map/map_index.h"
 #include "storage/record.h"
 #include "tests/unit/apply_world.h"
 
@@ -222,6 +223,117 @@ TEST(changes_merge_into_the_whole_map)
         }
     }
     ck_assert_uint_gt(member_count(), 10);
+}
+
+/* Update a part with the leader's response, and return whether that was complete. */
+static bool follow(struct map_index *index, const Network__Scope *wanted, Network__Map **map)
+{
+    const struct map_part part = {worker, *map ? (*map)->version : NULL, wanted};
+    scope(buffer_fini) struct buffer packed = {0};
+    Network__Map *response;
+    bool is_complete;
+
+    map_part_pack(index, &part, &packed);
+    response = network__map__unpack(NULL, packed.len, packed.base);
+    ck_assert(map_is_valid(response));
+    is_complete = response->complete;
+    ck_assert(map_merge(map, response));
+    return is_complete;
+}
+
+static uint64_t sum_of_members(const Network__Map *map)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < map->n_cohorts; i++)
+        for (size_t j = 0; j < map->cohorts[i]->n_addresses; j++)
+            sum += map->cohorts[i]->task_seqs[j] * map->cohorts[i]->addresses[j];
+    return sum;
+}
+
+/* New leaders load their index while tasks come and go. The first task is from level 2. */
+TEST(a_part_follows_by_deltas_across_scopes_and_leaders)
+{
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    scope(map_free) Network__Map *part = NULL;
+    struct map_index index = {0};
+    char address[CIDR_TEXT_BYTES];
+    unsigned started = 1, complete_count = 0;
+    struct rng rng;
+
+    rng_seed(&rng, 40);
+    bootstrap_at_level(2);
+    run_at(1, "10.64.0.2");
+    raise.level = MAP_PARTS_LEVEL;
+    APPLY(RAISE_LEVEL, raise_level, &raise);
+    for (unsigned step = 0; step < 300; step++) {
+        scope(map_scope_free) Network__Scope *wanted = map_scope_new();
+        scope(map_free) Network__Map *whole = NULL;
+
+        if (rng_below(&rng, 3) == 0)
+            run_at(++started, ipv4_print(0x0a400003 + step, address));
+        else
+            report_at(1 + (unsigned)rng_below(&rng, started), STOPPED, "");
+        if (rng_below(&rng, 20) == 0)
+            map_index_fini(&index);
+        if (map_index_update(&index, w.txn, 4) == MAP_INDEX_LOADING || rng_below(&rng, 2) == 0)
+            continue;
+        if (rng_below(&rng, 2) == 0)
+            map_scope_add(wanted, map_key(DEFAULT_GROUP_ID));
+        if (rng_below(&rng, 2) == 0)
+            map_scope_add(wanted, map_key(VPC_ID));
+        complete_count += follow(&index, wanted, &part);
+        whole = read_since(NULL);
+        ck_assert_uint_eq(sum_of_members(part), wanted->n_keys ? sum_of_members(whole) : 0);
+    }
+    ck_assert_uint_eq(complete_count, 1);
+    map_index_fini(&index);
+}
+
+TEST(a_scope_widens_in_steps_and_never_by_a_key_that_is_too_large)
+{
+    char *subnets[] = {"subnet-a", "subnet-b"};
+    scope(map_scope_free) Network__Scope *wanted = map_scope_new();
+    scope(map_free) Network__Map *part = NULL;
+    struct map_index index = {0};
+
+    bootstrap_at_level(MAP_PARTS_LEVEL);
+    ck_assert_int_eq(map_index_update(&index, w.txn, 1), 0);
+    map_scope_add(wanted, map_key(DEFAULT_GROUP_ID));
+    for (uint32_t i = 0; i < 2; i++) {
+        Network__Attachment attachment = NETWORK__ATTACHMENT__INIT;
+        struct cohort *cohort = cohorts_get(&index.cohorts, i);
+
+        attachment.subnet_id = subnets[i];
+        cohorts_describe(&index.cohorts, cohort, &attachment);
+        map_scope_add(wanted, map_key(subnets[i]));
+        for (uint32_t seq = i; seq < MAP_PART_MEMBERS_MAX + 2; seq += 2)
+            cohort_add(cohort, seq, seq, 1);
+    }
+    for (size_t count = 1; count <= 2; count++) {
+        follow(&index, wanted, &part);
+        ck_assert_uint_eq(part->n_cohorts, count);
+        ck_assert_uint_eq(part->version->scope->n_keys, count);
+        ck_assert_int_eq(map_part_news(&index, &(struct map_part){worker, part->version, wanted}),
+                         count == 1 ? MAP_NEWS_URGENT : MAP_NEWS_NONE);
+    }
+    map_index_fini(&index);
+}
+
+TEST(a_cohort_is_forgotten_with_its_last_removal)
+{
+    struct cohorts cohorts = {0};
+    struct cohort *cohort = cohorts_get(&cohorts, 7);
+
+    for (uint32_t seq = 1; seq <= 2; seq++) {
+        cohort_add(cohort, seq, seq, 1);
+        cohort_remove(cohort, seq, 1 + seq);
+    }
+    cohorts_forget(&cohorts, 2);
+    ck_assert(cohort->count == 0 && cohort->gone_count == 1 && cohort->gone_seqs[0] == 2);
+    cohorts_forget(&cohorts, 3);
+    ck_assert_uint_eq(cohorts.by_digest.count + cohorts.by_key.count, 0);
+    cohorts_fini(&cohorts);
 }
 
 /* The order lets a member find its cohort by binary search. */

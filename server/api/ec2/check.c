@@ -4,6 +4,7 @@
 
 #include "proto/base/endian.h"
 #include "proto/codec/message.h"
+#include "proto/network/map_scope.h"
 #include "proto/network/worker_groups.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/inventory/records.h"
@@ -30,8 +31,9 @@ static int each_member(void *context, struct txn *txn, uint64_t seq)
         return check_differs(context, "network_member %llu: no such task has an address",
                              (unsigned long long)seq);
     member = (const Network__Member *)record;
-    if (!member->attachment || !vpc_has_address(member->address) ||
-        (task->attachment && !message_equals(&task->attachment->base, &member->attachment->base)))
+    if (!vpc_has_address(member->address) ||
+        (task->attachment ? attachment_digest(task->attachment) != map_member_digest(member)
+                          : !member->attachment))
         return check_differs(context, "task %s: its entry in the network map does not match",
                              task->id);
     return WALK_CONTINUE;

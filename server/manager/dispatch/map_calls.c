@@ -10,6 +10,7 @@
 #include "proto/codec/unpacking.h"
 #include "proto/limits/rpc.h"
 #include "proto/network/map_merge.h"
+#include "proto/network/map_scope.h"
 #include "server/api/command_build.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_subnets.h"
@@ -19,13 +20,15 @@
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_pace.h"
+#include "server/manager/dispatch/map_part_calls.h"
 #include "server/manager/dispatch/watch_server.h"
 #include "server/net/tls/identity.h"
 
 enum {
-    POLL_MS = 20,         /* Interval between checks for changes; changes within it are batched. */
-    WAIT_MS = 20000,      /* Maximum wait of a call. */
-    REQUEST_BYTES = 1024, /* Small, because a worker's report about itself is sent to all others. */
+    POLL_MS = 20,    /* Interval between checks for changes; changes within it are batched. */
+    WAIT_MS = 20000, /* Maximum wait of a call. */
+    REQUEST_BYTES = 64 << 10, /* Enough for two scopes with all groups, subnets and VPCs. */
+    HOST_BYTES = 1024, /* Small, because a worker's report about itself is sent to all others. */
     /* The thread also serves heartbeats, and each call gets its own copy of the response. So a tick
      * sends and reads about this much, and a longer read is followed by a proportional pause. */
     TICK_SEND_BYTES = 2 << 20,
@@ -42,6 +45,7 @@ struct waiting {
 struct map_calls {
     struct core *core;
     struct env *env;
+    struct map_part_calls *parts;
     struct map_pace pace;
     struct watch_server *server; /* Polls while calls are parked, or during a pause. */
     struct buffer response;      /* The last response that was read. */
@@ -269,14 +273,12 @@ static void submit(struct map_calls *calls, const State__Worker *worker, const N
 
 static bool has_changed(struct txn *txn, const State__Worker *worker, const Network__Host *host)
 {
-    scope(settings_record_free) State__Settings *settings = NULL;
     Network__Host granted;
     Network__Peer *peer;
     bool differs;
     int r;
 
     if (worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE ||
-        table_settings(txn, &settings) != 0 || settings->level < 2 ||
         map_host_granted(txn, worker->seq, host, &granted) < 0)
         return false;
     r = table_get(txn, &map_peer_table, key_number(worker->seq), &peer);
@@ -287,18 +289,36 @@ static bool has_changed(struct txn *txn, const State__Worker *worker, const Netw
     return differs;
 }
 
+static void adapt_to_level(Network__WatchRequest *request, uint32_t level)
+{
+    if (level < MAP_PARTS_LEVEL)
+        map_scope_free(steal(request->scope));
+    /* No delta turns a part into the whole map, which an agent needs after a downgrade. */
+    if (!request->scope && request->version && request->version->scope)
+        message_free((ProtobufCMessage *)steal(request->version));
+    /* A new worker does not know the level yet, and must not appear as one of 0.2.0 meanwhile. */
+    if (request->host && !request->scope)
+        request->host->isolation = NETWORK__ISOLATION__ISOLATION_BY_CALLERS;
+    else if (request->host && !request->version)
+        request->host->isolation = NETWORK__ISOLATION__ISOLATION_PENDING;
+}
+
 /* Returns false if the caller's session is not in the tables. */
-static bool handle_host_report(struct map_calls *calls, const Network__WatchRequest *request,
+static bool handle_host_report(struct map_calls *calls, Network__WatchRequest *request,
                                uint64_t *out_seq)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
+    scope(settings_record_free) State__Settings *settings = NULL;
     uint64_t seq;
 
     if (read_stale(calls->env, &txn) != 0 || table_worker_seq(txn, request->worker_id, &seq) != 0 ||
-        table_worker(txn, seq, &worker) != 0 || worker->session != request->session)
+        table_worker(txn, seq, &worker) != 0 || worker->session != request->session ||
+        table_settings(txn, &settings) != 0)
         return false;
-    if (request->host && has_changed(txn, worker, request->host))
+    adapt_to_level(request, settings->level);
+    if (request->host && settings->level >= MAP_FIRST_LEVEL &&
+        has_changed(txn, worker, request->host))
         submit(calls, worker, request->host);
     *out_seq = seq;
     return true;
@@ -318,12 +338,19 @@ static void park_call(struct map_calls *calls, struct grpc_call *call,
     calls->has_new = true;
 }
 
+static bool is_valid(const Network__WatchRequest *request)
+{
+    return request && map_scope_is_valid(request->scope) &&
+           (!request->version || map_scope_is_valid(request->version->scope)) &&
+           (!request->host || network__host__get_packed_size(request->host) <= HOST_BYTES);
+}
+
 bool map_calls_handle(struct map_calls *calls, struct grpc_call *call, const char *path,
                       struct bytes message)
 {
     const struct identity *peer = grpc_call_peer(call);
     scope(message_free) ProtobufCMessage *unpacked = NULL;
-    const Network__WatchRequest *request;
+    Network__WatchRequest *request;
     uint64_t seq;
 
     if (strcmp(path, "/worker.Dispatcher/Watch") != 0)
@@ -331,13 +358,15 @@ bool map_calls_handle(struct map_calls *calls, struct grpc_call *call, const cha
     if (message.len <= REQUEST_BYTES)
         unpacked = protobuf_c_message_unpack(&network__watch_request__descriptor, &unpacking,
                                              message.len, message.base);
-    request = (const Network__WatchRequest *)unpacked;
-    if (!request)
+    request = (Network__WatchRequest *)unpacked;
+    if (!is_valid(request))
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else if (peer && strcmp(peer->worker_id, request->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
     else if (!handle_host_report(calls, request, &seq))
         grpc_fail(call, GRPC_FAILED_PRECONDITION, "the tables do not show this session");
+    else if (request->scope)
+        map_part_calls_handle(calls->parts, call, (Network__WatchRequest *)steal(unpacked), seq);
     else
         park_call(calls, call, (Network__WatchRequest *)steal(unpacked), seq);
     return true;
@@ -354,6 +383,7 @@ struct map_calls *map_calls_open(uv_loop_t *loop, struct core *core, struct env 
     calls->core = core;
     calls->env = env;
     calls->server = watch_server_open(loop, &server);
+    calls->parts = map_part_calls_open(loop, core, env);
     list_init(&calls->ready);
     return calls;
 }
@@ -362,6 +392,7 @@ void map_calls_close(struct map_calls *calls)
 {
     if (!calls)
         return;
+    map_part_calls_close(calls->parts);
     list_splice(&calls->server->parked, &calls->ready);
     watch_server_close(calls->server);
     buffer_fini(&calls->response);

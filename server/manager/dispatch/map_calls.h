@@ -1,7 +1,7 @@
 /*
  * The long-polling Watch calls from workers to the leader (proto/network.proto). A call is answered
  * when the network map has changed (map_pace.h), or after a timeout. A worker's report about itself
- * goes into the log if it has changed.
+ * goes into the log if it has changed. Calls for a part of the map go on to map_part_calls.h.
  *
  * Everything runs on the worker RPC thread, using read transactions.
  */

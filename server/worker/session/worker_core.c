@@ -30,6 +30,7 @@ struct worker_core {
     struct sequencer *succession; /* Sits between the agent and the runtime. */
     struct session *session;
     struct renewals *renewals;
+    struct map_tasks *map_tasks;
     char *boot_id;
     Supervise__Managers *managers; /* As stored, or to be stored. */
     uint64_t wall_ms;
@@ -248,10 +249,12 @@ static void execute_plan(struct worker_core *core, const struct agent_plan *plan
 
         if (action->kind == AGENT_START) {
             renewals_add(core->renewals, action->assignment);
+            map_tasks_add(core->map_tasks, action->assignment, action->definition->spec);
             sequencer_start(core->succession, action->assignment, action->definition->spec,
                             secrets);
         } else if (action->kind == AGENT_FORGET) {
             renewals_remove(core->renewals, action->task_id);
+            map_tasks_remove(core->map_tasks, action->task_id);
             core->runtime->ops->forget(core->runtime, action->task_id);
         }
     }
@@ -381,6 +384,7 @@ static void start_unstarted(struct worker_core *core, const Worker__Assignment *
     if (r == 0 && definition->spec && needs_managers(definition->spec)) {
         leave_to_managers(core, assignment->task_id);
     } else if (r == 0 && definition->spec) {
+        map_tasks_add(core->map_tasks, assignment, definition->spec);
         sequencer_start(core->succession, assignment, definition->spec, &none);
     } else {
         Command__TaskReport *report = report_stopped(
@@ -400,9 +404,11 @@ static void adopt_running(struct worker_core *core, const Worker__Assignment *as
 
     if (store_get_definition(core->store, assignment->family, assignment->revision, &definition))
         return;
-    if (definition->spec)
+    if (definition->spec) {
+        map_tasks_add(core->map_tasks, assignment, definition->spec);
         sequencer_adopt(core->succession, assignment->task_id, definition->spec,
                         assignment->member_name, false);
+    }
     worker__definition__free_unpacked(definition, NULL);
 }
 
@@ -544,6 +550,7 @@ int worker_core_open(const struct worker_core_config *config, uint64_t wall_ms,
     struct worker_core *core = mem_new(struct worker_core);
     int r;
 
+    core->map_tasks = config->map_tasks;
     core->store = config->store;
     core->runtime = config->runtime;
     core->boot_id = mem_string(config->boot_id);

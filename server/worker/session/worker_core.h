@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "proto/worker.pb-c.h"
+#include "server/worker/network/map/map_tasks.h"
 #include "server/worker/runtime/runtime.h"
 #include "server/worker/session/manager_link.h"
 #include "server/worker/session/manager_list.h"
@@ -41,6 +42,7 @@ struct worker_core_config {
     const char *const *managers; /* "host:port"; the link can dial them. */
     size_t manager_count;
     uint64_t seed; /* Seeds the session number, among other things. Must be new for each start. */
+    struct map_tasks *map_tasks; /* Kept up to date until worker_core_free(). May be NULL. */
 };
 
 /* Open the core: adopt running tasks and stop unknown ones. The first turn searches for the leader.

@@ -10,10 +10,12 @@
 
 #include "proto/network.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/api/ec2/map/map_cohorts.h"
 #include "server/api/kit/table.h"
 
 enum {
     MAP_FIRST_LEVEL = 2,
+    MAP_PARTS_LEVEL = 3,      /* From here on, workers receive parts of the map (map_index.h). */
     MAP_CHANGES_KEPT = 20000, /* A worker that is further behind gets the whole map. */
 };
 
@@ -30,6 +32,16 @@ int map_version(struct txn *txn, Network__Version *out);
 /* Read the changes since a version, or the whole map if `since` is NULL or unknown. The caller
  * frees *out. */
 int map_read(struct txn *txn, const Network__Version *since, Network__Map **out);
+
+/* Add the layout to a map, or a worker to its `peers` or `peers_gone`. `context` is the map. */
+int map_add_layout(struct txn *txn, Network__Map *map);
+int map_add_peer(void *context, struct txn *txn, uint64_t seq);
+
+uint64_t map_member_digest(const Network__Member *member);
+
+/* Find or add a member's cohort, with its attachment. Only a cohort's first task is read. */
+int map_member_cohort(struct txn *txn, struct cohorts *cohorts, uint64_t task_seq,
+                      const Network__Member *member, struct cohort **out);
 
 /* Unpack a journal record, whose key is its number, during a table walk. The caller frees *out. */
 int map_change_unpack(struct bytes key, struct bytes value, Network__Change **out);

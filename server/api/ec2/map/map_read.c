@@ -6,8 +6,10 @@
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
 #include "proto/network/map_merge.h"
+#include "proto/network/map_scope.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/render.h"
 #include "storage/record.h"
 
 const struct record_table map_member_table = {.id = TABLE_NETWORK_MEMBER,
@@ -66,29 +68,67 @@ int map_version(struct txn *txn, Network__Version *out)
 
 /* ---- members and peers */
 
+uint64_t map_member_digest(const Network__Member *member)
+{
+    return member->attachment ? attachment_digest(member->attachment) : member->digest;
+}
+
+int map_member_cohort(struct txn *txn, struct cohorts *cohorts, uint64_t task_seq,
+                      const Network__Member *member, struct cohort **out)
+{
+    scope(task_record_free) State__Task *task = NULL;
+    struct cohort *cohort = cohorts_get(cohorts, map_member_digest(member));
+
+    if (!cohort->attachment && !member->attachment) {
+        int r = table_task(txn, task_seq, &task);
+
+        if (r != 0 || !task->attachment)
+            return r < 0 ? err_up(r) : err_new(-EUCLEAN);
+    }
+    if (!cohort->attachment)
+        cohorts_describe(cohorts, cohort, task ? task->attachment : member->attachment);
+    *out = cohort;
+    return 0;
+}
+
+struct reading {
+    Network__Map *map;
+    struct cohorts known; /* Only their attachments. */
+};
+
 static int add_member(void *context, struct txn *txn, uint64_t seq)
 {
-    Network__Map *map = context;
+    struct reading *reading = context;
     Network__Member *member;
-    Network__Cohort *cohort;
+    struct cohort *known;
     int r = table_get(txn, &map_member_table, key_number(seq), &member);
 
     if (r == TABLE_ABSENT)
-        APPEND(map, tasks_gone, seq);
+        APPEND(reading->map, tasks_gone, seq);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    if (member->attachment) {
-        cohort = map_cohort(map, member->attachment);
+    r = map_member_cohort(txn, &reading->known, seq, member, &known);
+    if (r == 0) {
+        Network__Cohort *cohort = map_cohort(reading->map, known->attachment);
+
         APPEND(cohort, task_seqs, seq);
         APPEND(cohort, addresses, member->address);
-    } else {
-        r = err_new(-EUCLEAN);
     }
     message_free(&member->base);
     return err_up(r);
 }
 
-static int add_peer(void *context, struct txn *txn, uint64_t seq)
+static int add_all_members(struct txn *txn, Network__Map *map)
+{
+    const struct key all = {0};
+    struct reading reading = {.map = map};
+    int r = record_walk_seqs(txn, TABLE_NETWORK_MEMBER, &all, 0, add_member, &reading);
+
+    cohorts_fini(&reading.known);
+    return err_up(r);
+}
+
+int map_add_peer(void *context, struct txn *txn, uint64_t seq)
 {
     Network__Map *map = context;
     Network__Peer *peer;
@@ -121,7 +161,7 @@ static int add_virtual_services(struct txn *txn, Network__Layout *layout)
     return err_up(scan.error);
 }
 
-static int add_layout(struct txn *txn, Network__Map *map)
+int map_add_layout(struct txn *txn, Network__Map *map)
 {
     int r = layout_read(txn, &map->layout);
 
@@ -135,21 +175,20 @@ static int add_layout(struct txn *txn, Network__Map *map)
 static int read_all(struct txn *txn, Network__Map *map)
 {
     const struct key all = {0};
-    int r = add_layout(txn, map);
+    int r = map_add_layout(txn, map);
 
     map->complete = true;
     if (r == 0)
-        r = record_walk_seqs(txn, TABLE_NETWORK_MEMBER, &all, 0, add_member, map);
+        r = add_all_members(txn, map);
     if (r == 0)
-        r = record_walk_seqs(txn, TABLE_NETWORK_PEER, &all, 0, add_peer, map);
+        r = record_walk_seqs(txn, TABLE_NETWORK_PEER, &all, 0, map_add_peer, map);
     return err_up(r);
 }
 
 int map_read_members(struct txn *txn, Network__Map **out)
 {
     scope(map_free) Network__Map *map = (Network__Map *)message_new(&network__map__descriptor);
-    const struct key all = {0};
-    int r = record_walk_seqs(txn, TABLE_NETWORK_MEMBER, &all, 0, add_member, map);
+    int r = add_all_members(txn, map);
 
     if (r == 0)
         *out = steal(map);
@@ -170,6 +209,18 @@ struct journal {
     size_t n_changes;
 };
 
+static void add_entries(struct journal *journal, const Network__Change *change)
+{
+    const Network__ChangeKind member = NETWORK__CHANGE_KIND__CHANGE_MEMBER;
+
+    if (change->kind != NETWORK__CHANGE_KIND__CHANGE_MEMBERS)
+        APPEND(journal, changes, ((struct journal_entry){change->kind, change->seq}));
+    for (size_t i = 0; i < change->n_joined; i++)
+        APPEND(journal, changes, ((struct journal_entry){member, change->joined[i]}));
+    for (size_t i = 0; i < change->n_gone; i++)
+        APPEND(journal, changes, ((struct journal_entry){member, change->gone[i]}));
+}
+
 static int each_change(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     struct journal *journal = context;
@@ -180,7 +231,7 @@ static int each_change(void *context, struct txn *txn, struct bytes key, struct 
     if (r < 0)
         return err_up(r);
     if (journal->has_since)
-        APPEND(journal, changes, ((struct journal_entry){change->kind, change->seq}));
+        add_entries(journal, change);
     else
         journal->has_since = be64_get(key.base) == journal->since->number &&
                              change->time_ms == journal->since->time_ms;
@@ -199,6 +250,7 @@ static int compare_entries(const void *a, const void *b)
 
 static int read_changed(struct txn *txn, struct journal *journal, Network__Map *map)
 {
+    struct reading reading = {.map = map};
     int r = 0;
 
     if (journal->n_changes > 1)
@@ -209,12 +261,13 @@ static int read_changed(struct txn *txn, struct journal *journal, Network__Map *
         if (i > 0 && compare_entries(change - 1, change) == 0)
             continue;
         if (change->kind == NETWORK__CHANGE_KIND__CHANGE_MEMBER)
-            r = add_member(map, txn, change->seq);
+            r = add_member(&reading, txn, change->seq);
         else if (change->kind == NETWORK__CHANGE_KIND__CHANGE_PEER)
-            r = add_peer(map, txn, change->seq);
+            r = map_add_peer(map, txn, change->seq);
         else if (!map->layout)
-            r = add_layout(txn, map);
+            r = map_add_layout(txn, map);
     }
+    cohorts_fini(&reading.known);
     return err_up(r);
 }
 

@@ -5,6 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "proto/network/map_scope.h"
 #include "proto/network/worker_groups.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
@@ -13,22 +14,81 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/record_cache.h"
 
+enum { BATCH_MEMBERS = 128 };
+
+/* The members that a command has added and removed since its last entry in the journal. */
+struct map_batch {
+    uint64_t number; /* Of the entry that they will be. 0: there are none. */
+    size_t joined_count, gone_count;
+    uint64_t joined[BATCH_MEMBERS], gone[BATCH_MEMBERS], gone_digests[BATCH_MEMBERS];
+};
+
+static int put_change(struct apply *a, uint64_t number, Network__Change *change)
+{
+    int r;
+
+    change->time_ms = a->now_ms;
+    r = table_put_at(a->txn, &map_change_table, key_number(number), change);
+    if (r < 0 || number <= MAP_CHANGES_KEPT)
+        return err_up(r);
+    return err_up(table_del_at(a->txn, &map_change_table, key_number(number - MAP_CHANGES_KEPT)));
+}
+
+int map_flush(struct apply *a)
+{
+    Network__Change change = NETWORK__CHANGE__INIT;
+    struct map_batch *batch = a->map_batch;
+    int r;
+
+    if (!batch || batch->number == 0)
+        return 0;
+    change.kind = NETWORK__CHANGE_KIND__CHANGE_MEMBERS;
+    change.joined = batch->joined;
+    change.n_joined = batch->joined_count;
+    change.gone = batch->gone;
+    change.gone_digests = batch->gone_digests;
+    change.n_gone = change.n_gone_digests = batch->gone_count;
+    r = put_change(a, batch->number, &change);
+    batch->number = batch->joined_count = batch->gone_count = 0;
+    return err_up(r);
+}
+
+/* Get the number of the next entry. */
+static int next_number(struct apply *a, uint64_t *out)
+{
+    Network__Version last;
+    int r = map_flush(a);
+
+    if (r == 0)
+        r = map_version(a->txn, &last);
+    if (r == 0)
+        *out = last.number + 1;
+    return err_up(r);
+}
+
+/* Ensure that a->map_batch has a number, and space for a member. */
+static int prepare_batch(struct apply *a)
+{
+    struct map_batch *batch = a->map_batch;
+
+    if (!batch) {
+        batch = a->map_batch = a->memory.alloc(a->memory.allocator_data, sizeof *batch);
+        batch->number = batch->joined_count = batch->gone_count = 0;
+    }
+    if (batch->number != 0 && batch->joined_count + batch->gone_count < BATCH_MEMBERS)
+        return 0;
+    return err_up(next_number(a, &batch->number));
+}
+
 static int append_to_journal(struct apply *a, Network__ChangeKind kind, uint64_t seq)
 {
     Network__Change change = NETWORK__CHANGE__INIT;
-    Network__Version last;
-    int r = map_version(a->txn, &last);
+    uint64_t number = 0;
+    int r = next_number(a, &number);
 
-    if (r < 0)
-        return err_up(r);
     change.kind = kind;
     change.seq = seq;
-    change.time_ms = a->now_ms;
-    r = table_put_at(a->txn, &map_change_table, key_number(last.number + 1), &change);
-    if (r < 0 || last.number < MAP_CHANGES_KEPT)
-        return err_up(r);
-    return err_up(
-        table_del_at(a->txn, &map_change_table, key_number(last.number + 1 - MAP_CHANGES_KEPT)));
+    return err_up(r < 0 ? r : put_change(a, number, &change));
 }
 
 /* Store a member or peer, or remove it if `record` is NULL, and add the change to the journal. */
@@ -55,9 +115,37 @@ int map_record_layout_change(struct apply *a)
 
 /* ---- members */
 
+static int add_to_batch(struct apply *a, const State__Task *task, Network__Member *member)
+{
+    int r = prepare_batch(a);
+
+    if (r < 0)
+        return err_up(r);
+    if (task->attachment)
+        member->digest = attachment_digest(steal(member->attachment));
+    member->number = a->map_batch->number;
+    a->map_batch->joined[a->map_batch->joined_count++] = task->seq;
+    return err_up(table_put_at(a->txn, &map_member_table, key_number(task->seq), member));
+}
+
+static int remove_member(struct apply *a, uint32_t level, uint64_t seq,
+                         const Network__Member *member)
+{
+    int r;
+
+    if (level < MAP_PARTS_LEVEL)
+        return err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_MEMBER, seq, NULL));
+    r = prepare_batch(a);
+    if (r < 0)
+        return err_up(r);
+    a->map_batch->gone_digests[a->map_batch->gone_count] = map_member_digest(member);
+    a->map_batch->gone[a->map_batch->gone_count++] = seq;
+    return err_up(table_del_at(a->txn, &map_member_table, key_number(seq)));
+}
+
 /* A task that was placed before level 2 has no attachment; it is in the default subnet and
  * group. */
-static int add_member(struct apply *a, const State__Task *task, uint32_t address)
+static int add_member(struct apply *a, uint32_t level, const State__Task *task, uint32_t address)
 {
     Network__Attachment defaults = NETWORK__ATTACHMENT__INIT;
     Network__Member member = NETWORK__MEMBER__INIT;
@@ -78,6 +166,8 @@ static int add_member(struct apply *a, const State__Task *task, uint32_t address
         defaults.n_group_ids = 1;
         member.attachment = &defaults;
     }
+    if (level >= MAP_PARTS_LEVEL)
+        return err_up(add_to_batch(a, task, &member));
     return err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_MEMBER, task->seq, &member.base));
 }
 
@@ -88,7 +178,7 @@ int map_update_task(struct apply *a, const State__Task *task, const State__TaskS
     bool ends = after->state == STATE__TASK_STATE__TASK_STOPPED;
     scope(message_free) ProtobufCMessage *member = NULL;
     uint32_t level, address = 0;
-    bool joins = !map_task_address(before, &address) && map_task_address(after, &address);
+    bool joins = !ends && !map_task_address(before, &address) && map_task_address(after, &address);
     int r;
 
     if (!joins && !(ends && after->interface))
@@ -96,12 +186,13 @@ int map_update_task(struct apply *a, const State__Task *task, const State__TaskS
     r = apply_level(a, &level);
     if (r < 0 || level < MAP_FIRST_LEVEL)
         return err_up(r);
-    r = table_get(a->txn, &map_member_table, key_number(task->seq), &member);
+    if (before->interface)
+        r = table_get(a->txn, &map_member_table, key_number(task->seq), &member);
     if (r < 0)
         return err_up(r);
     if (joins)
-        return member ? 0 : err_up(add_member(a, task, address));
-    return member ? err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_MEMBER, task->seq, NULL)) : 0;
+        return member ? 0 : err_up(add_member(a, level, task, address));
+    return member ? err_up(remove_member(a, level, task->seq, (Network__Member *)member)) : 0;
 }
 
 static int add_running_task(void *context, struct txn *txn, uint64_t seq)
@@ -117,7 +208,7 @@ static int add_running_task(void *context, struct txn *txn, uint64_t seq)
         r = table_task(txn, seq, (State__Task **)&task);
     if (r != 0)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    return err_up(add_member(context, (State__Task *)task, address));
+    return err_up(add_member(context, MAP_FIRST_LEVEL, (State__Task *)task, address));
 }
 
 static int add_tasks_of_worker(void *context, struct txn *txn, uint64_t seq)

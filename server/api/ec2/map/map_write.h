@@ -13,6 +13,9 @@ int map_record_layout_change(struct apply *a);
 int map_update_task(struct apply *a, const State__Task *task, const State__TaskStatus *before,
                     const State__TaskStatus *after);
 
+/* Call at the end of a command, to add its changes of members to the journal. */
+int map_flush(struct apply *a);
+
 /* Call before writing a worker's record. Updates or removes its peer, if it has one, and its
  * nodes. */
 int map_update_worker(struct apply *a, const State__Worker *worker);

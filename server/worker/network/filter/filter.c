@@ -300,6 +300,8 @@ static char *find_missing(const char *dir, const Network__Peer *worker,
     if (!map)
         return mem_string("the task's subnet and groups");
     id = layout_find_missing(map->layout, attachment);
+    if (!id && !map_serves(map, attachment))
+        return mem_string("the addresses that the task's rules refer to");
     return mem_string(id);
 }
 

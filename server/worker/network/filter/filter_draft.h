@@ -7,6 +7,7 @@
 #pragma once
 
 #include "proto/network/cidr.h"
+#include "proto/network/subnet_set.h"
 #include "server/worker/network/filter/filter_rules.h"
 #include "server/worker/network/filter/ruleset.h"
 
@@ -82,8 +83,10 @@ void members_match(struct draft *draft, const struct members *members, enum dire
 /* Return whether the block entirely covers any subnet of the VPC. */
 bool block_has_subnets(const Network__Layout *layout, const char *vpc_id, const struct cidr *block);
 
-/* Return the id of the group that `id` stands for in an attachment. */
-const char *resolve_group_id(const char *id);
+/* Append rules that continue with `rest` if the other side is in one of these workers' subnets.
+ * They become the sets NAME-ipv4 and NAME-ipv6. */
+void subnets_match(struct draft *draft, const char *name, const struct subnet_set *subnets,
+                   enum direction direction, const char *rest, struct buffer *out);
 
 /* ---- policy chains (filter_policy.c) */
 
@@ -95,6 +98,10 @@ struct name tasks_chain(struct draft *draft, const Network__Attachment *attachme
  * a listener. */
 struct name groups_chain(struct draft *draft, char *const *group_ids, size_t count,
                          enum direction direction);
+
+/* Return the chain that drops new connections from user-created VPCs, and else returns. It protects
+ * the default VPC's tasks and bridge containers if map_isolates_inbound(). */
+struct name isolation_chain(struct draft *draft);
 
 /* ---- the bridge's table (filter_bridge.c) */
 

@@ -14,20 +14,11 @@ enum {
 
 /* ---- names */
 
-static uint64_t fnv1a(const char *text)
-{
-    uint64_t hash = 0xcbf29ce484222325;
-
-    for (; *text; text++)
-        hash = (hash ^ (uint8_t)*text) * 0x100000001b3;
-    return hash;
-}
-
 struct name name_by_hash(const char *kind, const char *text)
 {
     struct name name;
 
-    snprintf(name.text, sizeof name.text, "%s-%016" PRIx64, kind, fnv1a(text));
+    snprintf(name.text, sizeof name.text, "%s-%016" PRIx64, kind, map_key(text));
     return name;
 }
 
@@ -56,11 +47,6 @@ static struct name set_name(const struct members *members, bool is_ipv6)
 
 /* ---- membership */
 
-const char *resolve_group_id(const char *id)
-{
-    return vpc_id_is_user_created(id) ? id : DEFAULT_GROUP_ID;
-}
-
 static bool has_group(char *const *ids, size_t count, const char *id)
 {
     for (size_t i = 0; i < count; i++)
@@ -69,24 +55,12 @@ static bool has_group(char *const *ids, size_t count, const char *id)
     return count == 0 && !strcmp(id, DEFAULT_GROUP_ID);
 }
 
-/* The subnet without an id stands for the zones' subnets, and has all addresses of the default
- * VPC. */
-static bool covers_subnet(const char *vpc_id, const struct cidr *block,
-                          const Network__Subnet *subnet)
-{
-    const char *text = block->is_ipv6 ? subnet->ipv6_cidr : subnet->cidr;
-    struct cidr own;
-
-    return !strcmp(subnet->vpc_id, vpc_id) &&
-           cidr_parse(*subnet->id ? text : VPC_ADDRESSES, &own) && cidr_covers(block, &own);
-}
-
 bool block_has_subnets(const Network__Layout *layout, const char *vpc_id, const struct cidr *block)
 {
     for (size_t i = 0; i < layout->n_subnets; i++)
-        if (covers_subnet(vpc_id, block, layout->subnets[i]))
+        if (block_covers_subnet(vpc_id, block, layout->subnets[i]))
             return true;
-    return covers_subnet(vpc_id, block, layout->default_subnet);
+    return block_covers_subnet(vpc_id, block, layout->default_subnet);
 }
 
 static bool has_attachment(const struct draft *draft, const struct members *members,
@@ -103,7 +77,7 @@ static bool has_attachment(const struct draft *draft, const struct members *memb
         return !strcmp(attachment->vpc_id, members->id);
     case OF_BLOCK:
         subnet = layout_subnet(draft->layout, attachment);
-        return subnet && covers_subnet(members->id, members->block, subnet);
+        return subnet && block_covers_subnet(members->id, members->block, subnet);
     case OF_MACHINES:
         break;
     }
@@ -264,4 +238,25 @@ void members_match(struct draft *draft, const struct members *members, enum dire
     if (direction == INGRESS && has_this_machine(draft, members))
         buffer_append_format(out, "meta nfproto %s " IS_HERE " %s\n", is_ipv6 ? "ipv6" : "ipv4",
                              rest);
+}
+
+void subnets_match(struct draft *draft, const char *name, const struct subnet_set *subnets,
+                   enum direction direction, const char *rest, struct buffer *out)
+{
+    for (int is_ipv6 = 0; is_ipv6 < 2; is_ipv6++) {
+        const struct name full = name_of(name, is_ipv6 ? "ipv6" : "ipv4");
+        Supervise__FilterSet *set;
+
+        buffer_append_format(
+            out, "%s %s & %s @%s %s\n", is_ipv6 ? "ip6" : "ip", other_side(direction),
+            is_ipv6 ? "ffff:ffff:ffff:ffff:ffff:ffff:ffff:fc00" : "255.255.252.0", full.text, rest);
+        if (ruleset_set(draft->ruleset, full.text))
+            continue;
+        set = ruleset_add_set(draft->ruleset, FAMILY_INET, full.text,
+                              is_ipv6 ? "type ipv6_addr" : "type ipv4_addr");
+        set->ipv6 = is_ipv6;
+        for (unsigned i = 0; i < WORKER_SUBNETS; i++)
+            if (subnets->has[i])
+                filter_set_add_address(set, worker_subnet_at(i));
+    }
 }

@@ -10,6 +10,7 @@
 #include "proto/network/map_merge.h"
 #include "proto/task/task_network.h"
 #include "server/worker/network/filter/filter_draft.h"
+#include "server/worker/network/routes/route_plan.h"
 
 enum {
     PORT_LAST = 65535,
@@ -118,6 +119,12 @@ static void write_for_family(struct draft *draft, const struct clause *clause, b
         if (block.prefix == 0 || !block_has_subnets(draft->layout, clause->vpc_id, &block))
             return;
         members = (struct members){OF_BLOCK, clause->vpc_id, &block};
+        /* Until the map has the tasks that a rule denies, it denies all tasks. */
+        if (rule->deny && !map_has_block(draft->input->map, clause->vpc_id, &block)) {
+            const struct cidr all = cidr_of_all_tasks(is_ipv6);
+
+            match_block(&all, clause->side.direction, buffer_text(&rest), out);
+        }
     }
     if (!clause->side.is_public)
         members_match(draft, &members, clause->side.direction, is_ipv6, buffer_text(&rest), out);
@@ -214,10 +221,53 @@ static struct name acl_chain(struct draft *draft, const Network__Attachment *att
     return name;
 }
 
+/* ---- isolation of VPCs */
+
+/* The worker's own tasks are checked as callers. Hosts on the machines' segments are not tasks. */
+struct name isolation_chain(struct draft *draft)
+{
+    const struct name name = {"from-other-vpcs"};
+    scope(buffer_fini) struct buffer rules = {0};
+    struct subnet_set exempt;
+
+    if (ruleset_has_chain(draft->ruleset, name.text))
+        return name;
+    subnets_of_machines(draft->input->map, &exempt);
+    subnet_set_add(&exempt, draft->input->bridge->subnet);
+    buffer_append_text(&rules, "ct state established,related return\nct status dnat return\n");
+    subnets_match(draft, "exempt", &exempt, INGRESS, "return", &rules);
+    match_both_families(draft, &(struct members){.kind = OF_MACHINES}, INGRESS, "return", &rules);
+    match_both_families(draft, &(struct members){.kind = OF_VPC, .id = VPC_ID}, INGRESS, "return",
+                        &rules);
+    buffer_append_text(&rules,
+                       "ip saddr " VPC_ADDRESSES " drop\nip6 saddr " VPC_IPV6_ADDRESSES " drop\n");
+    add_chain(draft, &name, &rules);
+    return name;
+}
+
+/* Let packets pass to the other workers that check the caller's VPC themselves. */
+static void write_isolating_peers(struct draft *draft, struct buffer *out)
+{
+    const Network__Map *map = draft->input->map;
+    struct subnet_set subnets = {0}, excluded;
+
+    subnets_of_machines(map, &excluded);
+    subnet_set_add(&excluded, draft->input->bridge->subnet);
+    for (size_t i = 0; i < map->n_peers; i++) {
+        const Network__Host *host = map->peers[i]->host;
+
+        if (host->isolation == NETWORK__ISOLATION__ISOLATION_INBOUND &&
+            !subnet_set_has(&excluded, host->subnet))
+            subnet_set_add(&subnets, host->subnet);
+    }
+    subnets_match(draft, "isolating", &subnets, EGRESS, "return", out);
+}
+
 /* ---- user-created subnets */
 
 /* Within the cluster, all machines and the tasks of the same VPC are reachable. For the default
- * VPC, this is enforced by the tasks of the other VPCs. */
+ * VPC, this is enforced by the tasks of the other VPCs or by isolation_chain(). The VPC's set has
+ * only the tasks in the map's scope, which include all that the groups can admit. */
 static void write_cluster(struct draft *draft, const Network__Subnet *subnet,
                           enum direction direction, struct buffer *out)
 {
@@ -228,6 +278,8 @@ static void write_cluster(struct draft *draft, const Network__Subnet *subnet,
     match_both_families(draft, &machines, direction, "return", out);
     if (is_custom)
         match_both_families(draft, &vpc, direction, "return", out);
+    if (is_custom && direction == EGRESS && map_isolates_inbound(draft->input->map))
+        write_isolating_peers(draft, out);
     buffer_append_format(out,
                          "ip %1$s " VPC_ADDRESSES " %2$s\n"
                          "ip6 %1$s " VPC_IPV6_ADDRESSES " %2$s\n",
@@ -319,6 +371,9 @@ static void write_tasks(struct draft *draft, const Network__Attachment *attachme
     if (side.direction == INGRESS && attachment->public_address)
         buffer_append_format(out, "ct status dnat goto %s\n",
                              public_chain(draft, attachment, subnet).text);
+    if (side.direction == INGRESS && !vpc_id_is_user_created(subnet->vpc_id) &&
+        map_isolates_inbound(draft->input->map))
+        buffer_append_format(out, "jump %s\n", isolation_chain(draft).text);
     write_admission(draft, attachment, subnet, side, out);
 }
 

@@ -8,6 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/network/map_merge.h"
+#include "proto/network/map_needs.h"
 #include "proto/network/worker_groups.h"
 #include "server/base/log.h"
 #include "server/net/local.h"
@@ -98,16 +99,33 @@ static int update(struct reconciler *reconciler, const struct map_round *round, 
     return r < 0 ? err_up(r) : r;
 }
 
+/* Callers rely on ISOLATION_INBOUND, so the rules come first. After a failure the previous ones are
+ * still in force. */
+static void report_isolation(const struct map_round *round, bool is_applied)
+{
+    Network__Isolation *isolation = &round->host->isolation;
+
+    if (!round->map || !round->map->version->scope)
+        *isolation = NETWORK__ISOLATION__ISOLATION_BY_CALLERS;
+    else if (map_isolates_inbound(round->map) &&
+             (is_applied || *isolation == NETWORK__ISOLATION__ISOLATION_INBOUND))
+        *isolation = NETWORK__ISOLATION__ISOLATION_INBOUND;
+    else
+        *isolation = NETWORK__ISOLATION__ISOLATION_PENDING;
+}
+
 static char *reconcile(void *context, const struct map_round *round)
 {
     struct reconciler *reconciler = context;
     char *problem = NULL;
     int r = reconciler->is_prepared ? 0 : prepare(reconciler);
+    bool is_on = r == 0 && round->map && filter_is_on(reconciler->dir);
 
     if (round->own)
         warn_of_unguarded(reconciler, round);
-    if (r == 0 && round->map && filter_is_on(reconciler->dir))
+    if (is_on)
         r = update(reconciler, round, &problem);
+    report_isolation(round, is_on && r == 0 && round->is_saved);
     return r < 0 ? mem_format("%s (%s)", strerror(-r), err_trace()) : problem;
 }
 

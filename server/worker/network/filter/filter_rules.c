@@ -16,29 +16,6 @@
 
 /* ---- the layout */
 
-static bool allows_everything(Network__Rule *const *rules, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (rules[i]->protocol == -1 && !strcmp(rules[i]->cidr, "0.0.0.0/0"))
-            return true;
-    return false;
-}
-
-bool layout_is_open(const Network__Layout *layout)
-{
-    const Network__Group *group = layout_group(layout, DEFAULT_GROUP_ID);
-
-    for (size_t i = 0; i < layout->n_subnets; i++) {
-        const Network__Subnet *subnet = layout->subnets[i];
-
-        if (vpc_id_is_user_created(subnet->id) || subnet->acl || *subnet->ipv6_cidr)
-            return false;
-    }
-    return !layout->default_subnet->acl && layout->n_groups == 1 && group &&
-           allows_everything(group->ingress, group->n_ingress) &&
-           allows_everything(group->egress, group->n_egress);
-}
-
 const char *layout_find_missing(const Network__Layout *layout,
                                 const Network__Attachment *attachment)
 {
@@ -94,7 +71,6 @@ static void add_endpoint(struct draft *draft, const Supervise__ContainerNetwork 
 
 static void find_endpoints(struct draft *draft, const Supervise__Network *network)
 {
-    static const Network__Attachment default_attachment = {.vpc_id = VPC_ID, .subnet_id = ""};
     bool is_shared = network->mode == ECS__NETWORK_MODE__VALUE__awsvpc;
     const Network__Attachment *attachment =
         network->attachment ? network->attachment : &default_attachment;
@@ -218,6 +194,8 @@ static void add_to_tasks(struct draft *draft)
 
     buffer_append_text(&rules, "ip daddr vmap @receivers-ipv4\n"
                                "ip6 daddr vmap @receivers-ipv6\n");
+    if (map_isolates_inbound(draft->input->map))
+        buffer_append_format(&rules, "ip daddr @containers jump %s\n", isolation_chain(draft).text);
     if (worker_has_groups(draft))
         buffer_append_format(&rules,
                              "ct status dnat accept\n"

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "proto/network.pb-c.h"
+#include "proto/network/map_needs.h"
 #include "proto/supervise.pb-c.h"
 
 /* The chain that every inet table has. */
@@ -39,10 +40,6 @@ struct filter_input {
     size_t address_count;
     bool serves_balancers; /* The worker has load balancer listeners. */
 };
-
-/* Return whether nothing needs filtering anywhere: users have created no network resources, and the
- * default group allows everything. */
-bool layout_is_open(const Network__Layout *layout);
 
 /* Return the id of a subnet or group of the attachment that is missing from the layout, or NULL.
  * The id is borrowed from `attachment`. */

@@ -42,6 +42,11 @@ struct map_watch {
     Network__Host *sent_host; /* What the last call reported to the leader. */
     bool was_unsupported;     /* According to the last response. */
     bool is_working;
+
+    Network__Scope *needed, *sent_scope;
+    uint64_t sent_ms;
+    uint64_t hold_ms; /* Until then, rounds wait for the needed scope. 0: they do not. */
+    bool has_changed; /* Since the last round. */
 };
 
 Network__Map *map_saved(const char *dir)
@@ -70,6 +75,8 @@ static void free_if_done(struct map_watch *watch)
     free(watch->missing_group);
     map_free(watch->map);
     map_free(watch->response);
+    map_scope_free(watch->needed);
+    map_scope_free(watch->sent_scope);
     message_free(&watch->host->base);
     message_free(&watch->sent_host->base);
     free(watch->worker_id);
@@ -120,7 +127,7 @@ static void log_missing_group(struct map_watch *watch, const Network__Peer *own)
 static void run_round(uv_work_t *work)
 {
     struct map_watch *watch = work->data;
-    const struct map_round round = {
+    struct map_round round = {
         .map = watch->map,
         .own = watch->map ? map_peer(watch->map, watch->worker_id) : NULL,
         .host = watch->host,
@@ -130,6 +137,7 @@ static void run_round(uv_work_t *work)
 
     if (watch->map && !watch->is_saved && watch->config.has_readers)
         save(watch);
+    round.is_saved = watch->is_saved;
     if (round.own)
         log_missing_group(watch, round.own);
     for (size_t i = 0; i < MAP_RECONCILERS; i++) {
@@ -164,17 +172,52 @@ static void on_round_done(uv_work_t *work, int status)
     free_if_done(watch);
 }
 
-/* Return whether the map has changed. */
-static bool merge_response(struct map_watch *watch)
+static const Network__Scope *held_scope(const struct map_watch *watch)
+{
+    return watch->map ? watch->map->version->scope : NULL;
+}
+
+static void update_needs(struct map_watch *watch)
+{
+    struct map_tasks *tasks = watch->config.tasks;
+    const struct map_subjects subjects = {
+        .attachments = (const Network__Attachment *const *)tasks->attachments,
+        .count = tasks->count,
+        .own = watch->map ? map_peer(watch->map, watch->worker_id) : NULL,
+    };
+
+    map_scope_free(watch->needed);
+    watch->needed = watch->map ? map_needs(watch->map, &subjects) : map_scope_new();
+    tasks->has_added = tasks->has_removed = false;
+}
+
+/* A task may have arrived, and even started, after the call that gave up its keys. */
+static bool drops_needed_key(const struct map_watch *watch, const Network__Scope *next)
+{
+    for (size_t i = 0; i < watch->needed->n_keys; i++)
+        if (map_scope_has(held_scope(watch), watch->needed->keys[i]) &&
+            !map_scope_has(next, watch->needed->keys[i]))
+            return true;
+    return false;
+}
+
+static void merge_response(struct map_watch *watch, uint64_t now_ms)
 {
     Network__Map *response = steal(watch->response);
-    bool changes = response->complete ||
-                   (watch->map && response->version->number != watch->map->version->number);
+    bool changes_rules = response->layout || response->n_peers > 0 || response->n_peers_gone > 0;
+    bool changes =
+        response->complete ||
+        (watch->map && !message_equals(&response->version->base, &watch->map->version->base));
+    bool may_hold = changes_rules || drops_needed_key(watch, response->version->scope);
 
     if (!map_merge(&watch->map, response) || !changes)
-        return false;
+        return;
     watch->is_saved = false;
-    return true;
+    watch->has_changed = true;
+    if (changes_rules)
+        update_needs(watch);
+    if (may_hold && !watch->hold_ms)
+        watch->hold_ms = now_ms + MAP_HOLD_MS;
 }
 
 static bool finds_drift(struct map_watch *watch, uint64_t now_ms)
@@ -193,13 +236,23 @@ static bool finds_drift(struct map_watch *watch, uint64_t now_ms)
 
 static void begin_round_if_due(struct map_watch *watch, uint64_t now_ms)
 {
-    bool has_changed = watch->response && merge_response(watch);
+    const struct map_tasks *tasks = watch->config.tasks;
 
-    has_changed |= watch->is_unsupported != watch->was_unsupported;
+    /* The supervisor of a task from before an upgrade leaves the rules of its own version. */
+    watch->has_changed |= tasks->has_removed;
+    if (tasks->has_added || tasks->has_removed)
+        update_needs(watch);
+    if (watch->response)
+        merge_response(watch, now_ms);
+    if (now_ms < watch->hold_ms && !map_scope_covers(held_scope(watch), watch->needed))
+        return;
+    watch->hold_ms = 0;
+    watch->has_changed |= watch->is_unsupported != watch->was_unsupported;
     watch->is_unsupported = watch->was_unsupported;
     watch->is_check = finds_drift(watch, now_ms) || now_ms >= watch->check_ms;
-    if (!has_changed && !watch->is_check)
+    if (!watch->has_changed && !watch->is_check)
         return;
+    watch->has_changed = false;
     watch->is_working = true;
     must_succeed(uv_queue_work(watch->loop, &watch->work, run_round, on_round_done));
 }
@@ -228,9 +281,23 @@ static void begin_call(struct map_watch *watch)
     request.session = watch->config.identity->session;
     request.version = watch->map ? watch->map->version : NULL;
     request.host = watch->host;
+    request.scope = watch->needed;
+    map_scope_free(watch->sent_scope);
+    watch->sent_scope = (Network__Scope *)message_copy(&watch->needed->base);
+    watch->sent_ms = clock_steady_ms();
     watch_client_call(watch->client, &request.base, CALL_MS);
     message_free(&watch->sent_host->base);
     watch->sent_host = (Network__Host *)message_copy(&watch->host->base);
+}
+
+/* A call that widens the scope is answered soon, so the next widening waits for it. */
+static bool wants_wider_scope(const struct map_watch *watch)
+{
+    const Network__Scope *held = held_scope(watch);
+
+    return held && !map_scope_covers(watch->sent_scope, watch->needed) &&
+           (map_scope_covers(held, watch->sent_scope) ||
+            clock_steady_ms() >= watch->sent_ms + MAP_HOLD_MS);
 }
 
 /* What reconcilers have found since the last call is reported without waiting for that call's
@@ -239,8 +306,9 @@ static bool wants_call(const struct map_watch *watch)
 {
     enum watch_state state = watch_client_state(watch->client);
 
-    return state == WATCH_DUE ||
-           (state == WATCH_PENDING && !message_equals(&watch->sent_host->base, &watch->host->base));
+    return state == WATCH_DUE || (state == WATCH_PENDING &&
+                                  (wants_wider_scope(watch) ||
+                                   !message_equals(&watch->sent_host->base, &watch->host->base)));
 }
 
 void map_watch_turn(struct map_watch *watch, bool is_registered)
@@ -254,7 +322,9 @@ void map_watch_turn(struct map_watch *watch, bool is_registered)
         return;
     if (wants_call(watch))
         begin_call(watch);
-    if (watch->drift_check_ms < due_ms)
+    if (watch->hold_ms)
+        due_ms = watch->hold_ms;
+    else if (watch->drift_check_ms < due_ms)
         due_ms = watch->drift_check_ms;
     watch_client_wake(watch->client, due_ms > now_ms ? due_ms - now_ms : 0);
 }
@@ -280,6 +350,7 @@ struct map_watch *map_watch_open(uv_loop_t *loop, const struct map_watch_config 
     watch->is_saved = true;
     watch->host = (Network__Host *)message_new(&network__host__descriptor);
     watch->sent_host = (Network__Host *)message_new(&network__host__descriptor);
+    update_needs(watch);
     watch->loop = loop;
     watch->work.data = watch;
     watch->client = watch_client_open(loop, &client);

@@ -6,6 +6,10 @@
  * from which the next agent starts; a hollow worker does not need the file. The leader is called
  * again only when all reconcilers are done, so changes that arrive faster than they can be applied
  * are batched.
+ *
+ * The worker requests only the tasks that its rules refer to (proto/network/map_needs.h). New rules
+ * that refer to others are held back until those arrive, for at most MAP_HOLD_MS, so that replacing
+ * a rule does not interrupt traffic that both versions allow.
  */
 #pragma once
 
@@ -14,10 +18,12 @@
 
 #include "proto/network.pb-c.h"
 #include "proto/worker.pb-c.h"
+#include "server/worker/network/map/map_tasks.h"
 #include "server/worker/session/manager_link.h"
 
 enum {
     MAP_RECONCILERS = 6,
+    MAP_HOLD_MS = 3000,
     MAP_CHECK_MS = 10000,      /* How often reconcilers run while nothing changes. */
     MAP_RETRY_MS = 1000,       /* How often they run while one of them is failing. */
     MAP_DRIFT_CHECK_MS = 1000, /* How often their has_drifted() is called. */
@@ -33,6 +39,7 @@ struct map_round {
     /* The first run or a periodic one: other programs may have changed the machine. */
     bool is_check;
     bool is_unsupported; /* The managers are of version 0.1.0 and have no map. */
+    bool is_saved;       /* Other processes read this map too. */
 };
 
 /* Keeps one part of the machine in sync with the map. */
@@ -54,7 +61,8 @@ struct map_reconciler {
 };
 
 struct map_watch_config {
-    struct manager_link *link; /* Borrowed until map_watch_close(), as is `identity`. */
+    struct manager_link *link; /* Borrowed until map_watch_close(), as are the next two. */
+    struct map_tasks *tasks;
     const Worker__RegisterRequest *identity;
     const char *dir; /* The worker's directory. Copied. */
     /* Other processes read the map file. If not, it is updated only if it already exists. */
