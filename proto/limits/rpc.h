@@ -5,7 +5,7 @@
 
 /* Worker RPC. */
 #define LIMIT_RPC_BYTES       (4u << 20) /* One message, as gRPC's default. */
-#define LIMIT_RPC_CONNECTIONS 8192u
+#define LIMIT_RPC_CONNECTIONS 16384u
 #define LIMIT_RPC_STREAMS     16u   /* Concurrent calls on one connection. */
 #define LIMIT_REPORTS         1000u /* Task reports in one call. */
 

@@ -2,13 +2,14 @@
  * Runs thousands of workers in one process. Each uses the product's own agent, session, manager
  * connection, side channels and no-op (hollow) runtime. They have no disk.
  *
- *     bench_hollow ZONE FIRST COUNT MANAGER[,MANAGER...] TOKEN [measure]
+ *     bench_hollow ZONE FIRST COUNT MANAGER[,MANAGER...] TOKEN [measure|network]
  *
  * Each joins with the token and has its own certificate. They are named wFIRST and so on, and each
  * has a capacity of WORKER_CPU and WORKER_MEMORY. When a task arrives for a service whose name
  * starts with PROBE, a line with the service and the time is printed, in microseconds of
  * CLOCK_MONOTONIC. A `registered-ZONE` line is printed each time the last worker has found a
- * leader. With `measure` they report their tasks' usage (hollow_usage.h).
+ * leader. With `measure` they report their tasks' usage (hollow_usage.h), and with `network` they
+ * run awsvpc tasks (hollow_network.h). Counters are printed regularly, as `NAME-ZONE = VALUE`.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,10 +29,12 @@
 #include "server/worker/session/report.h"
 #include "server/worker/session/session.h"
 #include "server/worker/session/task_table.h"
+#include "tests/bench/hollow_network.h"
 #include "tests/bench/hollow_usage.h"
 
 enum {
     USAGE = 2,
+    COUNTERS_MS = 100,
     MANAGERS_MAX = 7,
     WORKERS_MAX = 100000,
     WORKER_CPU = 64 * 1024,
@@ -54,7 +57,10 @@ struct fleet {
     uv_prepare_t turn; /* Runs just before the loop blocks. */
     struct list due;   /* Workers with pending events. */
     unsigned first, count, started, registered;
-    bool measures;
+    bool measures, has_network;
+    struct hollow_networks networks;
+    uint64_t stopped; /* Tasks that were ordered to stop. */
+    uv_timer_t counters;
 };
 
 struct worker {
@@ -69,15 +75,18 @@ struct worker {
     struct session *session;
     struct remote_listener *listener;
     struct meter *meter;
-    struct hollow_usage *usage; /* NULL: nothing is measured. */
+    struct hollow_usage *usage;     /* NULL: nothing is measured. */
+    struct hollow_network *network; /* May be NULL. */
     uv_timer_t deadline;
     bool is_registered;
 };
 
 /* ---- turns: like worker_core.c, without its store */
 
-static void mark_due(struct worker *worker)
+static void mark_due(void *context)
 {
+    struct worker *worker = context;
+
     if (list_is_empty(&worker->due))
         list_append(&worker->fleet->due, &worker->due);
 }
@@ -125,16 +134,21 @@ static void count_registered(struct worker *worker)
 static void run_turn(struct worker *worker)
 {
     uint64_t now_ms = clock_steady_ms();
+    bool may_run = !worker->network || hollow_network_is_ready(worker->network);
     Command__TaskReport *report;
 
     session_due(worker->session, now_ms);
-    while ((report = worker->runtime->ops->next(worker->runtime))) {
+    while (may_run && (report = worker->runtime->ops->next(worker->runtime))) {
+        if (worker->network)
+            hollow_network_attach(worker->network, report);
         agent_observe(worker->agent, report);
         report_free(report);
     }
     session_report(worker->session);
     remote_listener_turn(worker->listener, session_is_registered(worker->session));
     meter_turn(worker->meter, session_is_registered(worker->session));
+    if (worker->network)
+        hollow_network_turn(worker->network, session_is_registered(worker->session));
     count_registered(worker);
     set_deadline(worker, now_ms);
 }
@@ -147,6 +161,26 @@ static void run_turns(uv_prepare_t *turn)
         list_remove(link);
         run_turn(list_entry(link, struct worker, due));
     }
+}
+
+static void print_counters(uv_timer_t *timer)
+{
+    const struct fleet *fleet = timer->data;
+    const struct {
+        const char *name;
+        unsigned long long value;
+    } counters[] = {
+        {"stopped", fleet->stopped},
+        {"map_bytes", fleet->networks.bytes},
+        {"map_responses", fleet->networks.responses},
+        {"map_tasks", fleet->networks.tasks},
+        {"map_changed_us", fleet->networks.changed_us},
+        {"healthy_targets", fleet->networks.healthy_targets},
+        {"now_us", uv_hrtime() / 1000},
+    };
+
+    for (size_t i = 0; i < sizeof counters / sizeof *counters; i++)
+        printf("%s-%s = %llu\n", counters[i].name, fleet->zone, counters[i].value);
 }
 
 /* ---- session and link callbacks */
@@ -189,9 +223,12 @@ static int on_pull(void *context, uint64_t pull, const Worker__PullResponse *res
             note_usage(worker->usage, action);
         if (action->kind == AGENT_START) {
             print_probe(action->assignment);
+            if (worker->network)
+                hollow_network_start(worker->network, action->assignment);
             worker->runtime->ops->start(worker->runtime, action->assignment,
                                         action->definition->spec, &(struct given_secrets){0});
         } else if (action->kind == AGENT_STOP) {
+            worker->fleet->stopped++;
             worker->runtime->ops->stop(worker->runtime, action->task_id);
         }
     }
@@ -282,6 +319,11 @@ static void start_worker(struct fleet *fleet, unsigned number)
     list_init(&worker->due);
     fill_identity(worker, number, &rng);
     open_link(worker, rng_next(&rng));
+    if (fleet->has_network)
+        worker->network = hollow_network_new(
+            &fleet->loop,
+            &(struct hollow_network_config){&fleet->networks, worker->link, &worker->identity,
+                                            number, mark_due, worker});
     must_succeed(runtime_hollow_open(&fleet->loop, &runtime, &worker->runtime));
     session.agent = worker->agent = agent_new(0);
     session.link = worker->link;
@@ -305,9 +347,10 @@ static void start_worker(struct fleet *fleet, unsigned number)
 
 static _Noreturn void usage(const char *problem)
 {
-    fprintf(stderr,
-            "hollow: %s\nusage: hollow ZONE FIRST COUNT MANAGER[,MANAGER...] TOKEN [measure]\n",
-            problem);
+    fprintf(
+        stderr,
+        "hollow: %s\nusage: hollow ZONE FIRST COUNT MANAGER[,MANAGER...] TOKEN [measure|network]\n",
+        problem);
     exit(USAGE);
 }
 
@@ -339,8 +382,9 @@ int main(int argc, char **argv)
     struct fleet fleet = {0};
 
     fleet.measures = argc == 7 && strcmp(argv[6], "measure") == 0;
-    if (argc != 6 && !fleet.measures)
-        usage("five arguments, and perhaps \"measure\"");
+    fleet.has_network = argc == 7 && strcmp(argv[6], "network") == 0;
+    if (argc != 6 && !fleet.measures && !fleet.has_network)
+        usage("five arguments, and perhaps \"measure\" or \"network\"");
     fleet.zone = argv[1];
     fleet.first = parse_number(argv[2]);
     fleet.count = parse_number(argv[3]);
@@ -352,6 +396,9 @@ int main(int argc, char **argv)
     must_succeed(uv_prepare_init(&fleet.loop, &fleet.turn));
     fleet.turn.data = &fleet;
     uv_prepare_start(&fleet.turn, run_turns);
+    must_succeed(uv_timer_init(&fleet.loop, &fleet.counters));
+    fleet.counters.data = &fleet;
+    uv_timer_start(&fleet.counters, print_counters, 0, COUNTERS_MS);
     start_more_workers(&fleet);
     return uv_run(&fleet.loop, UV_RUN_DEFAULT); /* Until it is killed. */
 }
