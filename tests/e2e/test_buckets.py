@@ -136,6 +136,24 @@ def test_cors_rules_answer_browsers(lab, s3):
     assert "Access-Control-Allow-Origin" not in send(lab, "GET", "/uploads/a", page, signed=True)[2]
 
 
+def test_access_logs_are_deleted_with_their_bucket(lab, s3):
+    logs, prefix = lab.client(service="logs"), "/aws/elasticloadbalancing/"
+
+    def groups():
+        return {group["logGroupName"].removeprefix(prefix) for group in logs.describe_log_groups(logGroupNamePrefix=prefix)["logGroups"]}
+
+    logs.create_log_group(logGroupName=prefix + "access/own")
+    for name in ("access", "access/web", "access-2"):
+        logs.create_log_group(logGroupName=prefix + name, tags={"cais:deleted-with-bucket": name.partition("/")[0]})
+    s3.create_bucket(Bucket="access")
+    s3.put_object(Bucket="access", Key="a")
+    assert "not empty" in str(refusal(s3.delete_bucket, Bucket="access"))
+    assert len(groups()) == 4
+    s3.delete_object(Bucket="access", Key="a")
+    s3.delete_bucket(Bucket="access")
+    assert groups() == {"access/own", "access-2"}
+
+
 def test_s3_control_has_the_same_tags(lab, s3):
     def control(method, query="", body=""):
         return send(lab, method, "/v20180820/tags/arn%3Aaws%3As3%3A%3A%3Atagged" + query, {"x-amz-account-id": "000000000000"}, body, signed=True)

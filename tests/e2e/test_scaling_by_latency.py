@@ -64,6 +64,7 @@ def test_a_service_grows_when_its_answers_are_slow(lab):
         return logs.filter_log_events(logGroupName="/aws/elasticloadbalancing/logs/env_a", filterPattern="slow")["events"]
 
     event = wait_until("a slow request is in the access log", slow_entries)[0]
+    assert logs.list_tags_log_group(logGroupName="/aws/elasticloadbalancing/logs/env_a")["tags"] == {"cais:deleted-with-bucket": "logs"}
     fields = shlex.split(event["message"])
     assert event["logStreamName"].startswith(balancer["Value"] + "/")
     assert len(fields) == 29 and float(fields[6]) > 1.9

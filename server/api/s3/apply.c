@@ -1,7 +1,18 @@
 /* ChangeBucket: stores or removes a bucket's settings (settings.h). */
 #include "server/api/kit/tables_write.h"
+#include "server/api/logs/access_logs.h"
 #include "server/api/s3/api.h"
 #include "server/api/state/quota.h"
+
+static int delete_access_logs(struct txn *txn, const char *bucket)
+{
+    scope(scan_fini) struct scan scan = access_logs_scan(txn, bucket);
+    const State__LogGroup *group;
+
+    while ((group = access_logs_next(&scan, bucket)))
+        scan.error = table_del(txn, &log_group_table, group);
+    return err_up(scan.error);
+}
 
 int apply_change_bucket(struct apply *a, const void *message)
 {
@@ -15,8 +26,10 @@ int apply_change_bucket(struct apply *a, const void *message)
     if (!setting || key.len == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The bucket or the name of its setting is not valid.");
-    if (!setting->name)
-        return err_up(table_del_prefix(a->txn, &bucket_setting_table, key));
+    if (!setting->name) {
+        r = setting->is_deleted ? delete_access_logs(a->txn, setting->bucket) : 0;
+        return err_up(r < 0 ? r : table_del_prefix(a->txn, &bucket_setting_table, key));
+    }
     r = table_has(a->txn, &bucket_setting_table, key);
     if (r == TABLE_ABSENT)
         r = quota_check(a, TABLE_BUCKET_SETTING);

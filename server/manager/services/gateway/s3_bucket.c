@@ -3,6 +3,7 @@
 #include "proto/base/must.h"
 #include "proto/base/text.h"
 #include "proto/sigv4/canonical.h"
+#include "server/api/logs/access_logs.h"
 #include "server/api/s3/lifecycle.h"
 #include "server/api/s3/settings.h"
 #include "server/api/s3/tags.h"
@@ -199,6 +200,22 @@ static int remove_settings(struct s3_steps *s)
     return count > 0 ? call_core(s, &all) : err_up(r);
 }
 
+/* The command that deletes a bucket's access logs also removes its settings. */
+static int remove_access_logs(struct s3_steps *s)
+{
+    Bucket__Setting all = BUCKET__SETTING__INIT;
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(scan_fini) struct scan scan = {0};
+    int r = read_stale(s->exchange->api->config.env, &txn);
+
+    if (r < 0)
+        return err_up(r);
+    all.bucket = s->request->name.bucket;
+    SET(&all, is_deleted, true);
+    scan = access_logs_scan(txn, all.bucket);
+    return access_logs_next(&scan, all.bucket) ? call_core(s, &all) : err_up(scan.error);
+}
+
 static int remove_orphans(struct s3_steps *s)
 {
     return s->status == MHD_HTTP_NOT_FOUND ? remove_settings(s) : 0;
@@ -350,7 +367,8 @@ static int answer_empty(struct s3_steps *s)
 
 static step *const *const plans[] = {
     [S3_CREATE_BUCKET] = STEPS(catch_up, probe_bucket, remove_orphans, forward, tag_new_bucket),
-    [S3_DELETE_BUCKET] = STEPS(catch_up, probe_objects, require_empty, forward, remove_settings),
+    [S3_DELETE_BUCKET] =
+        STEPS(catch_up, probe_objects, require_empty, forward, remove_access_logs, remove_settings),
     [S3_GET_SETTING] = STEPS(find_bucket, require_bucket, catch_up, answer_setting),
     [S3_CHANGE_SETTING] =
         STEPS(find_bucket, require_bucket, catch_up, check_setting, store_setting),

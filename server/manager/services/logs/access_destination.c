@@ -6,13 +6,10 @@
 #include "proto/base/mem.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/api/logs/access_logs.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
 #include "server/manager/services/logs/destination.h"
-
-/* Anyone who may modify a load balancer chooses the rest of the name. The prefix keeps them from
- * writing to unrelated groups. */
-#define GROUPS "/aws/elasticloadbalancing/"
 
 static int refuse(struct destination *out, const char *problem)
 {
@@ -46,16 +43,20 @@ static int find_balancer_and_node(struct txn *txn, const char *worker_id, const 
                : TABLE_ABSENT;
 }
 
+static const char *attribute_of(const State__LoadBalancer *balancer, const char *key)
+{
+    return attribute_value(attributes_of_balancer(balancer->spec->type), balancer->attributes,
+                           balancer->n_attributes, key);
+}
+
 /* Return the log group name, or NULL if no bucket is set. The caller frees the result. Lines in
  * flight still have a group after logging is disabled. */
 static char *group_of(const State__LoadBalancer *balancer)
 {
-    enum attribute_owner of = attributes_of_balancer(balancer->spec->type);
-    const char *bucket =
-        attribute_value(of, balancer->attributes, balancer->n_attributes, ACCESS_LOGS_BUCKET);
-    const char *prefix =
-        attribute_value(of, balancer->attributes, balancer->n_attributes, ACCESS_LOGS_PREFIX);
-    char *name = *bucket ? mem_format(GROUPS "%s%s%s", bucket, *prefix ? "/" : "", prefix) : NULL;
+    const char *bucket = attribute_of(balancer, ACCESS_LOGS_BUCKET);
+    const char *prefix = attribute_of(balancer, ACCESS_LOGS_PREFIX);
+    char *name =
+        *bucket ? mem_format(ACCESS_LOG_GROUPS "%s%s%s", bucket, *prefix ? "/" : "", prefix) : NULL;
 
     for (char *at = name; at && *at; at++)
         if (!log_group_name_is_valid((char[]){*at, '\0'}))
@@ -83,6 +84,7 @@ int destination_of_access_log(struct txn *txn, const char *worker_id, const char
     if (r == TABLE_ABSENT) {
         out->problem = mem_format("the log group %s is being created", group);
         out->missing_group = steal(group);
+        out->bucket = mem_string(attribute_of(balancer, ACCESS_LOGS_BUCKET));
         return DESTINATION_REFUSED;
     }
     out->group = record->id;

@@ -18,6 +18,7 @@ void destination_fini(struct destination *destination)
     free(destination->stream);
     free(destination->problem);
     free(destination->missing_group);
+    free(destination->bucket);
 }
 
 /* Takes ownership of `problem`. */

@@ -21,6 +21,7 @@ struct destination {
     char *problem;
     bool is_final;       /* The refusal is permanent. */
     char *missing_group; /* The name of a group that must be created. */
+    char *bucket;        /* The bucket that this group stands for, or NULL. */
 };
 
 /* Fills in `out`, even on failure. */

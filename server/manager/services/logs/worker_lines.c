@@ -10,6 +10,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/api/logs/access_logs.h"
 #include "server/api/logs/tables.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"
@@ -68,13 +69,20 @@ static void on_group_created(struct call *call)
     free(group_creation);
 }
 
-static void create_group(struct core *core, const char *name)
+static void create_group(struct core *core, const struct destination *to)
 {
     struct group_creation *group_creation = mem_new(struct group_creation);
 
     group_creation->request = mem_new(Logs__CreateLogGroupRequest);
     logs__create_log_group_request__init(group_creation->request);
-    group_creation->request->log_group_name = mem_string(name);
+    group_creation->request->log_group_name = mem_string(to->missing_group);
+    if (to->bucket) {
+        Ecs__MapEntry *tag = (Ecs__MapEntry *)message_new(&ecs__map_entry__descriptor);
+
+        tag->key = mem_string(ACCESS_LOG_BUCKET_TAG);
+        tag->value = mem_string(to->bucket);
+        ADD(group_creation->request, tags, tag);
+    }
     group_creation->call =
         (struct call){.operation = operation_of_request(group_creation->request->base.descriptor),
                       .write = true,
@@ -174,7 +182,7 @@ static int route_lines(struct store_job *store_job, const Worker__Lines *lines)
         if (r > 0)
             refuse(store_job, i, &to);
         if (to.missing_group)
-            create_group(config->core, to.missing_group);
+            create_group(config->core, &to);
         destination_fini(&to);
     }
     return r < 0 ? err_up(r) : 0;
