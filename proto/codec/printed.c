@@ -26,6 +26,7 @@ struct terse_type {
 static const struct terse_type as_given[] = {
     {&ecs__container_definition__descriptor,
      {"port_mappings", "environment", "mount_points", "volumes_from"}},
+    {&ecs__express_gateway_container__descriptor, {"environment", "secrets"}},
     {&ecs__linux_parameters__descriptor, {NULL}},
     {&ecs__kernel_capabilities__descriptor, {NULL}},
     {&ecs__device__descriptor, {NULL}},

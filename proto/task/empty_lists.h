@@ -11,6 +11,10 @@
 
 #define LEVEL_EMPTY_LISTS 3u
 
+/* An entry that is not a path, and sorts after them: the definition's Express service is described
+ * without its empty command. */
+#define EMPTY_LISTS_NO_COMMAND "no-command"
+
 /* Record the empty lists of a request that json_parse() has just returned. */
 void empty_lists_record(Ecs__RegisterTaskDefinitionRequest *spec);
 

@@ -146,7 +146,7 @@ static inline bool write_composed(struct pending_call *waiting, struct outcome *
     for (unsigned step = 0; step < COMPOSED_STEPS_MAX; step++) {
         scope(waiting_fini) struct pending_call next = {0};
 
-        composed_next(waiting->operation, waiting->request, step, txn, &next.request,
+        composed_next(waiting->operation, waiting->request, NULL, step, txn, &next.request,
                       &next.problem);
         if (refused(outcome, next.problem) || !next.request)
             return !next.problem;

@@ -67,3 +67,18 @@ def test_one_call_makes_a_service_and_one_removes_it(lab):
         assert call(lab, "DeleteExpressGatewayService", serviceArn=service["serviceArn"])["status"]["statusCode"] != "ACTIVE"
     wait_until("nothing is left", lambda: made(lab) == before)
     assert harness.fetch(where) is None
+
+
+def test_terraform_gets_a_command_back_as_it_wrote_it(lab):
+    def command_after(operation, agent, container, **members):
+        status, body = lab.post(json.dumps({"primaryContainer": {"image": "hello", **container}, **members}),
+                                f"AmazonEC2ContainerServiceV20141113.{operation}ExpressGatewayService", **{"User-Agent": agent})
+        assert status == 200, body
+        return call(lab, "DescribeExpressGatewayService", serviceArn=arn)["activeConfigurations"][0]["primaryContainer"].get("command")
+
+    arn, terraform = "arn:aws:ecs:us-east-1:000000000000:service/default/bare", "Terraform/1.15.5 terraform-provider-aws/6.46.0"
+    assert command_after("Create", terraform, {}, serviceName="bare", infrastructureRoleArn="i") is None
+    assert command_after("Update", terraform, {"command": []}, serviceArn=arn) == []
+    assert command_after("Update", terraform, {}, serviceArn=arn) is None
+    assert command_after("Update", "Boto3/1.43", {}, serviceArn=arn) == []
+    call(lab, "DeleteExpressGatewayService", serviceArn=arn)

@@ -240,7 +240,7 @@ static bool compose(const struct operation *operation, const ProtobufCMessage *r
         run_with_workers(1);
         run_until(all_is_readable, READABLE_MS);
         ck_assert_int_eq(env_read(servers[0].env, &txn), 0);
-        r = composed_next(operation, request, step, txn, &next, &problem);
+        r = composed_next(operation, request, NULL, step, txn, &next, &problem);
         txn_abort(steal(txn));
         ck_assert_msg(r == 0 || r == RENDER_PROBLEM, "500: %d", r);
         if (problem)

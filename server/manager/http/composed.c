@@ -30,11 +30,15 @@ static int compose(const struct operation *operation, struct render *render, uns
     return render_up(r);
 }
 
-int composed_next(const struct operation *operation, const ProtobufCMessage *request, unsigned step,
-                  struct txn *txn, ProtobufCMessage **out_next, Command__Problem **out_problem)
+int composed_next(const struct operation *operation, const ProtobufCMessage *request,
+                  const char *user_agent, unsigned step, struct txn *txn,
+                  ProtobufCMessage **out_next, Command__Problem **out_problem)
 {
-    struct render render = {
-        .request = request, .now_ms = core_loop_wall_ms(), .random_fill = random_bytes, .txn = txn};
+    struct render render = {.request = request,
+                            .now_ms = core_loop_wall_ms(),
+                            .random_fill = random_bytes,
+                            .txn = txn,
+                            .user_agent = user_agent};
     ProtobufCMessage *next = NULL;
     int r = compose(operation, &render, step, &next);
 
@@ -71,12 +75,14 @@ static void find_next_step(void *context)
 {
     struct next_step *next_step = context;
     const struct http_exchange *exchange = next_step->exchange;
+    const char *agent = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
+                                                    MHD_HTTP_HEADER_USER_AGENT);
     scope(guard_read_end) struct txn *txn = NULL;
 
     next_step->r = guard_read(exchange->api->config.env, &txn);
     if (next_step->r == 0)
-        next_step->r = composed_next(exchange->operation, exchange->parsed_request, exchange->steps,
-                                     txn, &next_step->next, &next_step->problem);
+        next_step->r = composed_next(exchange->operation, exchange->parsed_request, agent,
+                                     exchange->steps, txn, &next_step->next, &next_step->problem);
 }
 
 static enum MHD_Result submit(struct http_exchange *exchange, const struct operation *operation,

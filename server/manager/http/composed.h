@@ -11,8 +11,9 @@
 /* Find the next missing request as of this transaction, and validate it like a client's. *out_next
  * stays NULL if nothing is missing. The caller frees *out_next, or *out_problem on
  * RENDER_PROBLEM. */
-int composed_next(const struct operation *operation, const ProtobufCMessage *request, unsigned step,
-                  struct txn *txn, ProtobufCMessage **out_next, Command__Problem **out_problem);
+int composed_next(const struct operation *operation, const ProtobufCMessage *request,
+                  const char *user_agent, unsigned step, struct txn *txn,
+                  ProtobufCMessage **out_next, Command__Problem **out_problem);
 
 /* Convert a step's refusal into an error that the operation's clients know. */
 void composed_translate(const struct operation *operation, const struct operation *step,

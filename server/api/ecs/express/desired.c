@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
+#include "proto/task/empty_lists.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_network.h"
 #include "server/api/autoscaling/names.h"
@@ -179,7 +181,21 @@ static void put_architecture(Ecs__RegisterTaskDefinitionRequest *spec,
     SET(spec->runtime_platform, cpu_architecture, architecture);
 }
 
-static void build_definition(const State__Settings *settings, const struct express *current,
+/* Responses have `command: []` if none was given, and programs may rely on that. Terraform rejects
+ * it as an inconsistent result, so its own containers are described as it has written them. */
+static void mark_omitted_command(const struct render *render,
+                                 const Ecs__ExpressGatewayContainer *container,
+                                 Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    if (spec->n_empty_lists > 0 &&
+        text_equals(spec->empty_lists[spec->n_empty_lists - 1], EMPTY_LISTS_NO_COMMAND))
+        free(spec->empty_lists[--spec->n_empty_lists]);
+    if (!container->command && render->settings->level >= LEVEL_EMPTY_LISTS && render->user_agent &&
+        strstr(render->user_agent, "terraform-provider-aws/"))
+        ADD(spec, empty_lists, mem_string(EMPTY_LISTS_NO_COMMAND));
+}
+
+static void build_definition(const struct render *render, const struct express *current,
                              bool is_new, const Ecs__UpdateExpressGatewayServiceRequest *params,
                              struct desired *out)
 {
@@ -195,8 +211,10 @@ static void build_definition(const State__Settings *settings, const struct expre
     put_text(&spec->memory, params->memory);
     if (params->has_cpu_architecture)
         put_architecture(spec, params->cpu_architecture);
-    if (params->primary_container)
-        put_container(spec, container_of(settings, params->primary_container));
+    if (params->primary_container) {
+        put_container(spec, container_of(render->settings, params->primary_container));
+        mark_omitted_command(render, params->primary_container, spec);
+    }
     task_definition_defaults(spec);
     out->definition = spec;
 }
@@ -232,7 +250,7 @@ static int read_definition(struct render *render, const struct express *current,
     if (params->task_definition_arn)
         r = choose_definition(render, params->task_definition_arn, out);
     else
-        build_definition(render->settings, current, is_new, params, out);
+        build_definition(render, current, is_new, params, out);
     if (r == 0)
         out->port = express_port(out->chosen ? out->chosen->spec : out->definition);
     return render_up(r);

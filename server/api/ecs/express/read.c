@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
+#include "proto/task/empty_lists.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/address.h"
 #include "server/api/ecs/express/desired.h"
@@ -20,7 +22,8 @@ static char *option_of(const Ecs__LogConfiguration *logs, const char *key)
 }
 
 /* Moves members out of `from`. */
-static Ecs__ExpressGatewayContainer *container_of(Ecs__ContainerDefinition *from)
+static Ecs__ExpressGatewayContainer *container_of(Ecs__ContainerDefinition *from,
+                                                  bool omits_command)
 {
     Ecs__ExpressGatewayContainer *container = mem_new(Ecs__ExpressGatewayContainer);
 
@@ -30,6 +33,8 @@ static Ecs__ExpressGatewayContainer *container_of(Ecs__ContainerDefinition *from
         SET(container, container_port, from->port_mappings[0]->container_port);
     container->repository_credentials = steal(from->repository_credentials);
     MOVE_LIST(container, command, from, command);
+    if (!container->command && !omits_command)
+        container->command = mem_new(char *); /* It is printed as []. */
     MOVE_LIST(container, environment, from, environment);
     MOVE_LIST(container, secrets, from, secrets);
     if (from->log_configuration &&
@@ -96,7 +101,9 @@ static int add_definition(struct render *render, const State__Deployment *deploy
     if (spec->runtime_platform && spec->runtime_platform->has_cpu_architecture)
         SET(out, cpu_architecture, spec->runtime_platform->cpu_architecture);
     if (express_container(spec))
-        out->primary_container = container_of(express_container(spec));
+        out->primary_container = container_of(
+            express_container(spec),
+            text_in_array(EMPTY_LISTS_NO_COMMAND, spec->empty_lists, spec->n_empty_lists));
     return 0;
 }
 
