@@ -82,6 +82,35 @@ def test_workers_follow_a_group(fresh_lab, monkeypatch):
     wait_until("the lab's limit is reported", lambda: has(2) and "machines has 2 of 3 workers" in activities())
 
 
+def describe(ec2, instance):
+    return ec2.describe_instances(InstanceIds=[instance])["Reservations"][0]["Instances"][0]
+
+
+def run_instance(ec2):
+    return ec2.run_instances(MinCount=1, MaxCount=1, ImageId="ami-1", InstanceType="t3.large",
+                             UserData="echo ECS_CLUSTER=shop >> /etc/ecs/ecs.config")["Instances"][0]["InstanceId"]
+
+
+def test_an_ec2_instance_is_a_worker_until_it_is_terminated(fresh_lab, monkeypatch):
+    lab = fresh_lab
+    monkeypatch.setenv("CAIS_CAPACITY_IN_AFTER_MS", "1000")
+    lab.up("--workers", "1", "--spare-workers", "6", "--runtime", "process")
+    ecs, ec2 = lab.client(), lab.client(service="ec2")
+    instance = run_instance(ec2)
+    old = lab.leader()
+    lab.cais("kill", old)
+    lab.leader(among=set(lab.managers()) - {old})
+    wait_until("it runs", lambda: describe(ec2, instance)["State"]["Name"] == "running")
+    (spare,) = set(lab.workers()) - {"w1"}
+    assert len(ecs.list_container_instances(cluster="shop")["containerInstanceArns"]) == 1
+
+    lab.cais("kill", spare)
+    wait_until("its loss is reported", lambda: "lost" in str(describe(ec2, instance).get("StateReason")))
+    ec2.terminate_instances(InstanceIds=[instance])
+    wait_until("it is gone", lambda: describe(ec2, instance)["State"]["Name"] == "terminated")
+    assert spare not in lab.workers() and "shop" not in str(ecs.list_clusters()["clusterArns"])
+
+
 @pytest.mark.parametrize(("command", "message"), [
     ("f() { echo $* $CAPACITY_ZONES $CAPACITY_INSTANCE_TYPE $CAPACITY_IMAGE_ID >&2; exit 1; }; f",
      f"grow default machines 2 {ZONES[0]},{ZONES[1]} t3.large ami-1"),
@@ -90,10 +119,17 @@ def test_a_failed_launch_is_reported(fresh_lab, monkeypatch, command, message):
     monkeypatch.setenv("CAIS_CAPACITY_IN_AFTER_MS", "1000")
     if command:
         monkeypatch.setenv("CAIS_CAPACITY_COMMAND", command)
-    fresh_lab.up("--managers", "1", "--workers", "0", "--spare-workers", "0", "--runtime", "process")
+    fresh_lab.up("--managers", "1", "--workers", "1", "--spare-workers", "0", "--runtime", "process")
     scaling = fresh_lab.client(service="autoscaling")
     scaling.create_launch_configuration(LaunchConfigurationName="old", ImageId="ami-1", InstanceType="t3.large")
     scaling.create_auto_scaling_group(**NAME, MinSize=2, MaxSize=2, LaunchConfigurationName="old", AvailabilityZones=ZONES[:2])
     activity = wait_until("the launch fails", lambda: scaling.describe_scaling_activities(**NAME)["Activities"])[0]
     assert (activity["StatusCode"], activity["Progress"]) == ("Failed", 100)
     assert message in activity["StatusMessage"]
+    if not command:
+        return
+
+    ec2 = fresh_lab.client(service="ec2")
+    instance = run_instance(ec2)
+    reason = wait_until("an instance's launch fails", lambda: describe(ec2, instance).get("StateReason"))["Message"]
+    assert f"grow shop {instance} 1 {ZONES[0]} t3.large ami-1" in reason

@@ -24,7 +24,7 @@ LISTINGS = {
     "autoscaling": ["describe_auto_scaling_groups", "describe_launch_configurations"],
     "cloudwatch": ["list_dashboards"],
     "ec2": ["describe_vpcs", "describe_subnets", "describe_security_groups", "describe_network_interfaces", "describe_vpc_endpoints",
-            "describe_vpn_gateways", "describe_launch_templates", "describe_key_pairs"],
+            "describe_vpn_gateways", "describe_launch_templates", "describe_key_pairs", "describe_instances"],
     "ecr": ["describe_repositories"],
     "ecs": ["list_services", "list_tasks", "list_task_definitions"],
     "efs": ["describe_file_systems", "describe_access_points"],
@@ -83,6 +83,7 @@ def test_a_stack_for_aws_applies_serves_and_leaves_nothing(lab, tmp_path, monkey
         wait_until("the service has reached its database and file system", lambda: page(lab) == "connected", every=1)
         wait_until("a task runs on the Auto Scaling group's worker",
                    lambda: aws["ecs"].describe_clusters(clusters=["machines"])["clusters"][0]["runningTasksCount"] == 1)
+        assert len(aws["ecs"].list_container_instances(cluster="single")["containerInstanceArns"]) == 1
         assert aws["s3"].get_object(Bucket="uploads", Key="texts/greeting.txt")["Body"].read() == b"hello"
         assert [call for call, count in counts(aws).items() if count <= before[call]] == []
         run("plan", "-detailed-exitcode")

@@ -13,7 +13,7 @@ LAB = ("--managers=1", "--zones=1", "--workers=0")
 # Service, call, its parameters; the error's code and text, as the client has read them.
 UNSERVED = [
     ("cloudformation", "list_stacks", {}, "InvalidAction", "Cais does not serve cloudformation:ListStacks."),
-    ("ec2", "run_instances", {"MinCount": 1, "MaxCount": 1}, "InvalidAction", "Cais does not serve ec2:RunInstances."),
+    ("ec2", "stop_instances", {"InstanceIds": ["i-1"]}, "InvalidAction", "Cais does not serve ec2:StopInstances."),
     ("dynamodb", "list_tables", {}, "UnknownOperationException", "Cais does not serve dynamodb:ListTables."),
     ("lambda", "list_functions", {}, "UnknownOperationException", "Cais does not serve lambda: GET /2015-03-31/functions/"),
     ("s3", "list_buckets", {}, "NotImplemented", "Cais does not serve s3 without a store, and this lab found none. Install SeaweedFS "

@@ -210,6 +210,17 @@ static const struct access_row ec2_rows[] = {
     {"ImportKeyPair", AWS("ec2") "key-pair/new", UNTAGGED, .members = KEY_PAIR("new")},
     {"DeleteKeyPair", AWS("ec2") "key-pair/ann", TAGGED, .members = KEY_PAIR("ann")},
     {"DescribeLaunchTemplates DescribeKeyPairs DescribeImages", "*", .tagged = UNTAGGED},
+    {"RunInstances",
+     AWS("ec2") "instance/* arn:aws:ec2:us-east-1::image/ami-1 " AWS("ec2") "subnet/* " AWS(
+         "ec2") "security-group/*",
+     TAGGED, .members = NEW_INSTANCE},
+    {"DescribeInstanceAttribute ModifyInstanceAttribute", AWS("ec2") "instance/i-*", TAGGED,
+     .members =
+         "{'instance_id':'$machine','attribute':'userData','disable_api_stop':{'value':true}}"},
+    {"TerminateInstances", AWS("ec2") "instance/i-*", TAGGED,
+     .members = "{'instance_id':['$machine']}"},
+    {"DescribeInstances DescribeInstanceTypes", "*", UNTAGGED,
+     .members = "{'instance_id':null,'instance_type':['t3.large']}"},
     {"CreateNetworkAcl", AWS("ec2") "network-acl/* " AWS("ec2") "vpc/*", .tagged = TAGGED},
     {"DeleteNetworkAcl CreateNetworkAclEntry ReplaceNetworkAclEntry DeleteNetworkAclEntry",
      AWS("ec2") "network-acl/*", .tagged = TAGGED},

@@ -479,9 +479,9 @@ TEST(what_is_not_served_is_named_in_the_form_that_its_clients_read)
         {POST FORM SIGNED_FOR("cloudformation"), "Action=CreateStack&Version=2010-05-15",
          "<ErrorResponse><Error><Type>Sender</Type><Code>InvalidAction</Code><Message>Cais does "
          "not serve cloudformation:CreateStack.</Message></Error><RequestId>"},
-        {POST FORM SIGNED_FOR("ec2"), "Version=2016-11-15&Action=RunInstances",
+        {POST FORM SIGNED_FOR("ec2"), "Version=2016-11-15&Action=StopInstances",
          "<Response><Errors><Error><Code>InvalidAction</Code><Message>Cais does not serve "
-         "ec2:RunInstances.</Message></Error></Errors><RequestID>"},
+         "ec2:StopInstances.</Message></Error></Errors><RequestID>"},
         {"GET /bucket HTTP/1.1\r\n" SIGNED_FOR("s3"), "",
          "<Error><Code>NotImplemented</Code><Message>Cais does not serve s3. It forwards requests "
          "to your own store: cais manager --s3 URL --s3-keys FILE.</Message>"},

@@ -1,6 +1,7 @@
 /* Tests Auto Scaling groups and what they refer to, with the leader's decisions but no machines. */
 #include "proto/base/base64.h"
 #include "server/api/asg/user_data.h"
+#include "server/manager/core_loop.h"
 #include "server/manager/services/capacity/group_plan.h"
 #include "tests/unit/access_world.h"
 #include "tests/unit/cases.h"
@@ -77,7 +78,8 @@ static void apply_step(Fleet__Step step)
     Command__ChangeScalingGroup body = COMMAND__CHANGE_SCALING_GROUP__INIT;
     Command__Command command = COMMAND__COMMAND__INIT;
 
-    step.group = (char *)"pool";
+    if (!*step.group)
+        step.group = (char *)"pool";
     body.request_case = COMMAND__CHANGE_SCALING_GROUP__REQUEST_STEP;
     body.step = &step;
     command.body_case = COMMAND__COMMAND__BODY_CHANGE_SCALING_GROUP;
@@ -147,7 +149,7 @@ TEST(user_data_names_the_cluster)
         scope(text_free) char *cluster = NULL;
 
         base64_append((struct bytes){scripts[i].script, strlen(scripts[i].script)}, &encoded);
-        cluster = user_data_cluster(buffer_text(&encoded));
+        cluster = user_data_cluster(buffer_text(&encoded), "default");
         ck_assert_pstr_eq(cluster, scripts[i].cluster);
     }
 }
@@ -416,6 +418,114 @@ TEST(an_instance_profile_holds_its_role)
     refused("iam:DeleteInstanceProfile", both, "remove roles");
     ok("iam:RemoveRoleFromInstanceProfile", both);
     ok("iam:DeleteRole", both);
+}
+
+/* ---- EC2 instances */
+
+#define RUN          "ec2:RunInstances"
+#define ONE          "'min_count':1,'max_count':1,'image_id':'ami-1',"
+#define THE_INSTANCE "'instance_id':['$id']"
+#define INSTANCE     "ReservationSet.0.InstancesSet.0."
+
+/* Return an empty step of the new instance's group. */
+static Fleet__Step run_instance(const char *members)
+{
+    Fleet__Step step = FLEET__STEP__INIT;
+
+    world.time_ms = core_loop_wall_ms(); /* Reads expire tombstones by the real clock. */
+    ok(RUN, members);
+    save("id", "InstancesSet.0.InstanceId");
+    step.group = (char *)text_at(variables, "id");
+    return step;
+}
+
+static void expect_state(const char *state)
+{
+    ck_assert_str_eq(
+        text_at(ok("ec2:DescribeInstances", THE_INSTANCE), INSTANCE "InstanceState.Name"), state);
+}
+
+TEST(an_ec2_instance_is_one_worker)
+{
+    const char *request =
+        ONE "'client_token':'t','disable_api_termination':true,"
+            "'network_interface':[{'subnet_id':'$subnet','security_group_id':['$sg']}],"
+            "'tag_specification':[{'resource_type':'volume'},"
+            "{'resource_type':'instance','tag':[{'key':'Name','value':'a'}]}]";
+    Fleet__Step step;
+
+    ok("ec2:CreateVpc", "'cidr_block':'10.0.0.0/16'");
+    save("vpc", "Vpc.VpcId");
+    ok("ec2:CreateSubnet",
+       "'vpc_id':'$vpc','cidr_block':'10.0.0.0/24','availability_zone':'us-east-1a'");
+    save("subnet", "Subnet.SubnetId");
+    ok("ec2:CreateSecurityGroup", "'vpc_id':'$vpc','group_name':'a','group_description':'d'");
+    save("sg", "GroupId");
+    step = run_instance(request);
+    ck_assert_str_eq(text_at(ok(RUN, request), "InstancesSet.0.InstanceId"), step.group);
+    expect_state("pending");
+    refused("ec2:DeleteSecurityGroup", "'group_id':'$sg'", step.group);
+    refused("ec2:DeleteSubnet", "'subnet_id':'$subnet'", step.group);
+
+    register_worker_of(1, step.group);
+    expect_state("running");
+    ck_assert_str_eq(text_at(last, INSTANCE "TagSet.0.Value"), "a");
+    ck_assert_ptr_nonnull(strstr(text_at(last, INSTANCE "StateReason.Message"), "not enforced"));
+    ck_assert_uint_eq(count_at(ok(DESCRIBE, ""), "AutoScalingGroups"), 0);
+    refused(DELETE, "'auto_scaling_group_name':'$id','force_delete':true", "not found");
+    refused("ec2:TerminateInstances", THE_INSTANCE, "may not be terminated");
+
+    ok("ec2:ModifyInstanceAttribute",
+       "'instance_id':'$id','disable_api_termination':{'value':false}");
+    ok("ec2:TerminateInstances", "'instance_id':['$id','$id']");
+    expect_state("shutting-down");
+    step.removed = 1;
+    step.terminate = &step.removed;
+    step.n_terminate = 1;
+    apply_step(step);
+    expect_state("terminated");
+    ok("ec2:TerminateInstances", THE_INSTANCE);
+    ck_assert_uint_eq(count_at(ok("ec2:DescribeInstances", ""), "ReservationSet"), 0);
+    ok("ec2:DeleteSecurityGroup", "'group_id':'$sg'");
+    ok("ec2:DeleteSubnet", "'subnet_id':'$subnet'");
+    ok("ec2:DeleteVpc", "'vpc_id':'$vpc'");
+}
+
+TEST(an_ec2_instance_ends_if_its_launch_fails)
+{
+    Fleet__Step step;
+
+    register_worker_of(1, "");
+    register_worker_of(2, "");
+    step = run_instance(ONE "'security_group':['default'],'user_data':'" USER_DATA "',"
+                            "'placement':{'availability_zone':'us-east-1b'}");
+    ck_assert_str_eq(text_at(last, "InstancesSet.0.Placement.AvailabilityZone"), "us-east-1b");
+    ck_assert_uint_eq(count_at(ok("ecs:ListClusters", ""), "clusterArns"), 2);
+    step.failure = (char *)"No machine.";
+    apply_step(step);
+    expect_state("terminated");
+    ck_assert_str_eq(text_at(last, INSTANCE "StateReason.Message"), "No machine.");
+    ck_assert_uint_eq(count_at(ok("ecs:ListClusters", ""), "clusterArns"), 1);
+}
+
+TEST(an_ec2_instance_refuses_what_it_cannot_have)
+{
+    static const char *const rows[][2] = {
+        {ONE "'max_count':2", "MaxCount"},
+        {ONE "'user_data':'bW9uZ29k'", "ECS_CLUSTER"}, /* mongod */
+        {ONE "'hibernation_options':{'configured':true}", "Hibernation"},
+        {ONE "'block_device_mapping':[{'device_name':'/dev/sdf'}]", "DeviceName"},
+        {ONE "'placement':{'tenancy':'dedicated'}", "Tenancy"},
+        {ONE "'placement':{'availability_zone':'us-east-1f'}", "default subnet"},
+        {ONE "'security_group':['none']", "does not exist"},
+        {ONE "'subnet_id':'subnet-1'", "does not exist"},
+        {ONE "'dry_run':true", "DryRun"},
+    };
+
+    register_worker_of(1, "");
+    for (size_t i = 0; i < ROWS(rows); i++)
+        refused(RUN, rows[i][0], rows[i][1]);
+    ck_assert_uint_eq(count_at(ok("ec2:DescribeInstances", ""), "ReservationSet"), 0);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -15,7 +15,7 @@ int access_asg(struct access *access)
     if (!name && access_values(access, "tags.resource_id", &tagged) > 0)
         name = tagged[0];
     r = instance ? asg_of_instance_kind.find(access->txn, instance, &group)
-                 : table_get(access->txn, &asg_table, key_text(name), &group);
+                 : asg_kind.find(access->txn, name, &group);
     if (r < 0)
         return err_up(r);
     if (group)

@@ -4,6 +4,7 @@
 #include "proto/base/text.h"
 #include "proto/task/provider.h"
 #include "server/api/asg/api.h"
+#include "server/api/ec2/change/change.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -157,8 +158,8 @@ static int find_subject(struct apply *a, const Command__ChangeScalingGroup *body
         return out_up(
             apply_find(a, &asg_of_instance_kind, field_text(request, "instance_id"), out));
     if (body->request_case == CASE(STEP))
-        name = body->step->group;
-    else if (body->request_case == CASE(CREATE_OR_UPDATE_TAGS))
+        return out_up(apply_find(a, &asg_any_kind, body->step->group, out));
+    if (body->request_case == CASE(CREATE_OR_UPDATE_TAGS))
         name = body->create_or_update_tags->tags[0]->resource_id;
     else if (body->request_case == CASE(DELETE_TAGS))
         name = body->delete_tags->tags[0]->resource_id;
@@ -188,6 +189,8 @@ static int remove_group(struct apply *a, const Fleet__Group *group)
 
     if (r == 0)
         r = mark_provider(a->txn, group->name);
+    if (r == 0 && group->standalone)
+        r = instance_remove(a, group->name, group->failure);
     if (r < 0)
         return err_up(r);
     while (scan_next(&scan, &other))
@@ -202,6 +205,14 @@ int asg_store(struct apply *a, Fleet__Group *group)
         return err_up(remove_group(a, group));
     group->revision = a->index;
     return err_up(table_put(a->txn, &asg_table, group));
+}
+
+int asg_store_standalone(struct apply *a, Fleet__Group *group)
+{
+    int r = group->revision ? 0 : cluster_create_implicit(a, group->launch->cluster);
+
+    group->revision = a->index;
+    return err_up(r < 0 ? r : table_put(a->txn, &asg_table, group));
 }
 
 int apply_change_scaling_group(struct apply *a, const void *message)

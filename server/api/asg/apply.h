@@ -18,6 +18,11 @@ int asg_on_registration(struct apply *a, uint64_t worker_seq, const char *pool,
  */
 int asg_release_cluster(struct apply *a, const State__Cluster *cluster, size_t worker_count);
 
+/* ---- for EC2 (apply.c) */
+
+/* Write the group behind an instance. A new one also gets its cluster. */
+int asg_store_standalone(struct apply *a, Fleet__Group *group);
+
 /* ---- within this folder */
 
 #define asg_refuse(a, ...) apply_refuse((a), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)

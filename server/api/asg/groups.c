@@ -251,7 +251,6 @@ int asg_delete(struct apply *a, Fleet__Group *group, const void *message)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
                             "You cannot delete an AutoScalingGroup while there are scaling "
                             "activities in progress for that group.");
-    group->is_deleted = true;
-    group->spec->min_size = group->spec->max_size = group->spec->desired_capacity = 0;
+    asg_mark_deleted(group);
     return 0;
 }

@@ -398,6 +398,10 @@ int asg_step(struct apply *a, Fleet__Group *group, const void *message)
         group->launching = 0;
         if (group->launch_deadline_ms > a->now_ms + STRAGGLER_MS)
             group->launch_deadline_ms = a->now_ms + STRAGGLER_MS;
+        if (group->standalone && asg_size(group) == 0) { /* EC2 does not try again. */
+            text_set(&group->failure, group->activities[group->n_activities - 1]->status_message);
+            asg_mark_deleted(group);
+        }
     }
     return err_up(remove_instance(a, group, step->removed));
 }

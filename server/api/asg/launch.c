@@ -42,7 +42,7 @@ static int set_security_groups(struct txn *txn, const struct source *source, str
 static int set_launch(struct txn *txn, const struct source *source, struct check *check,
                       Fleet__Group *group)
 {
-    char *cluster = user_data_cluster(source->user_data);
+    char *cluster = user_data_cluster(source->user_data, "default");
 
     if (!cluster) {
         check_parameter(check, "Cais does not run UserData, and cannot read the cluster's name "
@@ -136,6 +136,11 @@ int asg_resolve_launch(struct txn *txn, Fleet__Group *group, struct check *check
         mixed && mixed->launch_template ? mixed->launch_template->launch_template_specification
                                         : group->spec->launch_template;
 
+    if (group->standalone) {
+        struct source source = source_of_version(group->standalone, check);
+
+        return err_up(set_launch(txn, &source, check, group));
+    }
     if (reference)
         return err_up(resolve_template(txn, group, reference, check));
     if (group->spec->launch_configuration_name)

@@ -29,6 +29,8 @@ static bool is_requested_group(const void *message, const void *record)
     const Fleet__Group *group = record;
     size_t count = request->n_auto_scaling_group_names;
 
+    if (group->standalone)
+        return false;
     for (size_t i = 0; i < request->n_filters; i++)
         if (!passes_filter(group->spec, request->filters[i]))
             return false;

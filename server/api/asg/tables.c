@@ -8,9 +8,20 @@ const struct record_table launch_configuration_table = {TABLE_LAUNCH_CONFIGURATI
                                                         &asg__launch_configuration__descriptor,
                                                         .key = {"launch_configuration_name"}};
 
-static int find_group(struct txn *txn, const char *name, void *out)
+static int find_any_group(struct txn *txn, const char *name, void *out)
 {
     return table_get(txn, &asg_table, key_text(name), out);
+}
+
+static int find_group(struct txn *txn, const char *name, void *out)
+{
+    scope(asg_free) Fleet__Group *group = NULL;
+    int r = find_any_group(txn, name, &group);
+
+    if (r != 0 || group->standalone)
+        return r < 0 ? err_up(r) : TABLE_ABSENT;
+    *(Fleet__Group **)out = steal(group);
+    return 0;
 }
 
 static int find_configuration(struct txn *txn, const char *name, void *out)
@@ -24,7 +35,7 @@ static int find_group_of_instance(struct txn *txn, const char *id, void *out)
     const Fleet__Group *group;
 
     while (scan_next(&scan, &group)) {
-        if (asg_instance_named(group, id)) {
+        if (!group->standalone && asg_instance_named(group, id)) {
             *(Fleet__Group **)out = scan_take(&scan);
             return 0;
         }
@@ -35,6 +46,9 @@ static int find_group_of_instance(struct txn *txn, const char *id, void *out)
 /* Terraform matches "not found". */
 const struct api_resource asg_kind = {&asg_table, find_group, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                                       .not_found_text = "AutoScalingGroup name not found - {id}"};
+const struct api_resource asg_any_kind = {
+    &asg_table, find_any_group, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+    .not_found_text = "AutoScalingGroup name not found - {id}"};
 const struct api_resource asg_of_instance_kind = {&asg_table, find_group_of_instance,
                                                   COMMAND__ERROR_CODE__ERROR_VALIDATION,
                                                   .not_found_text = "Instance Id not found - {id}"};
@@ -46,6 +60,14 @@ Fleet__Instance *asg_instance_named(const Fleet__Group *group, const char *name)
 {
     for (size_t i = group->n_instances; i-- > 0;)
         if (text_equals(name, group->instances[i]->name))
+            return group->instances[i];
+    return NULL;
+}
+
+const Fleet__Instance *asg_first_in_service(const Fleet__Group *group)
+{
+    for (size_t i = 0; i < group->n_instances; i++)
+        if (!group->instances[i]->terminating_ms)
             return group->instances[i];
     return NULL;
 }
@@ -62,6 +84,12 @@ size_t asg_size(const Fleet__Group *group)
 bool asg_is_suspended(const Fleet__Group *group, const char *process)
 {
     return text_in_array(process, group->suspended, group->n_suspended);
+}
+
+void asg_mark_deleted(Fleet__Group *group)
+{
+    group->is_deleted = true;
+    group->spec->min_size = group->spec->max_size = group->spec->desired_capacity = 0;
 }
 
 bool asg_deletion_is_complete(const Fleet__Group *group, uint64_t now_ms)
@@ -87,4 +115,18 @@ int asg_instance_status(struct txn *txn, const Fleet__Group *group, const Fleet_
     out->has_tasks = usage->running_tasks + usage->pending_tasks > 0;
     out->silent_ms = worker->silent_ms;
     return 0;
+}
+
+int asg_standalone_worker(struct txn *txn, const char *id, State__Worker **out)
+{
+    scope(asg_free) Fleet__Group *group = NULL;
+    int r = find_any_group(txn, id, &group);
+    const Fleet__Instance *member = group && group->standalone ? asg_first_in_service(group) : NULL;
+    struct instance_status status = {0};
+
+    if (member)
+        r = asg_instance_status(txn, group, member, &status);
+    if (!status.is_registered)
+        return r < 0 ? err_up(r) : TABLE_ABSENT;
+    return table_worker(txn, member->worker_seq, out);
 }

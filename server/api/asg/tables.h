@@ -16,6 +16,7 @@ enum {
 extern const struct record_table asg_table, launch_configuration_table;
 extern const struct api_resource asg_kind, launch_configuration_kind;
 extern const struct api_resource asg_of_instance_kind; /* Finds a group by an instance id. */
+extern const struct api_resource asg_any_kind;         /* Also finds those behind EC2 instances. */
 
 static inline void asg_free(Fleet__Group *group)
 {
@@ -28,10 +29,16 @@ SCOPED(Fleet__Group *, asg_free);
  * reinstalled. */
 Fleet__Instance *asg_instance_named(const Fleet__Group *group, const char *name);
 
+/* Return the oldest instance that is not terminating, or NULL. */
+const Fleet__Instance *asg_first_in_service(const Fleet__Group *group);
+
 /* Count the instances that are not terminating. */
 size_t asg_size(const Fleet__Group *group);
 
 bool asg_is_suspended(const Fleet__Group *group, const char *process);
+
+/* Start the deletion, in memory. The leader then removes the machines, and the group. */
+void asg_mark_deleted(Fleet__Group *group);
 
 /* Return whether a deleted group has no machines left, and expects none. */
 bool asg_deletion_is_complete(const Fleet__Group *group, uint64_t now_ms);
@@ -46,3 +53,7 @@ struct instance_status {
 
 int asg_instance_status(struct txn *txn, const Fleet__Group *group, const Fleet__Instance *instance,
                         struct instance_status *out);
+
+/* Find the registered worker of the EC2 instance with this id, or return TABLE_ABSENT. The caller
+ * frees *out. */
+int asg_standalone_worker(struct txn *txn, const char *id, State__Worker **out);

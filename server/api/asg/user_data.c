@@ -101,7 +101,7 @@ static bool is_concatenated(const char *value)
     return strcspn(rest + strspn(rest, "\"'"), WORD_END ",]") > 0;
 }
 
-char *user_data_cluster(const char *encoded)
+char *user_data_cluster(const char *encoded, const char *fallback)
 {
     scope(text_free) char *text = decode(encoded), *word = NULL;
     const char *value;
@@ -113,7 +113,7 @@ char *user_data_cluster(const char *encoded)
     value = find_value(text, text + strlen(text),
                        text_bytes(strstr(text, "[settings.ecs]") ? "cluster" : "ECS_CLUSTER"));
     if (!value)
-        return mem_string("default");
+        return mem_string(fallback);
     for (unsigned i = 0; i < INDIRECTIONS_MAX && value && *value == '$'; i++)
         value = is_concatenated(value) ? NULL : dereference(text, value);
     if (!value || is_concatenated(value))

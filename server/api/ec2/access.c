@@ -1,9 +1,10 @@
 /* IAM requirements of network changes: the action on each resource that the request names, and on
  * "TYPE/" followed by a wildcard for the resource that it creates. Describe operations apply to no
- * particular resource, except DescribeVpcAttribute. */
+ * particular resource, except those of attributes. */
 #include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
+#include "server/api/ec2/instance/instance.h"
 
 /* The condition key that holds the id of each kind of resource. */
 static const char *const id_keys[KIND_COUNT] = {
@@ -64,18 +65,17 @@ static void need_new(struct access *access, enum kind kind)
 {
     const char *arn = access_arn(access, "ec2", "%s/%s", kinds[kind].type,
                                  kind == KIND_KEY_PAIR ? access_member(access, "key_name") : "*");
-    Ec2__TagSpecification *const *items = NULL;
-    bool has_tags = request_list(access->request, "tag_specification", &items) > 0;
+    const Ec2__TagSpecification *tags = tags_requested(access->request, kind);
     struct access_need *need;
 
-    if (kind == KIND_RULE && !has_tags) /* As in AWS, permission on the group is enough. */
+    if (kind == KIND_RULE && !tags) /* As in AWS, permission on the group is enough. */
         return;
     need = access_need(access, arn);
-    if (!has_tags)
+    if (!tags)
         return;
-    put_tags(access, need, items[0]->n_tag, items[0]->tag);
+    put_tags(access, need, tags->n_tag, tags->tag);
     need = access_action(access, "ec2:CreateTags", arn);
-    put_tags(access, need, items[0]->n_tag, items[0]->tag);
+    put_tags(access, need, tags->n_tag, tags->tag);
     access_key(access, need, "ec2:CreateAction", strchr(access->operation->name, '.') + 1);
 }
 
@@ -113,6 +113,21 @@ static void need_all(struct access *access, struct inventory *inventory, const c
         need_named(access, inventory, *ids);
 }
 
+/* A launch also needs its image, and the subnet and groups that it uses, however it names them. */
+static void need_launch(struct access *access, struct inventory *inventory)
+{
+    const Ec2__RunInstancesRequest *request = (const void *)access->request;
+    struct check check = {0};
+    struct instance_network network = instance_network_of(inventory, &check, request);
+
+    command__problem__free_unpacked(check.problem, NULL);
+    access_need(access, access_text(access, "arn:aws:ec2:%s::image/%s", access->settings->region,
+                                    request->image_id));
+    need_named(access, inventory, network.subnet ? network.subnet->id : NULL);
+    for (size_t i = 0; i < network.group_count; i++)
+        need_named(access, inventory, network.group_ids[i]);
+}
+
 int access_network_change(struct access *access)
 {
     static const char *const lists[] = {
@@ -130,6 +145,8 @@ int access_network_change(struct access *access)
         return err_up(r);
     if (created_kind != KIND_NONE)
         need_new(access, created_kind);
+    if (created_kind == KIND_INSTANCE)
+        need_launch(access, &inventory);
     for (enum kind kind = KIND_VPC; kind < KIND_COUNT; kind++)
         if (!is_route_target(access, kind))
             need_all(access, &inventory, kinds[kind].id_member);

@@ -1,5 +1,6 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
+#include "server/api/ec2/instance/instance.h"
 #include "server/api/ec2/launch/launch.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/tables.h"
@@ -31,6 +32,12 @@ static const struct operation operations[] = {
     {LISTING(DescribeKeyPairs, describe_key_pairs)},
     {OPERATION(DescribeImages, describe_images), validate_machine_images, render_machine_images,
      .kind = OPERATION_READS},
+    {LISTING(DescribeInstances, describe_instances)},
+    {OPERATION(DescribeInstanceAttribute, describe_instance_attribute),
+     validate_describe_instance_attribute, render_describe_instance_attribute,
+     .kind = OPERATION_READS, .access = access_network_change},
+    {OPERATION(DescribeInstanceTypes, describe_instance_types), validate_describe_instance_types,
+     render_describe_instance_types, .kind = OPERATION_READS},
     {LISTING(DescribeSecurityGroups, describe_security_groups)},
     {LISTING(DescribeSecurityGroupRules, describe_security_group_rules)},
     {LISTING(DescribeNetworkAcls, describe_network_acls)},

@@ -6,6 +6,7 @@
 #include "proto/arn/arn.h"
 #include "proto/balancing/node_addresses.h"
 #include "proto/task/task_network.h"
+#include "server/api/asg/tables.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/elbv2/words.h"
 
@@ -117,6 +118,9 @@ int table_instance_target(struct txn *txn, const char *id, State__Worker **out)
         *out = steal(worker);
         return 0;
     }
+    r = asg_standalone_worker(txn, id, out);
+    if (r != TABLE_ABSENT)
+        return err_up(r);
     r = table_all_workers(txn, 0, each_worker, &search);
     if (r < 0)
         return err_up(r);

@@ -38,7 +38,8 @@ const char *target_group_vpc(const State__TargetGroup *group);
  * ids, it is in all zones. */
 bool balancer_has_zone(const State__LoadBalancer *balancer, const char *zone);
 
-/* Find the worker that a target of type `instance` names, by id or by name. */
+/* Find the worker that a target of type `instance` names: by its id, its EC2 instance or its name.
+ */
 int table_instance_target(struct txn *txn, const char *id, State__Worker **out);
 /* Find the worker of a registered target. Search by name only if the original worker is gone,
  * because another worker may have its name now. */

@@ -22,7 +22,7 @@ static const struct quota {
     [TABLE_HOSTED_ZONE] = {200, "hosted zones", "TooManyHostedZones"},
     [TABLE_INSTANCE_PROFILE] = {1000, "instance profiles", "LimitExceeded"},
     [TABLE_LAUNCH_CONFIGURATION] = {200, "launch configurations", "LimitExceeded"},
-    [TABLE_SCALING_GROUP] = {200, "Auto Scaling groups", "LimitExceeded"},
+    [TABLE_SCALING_GROUP] = {200, "Auto Scaling groups and EC2 instances", "LimitExceeded"},
     [TABLE_TEMPLATE_VERSION] = {5000, "launch template versions", "ResourceLimitExceeded"},
     [TABLE_LOG_GROUP] = {100000, "log groups", LIMIT_EXCEEDED},
     [TABLE_DASHBOARD] = {500, "dashboards", "LimitExceededFault"},

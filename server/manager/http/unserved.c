@@ -141,9 +141,10 @@ enum MHD_Result answer_unserved(struct http_exchange *exchange)
     text = error_message(exchange, &unserved);
     if (strcmp(unserved.service, "s3") == 0)
         return answer_s3(exchange, text);
-    /* EC2's error in regions without ClassicLink. Terraform's older providers read it as
+    /* EC2's error in regions without these features. Terraform's older providers read it as
      * "disabled". */
-    if (strstr(unserved.operation, "ClassicLink"))
+    if (strstr(unserved.operation, "ClassicLink") ||
+        strstr(unserved.operation, "InstanceCreditSpecification"))
         return answer_http(exchange, MHD_HTTP_BAD_REQUEST, "UnsupportedOperation",
                            "The functionality you requested is not available in this region.",
                            NULL);

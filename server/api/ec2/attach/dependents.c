@@ -5,6 +5,7 @@
 
 #include "proto/base/text.h"
 #include "proto/network/worker_groups.h"
+#include "server/api/asg/tables.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/efs/tables.h"
@@ -115,6 +116,23 @@ static int search_mount_targets(struct search *search)
     return err_up(scan.error);
 }
 
+static int search_instances(struct search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->txn, &asg_table);
+    const Fleet__Group *group;
+
+    while (!search->found && scan_next(&scan, &group)) {
+        const Ec2__RequestInterface *used =
+            group->standalone ? group->standalone->network_interface[0] : NULL;
+
+        if (used &&
+            is_named(search->id, (struct vpc_names){1, &used->subnet_id, used->n_security_group_id,
+                                                    used->security_group_id}))
+            (void)found(search, "instance", group->name);
+    }
+    return err_up(scan.error);
+}
+
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
     struct search *search = context;
@@ -141,6 +159,8 @@ int dependent_find(struct txn *txn, const char *id, char **out)
 
     if (r == 0)
         r = search_databases(&search);
+    if (r == 0)
+        r = search_instances(&search);
     if (r == 0 && !search.found)
         r = table_contains_text(txn, &service_revision_table, id, &may_be_in_service);
     if (r == 0 && may_be_in_service)

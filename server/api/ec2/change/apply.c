@@ -1,9 +1,12 @@
 /* Applies a network change: runs its operation on the inventory, checks the quotas, and writes the
  * difference. */
+#include "server/api/asg/apply.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
+#include "server/api/ec2/instance/instance.h"
 #include "server/api/ec2/inventory/rules.h"
+#include "server/api/ec2/inventory/tombstones.h"
 #include "server/api/ec2/launch/launch.h"
 #include "server/api/ec2/map/layout.h"
 #include "server/api/ec2/map/map_write.h"
@@ -176,6 +179,8 @@ static int commit(struct ec2_change *c)
         r = table_put(c->a->txn, &template_version_table, c->new_version);
     if (r == 0 && c->deleted_template)
         r = table_del_prefix(c->a->txn, &template_version_table, key_under(c->deleted_template));
+    for (size_t i = 0; i < c->n_groups && r == 0; i++)
+        r = asg_store_standalone(c->a, c->groups[i]);
     if (r == 0 && !message_equals(&old_layout->base, &layout->base))
         r = map_record_layout_change(c->a);
     return err_up(r);
@@ -251,4 +256,19 @@ int groups_delete_unused(struct apply *a, const char *name)
         if (r == 0 && same(group->name, name))
             r = delete_unused_group(a, group);
     return err_up(r);
+}
+
+int instance_remove(struct apply *a, const char *id, char *reason)
+{
+    scope(inventory_fini) struct inventory inventory = {0}, before = {0};
+    int r = inventory_read_records(&inventory, a->txn, NULL);
+    Vpc__Resource *instance = inventory_find(&inventory, id);
+
+    if (r < 0 || !instance)
+        return err_up(r);
+    instance->description = reason;
+    tombstone_add(&inventory, instance, a->now_ms);
+    inventory_remove(&inventory, instance);
+    r = inventory_as_stored(&inventory, &before);
+    return err_up(r < 0 ? r : write_difference(a->txn, &before, &inventory));
 }

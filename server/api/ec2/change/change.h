@@ -77,6 +77,10 @@
     X(DeleteLaunchTemplate, delete_launch_template, NULL, KIND_NONE, false)                        \
     X(ImportKeyPair, import_key_pair, check_import_key_pair, KIND_KEY_PAIR, true)                  \
     X(DeleteKeyPair, delete_key_pair, NULL, KIND_NONE, false)                                      \
+    X(RunInstances, run_instances, check_run_instances, KIND_INSTANCE, true)                       \
+    X(ModifyInstanceAttribute, modify_instance_attribute, check_modify_instance_attribute,         \
+      KIND_NONE, false)                                                                            \
+    X(TerminateInstances, terminate_instances, check_terminate_instances, KIND_NONE, false)        \
     X(CreateNetworkAcl, create_network_acl, NULL, KIND_ACL, true)                                  \
     X(DeleteNetworkAcl, delete_network_acl, NULL, KIND_NONE, false)                                \
     X(CreateNetworkAclEntry, create_network_acl_entry, check_entry, KIND_NONE, true)               \
@@ -98,6 +102,9 @@ struct ec2_change {
     /* Versions of launch templates are too large for the inventory, and are written after it. */
     const Fleet__TemplateVersion *new_version;
     const char *deleted_template;
+    /* So are the groups behind instances. */
+    Fleet__Group **groups;
+    size_t n_groups;
 };
 
 /* Perform a validated request. Return 0, APPLY_REFUSED with a problem in c->check, or -errno. */
@@ -168,8 +175,14 @@ void group_remove(struct inventory *inventory, const Vpc__Resource *group);
  * stay (apply.c). */
 int groups_delete_unused(struct apply *a, const char *name);
 
+/* Replace an instance with its tombstone, as part of the command that removes its group (apply.c).
+ */
+int instance_remove(struct apply *a, const char *id, char *reason);
+
 /* ---- tags (tags.c) */
 
+/* Return the request's TagSpecification for this kind, or NULL. */
+const Ec2__TagSpecification *tags_requested(const ProtobufCMessage *request, enum kind kind);
 void check_tag_specifications(struct check *check, const ProtobufCMessage *request, enum kind kind);
 /* Put the tags from the request's TagSpecifications on a new resource. */
 void change_tag_new(struct ec2_change *c, Vpc__Resource *resource);

@@ -1,4 +1,5 @@
 /* Tags of network resources. Unlike ECS, EC2 allows any characters in them. */
+#include "proto/base/text.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ec2/change/change.h"
 
@@ -30,18 +31,37 @@ static void check_tag_list(struct check *check, size_t count, Ec2__Tag *const *t
     }
 }
 
-void check_tag_specifications(struct check *check, const ProtobufCMessage *request, enum kind kind)
+static const Ec2__TagSpecification *specification_of(const ProtobufCMessage *request,
+                                                     const char *type)
 {
     Ec2__TagSpecification *const *items = NULL;
     size_t count = request_list(request, "tag_specification", &items);
 
+    for (size_t i = 0; i < count; i++)
+        if (text_equals(items[i]->resource_type, type))
+            return items[i];
+    return NULL;
+}
+
+const Ec2__TagSpecification *tags_requested(const ProtobufCMessage *request, enum kind kind)
+{
+    return specification_of(request, kinds[kind].type);
+}
+
+void check_tag_specifications(struct check *check, const ProtobufCMessage *request, enum kind kind)
+{
+    const Ec2__TagSpecification *tags = tags_requested(request, kind);
+    Ec2__TagSpecification *const *items = NULL;
+    size_t count = request_list(request, "tag_specification", &items);
+
+    if (kind == KIND_INSTANCE && specification_of(request, "volume"))
+        count--; /* An instance has no volumes to put these on. */
     check_count(check, "TagSpecifications", count, 1);
-    if (count == 0)
-        return;
-    if (!items[0]->resource_type || !same(items[0]->resource_type, kinds[kind].type))
+    if (tags)
+        check_tag_list(check, tags->n_tag, tags->tag);
+    else if (count > 0)
         check_parameter(check, "The ResourceType of this operation's tags must be %s.",
                         kinds[kind].type);
-    check_tag_list(check, items[0]->n_tag, items[0]->tag);
 }
 
 void check_delete_tags(struct check *check, const void *request)
@@ -96,10 +116,10 @@ static void put_tags(struct inventory *inventory, Vpc__Resource *resource, size_
 
 void change_tag_new(struct ec2_change *c, Vpc__Resource *resource)
 {
-    Ec2__TagSpecification *const *items = NULL;
+    const Ec2__TagSpecification *tags = tags_requested(c->request, kind_of(resource->id));
 
-    if (request_list(c->request, "tag_specification", &items) > 0)
-        put_tags(c->inventory, resource, items[0]->n_tag, items[0]->tag);
+    if (tags)
+        put_tags(c->inventory, resource, tags->n_tag, tags->tag);
 }
 
 static Vpc__Resource *find_any(struct ec2_change *c, const char *id)

@@ -7,6 +7,7 @@
 #include "proto/network/map_merge.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/describe/views.h"
+#include "server/api/ec2/instance/instance.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/tombstones.h"
 #include "server/api/ec2/map/map.h"
@@ -200,6 +201,8 @@ bool listing_passes(const struct listing_row *row, size_t count, Ec2__Filter *co
 /* Each item has a position, which is a string. A page starts after the last position of the
  * previous page. */
 struct page {
+    struct txn *txn;
+    int error;
     struct inventory inventory;
     struct list_params list_params;
     Network__Map *members;      /* Loaded only when listing subnets. */
@@ -243,10 +246,21 @@ static ProtobufCMessage *subnet_in_use(struct page *page, const Vpc__Resource *s
     return &view->base;
 }
 
+static ProtobufCMessage *reservation_of(struct page *page, const Vpc__Resource *instance)
+{
+    Ec2__RunInstancesResponse *view = VIEW(&page->inventory, run_instances_response);
+
+    if (page->error == 0)
+        page->error = reservation_view(&page->inventory, page->txn, instance, NULL, view);
+    return &view->base;
+}
+
 static ProtobufCMessage *item_view(struct page *page, const Vpc__Resource *resource)
 {
     Ec2__AddressAttribute *view;
 
+    if (page->list_params.row->kind == KIND_INSTANCE)
+        return reservation_of(page, resource);
     if (page->members)
         return subnet_in_use(page, resource);
     if (page->response->descriptor != &ec2__describe_addresses_attribute_response__descriptor)
@@ -341,8 +355,8 @@ int render_listing(struct render *render)
 {
     const ProtobufCMessage *request = render->request;
     const char *name = request->descriptor->name, *token = access_text_in(request, "next_token");
-    scope(page_fini) struct page page = {.list_params = list_params_of(request),
-                                         .response = render->response};
+    scope(page_fini) struct page page = {
+        .txn = render->txn, .list_params = list_params_of(request), .response = render->response};
     enum kind kind = page.list_params.row->kind;
     struct check check = {0};
     size_t len;
@@ -357,7 +371,7 @@ int render_listing(struct render *render)
     packed_rules_each (rule, &page.inventory)
         if ((kind == KIND_RULE || kind == KIND_NONE) && may_pass(&page.list_params, rule))
             inventory_unpack(&page.inventory, rule);
-    for (size_t i = 0; kind == KIND_NAT_GATEWAY && i < page.list_params.ids.count; i++)
+    for (size_t i = 0; i < page.list_params.ids.count; i++)
         tombstone_reveal(&page.inventory, text_at(page.list_params.ids, i), render->now_ms);
     if (token && page_position(name, token, (uint8_t *)page.after, &len) != 0)
         check_parameter(&check, "The token is invalid.");
@@ -374,5 +388,5 @@ int render_listing(struct render *render)
     if (page.more)
         message_member(page.response, char *, field_named(page.response, "next_token")->offset) =
             page_token(name, (struct bytes){page.last, strlen(page.last)});
-    return err_up(inventory_check(&page.inventory));
+    return err_up(page.error < 0 ? page.error : inventory_check(&page.inventory));
 }

@@ -1,4 +1,5 @@
 /* The filter names of each kind of resource, and the view members that they match. */
+#include "proto/ec2_instance.pb-c.h"
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/launch/launch.h"
 
@@ -177,6 +178,19 @@ static const struct filter_path acl_filters[] = {
     {NULL, NULL},
 };
 
+static const struct filter_path instance_filters[] = {
+    {"instance-id", "instances_set.instance_id"},
+    {"instance-state-name", "instances_set.instance_state.name"},
+    {"instance-type", "instances_set.instance_type"},
+    {"image-id", "instances_set.image_id"},
+    {"availability-zone", "instances_set.placement.availability_zone"},
+    {"vpc-id", "instances_set.vpc_id"},
+    {"subnet-id", "instances_set.subnet_id"},
+    {"private-ip-address", "instances_set.private_ip_address"},
+    {"instance.group-id", "instances_set.group_set.group_id"},
+    {NULL, NULL},
+};
+
 static const struct filter_path tag_filters[] = {
     {"resource-id", "resource_id"},
     {"resource-type", "resource_type"},
@@ -200,6 +214,7 @@ const struct listing_row listings[] = {
     {&ec2__describe_route_tables_request__descriptor, KIND_ROUTE_TABLE, route_table_filters},
     {&ec2__describe_launch_templates_request__descriptor, KIND_LAUNCH_TEMPLATE, template_filters},
     {&ec2__describe_key_pairs_request__descriptor, KIND_KEY_PAIR, key_pair_filters},
+    {&ec2__describe_instances_request__descriptor, KIND_INSTANCE, instance_filters},
     {&ec2__describe_security_groups_request__descriptor, KIND_GROUP, group_filters},
     {&ec2__describe_security_group_rules_request__descriptor, KIND_RULE, rule_filters},
     {&ec2__describe_network_acls_request__descriptor, KIND_ACL, acl_filters},

@@ -159,6 +159,7 @@ int inventory_add_zones(struct inventory *inventory, struct txn *txn)
 
         if (!resource_is_default(subnet) || zones_have(&inventory->zones, subnet->zone) ||
             INVENTORY_WITH(inventory, KIND_NAT_GATEWAY, subnet_id, subnet->id) ||
+            INVENTORY_WITH(inventory, KIND_INSTANCE, subnet_id, subnet->id) ||
             endpoint_attached_to(inventory, subnet->id))
             continue;
         initial = default_subnet(inventory, subnet->zone);

@@ -42,7 +42,7 @@ bool inventory_add_default_vpc(struct inventory *inventory);
 /* Call inventory_read_records() and inventory_add_default_vpc(). */
 int inventory_read(struct inventory *inventory, struct txn *txn, const State__Settings *settings);
 /* Add the default subnets of new zones, and remove those of zones that no longer exist, unless they
- * were modified or contain a NAT gateway. Scans every worker (defaults.c). */
+ * were modified or are in use. Scans every worker (defaults.c). */
 int inventory_add_zones(struct inventory *inventory, struct txn *txn);
 
 void inventory_fini(struct inventory *inventory);

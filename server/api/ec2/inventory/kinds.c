@@ -39,6 +39,8 @@ const struct kind_row kinds[KIND_COUNT] = {
                               "InvalidLaunchTemplateName.NotFoundException"},
     [KIND_KEY_PAIR] = {"key-", "key-pair", "key pair", "key_pair_id", "InvalidKeyPair.NotFound",
                        "KeyPairLimitExceeded", 200, "key_name", "InvalidKeyPair.NotFound"},
+    [KIND_INSTANCE] = {"i-", "instance", "instance", "instance_id", "InvalidInstanceID.NotFound",
+                       "InstanceLimitExceeded", .quota = 200},
     [KIND_ACL] = {"acl-", "network-acl", "network ACL", "network_acl_id",
                   "InvalidNetworkAclID.NotFound", "NetworkAclLimitExceeded", .quota = 200},
     [KIND_ENDPOINT] = {"vpce-", "vpc-endpoint", "VPC endpoint", "vpc_endpoint_id",

@@ -24,6 +24,7 @@ enum kind {
     KIND_ENDPOINT,
     KIND_LAUNCH_TEMPLATE,
     KIND_KEY_PAIR,
+    KIND_INSTANCE,
     KIND_COUNT,
 };
 

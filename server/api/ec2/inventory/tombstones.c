@@ -31,25 +31,38 @@ static void prune(struct inventory *inventory, uint64_t now_ms)
         inventory_remove(inventory, oldest);
 }
 
-void tombstone_add(struct inventory *inventory, const Vpc__Resource *gateway, uint64_t now_ms)
+void tombstone_add(struct inventory *inventory, const Vpc__Resource *resource, uint64_t now_ms)
 {
-    char *id = inventory_text(inventory, PREFIX "%s", gateway->id);
+    char *id = inventory_text(inventory, PREFIX "%s", resource->id);
     Vpc__Resource *tombstone;
 
     prune(inventory, now_ms);
     tombstone = inventory_find(inventory, id); /* An id may be used again. */
     if (!tombstone)
         tombstone = inventory_add(inventory, id, UNCONST(""));
-    tombstone->former_vpc_id = gateway->vpc_id;
+    tombstone->former_vpc_id = resource->vpc_id;
+    tombstone->description = resource->description;
     tombstone->created_ms = now_ms;
 }
 
-void tombstone_reveal(struct inventory *inventory, const char *id, uint64_t now_ms)
+const Vpc__Resource *tombstone_find(struct inventory *inventory, const char *id, uint64_t now_ms)
 {
     const Vpc__Resource *tombstone =
         inventory_find(inventory, inventory_text(inventory, PREFIX "%s", id));
 
-    if (tombstone && !has_expired(tombstone, now_ms) && !inventory_find(inventory, id))
-        inventory_add(inventory, UNCONST(id), UNCONST(""))->former_vpc_id =
-            tombstone->former_vpc_id;
+    return tombstone && !has_expired(tombstone, now_ms) && !inventory_find(inventory, id)
+               ? tombstone
+               : NULL;
+}
+
+void tombstone_reveal(struct inventory *inventory, const char *id, uint64_t now_ms)
+{
+    const Vpc__Resource *tombstone = tombstone_find(inventory, id, now_ms);
+    Vpc__Resource *resource;
+
+    if (!tombstone)
+        return;
+    resource = inventory_add(inventory, UNCONST(id), UNCONST(""));
+    resource->former_vpc_id = tombstone->former_vpc_id;
+    resource->description = tombstone->description;
 }

@@ -1,7 +1,7 @@
 /*
- * Tombstones of deleted NAT gateways, for clients that wait for the state "deleted". A tombstone is
- * a resource of no kind, so that nothing can refer to it and no quota counts it. Its `created_ms`
- * is the time of the deletion.
+ * Tombstones of NAT gateways and instances, for clients that wait for their last state. A tombstone
+ * is a resource of no kind, so that nothing can refer to it and no quota counts it. Its
+ * `created_ms` is the time of the deletion.
  */
 #pragma once
 
@@ -10,8 +10,11 @@
 enum { TOMBSTONE_LEVEL = 3, TOMBSTONES_MAX = 250, TOMBSTONE_LIFETIME_MS = 3600 * 1000 };
 
 /* Record a deletion. Removes the expired tombstones, and the oldest one if there are too many. */
-void tombstone_add(struct inventory *inventory, const Vpc__Resource *gateway, uint64_t now_ms);
+void tombstone_add(struct inventory *inventory, const Vpc__Resource *resource, uint64_t now_ms);
 
-/* If the gateway has an unexpired tombstone, add it to the inventory with only its `former_vpc_id`.
+/* Return the unexpired tombstone of a resource that does not exist, or NULL. */
+const Vpc__Resource *tombstone_find(struct inventory *inventory, const char *id, uint64_t now_ms);
+
+/* If there is one, add the resource to the inventory with only `former_vpc_id` and `description`.
  * Only for an inventory that is not written back. Borrows `id` as long as the inventory lives. */
 void tombstone_reveal(struct inventory *inventory, const char *id, uint64_t now_ms);

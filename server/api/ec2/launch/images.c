@@ -81,7 +81,7 @@ static void add_if_matching(struct render *render, const char *id)
     view.image_type = UNCONST("machine");
     view.virtualization_type = UNCONST("hvm");
     view.root_device_type = UNCONST("ebs");
-    view.root_device_name = root.device_name = UNCONST("/dev/xvda");
+    view.root_device_name = root.device_name = UNCONST(ROOT_DEVICE);
     view.block_device_mapping = &devices;
     view.n_block_device_mapping = 1;
     SET(&view, is_public, true);

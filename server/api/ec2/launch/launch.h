@@ -9,6 +9,8 @@
 #include "server/api/kit/table.h"
 #include "server/api/render.h"
 
+#define ROOT_DEVICE "/dev/xvda"
+
 enum {
     TEMPLATE_VERSIONS_MAX = 1000,
     LAUNCH_DATA_BYTES_MAX = 32 * 1024, /* A packed version or launch configuration. */

@@ -1,0 +1,46 @@
+/*
+ * EC2 instances (docs/reference/ec2-instances.md). An instance is the record of one worker.
+ *
+ * Its subnet and tags are in the inventory. Its settings and its machine belong to an Auto Scaling
+ * group of size one, which is named after the instance and hidden from that API. The instance
+ * becomes a tombstone when the group is removed.
+ */
+#pragma once
+
+#include "proto/ec2_instance.pb-c.h"
+#include "proto/network/worker_groups.h"
+#include "server/api/ec2/describe/views.h"
+#include "server/api/render.h"
+
+/* ---- requests (request.c) */
+
+validate_operation check_run_instances, check_terminate_instances, check_modify_instance_attribute;
+validate_operation validate_describe_instance_attribute, validate_describe_instance_types;
+
+/* Borrowed from the inventory. */
+struct instance_network {
+    const Vpc__Resource *subnet;
+    char *group_ids[LIMIT_SECURITY_GROUPS];
+    size_t group_count;
+};
+
+/* Find the subnet and security groups that a valid request names or implies. After a refusal the
+ * result is incomplete. */
+struct instance_network instance_network_of(const struct inventory *inventory, struct check *check,
+                                            const Ec2__RunInstancesRequest *request);
+
+/* ---- responses (read.c). All results are in the inventory's arena. */
+
+/* *out is NULL if the instance is terminated. */
+int instance_group_read(struct inventory *inventory, struct txn *txn, const char *id,
+                        Fleet__Group **out);
+
+/* `group` is NULL for a terminated instance. */
+Ec2__InstanceState *instance_state_view(struct inventory *inventory, const Fleet__Group *group);
+
+/* Describe an instance as a reservation. `group` is NULL to use the stored one, if any. */
+int reservation_view(struct inventory *inventory, struct txn *txn, const Vpc__Resource *instance,
+                     Fleet__Group *group, Ec2__RunInstancesResponse *out);
+
+int render_describe_instance_attribute(struct render *render);
+int render_describe_instance_types(struct render *render);
