@@ -92,8 +92,9 @@ static void check_s3_control(const char *dir, const char *account)
         freeaddrinfo(found);
     else
         fprintf(stderr,
-                "note: for buckets, version 6 of Terraform's AWS provider needs this line in "
-                "/etc/hosts: 127.0.0.1 %s\n",
+                "note: for buckets, version 6 of Terraform's AWS provider calls %s, which does not "
+                "resolve here. Run it as `HTTP_PROXY=$AWS_ENDPOINT_URL terraform ...`, or give "
+                "that name the address 127.0.0.1 in /etc/hosts\n",
                 host);
 }
 

@@ -51,12 +51,6 @@ def lab(fresh_lab, monkeypatch):
     return fresh_lab
 
 
-def with_hosts(path):
-    """Return a command prefix that resolves the name at which provider 6 calls S3 Control, as systemd-resolved would."""
-    path.write_text("127.0.0.1 localhost 000000000000.localhost\n")
-    return ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', path]
-
-
 def counts(aws):
     """Return the number of resources in each listing."""
     return {call: sum(len(member) for member in getattr(aws[service], call)().values() if isinstance(member, list))
@@ -78,7 +72,7 @@ def test_a_stack_for_aws_applies_serves_and_leaves_nothing(lab, tmp_path, monkey
     aws = {service: session.client(service, endpoint_url=lab.endpoint) for service in LISTINGS}
     before = counts(aws)
 
-    with terraform.terraform_in(work, lab, with_hosts(tmp_path / "hosts")) as run:
+    with terraform.terraform_in(work, lab, ["env", f"HTTP_PROXY={lab.endpoint}"]) as run:  # As `lab env` advises.
         run("apply", "-auto-approve", "-parallelism=30")  # The provider's pauses overlap.
         wait_until("the service has reached its database and file system", lambda: page(lab) == "connected", every=1)
         wait_until("a task runs on the Auto Scaling group's worker",
