@@ -24,7 +24,8 @@ enum { MANAGERS = 3, CONNECTIONS = 16, WAIT_MS = 300 };
 struct manager {
     struct acceptor *gate;
     const char *role;
-    bool ready, silent;
+    bool ready, silent, failed_over;
+    bool holds_calls; /* It responds only to /cais/status. */
     int leader, term;
     int fds[CONNECTIONS];
     size_t fd_count;
@@ -49,8 +50,12 @@ static void answer(struct manager *manager, int fd, const char *request)
     char body[256], text[512];
 
     if (strstr(request, "/cais/status"))
-        snprintf(body, sizeof body, "{\"role\":\"%s\",\"leader\":%d,\"term\":%d,\"ready\":%s}",
-                 manager->role, manager->leader, manager->term, manager->ready ? "true" : "false");
+        snprintf(body, sizeof body,
+                 "{\"role\":\"%s\",\"leader\":%d,\"term\":%d,\"ready\":%s,\"failed_over\":%s}",
+                 manager->role, manager->leader, manager->term, manager->ready ? "true" : "false",
+                 manager->failed_over ? "true" : "false");
+    else if (manager->holds_calls)
+        return;
     else
         snprintf(body, sizeof body, "m%d", (int)(manager - managers) + 1);
     snprintf(text, sizeof text, "HTTP/1.1 200 OK\r\nContent-Length: %zu\r\n\r\n%s", strlen(body),
@@ -250,6 +255,45 @@ TEST(a_silent_manager_loses_its_connections)
     ck_assert(!front_health(front, 0)->answering);
     managers[0].silent = false; /* It is detected again once it responds. */
     loop_until(front_leader(front) == 0);
+    close(fd);
+}
+
+/* Return a connection whose request m1 holds, while m2 is elected 140 ms later. */
+static int call_during_election(bool is_silent, bool failed_over)
+{
+    int fd = dial();
+    uint64_t elected_ms;
+
+    send_request(fd);
+    expect_response(fd, "m1");
+    managers[0].holds_calls = true;
+    managers[0].silent = is_silent;
+    send_request(fd);
+    elected_ms = uv_now(&loop) + 140;
+    loop_until(uv_now(&loop) >= elected_ms);
+    set_role(1, "leader", 2, 6);
+    managers[1].failed_over = failed_over;
+    return fd;
+}
+
+TEST(a_call_to_a_silent_or_cut_off_leader_ends_when_it_is_replaced, .rows = 2)
+{
+    int fd = call_during_election(_i == 0, true);
+    uint64_t elected_ms = uv_now(&loop);
+
+    expect_reset(fd);
+    ck_assert_uint_lt(uv_now(&loop), elected_ms + 30);
+    ck_assert_int_eq(front_leader(front), 1);
+    close(fd);
+}
+
+TEST(a_call_to_a_slow_leader_survives_a_transfer)
+{
+    int fd = call_during_election(true, false);
+
+    loop_until(front_leader(front) == 1);
+    managers[0].silent = managers[0].holds_calls = false;
+    expect_response(fd, "m1");
     close(fd);
 }
 

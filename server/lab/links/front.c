@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,7 +21,11 @@
 enum {
     TICK_MS = 250,
     TICK_FAST_MS = 50, /* Used while there is no leader, because clients may be waiting. */
-    LEAVE_MS = 500,    /* Time for a client to read the 503. */
+    /* Used while a request has waited for about an election timeout. Older ones are long polls. */
+    TICK_STALLED_MS = 15,
+    STALLED_FROM_MS = 90,
+    STALLED_UNTIL_MS = 400,
+    LEAVE_MS = 500, /* Time for a client to read the 503. */
     /* A manager that knows no leader for this long, while another one leads, counts as cut off. */
     CUT_OFF_MS = 1500,
     WAITING_MAX = 4096,
@@ -32,9 +37,10 @@ struct client {
     struct list link;
     struct front *front;
     enum client_state state;
-    int fd;               /* Valid unless CLIENT_RELAYED. */
-    uint64_t deadline_ms; /* Valid unless CLIENT_RELAYED. */
-    size_t manager;       /* Valid if CLIENT_RELAYED. */
+    int fd;                /* Valid unless CLIENT_RELAYED. */
+    uint64_t deadline_ms;  /* Valid unless CLIENT_RELAYED. */
+    size_t manager;        /* Valid if CLIENT_RELAYED. */
+    uint64_t requested_ms; /* When it connected, or started its last request. */
     struct relay *relay;
 };
 
@@ -43,6 +49,7 @@ struct server {
     bool running;
     struct probe *probe;
     uint64_t cut_off_ms; /* When it first appeared to be cut off, or 0. */
+    uint64_t led_term;   /* The last term in which it was seen to lead, or 0. */
 };
 
 struct front {
@@ -59,6 +66,8 @@ struct front {
     bool closing;
     bool timer_closed;
 };
+
+static void on_tick(uv_timer_t *timer);
 
 static void free_if_done(struct front *front)
 {
@@ -133,6 +142,16 @@ static void client_ended(void *owner)
     free_if_done(front);
 }
 
+static void client_requested(void *owner)
+{
+    struct client *client = owner;
+    struct front *front = client->front;
+
+    client->requested_ms = uv_now(front->loop);
+    if (uv_timer_get_due_in(&front->timer) > STALLED_FROM_MS)
+        uv_timer_start(&front->timer, on_tick, STALLED_FROM_MS, 0);
+}
+
 static void release_held(struct client *client)
 {
     list_remove(&client->link);
@@ -155,6 +174,7 @@ static void start_relay(struct client *client, size_t manager)
         .target = layout_real(front->layout, manager, 0),
         .ended = client_ended,
         .owner = client,
+        .requested = client_requested,
     };
     int r;
 
@@ -250,31 +270,51 @@ static void accepted(void *owner, int fd, const struct sockaddr_in *from)
     client->deadline_ms = uv_now(front->loop) + front->wait_ms;
     list_append(&front->held, &client->link);
     front->held_count++;
+    client_requested(client);
     service_client(client, front_leader(front));
 }
 
-static void break_connections(struct front *front, size_t manager, bool quiet_only)
+enum { IDLE = 1, BUSY = 2 };
+
+static void break_connections(struct front *front, size_t manager, unsigned kinds)
 {
     list_each (link, &front->relayed) {
         struct client *client = list_entry(link, struct client, link);
 
-        if (client->manager == manager && (!quiet_only || relay_is_idle(client->relay)))
+        if (client->manager == manager && (kinds & (relay_is_idle(client->relay) ? IDLE : BUSY)))
             relay_reset(client->relay);
     }
 }
 
 /* ---- managers */
 
+/* After a transfer, or once it knows the new term, a former leader forwards its requests itself. */
+static bool is_deposed_unaware(const struct front *front, size_t manager)
+{
+    uint64_t term = front_health(front, manager)->term;
+    int leader = front_leader(front);
+
+    return leader != FRONT_NONE && front_health(front, (size_t)leader)->failed_over &&
+           term == front->servers[manager].led_term && term < front_term(front);
+}
+
 static void on_probe_result(void *owner)
 {
     struct server *server = owner;
     struct front *front = server->front;
     size_t manager = (size_t)(server - front->servers);
+    const struct health *health = probe_health(server->probe);
 
-    if (!probe_health(server->probe)->answering)
-        break_connections(front, manager, false);
-    if (!front->closing)
-        service_held_clients(front);
+    if (health->ready)
+        server->led_term = health->term;
+    if (!health->answering)
+        break_connections(front, manager, IDLE | BUSY);
+    if (front->closing)
+        return;
+    for (size_t i = 0; i < front->layout->manager_count; i++)
+        if (is_deposed_unaware(front, i))
+            break_connections(front, i, BUSY);
+    service_held_clients(front);
 }
 
 static void check_cut_off(struct front *front, size_t manager, int leader)
@@ -290,7 +330,24 @@ static void check_cut_off(struct front *front, size_t manager, int leader)
     if (server->cut_off_ms == 0)
         server->cut_off_ms = now;
     if (now - server->cut_off_ms >= CUT_OFF_MS)
-        break_connections(front, manager, true);
+        break_connections(front, manager, IDLE);
+}
+
+static uint64_t next_tick_ms(struct front *front, int leader)
+{
+    uint64_t delay_ms = leader == FRONT_NONE ? TICK_FAST_MS : TICK_MS;
+
+    list_each (link, &front->relayed) {
+        const struct client *client = list_entry(link, struct client, link);
+        uint64_t waited_ms = uv_now(front->loop) - client->requested_ms;
+
+        if (relay_is_idle(client->relay) || waited_ms >= STALLED_UNTIL_MS)
+            continue;
+        if (waited_ms + TICK_STALLED_MS >= STALLED_FROM_MS)
+            return TICK_STALLED_MS;
+        delay_ms = MIN(delay_ms, STALLED_FROM_MS - waited_ms);
+    }
+    return delay_ms;
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -306,7 +363,7 @@ static void on_tick(uv_timer_t *timer)
     for (size_t i = 0; i < front->layout->manager_count; i++)
         check_cut_off(front, i, leader);
     service_held_clients(front);
-    uv_timer_start(timer, on_tick, leader == FRONT_NONE ? TICK_FAST_MS : TICK_MS, 0);
+    uv_timer_start(timer, on_tick, next_tick_ms(front, leader), 0);
 }
 
 void front_set_running(struct front *front, size_t manager, bool running)

@@ -8,6 +8,10 @@
  * Connections to a dead manager are reset immediately, and those to an unresponsive one within
  * about a second. A manager that knows no leader although there is one is cut off; it loses its
  * idle connections, so that keep-alive clients do not stay with it.
+ *
+ * A request without a response makes the front poll rapidly for a moment. If its leader has been
+ * replaced without knowing it, the connection is reset, so that the client retries with the new
+ * one.
  */
 #pragma once
 

@@ -123,6 +123,8 @@ static void forward(struct relay *relay, int direction, struct bytes bytes)
     struct flow *flow = &relay->flows[direction];
     size_t sent = 0;
 
+    if (direction == RELAY_OUT && relay->last_direction == RELAY_BACK && relay->options.requested)
+        relay->options.requested(relay->options.owner);
     relay->last_direction = direction;
     if (flow_is_passthrough(flow))
         sent = send_some(relay, direction, bytes);

@@ -39,6 +39,8 @@ struct relay_options {
 
     void (*ended)(void *owner);
     void *owner;
+    /* Called when the caller ends an idle period. It must not end the relay. May be NULL. */
+    void (*requested)(void *owner);
 };
 
 /* Connect to the callee and start relaying. Takes ownership of the caller's socket, even on

@@ -82,6 +82,7 @@ bool probe_parse(const char *body, size_t len, struct health *out)
         *out = (struct health){
             .answering = true,
             .ready = json_is_true(json_object_get(json, "ready")),
+            .failed_over = json_is_true(json_object_get(json, "failed_over")),
             .leader = (uint64_t)json_integer_value(leader),
             .term = (uint64_t)json_integer_value(term),
             .workers_awaited = (size_t)json_integer_value(json_object_get(json, "workers_awaited")),

@@ -28,6 +28,7 @@ struct health {
     char role[PROBE_ROLE_SIZE];   /* leader, follower or candidate. */
     char member[PROBE_ROLE_SIZE]; /* voter, standby or none; "" if not reported. */
     char other_region[32];        /* A wrong region that a client has signed for, or "". */
+    bool failed_over;             /* It leads because it lost its predecessor. */
 };
 
 struct probe_options {

@@ -88,6 +88,8 @@ enum MHD_Result answer_status(struct http_exchange *exchange)
     add_number(&body, "last_index", status.last_index);
     add_number(&body, "commit_index", status.commit_index);
     add_number(&body, "workers_awaited", status.workers_awaited);
+    if (status.failed_over)
+        buffer_append_text(&body, "\"failed_over\":true,");
     if (*other_region)
         add_text(&body, "other_region", other_region);
     add_number(&body, "certificate_ends", (uint64_t)status.certificate_ends_s);

@@ -95,8 +95,9 @@ struct core_status {
     uint64_t commit_index;
     uint64_t applied_index; /* As visible to read transactions. */
     bool ready;             /* This manager leads and has committed an entry of its term. */
-    uint32_t level; /* The cluster's level (proto/level/level.h), as this manager knows it. */
-    bool disk_full; /* At most the reserve is left. */
+    uint32_t level;   /* The cluster's level (proto/level/level.h), as this manager knows it. */
+    bool disk_full;   /* At most the reserve is left. */
+    bool failed_over; /* This manager leads because it lost its predecessor. */
     enum member_role role; /* This manager's role; MEMBER_SPARE while it is not a member. */
     /* Workers that count as connected but have not reached this leader yet. */
     size_t workers_awaited;

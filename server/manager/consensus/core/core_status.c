@@ -93,6 +93,7 @@ void core_publish_status(struct core *core)
         status.last_index = raft_node_last_index(core->raft);
         status.commit_index = raft_node_commit_index(core->raft);
         status.ready = raft_node_ready(core->raft);
+        status.failed_over = raft_node_failed_over(core->raft);
         status.workers_awaited = status.ready ? dispatch_awaited(&core->dispatch) : 0;
         add_members(core, &status);
     }

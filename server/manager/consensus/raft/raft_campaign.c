@@ -42,6 +42,11 @@ void raft_node_peer_lost(struct raft_node *node, uint64_t peer)
                            rng_below(&node->rng, CAMPAIGN_JITTER_MS);
 }
 
+bool raft_node_failed_over(const struct raft_node *node)
+{
+    return raft_node_leads(node) && node->lost_leader != 0;
+}
+
 /* Expire libraft's election timer by giving it a time ahead of the turn's, which is its only
  * clock. */
 static void campaign_early(struct raft_node *node)

@@ -205,6 +205,8 @@ bool raft_node_leads(const struct raft_node *node);
 /* Return whether this node leads and has applied an entry of its own term (rule 2). Only then may
  * it answer reads. */
 bool raft_node_ready(const struct raft_node *node);
+/* Return whether this node leads because it lost its predecessor, and not after a transfer. */
+bool raft_node_failed_over(const struct raft_node *node);
 bool raft_node_is_candidate(const struct raft_node *node);
 uint64_t raft_node_leader(const struct raft_node *node); /* 0 if unknown. */
 uint64_t raft_node_term(const struct raft_node *node);
