@@ -111,7 +111,7 @@ def pytest_runtest_makereport(item, call):
     outcome = yield
     report = outcome.get_result()
     if report.failed:
-        item.parent.has_failed = True
+        item.has_failed = item.parent.has_failed = True
         if item.funcargs and (troubles := last_troubles(item)):
             report.sections.append(("the lab's last troubles", troubles))
 
@@ -128,13 +128,14 @@ def keep_logs(directory, name):
         shutil.copytree(directory, KEPT / name, ignore=others, copy_function=shutil.copyfile)
 
 
-def take_down(lab, story):
-    """Remove all of the lab's processes and directories, whatever happened."""
+def take_down(lab, node):
+    """Remove all of the lab's processes and directories, whatever happened. `node` is the test or the file that used it. If that
+    has failed, the logs are kept under the name of the lab's temporary directory, which no other lab of this run has."""
     if not lab.directory.exists():
         return
     try:
-        if getattr(story, "has_failed", False):
-            keep_logs(lab.directory, story.path.stem)
+        if getattr(node, "has_failed", False):
+            keep_logs(lab.directory, pathlib.Path(node.path.stem, lab.directory.parent.name))
     finally:
         lab.cais("heal", check=False)
         lab.cais("down", "--purge", check=False)
@@ -156,4 +157,4 @@ def fresh_lab(request, tmp_path):
     """A lab that is not up yet, and is down afterwards whatever happened."""
     made = harness.Lab(tmp_path / "lab")
     yield made
-    take_down(made, request.node.parent)
+    take_down(made, request.node)
