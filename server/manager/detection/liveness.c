@@ -2,6 +2,8 @@
 
 #include <sys/param.h>
 
+#include "server/manager/detection/machine_probe.h"
+
 enum {
     RELIABLE_STREAK = 5, /* Only after this many answers is a missing one evidence. */
     ANSWER_MARGIN_MS = 50,
@@ -10,6 +12,8 @@ enum {
     SUSPECT_INTERVAL_MS = 100,        /* After the rapid probes. */
     LATE_INTERVAL_MS = 500,           /* While the agent is late, or many machines are suspected. */
     FILTERED_INTERVAL_MS = 10 * 1000, /* While the agent calls, but probes get no answer. */
+    OVERDUE_MS = 100, /* An agent follows a response with its next call within this time. */
+    OVERDUE_SLACK_MS = 2 * OVERDUE_MS, /* The same, plus the wait for the next check. */
     MASS_SUSPECTS = 3,
     DELAY_FACTOR = 4,
 };
@@ -31,9 +35,13 @@ static uint64_t answer_timeout_ms(const struct liveness *liveness, uint64_t now_
 /* After a false suspicion, probes must prove reliable again, and the next one lasts longer. */
 static void refute(struct liveness *liveness, uint64_t now_ms)
 {
+    uint64_t suspected_ms = now_ms - liveness->suspicion.since_ms;
+
     if (!is_suspected(liveness))
         return;
-    peak_add(&liveness->delay, now_ms, now_ms - liveness->answered_ms);
+    /* In a large cluster, the last answer is old only because probes are rare. */
+    peak_add(&liveness->delay, now_ms,
+             MIN(now_ms - liveness->answered_ms, suspected_ms + MACHINE_PROBE_MS));
     liveness->streak = 0;
     liveness->suspicion = (struct suspicion){0};
 }
@@ -101,7 +109,7 @@ bool liveness_suspect(struct liveness *liveness, uint64_t now_ms)
     return is_suspected(liveness);
 }
 
-bool liveness_is_agent_late(const struct liveness_rules *rules, uint64_t silent_ms)
+static bool is_agent_late(const struct liveness_rules *rules, uint64_t silent_ms)
 {
     return silent_ms > rules->heartbeat_ms * 3 / 2;
 }
@@ -116,10 +124,11 @@ bool liveness_needs_probe(const struct liveness *liveness, const struct liveness
     if (is_suspected(liveness))
         return since_ms >= (liveness->suspicion.probes < RAPID_PROBES ? LIVENESS_RAPID_MS
                                                                       : SUSPECT_INTERVAL_MS);
-    if (liveness_is_agent_late(rules, silent_ms) && since_ms >= LATE_INTERVAL_MS)
+    if (is_agent_late(rules, silent_ms) && since_ms >= LATE_INTERVAL_MS)
         return true;
-    if (rules->interval_ms == 0)
-        return false;
+    if (liveness->streak == RELIABLE_STREAK && liveness->prompted_ms >= liveness->probed_ms &&
+        rules->now_ms >= liveness->prompted_ms + OVERDUE_MS)
+        return true;
     if (liveness->unanswered_ms != 0 && /* Back off: a firewall may drop them. */
         since_ms < MIN((liveness->probed_ms - liveness->unanswered_ms) / 4, FILTERED_INTERVAL_MS))
         return false;
@@ -130,17 +139,18 @@ bool liveness_needs_witnesses(const struct liveness *liveness, const struct live
                               uint64_t silent_ms)
 {
     return is_suspected(liveness) ||
-           (liveness_is_agent_late(rules, silent_ms) && liveness->unanswered_ms != 0);
+           (is_agent_late(rules, silent_ms) && liveness->unanswered_ms != 0);
 }
 
-/* A suspicion outlasts a round of routine probes, which would reveal a mass silence. */
+/* A suspicion outlasts a round of routine probes or of heartbeats, which would reveal a mass
+ * silence. */
 static bool is_unreachable(const struct liveness *liveness, const struct liveness_rules *rules)
 {
     const struct suspicion *suspicion = &liveness->suspicion;
     uint64_t delay_ms = MAX(peak_ms(&liveness->delay, rules->now_ms),
                             peak_ms(&liveness->round_trip, rules->now_ms));
-    uint64_t wait_ms =
-        rules->interval_ms + ANSWER_MARGIN_MS + DELAY_FACTOR * MAX(delay_ms, rules->late_ms);
+    uint64_t round_ms = MIN(rules->interval_ms, rules->heartbeat_ms + OVERDUE_SLACK_MS);
+    uint64_t wait_ms = round_ms + ANSWER_MARGIN_MS + DELAY_FACTOR * MAX(delay_ms, rules->late_ms);
 
     return suspicion->probes >= SUSPECT_PROBES && (rules->witnesses & ~suspicion->tried) == 0 &&
            rules->now_ms >= suspicion->since_ms + wait_ms &&

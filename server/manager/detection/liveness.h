@@ -33,7 +33,7 @@ struct liveness_rules {
     uint64_t min_ms, max_ms; /* The operator's bounds. */
     uint64_t timeout_ms;     /* The timeout if there is no evidence either way. */
     uint64_t heartbeat_ms;   /* A healthy agent calls this often. */
-    uint64_t interval_ms;    /* Between routine probes; 0 for none. */
+    uint64_t interval_ms;    /* Between routine probes. */
     uint64_t late_ms;        /* How late this manager itself has recently been. */
     uint64_t witnesses;      /* A bit for each witness that must have tried in vain. */
     bool is_cautious;        /* Unanswered probes prove nothing at present. */
@@ -70,7 +70,6 @@ void liveness_excuse(struct liveness *liveness, uint64_t now_ms, uint64_t stalle
 bool liveness_suspect(struct liveness *liveness, uint64_t now_ms);
 
 /* In the following, `silent_ms` is how long the agent has not called. */
-bool liveness_is_agent_late(const struct liveness_rules *rules, uint64_t silent_ms);
 bool liveness_needs_probe(const struct liveness *liveness, const struct liveness_rules *rules,
                           uint64_t silent_ms);
 bool liveness_needs_witnesses(const struct liveness *liveness, const struct liveness_rules *rules,

@@ -25,7 +25,7 @@ struct worker_timeouts {
     uint64_t cautious_until_ms; /* Until then, unanswered probes prove nothing. */
     size_t probed_seq;          /* The worker that was last considered for a probe. */
     bool is_rapid;              /* Checks are more frequent, because a machine is suspected. */
-    bool has_late_agents;       /* As of the last check. */
+    size_t urgent_seq;          /* Like probed_seq, for urgent probes. */
 };
 
 /* Sessions whose Pull is waiting for its turn to be answered (pulls.h). */

@@ -9,7 +9,7 @@
 enum {
     INTERVAL_MS = 100, /* Between routine probes, for each ROUTINE_PROBES workers. */
     ROUTINE_PROBES = 32,
-    CHECK_PROBES = 64, /* The maximum in one check. */
+    CHECK_PROBES = 64, /* The maximum of urgent ones in one check, and of routine ones. */
     TOGETHER_MS = 1000,
 };
 
@@ -180,11 +180,10 @@ static int send_probe(struct core *core, struct session *session,
     return 0;
 }
 
-/* Each check continues where the last one reached its limit. */
-static int send_probes(struct core *core, const struct liveness_rules *rules)
+/* Each check continues after *seq, where the last one reached its limit. */
+static int send_probes(struct core *core, const struct liveness_rules *rules, size_t *seq)
 {
     const struct sessions *sessions = &core->dispatch.sessions;
-    size_t *seq = &core->dispatch.timeouts.probed_seq;
     int r = 0;
 
     for (size_t i = 0, sent = 0; i < sessions->count && sent < CHECK_PROBES && r == 0; i++) {
@@ -201,18 +200,35 @@ static int send_probes(struct core *core, const struct liveness_rules *rules)
     return err_up(r);
 }
 
+/* Suspects and overdue agents go first, because a round of routine probes can take many checks. */
+static int send_urgent_probes(struct core *core, const struct liveness_rules *rules)
+{
+    struct liveness_rules urgent = *rules;
+
+    urgent.interval_ms = UINT64_MAX;
+    return err_up(send_probes(core, &urgent, &core->dispatch.timeouts.urgent_seq));
+}
+
+/* A verdict waits for a round of probes of all machines, so a suspicion speeds that round up. */
+static uint64_t interval_ms(size_t workers, bool is_rapid)
+{
+    return MAX(INTERVAL_MS, is_rapid ? LIVENESS_RAPID_MS * howmany(workers, CHECK_PROBES)
+                                     : INTERVAL_MS * howmany(workers, ROUTINE_PROBES));
+}
+
 int machine_probes_check(struct core *core, struct liveness_rules *rules)
 {
     struct worker_timeouts *timeouts = &core->dispatch.timeouts;
     size_t workers = core->dispatch.connected;
-    bool is_crowd = dispatch_has_crowd(&core->dispatch);
-    struct suspects suspects = is_crowd ? (struct suspects){0} : find_suspects(core);
+    struct suspects suspects = find_suspects(core);
+    int r;
 
     if (!choose_witnesses(core, &rules->witnesses) || suspects.with_manager ||
         liveness_is_mass_silence(suspects.count, workers))
         timeouts->cautious_until_ms = core->now_ms + rules->timeout_ms;
-    rules->is_cautious = is_crowd || core->now_ms < timeouts->cautious_until_ms;
-    rules->interval_ms = is_crowd ? 0 : INTERVAL_MS * howmany(workers, ROUTINE_PROBES);
+    rules->is_cautious = core->now_ms < timeouts->cautious_until_ms;
     timeouts->is_rapid = suspects.count > 0 && !rules->is_cautious;
-    return is_crowd && !timeouts->has_late_agents ? 0 : err_up(send_probes(core, rules));
+    rules->interval_ms = interval_ms(workers, timeouts->is_rapid);
+    r = workers > CHECK_PROBES ? send_urgent_probes(core, rules) : 0;
+    return err_up(r < 0 ? r : send_probes(core, rules, &timeouts->probed_seq));
 }

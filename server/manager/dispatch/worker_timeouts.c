@@ -204,8 +204,6 @@ static int check_session(struct core *core, struct session *session, struct chec
         session->last_seen_ms = MIN(session->last_seen_ms + check->stalled_ms, core->now_ms);
         liveness_excuse(&session->liveness, core->now_ms, check->stalled_ms);
     }
-    if (liveness_is_agent_late(&check->rules, core->now_ms - session->last_seen_ms))
-        core->dispatch.timeouts.has_late_agents = true;
     verdict = judge(core, session, &check->rules);
     if (verdict == LIVENESS_ALIVE)
         return 0;
@@ -291,7 +289,6 @@ int worker_timeouts_check(struct core *core)
     note_stragglers(core, late);
     if (r == 0 && is_adaptive(core) && core->config.probe)
         r = machine_probes_check(core, &check.rules);
-    core->dispatch.timeouts.has_late_agents = false;
     for (size_t seq = 0; seq < core->dispatch.sessions.count && r == 0; seq++) {
         struct session *session = core->dispatch.sessions.items[seq];
 
