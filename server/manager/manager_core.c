@@ -66,6 +66,10 @@ static void publish_status(struct manager *manager)
     runner_notify(manager->runner, &status);
     if (manager->transport.blackout && status.applied_index != manager->logged_status.applied_index)
         blackout_wake(manager->transport.blackout);
+    if (manager->rpc && (status.applied_index != manager->logged_status.applied_index ||
+                         status.leader != manager->logged_status.leader ||
+                         status.ready != manager->logged_status.ready))
+        rpc_server_notify(manager->rpc);
     record_level(manager, &status);
     manager->logged_status = status;
 }

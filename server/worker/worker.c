@@ -107,6 +107,7 @@ static void run_turn(uv_prepare_t *prepare)
         worker_core_turn(worker->core, now_ms, clock_wall_ms());
     is_registered = !worker->is_powered_off && worker_core_is_registered(worker->core);
     remote_listener_turn(worker->remote_listener, is_registered);
+    log_shipper_turn(worker->shipper);
     meter_turn(worker->meter, is_registered);
     shutdown_turn(worker->shutdown, is_registered, !serving_problem(worker));
     map_watch_turn(worker->map, is_registered);

@@ -14,7 +14,7 @@ static uint64_t on_poll(void *context)
 {
     (void)context;
     polls++;
-    return watch->count > 0 ? POLL_MS : WATCH_SLEEP;
+    return watch->count > 0 ? watch_server_rest(watch, uv_now(&loop), POLL_MS) : WATCH_SLEEP;
 }
 
 static void on_release(struct parked_call *ended)
@@ -129,6 +129,28 @@ TEST(closing_fails_the_parked_calls)
     }
     run_for(2 * POLL_MS);
     ck_assert_uint_eq(polls, polls_before);
+}
+
+static uint64_t ms_until_poll(void)
+{
+    uint64_t from_ms = uv_now(&loop);
+    unsigned before = polls;
+
+    loop_until(polls > before);
+    return uv_now(&loop) - from_ms;
+}
+
+TEST(a_rest_ends_with_a_change_a_new_call_or_a_deadline)
+{
+    watch_server_notify(watch);
+    park(0, 0, UINT64_MAX);
+    ms_until_poll();
+    ck_assert_uint_gt(ms_until_poll(), WATCH_SWEEP_MS - POLL_MS);
+    watch_server_notify(watch);
+    ck_assert_double_eq_tol((double)ms_until_poll(), POLL_MS, 20);
+    park(1, 0, uv_now(&loop) + 4 * POLL_MS);
+    ck_assert_uint_lt(ms_until_poll(), 2 * POLL_MS);
+    ck_assert_double_eq_tol((double)ms_until_poll(), 3 * POLL_MS, 20);
 }
 
 SUITE(.set_up = open_watch, .tear_down = close_watch);

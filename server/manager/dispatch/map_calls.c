@@ -229,7 +229,11 @@ static uint64_t tick(void *context)
     if (status.ready && may_read(calls))
         scan_if_due(calls, status.applied_index);
     expire_calls(calls, core_loop_now_ms());
-    return calls->server->count == 0 && may_read(calls) ? WATCH_SLEEP : POLL_MS;
+    if (calls->server->count == 0 && may_read(calls))
+        return WATCH_SLEEP;
+    if (calls->has_new || calls->read_bytes > 0 || !may_read(calls))
+        return POLL_MS;
+    return watch_server_rest(calls->server, core_loop_now_ms(), POLL_MS);
 }
 
 /* ---- workers' reports about themselves */
@@ -386,6 +390,11 @@ struct map_calls *map_calls_open(uv_loop_t *loop, struct core *core, struct env 
     calls->parts = map_part_calls_open(loop, core, env);
     list_init(&calls->ready);
     return calls;
+}
+
+void map_calls_notify(struct map_calls *calls)
+{
+    watch_server_notify(calls->server);
 }
 
 void map_calls_close(struct map_calls *calls)

@@ -24,5 +24,8 @@ struct map_calls *map_calls_open(uv_loop_t *loop, struct core *core, struct env 
 bool map_calls_handle(struct map_calls *calls, struct grpc_call *call, const char *path,
                       struct bytes message);
 
+/* Report that the tables or the leader have changed. */
+void map_calls_notify(struct map_calls *calls);
+
 /* Fail every call and free `calls`; the loop must keep running until that is done. Accepts NULL. */
 void map_calls_close(struct map_calls *calls);

@@ -37,6 +37,7 @@ struct rpc_server {
     uv_thread_t thread;
     uv_async_t stop;
     uv_async_t renew;
+    uv_async_t changed;
     uv_prepare_t before_poll;
     uv_timer_t key_timer;     /* Polls for the authority's key until it is found. */
     struct buffer authority;  /* The authority's certificate, PEM. */
@@ -353,6 +354,23 @@ static void on_tunnel(void *context, struct stream *stream)
         stream_close(stream, NULL, NULL);
 }
 
+static void on_changed(uv_async_t *changed)
+{
+    const struct rpc_server *server = changed->data;
+
+    if (!server->config.env || !server->config.core)
+        return;
+    node_calls_notify(server->node_calls);
+    map_calls_notify(server->map_calls);
+    impair_calls_notify(server->impair_calls);
+    volume_calls_notify(server->volume_calls);
+}
+
+void rpc_server_notify(struct rpc_server *server)
+{
+    uv_async_send(&server->changed);
+}
+
 /* ---- lifecycle */
 
 static void wait_at_pause_gate(uv_prepare_t *before_poll)
@@ -380,6 +398,7 @@ static void stop_now(uv_async_t *stop)
     task_api_close(server->tasks);
     queue_close(server->answers, on_closed, server);
     uv_close((uv_handle_t *)&server->renew, NULL);
+    uv_close((uv_handle_t *)&server->changed, NULL);
     uv_close((uv_handle_t *)&server->key_timer, NULL);
     uv_close((uv_handle_t *)&server->before_poll, NULL);
     uv_close((uv_handle_t *)stop, NULL);
@@ -440,10 +459,11 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
     must_succeed(queue_open(&server->loop, &answers, &server->answers));
     must_succeed(uv_async_init(&server->loop, &server->stop, stop_now));
     must_succeed(uv_async_init(&server->loop, &server->renew, on_renewed));
+    must_succeed(uv_async_init(&server->loop, &server->changed, on_changed));
     must_succeed(uv_timer_init(&server->loop, &server->key_timer));
     must_succeed(uv_prepare_init(&server->loop, &server->before_poll));
-    server->stop.data = server->renew.data = server->key_timer.data = server->before_poll.data =
-        server;
+    server->stop.data = server->changed.data = server->renew.data = server->key_timer.data =
+        server->before_poll.data = server;
     uv_prepare_start(&server->before_poll, wait_at_pause_gate);
     if (server->identity && config->env)
         uv_timer_start(&server->key_timer, poll_for_secret, 0, KEY_POLL_MS);

@@ -54,6 +54,9 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
  * time. */
 void rpc_server_renew(struct rpc_server *server, const struct tls_files *files);
 
+/* Report that the visible tables or the leader have changed. Thread-safe. */
+void rpc_server_notify(struct rpc_server *server);
+
 /* Stop and free the server. Call after core_stop(), which has answered every call. */
 void rpc_server_close(struct rpc_server *server);
 

@@ -216,7 +216,11 @@ static uint64_t tick(void *context)
         parked_calls_fail(&calls->server->parked, GRPC_UNAVAILABLE, "this manager does not lead");
     answer_stored(calls);
     answer_waiting(calls, &reading);
-    return calls->server->count == 0 ? WATCH_SLEEP : POLL_MS;
+    if (calls->server->count == 0)
+        return WATCH_SLEEP;
+    if (!list_is_empty(&calls->storing) || calls->scanned_index != reading.status.applied_index)
+        return POLL_MS;
+    return watch_server_rest(calls->server, core_loop_now_ms(), POLL_MS);
 }
 
 /* ---- calls */
@@ -358,6 +362,11 @@ struct volume_calls *volume_calls_open(uv_loop_t *loop, struct core *core, struc
         list_init(&calls->buckets[i]);
     list_init(&calls->storing);
     return calls;
+}
+
+void volume_calls_notify(struct volume_calls *calls)
+{
+    watch_server_notify(calls->server);
 }
 
 void volume_calls_close(struct volume_calls *calls)

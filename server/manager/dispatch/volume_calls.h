@@ -27,5 +27,8 @@ struct volume_calls *volume_calls_open(uv_loop_t *loop, struct core *core, struc
 bool volume_calls_handle(struct volume_calls *calls, struct grpc_call *call, const char *path,
                          struct bytes message);
 
+/* Report that the tables or the leader have changed. */
+void volume_calls_notify(struct volume_calls *calls);
+
 /* Fail every call and free `calls`. The loop must run until it is freed. Accepts NULL. */
 void volume_calls_close(struct volume_calls *calls);

@@ -1,6 +1,7 @@
 #include "server/manager/dispatch/watch_server.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
@@ -68,14 +69,45 @@ static void on_timer(uv_timer_t *timer)
     struct watch_server *server = timer->data;
     uint64_t delay_ms;
 
+    server->resume_ms = 0;
     sweep_if_due(server, uv_now(timer->loop));
     delay_ms = server->config.poll(server->config.context);
     if (delay_ms != WATCH_SLEEP)
         must_succeed(uv_timer_start(timer, on_timer, delay_ms, 0));
 }
 
+uint64_t watch_server_rest(struct watch_server *server, uint64_t now_ms, uint64_t poll_ms)
+{
+    uint64_t until_ms = now_ms + WATCH_SWEEP_MS;
+
+    if (!server->is_notified)
+        return poll_ms;
+    if (!list_is_empty(&server->parked))
+        until_ms = MIN(until_ms, parked_of(server->parked.next)->deadline_ms);
+    server->resume_ms = uv_now(server->timer.loop) + poll_ms;
+    return MAX(until_ms, now_ms + poll_ms) - now_ms;
+}
+
+static void end_rest(struct watch_server *server)
+{
+    uint64_t now_ms = uv_now(server->timer.loop);
+
+    if (server->resume_ms == 0)
+        return;
+    must_succeed(
+        uv_timer_start(&server->timer, on_timer, MAX(server->resume_ms, now_ms) - now_ms, 0));
+    server->resume_ms = 0;
+}
+
+void watch_server_notify(struct watch_server *server)
+{
+    server->is_notified = true;
+    end_rest(server);
+}
+
 void watch_server_wake(struct watch_server *server)
 {
+    end_rest(server);
     if (!uv_is_active((uv_handle_t *)&server->timer))
         must_succeed(uv_timer_start(&server->timer, on_timer, server->config.first_poll_ms, 0));
 }

@@ -51,6 +51,8 @@ struct watch_server {
     struct watch_server_config config;
     uv_timer_t timer;
     uint64_t sweep_ms;
+    uint64_t resume_ms; /* While it rests, the earliest time of the next poll(); otherwise 0. */
+    bool is_notified;   /* watch_server_notify() has been called at least once. */
 };
 
 /* Open a server, which sleeps. Close it with watch_server_close(). */
@@ -60,8 +62,16 @@ struct watch_server *watch_server_open(uv_loop_t *loop, const struct watch_serve
  * until the server is freed. */
 void watch_server_close(struct watch_server *server);
 
-/* Start polling, if the server sleeps. */
+/* Start polling, if the server sleeps or rests. */
 void watch_server_wake(struct watch_server *server);
+
+/* Return the delay for a poll() that has nothing to do until a call expires or is parked, or until
+ * watch_server_notify(). A server that has never been notified cannot rely on that, and keeps
+ * polling. In both cases polls are at least `poll_ms` apart, so frequent changes are batched. */
+uint64_t watch_server_rest(struct watch_server *server, uint64_t now_ms, uint64_t poll_ms);
+
+/* End a rest, because what the owner watches may have changed. */
+void watch_server_notify(struct watch_server *server);
 
 /* Park `call` in `parked`, which must hold none, and wake the server. Takes ownership of `call`. */
 void watch_server_park(struct watch_server *server, struct parked_call *parked,

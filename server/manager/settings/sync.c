@@ -35,6 +35,8 @@ struct settings_sync {
     char *problem;
     uint64_t retry_ms;
     bool is_reporting;
+    /* The applied index at which nothing was left to apply or report, or 0. */
+    uint64_t settled_index;
 };
 
 static struct settings_sync *sync_of(struct controller *controller)
@@ -117,8 +119,12 @@ static void report_changes(struct settings_sync *sync, const Operator__StoredSet
     const struct core_status *status = &sync->controller.status;
     scope(stored_settings_free) Operator__StoredSettings *after = with_report(sync, stored);
 
+    if (message_equals(&after->base, &stored->base)) {
+        sync->settled_index = status->applied_index;
+        return;
+    }
     if (sync->is_reporting || !status->leader || status->level < LEVEL_SETTINGS ||
-        status->role == MEMBER_SPARE || message_equals(&after->base, &stored->base))
+        status->role == MEMBER_SPARE)
         return;
     sync->is_reporting = true;
     controller_submit(&sync->controller, &report_settings_operation, &new_report(sync)->base,
@@ -209,8 +215,13 @@ static uint64_t sync_run(struct controller *controller)
 {
     struct settings_sync *sync = sync_of(controller);
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    int r = read_stored(sync, &stored);
+    int r;
 
+    if (!sync->problem && sync->settled_index != 0 &&
+        sync->settled_index == controller->status.applied_index)
+        return controller->now_ms + POLL_MS;
+    sync->settled_index = 0;
+    r = read_stored(sync, &stored);
     if (r < 0) {
         set_problem(sync, mem_format("cannot read the state: %s", strerror(-r)));
     } else {

@@ -13,6 +13,7 @@
 #include "server/worker/logs/log_gather.h"
 
 enum {
+    IDLE_MS = 5000,    /* Interval between polls while no task ships logs. */
     POLL_MS = 250,     /* Interval between polls of the files. */
     RETRY_MS = 500,    /* Delay after no manager has accepted the lines. */
     SLOW_MS = 400,     /* After this long without a response, another manager is tried as well. */
@@ -40,6 +41,7 @@ struct log_shipper {
     unsigned calls;
     struct log_quota refused, unsent, behind;
     uint64_t dropped; /* The total when it was last logged. */
+    bool is_idle;     /* The last poll found no task that ships logs. */
     bool is_gathering, is_closed, is_timer_open;
 };
 
@@ -122,8 +124,9 @@ static void on_poll_timer(uv_timer_t *timer)
         continue_sending(shipper);
         return;
     }
-    if (log_gather_is_idle(shipper->gather)) { /* This check is cheaper than waking a thread. */
-        poll_after(shipper, POLL_MS);
+    shipper->is_idle = log_gather_is_idle(shipper->gather); /* Cheaper than waking a thread. */
+    if (shipper->is_idle) {
+        poll_after(shipper, IDLE_MS);
         return;
     }
     shipper->is_gathering = true;
@@ -326,6 +329,14 @@ struct log_shipper *log_shipper_new(uv_loop_t *loop, const struct log_shipper_co
     shipper->is_timer_open = true;
     poll_after(shipper, POLL_MS);
     return shipper;
+}
+
+void log_shipper_turn(struct log_shipper *shipper)
+{
+    if (!shipper || !shipper->is_idle || log_gather_is_idle(shipper->gather))
+        return;
+    shipper->is_idle = false;
+    poll_after(shipper, POLL_MS);
 }
 
 static void on_timer_closed(uv_handle_t *handle)

@@ -29,5 +29,9 @@ struct log_shipper_config {
 /* Free the result with log_shipper_close(). */
 struct log_shipper *log_shipper_new(uv_loop_t *loop, const struct log_shipper_config *config);
 
+/* Call on each iteration of the loop. While no task ships logs, this replaces frequent polls,
+ * because a task cannot start without waking the loop. Accepts NULL. */
+void log_shipper_turn(struct log_shipper *shipper);
+
 /* Close `shipper`, which may be NULL. It is freed in a later iteration of the loop. */
 void log_shipper_close(struct log_shipper *shipper);

@@ -253,12 +253,17 @@ static void check_report_done(struct node_calls *calls, const struct core_status
     calls->has_updates = true;
 }
 
+static bool needs_scan(const struct node_calls *calls, const struct core_status *status)
+{
+    return status->applied_index != calls->scanned_index || calls->has_updates ||
+           calls->has_deadline;
+}
+
 static bool is_due(const struct node_calls *calls, const struct core_status *status,
                    uint64_t now_ms)
 {
     return now_ms >= calls->next_ms && status->applied_index >= calls->reported_index &&
-           (status->applied_index != calls->scanned_index || calls->has_updates ||
-            calls->has_deadline);
+           needs_scan(calls, status);
 }
 
 /* A scan is measured in CPU time, which does not grow while other programs use the CPU. */
@@ -289,7 +294,11 @@ static uint64_t tick(void *context)
         }
         submit_unsent(calls);
     }
-    return list_is_empty(&calls->nodes) && !calls->unsent ? IDLE_MS : POLL_MS;
+    if (list_is_empty(&calls->nodes) && !calls->unsent)
+        return IDLE_MS;
+    if (calls->is_reporting || calls->unsent || needs_scan(calls, &status))
+        return POLL_MS;
+    return watch_server_rest(calls->server, now_ms, POLL_MS);
 }
 
 /* ---- calls */
@@ -410,6 +419,11 @@ struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_conf
     list_init(&calls->nodes);
     watch_server_wake(calls->server);
     return calls;
+}
+
+void node_calls_notify(struct node_calls *calls)
+{
+    watch_server_notify(calls->server);
 }
 
 void node_calls_close(struct node_calls *calls)

@@ -32,5 +32,8 @@ struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_conf
 bool node_calls_handle(struct node_calls *calls, struct grpc_call *call, const char *path,
                        struct bytes message);
 
+/* Report that the tables or the leader have changed. */
+void node_calls_notify(struct node_calls *calls);
+
 /* Fail every call and free `calls`; the loop must keep running until that is done. Accepts NULL. */
 void node_calls_close(struct node_calls *calls);

@@ -175,7 +175,8 @@ static uint64_t tick(void *context)
     check_waiting(calls);
     while ((parked = watch_server_expired(calls->server, now_ms)))
         answer_if_due(calls, waiting_of(&parked->link), now_ms);
-    return calls->server->count == 0 ? WATCH_SLEEP : POLL_MS;
+    return calls->server->count == 0 ? WATCH_SLEEP
+                                     : watch_server_rest(calls->server, now_ms, POLL_MS);
 }
 
 /* ---- calls */
@@ -251,6 +252,11 @@ struct impair_calls *impair_calls_open(uv_loop_t *loop, struct core *core, struc
     calls->env = env;
     calls->server = watch_server_open(loop, &server);
     return calls;
+}
+
+void impair_calls_notify(struct impair_calls *calls)
+{
+    watch_server_notify(calls->server);
 }
 
 void impair_calls_close(struct impair_calls *calls)

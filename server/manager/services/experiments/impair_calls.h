@@ -24,5 +24,8 @@ struct impair_calls *impair_calls_open(uv_loop_t *loop, struct core *core, struc
 bool impair_calls_handle(struct impair_calls *calls, struct grpc_call *call, const char *path,
                          struct bytes message);
 
+/* Report that the tables or the leader have changed. */
+void impair_calls_notify(struct impair_calls *calls);
+
 /* Fail every call and free `calls`. The loop must run until it is freed. Accepts NULL. */
 void impair_calls_close(struct impair_calls *calls);
