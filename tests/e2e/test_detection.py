@@ -6,7 +6,7 @@ import urllib.request
 import pytest
 
 import balanced
-from harness import HANG_S, resolve, wait_until, worker_of
+from harness import HANG_S, Writers, on_every_manager, resolve, wait_until, worker_of
 
 
 @pytest.fixture(scope="module")
@@ -89,3 +89,20 @@ def test_a_task_that_stays_on_a_lost_worker_leaves_dns(probed):
     assert len(probed.tasks(service="db")) == 3
     probed.cais("heal")
     wait_until("it is listed again", lambda: len(resolved()) == 3)
+
+
+def test_a_failover_across_an_ocean_loses_no_write_and_no_task(fresh_lab, monkeypatch):
+    monkeypatch.delenv("CAIS_WORKER_LOST_MS")
+    monkeypatch.delenv("CAIS_ELECTION_TIMEOUT_MS")
+    lab = fresh_lab
+    lab.up("--workers", 3, "--latencies", "eu-us", "--runtime", "process")
+    before, leader = lab.identities(lab.web(3)), lab.leader()
+    with Writers(lab, count=2) as writers:
+        writers.wait_for(2)
+        lab.cais("cut", leader, "*")
+        lab.leader(among=set(lab.managers()) - {leader})
+        writers.wait_for(4)
+        lab.cais("heal")
+    assert writers.missing == []
+    on_every_manager(lab, writers.acknowledged)
+    assert lab.identities(lab.wait_serving(3)) == before

@@ -95,6 +95,8 @@ static const struct {
     SETTING("reserve", reserve_mb, NUMBER, false),
     SETTING("near", net.near_us, US, false),
     SETTING("far", net.far_us, US, false),
+    SETTING("jitter", net.jitter_us, US, false),
+    SETTING("packet-loss", net.resent_ppm, PPM, false),
     SETTING("commit", disk_us, US, false),
     SETTING("services", services, NUMBER, false),
     SETTING("families", families, NUMBER, false),
