@@ -53,6 +53,27 @@ TEST(who_may_do_what_is_visible_with_its_answer)
     ck_assert(shows_key(leader(), request.id));
 }
 
+static void expect_key_visible(struct call *call)
+{
+    ck_assert(shows_key(leader(), ((const Operator__CreateAccessKeyRequest *)call->request)->id));
+    call_done(call);
+}
+
+TEST(a_write_that_is_not_deferred_is_never_answered_before_its_commit)
+{
+    Operator__CreateAccessKeyRequest request = OPERATOR__CREATE_ACCESS_KEY_REQUEST__INIT;
+
+    request.name = "ann";
+    request.id = "AKIAAAAAAAAAAAAAAAAA";
+    request.secret = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
+    asked = (struct test_call){.call = {.operation = operation_of_request(request.base.descriptor),
+                                        .write = true,
+                                        .request = &request.base,
+                                        .done = expect_key_visible}};
+    core_submit(leader()->core, &asked.call);
+    run_until(is_answered, 1000);
+}
+
 /* Terraform looks for its deployment among those created after it sent the request. */
 TEST(a_call_that_comes_within_a_turn_makes_nothing_before_it_came)
 {

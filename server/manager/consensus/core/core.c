@@ -225,6 +225,15 @@ static int decide(struct core *core)
     return err_up(raft_node_end(core->raft));
 }
 
+/* The API's threads then print these responses, and read the next requests, during the sync. */
+static void answer_early(struct core *core)
+{
+    if (!core_may_answer_early(core) || !proposals_finish_calls(core))
+        return;
+    core_publish_status(core);
+    calls_complete(core);
+}
+
 static int turn_once(struct core *core)
 {
     int r = core_begin(core);
@@ -240,6 +249,7 @@ static int turn_once(struct core *core)
     }
     if (core_must_flush(core)) {
         core_send_appends(core);
+        answer_early(core);
         r = core_flush(core);
         if (r < 0)
             return err_up(r);

@@ -54,10 +54,23 @@ static bool is_open_too_long(const struct core *core)
            (core->uncommitted_since_ms != 0 && core->now_ms >= keep_until_ms(core));
 }
 
-static bool commit_is_due(const struct core *core)
+static bool commit_is_needed(const struct core *core)
 {
     return raft_node_must_publish(core->raft) || core->commit_wanted || core->reader_waits ||
-           tables_need_commit(core->txn) || is_open_too_long(core);
+           tables_need_commit(core->txn);
+}
+
+static bool commit_is_due(const struct core *core)
+{
+    return commit_is_needed(core) || is_open_too_long(core);
+}
+
+/* S2: the flush is only for later entries, or for tables that are deferred. Other kinds of
+ * responses wait for it. */
+bool core_may_answer_early(const struct core *core)
+{
+    return raft_node_may_send_early(core->raft) && core->config.commit_delay_ms != 0 &&
+           !commit_is_needed(core) && list_is_empty(&core->answered);
 }
 
 bool core_must_flush(const struct core *core)

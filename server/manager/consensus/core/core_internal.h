@@ -141,6 +141,8 @@ int core_begin(struct core *core);
 /* Return whether this turn's writes must be made durable before anything is sent, or visible to a
  * reader. */
 bool core_must_flush(const struct core *core);
+/* Return whether the writes that this turn has applied may be answered before that. */
+bool core_may_answer_early(const struct core *core);
 int core_flush(struct core *core); /* Flush them, through the journal or a commit. */
 int core_commit(struct core *core);
 /* If no flush is needed: leave the transaction open if it has changes. */

@@ -155,16 +155,32 @@ void proposals_abandon(struct core *core)
     list_splice(&core->proposals.finished, &core->proposals.proposing);
 }
 
+static void finish(struct core *core, struct proposal *proposal)
+{
+    list_remove(&proposal->link);
+    core->proposals.ahead -= proposal->weight;
+    proposal->applied(core, proposal,
+                      core->shutting && !list_is_empty(&proposal->rpcs) ? NULL : proposal->result);
+    proposal_free(proposal);
+}
+
 void proposals_finish(struct core *core)
 {
+    list_each (link, &core->proposals.finished)
+        finish(core, list_entry(link, struct proposal, link));
+}
+
+bool proposals_finish_calls(struct core *core)
+{
+    bool has_finished = false;
+
     list_each (link, &core->proposals.finished) {
         struct proposal *proposal = list_entry(link, struct proposal, link);
 
-        list_remove(link);
-        core->proposals.ahead -= proposal->weight;
-        proposal->applied(core, proposal,
-                          core->shutting && !list_is_empty(&proposal->rpcs) ? NULL
-                                                                            : proposal->result);
-        proposal_free(proposal);
+        if (!proposal->result || !proposal->call || forward_is_remote(proposal->call))
+            break;
+        finish(core, proposal);
+        has_finished = true;
     }
+    return has_finished;
 }

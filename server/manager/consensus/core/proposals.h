@@ -70,3 +70,6 @@ void proposals_applied(struct core *core, uint64_t index, Command__CommandResult
 void proposals_abandon(struct core *core);
 /* After the commit, call `applied` for each finished proposal. */
 void proposals_finish(struct core *core);
+/* The same before the commit, up to the first that is not an applied call of this manager. Return
+ * whether there were any. */
+bool proposals_finish_calls(struct core *core);
