@@ -1,6 +1,6 @@
 /*
  * Unmaps the pages of the program and its libraries that a node needed only to start: relocation
- * and symbol tables, and the code that sets things up. They are two thirds of an idle worker's
+ * and symbol tables, and the code that sets things up. They are half of an idle worker's
  * resident size. They stay in the page cache until the kernel needs the memory, and are mapped
  * again when they are used.
  */

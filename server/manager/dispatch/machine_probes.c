@@ -226,8 +226,11 @@ int machine_probes_check(struct core *core, struct liveness_rules *rules)
     if (!choose_witnesses(core, &rules->witnesses) || suspects.with_manager ||
         liveness_is_mass_silence(suspects.count, workers))
         timeouts->cautious_until_ms = core->now_ms + rules->timeout_ms;
-    rules->is_cautious = core->now_ms < timeouts->cautious_until_ms;
-    timeouts->is_rapid = suspects.count > 0 && !rules->is_cautious;
+    timeouts->is_rapid = suspects.count > 0 && core->now_ms >= timeouts->cautious_until_ms;
+    /* A suspicion that began earlier has not had its rapid round yet. */
+    rules->is_cautious =
+        core->now_ms <
+        timeouts->cautious_until_ms + (workers > ROUTINE_PROBES ? interval_ms(workers, true) : 0);
     rules->interval_ms = interval_ms(workers, timeouts->is_rapid);
     r = workers > CHECK_PROBES ? send_urgent_probes(core, rules) : 0;
     return err_up(r < 0 ? r : send_probes(core, rules, &timeouts->probed_seq));

@@ -1,7 +1,7 @@
 /*
  * The core's turn. Correctness depends on its order: read frames and calls, run Raft, apply, make
  * the leader's plans, make the writes durable (core_commit.c), and only then send frames and
- * responses.
+ * responses. Only those that do not depend on the sync go first.
  */
 #include "server/manager/consensus/core/core.h"
 
