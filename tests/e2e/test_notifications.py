@@ -203,3 +203,16 @@ def test_a_topic_says_who_may_publish(lab):
     ann.publish(TopicArn=topic, Message="a")
     with pytest.raises(ann.exceptions.AuthorizationErrorException):
         ann.subscribe(TopicArn=topic, Protocol="http", Endpoint="http://127.0.0.1/")
+
+
+def test_the_leader_matches_filter_policies_that_are_too_costly_for_a_command(lab):
+    sns, sqs = lab.client(service="sns"), lab.client(service="sqs")
+    topic = sns.create_topic(Name="costly")["TopicArn"]
+    url = sqs.create_queue(QueueName="costly", Attributes={"Policy": json.dumps({"Statement": {
+        "Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage", "Resource": "*"}})})["QueueUrl"]
+    sns.subscribe(TopicArn=topic, Protocol="sqs", Endpoint=topic.replace(":sns:", ":sqs:"), Attributes={
+        "RawMessageDelivery": "true", "FilterPolicyScope": "MessageBody", "FilterPolicy": '{"n": [1, 2]}'})
+    for last in (3, 2):
+        sns.publish(TopicArn=topic, Message=json.dumps({"n": [0] * 50000 + [last]}))
+    (message,) = wait_until("a message", lambda: sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10, WaitTimeSeconds=1).get("Messages"))
+    assert message["Body"].endswith("2]}")

@@ -148,4 +148,37 @@ TEST(an_alarm_may_have_more_than_150_parents, .first_row = 2, .rows = 4)
     expect_top("ALARM");
 }
 
+/* The top alarm would fire if it saw the leaf's change before that of the chain. The chain is
+ * linked from its top down, so each link raises the heights of those above it. */
+TEST(a_long_cascade_takes_steps_and_no_rule_sees_half_of_it, .first_row = 2, .rows = 4)
+{
+    enum { CHAIN = 10, WIDE = 230 };
+    char name[16], rule[32];
+
+    open_at((uint32_t)_i);
+    for (int i = 0; i < WIDE; i++) {
+        snprintf(name, sizeof name, "c%d", i);
+        put_composite(name, "ALARM(leaf)", "{}");
+    }
+    put_composite("a-top", "ALARM(leaf) AND NOT ALARM(c0)", "{}");
+    for (int i = 0; i < CHAIN; i++) {
+        snprintf(name, sizeof name, "c%d", i);
+        snprintf(rule, sizeof rule, "ALARM(c%d)", i + 1);
+        put_composite(name, rule, "{}");
+    }
+    raise_to_3();
+    while (keys_in(TABLE_PENDING_ALARM) > 0)
+        advance(500);
+    set_leaf("ALARM");
+    ck_assert_uint_lt(rules_parsed, WIDE - CHAIN);
+    expect_call("cloudwatch.DeleteAlarms", "'AlarmNames':['c99']", "{}"); /* It is pending. */
+    advance(500);
+    ck_assert_uint_eq(keys_in(TABLE_PENDING_ALARM), 0);
+    expect_call("cloudwatch.DescribeAlarms", "'AlarmNames':['c0'],'AlarmTypes':['CompositeAlarm']",
+                "'StateValue':'ALARM'");
+    expect_call("cloudwatch.DescribeAlarms",
+                "'AlarmNames':['a-top'],'AlarmTypes':['CompositeAlarm']",
+                "was created and its alarm rule evaluates to OK");
+}
+
 SUITE(.tear_down = queues_close);

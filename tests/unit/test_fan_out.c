@@ -1,6 +1,7 @@
 /* Tests that a topic's message reaches each queue once, and that each command does a bounded amount
  * of work. */
 #include "proto/base/rng.h"
+#include "server/api/sns/verdicts.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/queue_world.h"
 
@@ -60,6 +61,20 @@ static size_t delivered(void)
     return keys_in(TABLE_QUEUE_MESSAGE);
 }
 
+/* Act as the leader for one parked message, and return whether there was one. */
+static bool match_parked(void)
+{
+    Command__ChangeTopic body = COMMAND__CHANGE_TOPIC__INIT;
+
+    if (verdicts_reach(w.txn, 0, &body.filter_verdicts) != 0)
+        return false;
+    body.request_case = COMMAND__CHANGE_TOPIC__REQUEST_FILTER_VERDICTS;
+    APPLY(CHANGE_TOPIC, change_topic, &body);
+    APPLY(CHANGE_TOPIC, change_topic, &body); /* A deposed leader's may arrive too. */
+    message_free(&body.filter_verdicts->base);
+    return true;
+}
+
 /* Run commands until all messages are delivered, and return the number of commands. The tables are
  * consistent after each. */
 static int finish(size_t deliveries_per_command)
@@ -70,7 +85,8 @@ static int finish(size_t deliveries_per_command)
         size_t before = delivered();
 
         ck_assert_int_lt(commands, 1000);
-        advance(500);
+        if (!match_parked())
+            advance(500);
         ck_assert_uint_le(delivered() - before, deliveries_per_command);
     }
     return commands;
@@ -101,7 +117,7 @@ TEST(large_messages_reach_each_queue_once_in_steps)
     publish(LARGE);
     ck_assert_uint_le(delivered(), 10);
     publish(LARGE);
-    ck_assert_int_eq(finish(10), 4);
+    ck_assert_int_eq(finish(10), 8);
     expect_in_each_queue("2");
 }
 
@@ -124,19 +140,39 @@ TEST(beside_managers_of_level_2_all_is_done_at_once)
     expect_in_each_queue("1");
 }
 
-/* Match ten numbers against a list of 20,000, of which only the last matches. */
-TEST(costly_filter_policies_are_matched_in_steps)
+#define WANTS(numbers) "'FilterPolicyScope':'MessageBody','FilterPolicy':'{\\'n\\':[" numbers "]}'"
+
+/* Publish a list of 20,000 numbers, of which only the last is 10. */
+static void publish_numbers(void)
 {
     scope(buffer_fini) struct buffer list = {0};
 
-    open_at(3,
-            "'FilterPolicyScope':'MessageBody','FilterPolicy':'{\\'n\\':[1,2,3,4,5,6,7,8,9,10]}'");
     for (int i = 0; i < 20000; i++)
         buffer_append_text(&list, "0,");
     sns("Publish", mem_format(TOPIC ",'Message':'{\\'n\\':[%s10]}'", buffer_text(&list)));
-    ck_assert_uint_le(delivered(), 2);
-    finish(2);
+}
+
+TEST(costly_filter_policies_are_matched_by_the_leader)
+{
+    open_at(3, WANTS("1,2,3,10"));
+    for (int i = QUEUES; i < QUEUES + 5; i++)
+        subscribe(i, WANTS("1,2,3,4"));
+    publish_numbers();
+    advance(500);
+    ck_assert_uint_eq(delivered(), 0);
+    ck_assert_int_gt(finish(QUEUES), 1);
+    ck_assert_uint_eq(delivered(), QUEUES);
     expect_in_each_queue("1");
+}
+
+TEST(a_parked_message_holds_up_no_other_and_goes_with_its_topic)
+{
+    open_at(3, WANTS("1,2,3,10"));
+    publish_numbers();
+    sns("Publish", mem_string(TOPIC ",'Message':'{\\'n\\':1}'"));
+    expect_in_each_queue("1");
+    sns("DeleteTopic", mem_string(TOPIC));
+    ck_assert_int_eq(finish(0), 1);
 }
 
 TEST(a_later_subscription_does_not_get_a_message_that_waits)

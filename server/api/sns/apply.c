@@ -7,6 +7,7 @@
 #include "server/api/sns/api.h"
 #include "server/api/sns/apply.h"
 #include "server/api/sns/attributes.h"
+#include "server/api/sns/fan_out.h"
 #include "server/api/sns/messages.h"
 #include "server/api/sns/names.h"
 
@@ -270,6 +271,8 @@ int apply_change_topic(struct apply *a, const void *message)
         return out_up(apply_tags(a, &topic_kind, &body->untag_resource->base));
     case COMMAND__CHANGE_TOPIC__REQUEST_END_DELIVERIES:
         return err_up(end_deliveries(a, body->end_deliveries));
+    case COMMAND__CHANGE_TOPIC__REQUEST_FILTER_VERDICTS:
+        return err_up(fan_out_unpark(a, body->filter_verdicts));
     default:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
     }

@@ -1,20 +1,29 @@
 /*
  * Delivers a topic's message to the subscribed queues. For use within apply only.
  *
- * One command does a bounded amount of matching and copying. If subscriptions remain, the message
- * is stored with the position to resume at and gets a timer, and AdvanceQueues continues.
+ * One command does a bounded amount of matching and copying, for all its messages together. If
+ * subscriptions remain, the message is stored with the position to resume at and gets a timer, and
+ * AdvanceQueues continues. A filter policy that is too costly for any command parks the message
+ * until the leader has matched it on another thread (verdicts.h).
  */
 #pragma once
 
 #include "server/api/sqs/tables.h"
 #include "server/api/state/apply_internal.h"
 
-/* Start delivering a new message, using 1/`share` of a command's work budget. If `share` is 0 the
- * message must not be stored, and its budget is unlimited. Copies `message`. */
-int fan_out_begin(struct apply *a, const State__TopicMessage *message, size_t share);
+/* A command's budget for apply.fan_out_work, in units of about 25 ns. This and the costs that are
+ * charged to it determine what apply does, so changing one needs a new level. */
+enum { FAN_OUT_WORK = 1 << 18, SUBSCRIPTION_WORK = 40, LEVEL_FAN_OUT_IN_STEPS = 3 };
+
+/* Start delivering a new message. Copies `message`. PUBLISH_FULL: some queues will not get it,
+ * because there is no space to store it. */
+int fan_out_begin(struct apply *a, const State__TopicMessage *message);
 
 /* Continue with the message of a TIMER_FAN_OUT that is due. */
 int fan_out_resume(struct apply *a, const struct queue_timer *timer);
+
+/* Continue with a parked message. Verdicts for any other message are ignored. */
+int fan_out_unpark(struct apply *a, State__FilterVerdicts *verdicts);
 
 static inline bool is_for_queues(const State__TopicMessage *record)
 {

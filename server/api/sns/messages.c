@@ -2,7 +2,6 @@
 #include "server/api/sns/messages.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 #include "proto/limits/sns.h"
 #include "server/api/kit/tables_write.h"
@@ -12,13 +11,18 @@
 
 /* ---- counting pending messages */
 
-static bool is_full(const State__Backlog *backlog, size_t count, size_t bytes, unsigned share)
+/* Subscribers that are down can fill the backlog. Queues must still get their messages then. */
+enum { QUEUES_LIMIT_FACTOR = 2 };
+
+static bool is_full(const State__Backlog *backlog, size_t count, size_t bytes, size_t factor,
+                    unsigned share)
 {
-    return backlog->messages + count > LIMIT_TOPIC_MESSAGES / share ||
-           backlog->bytes + bytes > LIMIT_TOPIC_MESSAGES_BYTES / share;
+    return backlog->messages + count > factor * LIMIT_TOPIC_MESSAGES / share ||
+           backlog->bytes + bytes > factor * LIMIT_TOPIC_MESSAGES_BYTES / share;
 }
 
-int messages_check_space(struct apply *a, const char *topic, size_t count, size_t bytes)
+static int check_space(struct apply *a, const char *topic, size_t count, size_t bytes,
+                       size_t factor)
 {
     scope(backlog_record_free) State__Backlog *all = NULL, *own = NULL;
     int r = table_get_or_new(a->txn, &backlog_table, key_text(BACKLOG_OF_ALL), &all);
@@ -27,8 +31,14 @@ int messages_check_space(struct apply *a, const char *topic, size_t count, size_
         r = table_get_or_new(a->txn, &backlog_table, key_text(topic), &own);
     if (r != 0 || !all || !own)
         return err_up(r);
-    return is_full(all, count, bytes, 1) || is_full(own, count, bytes, TOPIC_SHARE) ? PUBLISH_FULL
-                                                                                    : 0;
+    return is_full(all, count, bytes, factor, 1) || is_full(own, count, bytes, factor, TOPIC_SHARE)
+               ? PUBLISH_FULL
+               : 0;
+}
+
+int messages_check_space(struct apply *a, const char *topic, size_t count, size_t bytes)
+{
+    return out_up(check_space(a, topic, count, bytes, 1));
 }
 
 static int count_one(struct apply *a, const char *topic, size_t bytes, bool is_new)
@@ -83,18 +93,29 @@ int messages_remove(struct apply *a, const State__TopicMessage *record)
     return r < 0 ? err_up(r) : err_up(count(a, record, false));
 }
 
+static int admit(struct apply *a, const State__TopicMessage *record, size_t factor)
+{
+    int r = check_space(a, record->topic, 1, state__topic_message__get_packed_size(record), factor);
+
+    if (r <= 0)
+        return err_up(r);
+    r = count_dropped(a, record->topic);
+    return r < 0 ? err_up(r) : PUBLISH_FULL;
+}
+
+int messages_admit_for_queues(struct apply *a, const State__TopicMessage *record)
+{
+    return out_up(admit(a, record, QUEUES_LIMIT_FACTOR));
+}
+
 /* Add a record whose fields are all set except its seq and time. */
 static int add(struct apply *a, State__TopicMessage *record)
 {
     int r;
 
     record->created_ms = a->now_ms;
-    r = messages_check_space(a, record->topic, 1, state__topic_message__get_packed_size(record));
-    if (r > 0) {
-        r = count_dropped(a, record->topic);
-        return r < 0 ? err_up(r) : PUBLISH_FULL;
-    }
-    return r < 0 ? err_up(r) : err_up(messages_put(a, record));
+    r = admit(a, record, 1);
+    return r != 0 ? out_up(r) : err_up(messages_put(a, record));
 }
 
 int messages_end(struct apply *a, uint64_t seq)
@@ -124,13 +145,15 @@ static int has_leader_subscribers(struct apply *a, const char *topic, bool *out)
     scope(scan_fini) struct scan scan = scan_subscriptions(a->txn, topic);
     const State__Subscription *record;
 
-    while (!*out && scan_next(&scan, &record))
+    while (!*out && scan_next(&scan, &record)) {
         *out = !protocol_is_queue(record->protocol) && record->confirmed_ms != 0;
+        a->fan_out_work += SUBSCRIPTION_WORK;
+    }
     return err_up(scan.error);
 }
 
 /* From level 3 on, a message that fits may be stored twice: for the queues that one command does
- * not reach, and for the leader. If it does not fit, queues still get it, immediately. */
+ * not reach, and for the leader. */
 static int distribute(struct apply *a, State__TopicMessage *record, size_t reserved)
 {
     bool needs_leader = false, has_space;
@@ -145,7 +168,9 @@ static int distribute(struct apply *a, State__TopicMessage *record, size_t reser
     if (r < 0)
         return err_up(r);
     has_space = r == 0 && level >= 3;
-    r = fan_out_begin(a, record, has_space ? MAX(reserved, 1) : 0);
+    r = fan_out_begin(a, record);
+    if (r > 0)
+        return r;
     if (r == 0)
         r = has_leader_subscribers(a, record->topic, &needs_leader);
     if (r < 0 || !needs_leader)

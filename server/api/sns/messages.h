@@ -21,3 +21,7 @@ int messages_remove(struct apply *a, const State__TopicMessage *record);
 /* Remove a message whose deliveries are finished. Ignore one that does not exist or is for
  * queues. */
 int messages_end(struct apply *a, uint64_t seq);
+
+/* Check the space for a message that waits for further queues. PUBLISH_FULL: there is none, and the
+ * message was counted as dropped. */
+int messages_admit_for_queues(struct apply *a, const State__TopicMessage *record);

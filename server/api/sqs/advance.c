@@ -3,6 +3,7 @@
  * does not stall a turn. */
 #include <errno.h>
 
+#include "server/api/cloudwatch/alarms/cascade.h"
 #include "server/api/sns/fan_out.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/apply.h"
@@ -64,6 +65,12 @@ static int run_upkeep(struct store *store, size_t *steps)
     return err_up(r);
 }
 
+static int (*const resume[])(struct apply *a, const struct queue_timer *timer) = {
+    [TIMER_FAN_OUT] = fan_out_resume,
+    [TIMER_DELETION] = deletion_resume,
+    [TIMER_ALARMS] = cascade_resume,
+};
+
 static int fire(struct apply *a, const struct queue_timer *timer, size_t *steps)
 {
     scope(store_fini) struct store store = {0};
@@ -71,10 +78,11 @@ static int fire(struct apply *a, const struct queue_timer *timer, size_t *steps)
 
     if (timer->kind == TIMER_TOKEN)
         return err_up(table_del_queue_token(a->txn, &timer->token));
-    if (timer->kind == TIMER_FAN_OUT || timer->kind == TIMER_DELETION) {
-        *steps = 0; /* Either of these uses up the command's whole budget. */
-        return err_up(timer->kind == TIMER_FAN_OUT ? fan_out_resume(a, timer)
-                                                   : deletion_resume(a, timer));
+    if (resume[timer->kind]) {
+        r = resume[timer->kind](a, timer);
+        if (timer->kind == TIMER_DELETION || a->fan_out_work >= FAN_OUT_WORK / 2)
+            *steps = 0;
+        return err_up(r);
     }
     r = store_by_seq(a, timer->queue_seq, &store);
     if (r == 0)

@@ -217,13 +217,15 @@ static int expect_fan_out_timers(struct queues_check *c)
     return err_up(scan.error);
 }
 
-/* All pending deletions share one timer. */
-static int count_deletion_timer(struct queues_check *c)
+/* All pending deletions share one timer, and so do all pending alarms. */
+static int count_shared_timers(struct queues_check *c)
 {
-    size_t pending = 0;
-    int r = txn_count(c->check->txn, TABLE_DELETION, &pending);
+    size_t deletions = 0, alarms = 0;
+    int r = txn_count(c->check->txn, TABLE_DELETION, &deletions);
 
-    c->keys[TABLE_QUEUE_TIMER] += pending > 0;
+    if (r == 0)
+        r = txn_count(c->check->txn, TABLE_PENDING_ALARM, &alarms);
+    c->keys[TABLE_QUEUE_TIMER] += (size_t)(deletions > 0) + (alarms > 0);
     return err_up(r);
 }
 
@@ -261,7 +263,7 @@ int check_queues(struct tables_check *check)
     if (r == 0 && !check->text)
         r = expect_fan_out_timers(&c);
     if (r == 0)
-        r = count_deletion_timer(&c);
+        r = count_shared_timers(&c);
     if (r == 0 && !check->text)
         r = compare_totals(&c);
     return err_up(r);

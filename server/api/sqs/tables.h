@@ -91,5 +91,6 @@ struct queue_timer {
     struct queue_digest token;
 };
 
+void queue_timer_key(struct key *key, const struct queue_timer *timer);
 /* Read the earliest timer across all queues. */
 int table_queue_first_timer(struct txn *txn, struct queue_timer *out);

@@ -19,6 +19,5 @@ int table_put_queue_token(struct txn *txn, const struct queue_digest *digest,
 int table_del_queue_token(struct txn *txn, const struct queue_digest *digest);
 
 /* For check.c. */
-void queue_timer_key(struct key *key, const struct queue_timer *timer);
 struct queue_timer queue_token_timer(const struct queue_digest *digest,
                                      const State__QueueToken *record);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <openssl/sha.h>
 
+#include "server/api/cloudwatch/alarms/cascade.h"
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
@@ -96,7 +97,7 @@ int alarm_parents_build_index(struct apply *a)
 
     while (scan_next(&scan, &alarm))
         scan.error = set_entries(a->txn, alarm, true);
-    return err_up(scan.error);
+    return err_up(scan.error < 0 ? scan.error : cascade_init_heights(a));
 }
 
 /* ---- consistency check */

@@ -1,11 +1,13 @@
-/* Updates composite alarms. A rule is re-evaluated within the same command that changes an alarm it
- * refers to. Rules have no cycles, so there is an order in which each is evaluated only once.
- * The work is therefore bounded by LIMIT_ALARMS rules of LIMIT_ALARM_RULE_ALARMS alarms each. */
+/* Checks and evaluates the rules of composite alarms. Below LEVEL_ALARM_PARENTS the command that
+ * changes an alarm reads all rules, and evaluates them from the bottom up. From that level on,
+ * cascade.c does it in steps. */
+#include <jansson.h>
 #include <string.h>
+#include <sys/param.h>
 
-#include "proto/base/list.h"
 #include "proto/base/text.h"
 #include "proto/limits/cloudwatch.h"
+#include "server/api/cloudwatch/alarms/cascade.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/parents.h"
 #include "server/api/cloudwatch/alarms/rule.h"
@@ -17,7 +19,6 @@ struct composite {
     State__Alarm *alarm;
     struct alarm_rule *rule;
     bool is_visited, has_changed;
-    struct list link; /* In composites.read_order. */
 };
 
 /* The composite alarms that a command may affect. */
@@ -25,7 +26,7 @@ struct composites {
     struct apply *a;
     struct composite **items; /* Sorted by name. */
     size_t count, max;
-    struct list read_order;      /* The same items, in the order in which they were read. */
+    bool has_index;
     const State__Alarm *changed; /* The alarm whose change started the evaluation. */
 };
 
@@ -72,7 +73,6 @@ static void add_composite(struct composites *all, State__Alarm *alarm)
     all->items = message_array_grow(all->items, all->count, sizeof(struct composite *));
     memmove(all->items + at + 1, all->items + at, (all->count++ - at) * sizeof(struct composite *));
     all->items[at] = item;
-    list_append(&all->read_order, &item->link);
 }
 
 static int add_all(struct composites *all)
@@ -101,32 +101,27 @@ static int add_named(void *context, const char *name)
     return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
-/* Read the composite alarms among `names`, then all their ancestors, until `max` have been read. If
- * there is no parent index, read all composite alarms instead. */
+/* Read the composite alarms among `names`, and their parents, until `max` have been read. If there
+ * is no parent index, read all composite alarms instead. */
 static int composites_read(struct apply *a, const char *const *names, size_t count, size_t max,
                            struct composites *out)
 {
-    uint32_t level;
+    uint32_t level = 0;
     int r = apply_level(a, &level);
 
-    *out = (struct composites){.a = a, .max = max};
-    list_init(&out->read_order);
-    if (r < 0 || level < LEVEL_ALARM_PARENTS)
+    *out = (struct composites){.a = a, .max = max, .has_index = level >= LEVEL_ALARM_PARENTS};
+    if (r < 0 || !out->has_index)
         return err_up(r < 0 ? r : add_all(out));
     for (size_t i = 0; i < count && r >= 0; i++)
         r = add_named(out, names[i]);
     for (size_t i = 0; i < count && r >= 0; i++)
         r = alarm_parents(a->txn, names[i], add_named, out);
-    for (struct list *link = out->read_order.next; link != &out->read_order && r >= 0;
-         link = link->next)
-        r = alarm_parents(a->txn, list_entry(link, struct composite, link)->alarm->name, add_named,
-                          out);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int composites_read_ancestors(struct apply *a, const char *name, struct composites *out)
+static int composites_read_unless_indexed(struct apply *a, struct composites *out)
 {
-    return err_up(composites_read(a, &name, 1, SIZE_MAX, out));
+    return err_up(composites_read(a, NULL, 0, 0, out));
 }
 
 static void composites_fini_scoped(struct composites *all)
@@ -157,42 +152,54 @@ static const State__Alarm *changed_child(const struct composites *all,
     return NULL;
 }
 
-/* Read the states of a rule's alarms. A deleted alarm counts as INSUFFICIENT_DATA. */
-static int read_states(const struct composites *all, const struct alarm_rule *rule,
-                       State__AlarmState states[LIMIT_ALARM_RULE_ALARMS])
+int alarm_rule_result(struct txn *txn, const struct alarm_rule *rule, State__AlarmState *out_state,
+                      uint32_t *out_height)
 {
-    int r = 0;
+    State__AlarmState states[LIMIT_ALARM_RULE_ALARMS] = {0};
+    uint32_t highest = 0;
 
-    for (size_t i = 0; i < alarm_rule_count(rule) && r >= 0; i++) {
-        states[i] = STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA;
-        r = table_alarm_state(all->a->txn, alarm_rule_name(rule, i), &states[i]);
+    for (size_t i = 0; i < alarm_rule_count(rule); i++) {
+        uint32_t height = 0;
+        int r = table_alarm_summary(txn, alarm_rule_name(rule, i), &states[i], &height);
+
+        if (r < 0)
+            return err_up(r);
+        highest = MAX(highest, height);
     }
-    return r < 0 ? err_up(r) : 0;
+    *out_state = alarm_rule_holds(rule, states) ? STATE__ALARM_STATE__ALARM_ALARM
+                                                : STATE__ALARM_STATE__ALARM_OK;
+    *out_height = highest + 1;
+    return 0;
+}
+
+int alarm_set_state_by_rule(struct apply *a, State__Alarm *alarm, State__AlarmState state,
+                            enum alarm_cause cause, const State__Alarm *child)
+{
+    scope(buffer_fini) struct buffer reason = {0}, data = {0};
+    const State__Settings *settings;
+    int r = apply_settings(a, &settings);
+
+    if (r < 0)
+        return err_up(r);
+    alarm_rule_reason(settings, alarm, cause, state, child, &reason);
+    if (child)
+        alarm_rule_reason_data(settings, child, &data);
+    return err_up(alarm_set_state_only(a, alarm, state, buffer_text(&reason), buffer_text(&data)));
 }
 
 static int evaluate_rule(struct composites *all, struct composite *item, enum alarm_cause cause)
 {
-    State__AlarmState states[LIMIT_ALARM_RULE_ALARMS] = {0}, state;
-    scope(buffer_fini) struct buffer reason = {0}, data = {0};
     const State__Alarm *child = changed_child(all, item->rule);
-    const State__Settings *settings;
-    int r = apply_settings(all->a, &settings);
+    State__AlarmState state;
+    int r;
 
-    if (r < 0 || (cause == ALARM_CHILD_CHANGED && !child))
-        return err_up(r);
-    r = read_states(all, item->rule, states);
-    if (r < 0)
-        return err_up(r);
-    state = alarm_rule_holds(item->rule, states) ? STATE__ALARM_STATE__ALARM_ALARM
-                                                 : STATE__ALARM_STATE__ALARM_OK;
-    if (state == item->alarm->state)
+    if (cause == ALARM_CHILD_CHANGED && !child)
         return 0;
-    alarm_rule_reason(settings, item->alarm, cause, state, child, &reason);
-    if (child)
-        alarm_rule_reason_data(settings, child, &data);
+    r = alarm_rule_result(all->a->txn, item->rule, &state, &(uint32_t){0});
+    if (r < 0 || state == item->alarm->state)
+        return err_up(r);
     item->has_changed = true;
-    return err_up(
-        alarm_set_state_only(all->a, item->alarm, state, buffer_text(&reason), buffer_text(&data)));
+    return err_up(alarm_set_state_by_rule(all->a, item->alarm, state, cause, child));
 }
 
 /* Evaluate a composite alarm, after the composite alarms in its rule. */
@@ -225,8 +232,10 @@ int alarm_evaluate_parents(struct apply *a, const State__Alarm *child)
 {
     scope(composites_fini) struct composites all;
     struct composite *own;
-    int r = composites_read_ancestors(a, child->name, &all);
+    int r = composites_read_unless_indexed(a, &all);
 
+    if (r == 0 && all.has_index)
+        return err_up(cascade_from_state(a, child));
     all.changed = child;
     own = composite_named(&all, child->name);
     if (own)
@@ -237,9 +246,11 @@ int alarm_evaluate_parents(struct apply *a, const State__Alarm *child)
 int alarm_evaluate_rule(struct apply *a, const char *name, enum alarm_cause cause)
 {
     scope(composites_fini) struct composites all;
-    int r = composites_read_ancestors(a, name, &all);
+    int r = composites_read_unless_indexed(a, &all);
     struct composite *item = composite_named(&all, name);
 
+    if (r == 0 && all.has_index)
+        return err_up(cascade_from_rule(a, name, cause));
     if (r < 0 || !item)
         return err_up(r);
     r = evaluate_rule(&all, item, cause);
@@ -265,6 +276,27 @@ static bool refers_to(struct composites *all, const struct alarm_rule *rule, con
             return true;
     }
     return false;
+}
+
+static int add_to_set(void *set, const char *name)
+{
+    json_object_set_nocheck(set, name, json_true());
+    return WALK_CONTINUE;
+}
+
+/* Like refers_to(), by the parent index, which spares parsing any rule. */
+static int refers_to_ancestor(struct txn *txn, const struct alarm_rule *rule, const char *name,
+                              bool *out)
+{
+    json_auto_t *ancestors = json_object(); /* It iterates in the order of insertion. */
+    int r = add_to_set(ancestors, name);
+
+    for (void *at = json_object_iter(ancestors); at && r == 0;
+         at = json_object_iter_next(ancestors, at))
+        r = alarm_parents(txn, json_object_iter_key(at), add_to_set, ancestors);
+    for (size_t i = 0; i < alarm_rule_count(rule); i++)
+        *out |= json_object_get(ancestors, alarm_rule_name(rule, i)) != NULL;
+    return err_up(r);
 }
 
 static int check_alarms_exist(struct apply *a, const struct alarm_rule *rule)
@@ -295,6 +327,7 @@ int alarm_check_rule(struct apply *a, const Cloudwatch__PutCompositeAlarmRequest
     scope(composites_fini) struct composites all = {0};
     scope(alarm_rule_free) struct alarm_rule *rule = NULL;
     const char *error = "it is missing";
+    bool has_cycle = false;
     int r;
 
     if (!request->alarm_rule || alarm_rule_parse(request->alarm_rule, &rule, &error) != 0)
@@ -302,10 +335,12 @@ int alarm_check_rule(struct apply *a, const Cloudwatch__PutCompositeAlarmRequest
                             error);
     r = check_alarms_exist(a, rule);
     if (r == 0)
-        r = composites_read_ancestors(a, request->alarm_name, &all);
+        r = composites_read_unless_indexed(a, &all);
+    if (r == 0 && all.has_index)
+        r = refers_to_ancestor(a->txn, rule, request->alarm_name, &has_cycle);
     if (r != 0)
         return out_up(r);
-    if (refers_to(&all, rule, request->alarm_name))
+    if (has_cycle || refers_to(&all, rule, request->alarm_name))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "The alarm rule creates a cycle through the alarm %.255s.",
                             request->alarm_name);

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "server/api/cloudwatch/alarms/rule.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/alarms/text.h"
 #include "server/api/state/apply_internal.h"
@@ -50,3 +51,9 @@ int alarm_check_deletion(struct apply *a, char *const *names, size_t count);
 /* Like alarm_set_state(), but without updating composite alarms. For rules.c. */
 int alarm_set_state_only(struct apply *a, State__Alarm *alarm, State__AlarmState state,
                          const char *reason, const char *reason_data);
+/* The same, with the reason that its rule gives. `child` may be NULL. */
+int alarm_set_state_by_rule(struct apply *a, State__Alarm *alarm, State__AlarmState state,
+                            enum alarm_cause cause, const State__Alarm *child);
+/* Compute the state and height that a rule gives. A deleted alarm counts as INSUFFICIENT_DATA. */
+int alarm_rule_result(struct txn *txn, const struct alarm_rule *rule, State__AlarmState *out_state,
+                      uint32_t *out_height);

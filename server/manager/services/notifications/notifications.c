@@ -14,6 +14,7 @@
 #include "server/api/operation.h"
 #include "server/api/sns/api.h"
 #include "server/api/sns/attributes.h"
+#include "server/api/sns/verdicts.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/services/notifications/sender.h"
@@ -38,6 +39,8 @@ struct notifications {
     /* Only set while this manager leads. */
     bool is_reporting; /* A report is pending in the core. */
     bool has_lost_report;
+    bool is_matching;     /* Filter verdicts are pending in the core. */
+    uint64_t matched_seq; /* The message of the last ones. Parked messages take turns. */
     struct sender *sender;
     struct outbox *outbox;
     State__Settings *settings;
@@ -168,6 +171,41 @@ static int send_due(struct notifications *notifications, struct txn *txn, uint64
     return err_up(r);
 }
 
+/* ---- filter policies that are too costly for apply */
+
+static const struct operation filter_verdicts = {.name = "FilterVerdicts",
+                                                 .request = &state__filter_verdicts__descriptor,
+                                                 .kind = OPERATION_CHANGES};
+
+static void verdicts_visible(struct controller *controller, struct submission *submission)
+{
+    notifications_of(controller)->is_matching = false;
+    if (submission->succeeded)
+        controller->due_ms = 0;
+}
+
+/* Messages are in a deferred table, so only a read makes the command's effect visible. */
+static void verdicts_applied(struct controller *controller, struct submission *submission)
+{
+    notifications_of(controller)->is_matching = submission->succeeded;
+    if (submission->succeeded)
+        controller_submit(controller, NULL, NULL, verdicts_visible, NULL);
+}
+
+static int match_parked(struct notifications *notifications, struct txn *txn)
+{
+    State__FilterVerdicts *verdicts;
+    int r = verdicts_reach(txn, notifications->matched_seq, &verdicts);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    notifications->is_matching = true;
+    notifications->matched_seq = verdicts->message_seq;
+    controller_submit(&notifications->controller, &filter_verdicts, &verdicts->base,
+                      verdicts_applied, NULL);
+    return 0;
+}
+
 /* ---- scanning */
 
 char *signer_name(const State__Settings *settings)
@@ -240,6 +278,8 @@ static int work(struct notifications *notifications, uint64_t now_ms)
         notifications->scanned_ms = now_ms;
         r = scan_tables(notifications, txn);
     }
+    if (r == 0 && !notifications->is_matching)
+        r = match_parked(notifications, txn);
     if (r < 0 || outbox_is_empty(notifications->outbox) || !has_sender(notifications, now_ms))
         return err_up(r);
     return err_up(send_due(notifications, txn, now_ms));
@@ -257,7 +297,8 @@ static void notifications_stop(struct controller *controller)
 {
     struct notifications *notifications = notifications_of(controller);
 
-    notifications->is_reporting = notifications->has_lost_report = false;
+    notifications->is_reporting = notifications->has_lost_report = notifications->is_matching =
+        false;
     outbox_free(steal(notifications->outbox));
     sender_free(steal(notifications->sender));
     notifications->sender_ms = 0;
