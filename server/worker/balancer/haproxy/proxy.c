@@ -15,6 +15,7 @@
 #include "server/base/program_path.h"
 #include "server/worker/balancer/haproxy/log_pipe.h"
 #include "server/worker/balancer/haproxy/master_request.h"
+#include "server/worker/balancer/haproxy/proxy_file.h"
 #include "storage/files/file.h"
 
 enum { LOG_MODE = 0640 };
@@ -120,8 +121,14 @@ static int spawn(struct proxy *proxy, const char *program, int requests, int log
     /* The path is absolute so that the command line identifies the node. Socket paths are relative
      * to stay short. */
     scope(text_free) char *file = mem_format("%s/" PROXY_FILE, proxy->dir);
-    char *arguments[] = {
-        (char *)program, "-W", "-S", ("unix@" MASTER_SOCKET ",mode,600"), "-f", file, NULL};
+    char *arguments[] = {(char *)program,
+                         PROXY_SHARED_POOLS,
+                         "-W",
+                         "-S",
+                         ("unix@" MASTER_SOCKET ",mode,600"),
+                         "-f",
+                         file,
+                         NULL};
     char *environment[] = {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL};
     uv_stdio_container_t streams[] = {
         {.flags = UV_IGNORE},

@@ -217,8 +217,8 @@ static void append_failures(struct buffer *out)
 /* A local client can ask how often its request was retried. */
 static void append_retries(struct buffer *out)
 {
-    buffer_append_text(out, "    http-request set-var(txn.asks) int(1) if { src 127.0.0.0/8 } "
-                            "{ req.hdr(" PROXY_RETRIES ") -m found }\n"
+    buffer_append_text(out, "    http-request set-var(txn.asks) int(1) if "
+                            "{ req.hdr(" PROXY_RETRIES ") -m found } { src 127.0.0.0/8 }\n"
                             "    http-response set-header " PROXY_RETRIES " %rc "
                             "if { var(txn.asks) -m found }\n");
 }

@@ -28,6 +28,10 @@ enum { PROXY_CLOSE_S = 5 };
 #define PROXY_HEADER_LIMITS                                                                        \
     "    tune.bufsize 102400\n    tune.maxrewrite 16384\n    tune.http.maxhdr 1024\n"
 
+/* An argument for HAProxy. Five such buffers fill a thread's cache of free objects, and without
+ * this shared pool behind it every request would return its objects to malloc(). */
+#define PROXY_SHARED_POOLS "-dMglobal"
+
 #define PROBE_SOCKET     "probe.sock"
 /* Marks a response from the target, as opposed to HAProxy's own. */
 #define PROBE_ANSWERED   "X-Cais-Answered"

@@ -133,11 +133,10 @@ static void append_forwarded_for(struct buffer *out, const Balancer__Listener *l
         buffer_append_text(out, "    tcp-request connection set-var-fmt(sess.client) "
                                 "[%[src]]:%[src_port] if { src -m sub : }\n");
     buffer_append_format(out,
-                         "    acl proxied req.fhdr_cnt(%s) eq 1\n"
-                         "    http-request set-header %s %%[req.fhdr(%s)],\\ %%[var(sess.client)] "
-                         "if proxied\n"
-                         "    http-request add-header %s %%[var(sess.client)] if !proxied\n",
-                         header, header, header, header);
+                         "    http-request add-header %1$s %%[var(sess.client)]\n"
+                         "    http-request set-header %1$s %%[req.fhdr(%1$s,1)],\\ "
+                         "%%[var(sess.client)] if { req.fhdr_cnt(%1$s) eq 2 }\n",
+                         header);
 }
 
 static void append_request_headers(struct buffer *out, const Balancer__Listener *listener)

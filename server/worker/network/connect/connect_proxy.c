@@ -21,6 +21,7 @@
 #include "proto/task/service_connect.h"
 #include "server/base/clock.h"
 #include "server/worker/balancer/haproxy/proxy.h"
+#include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/logs/log_stream.h"
 #include "server/worker/network/connect/connect_config.h"
 #include "server/worker/network/network_namespace.h"
@@ -203,7 +204,8 @@ static const char *drop_privileges(void)
 /* The environment variable lets task_kill() find the proxy too. */
 static const char *exec_proxy(const struct connect_proxy *proxy, pid_t supervisor)
 {
-    char *argv[] = {proxy->program, "-db", "-f", mem_format("/proc/self/fd/%d", proxy->file), NULL};
+    char *argv[] = {proxy->program,     "-db", "-f", mem_format("/proc/self/fd/%d", proxy->file),
+                    PROXY_SHARED_POOLS, NULL};
     char *environment[] = {mem_format("CAIS_TASK_ID=%s", proxy->spec->task_id), NULL};
     const char *failed = pass_files(proxy);
     sigset_t none;
