@@ -12,6 +12,7 @@ enum {
     MINUTE_S = 60,
     HOUR_S = 60 * MINUTE_S,
     DAY_S = 24 * HOUR_S,
+    EVERY_HOUR = (1 << 24) - 1,
     SKIPPED_S = 3 * HOUR_S, /* More than any single clock change skips. */
     WEEK_DAYS = 7,
     FIRST_YEAR = 1970,
@@ -313,13 +314,36 @@ static int64_t next_cron(const struct cron *cron, const struct time_zone *zone, 
     return SCHEDULE_NEVER;
 }
 
+/* Return the first scheduled minute in (after_s, before_s) that the zone's clocks show for the
+ * second time, or before_s. */
+static int64_t next_repeated(const struct cron *cron, const struct time_zone *zone, int64_t after_s,
+                             int64_t before_s)
+{
+    if (time_zone_offset(zone, after_s - SKIPPED_S) <= time_zone_offset(zone, after_s + SKIPPED_S))
+        return before_s;
+    for (int64_t at_s = (after_s / MINUTE_S + 1) * MINUTE_S;
+         at_s < before_s && at_s <= after_s + 2 * SKIPPED_S; at_s += MINUTE_S) {
+        int64_t local_s = at_s + time_zone_offset(zone, at_s);
+        struct date date = date_of(local_s / DAY_S);
+
+        if (local_s >= 0 && date.year <= LAST_YEAR && matches_day(cron, &date) &&
+            has_bit(&cron->minutes, (int)(local_s % HOUR_S / MINUTE_S)))
+            return at_s;
+    }
+    return before_s;
+}
+
 int64_t schedule_next(const struct schedule *schedule, const struct time_zone *zone,
                       int64_t begin_s, int64_t after_s)
 {
     int64_t at_s;
 
-    if (schedule->kind == SCHEDULE_CRON)
-        return next_cron(&schedule->cron, zone, after_s);
+    if (schedule->kind == SCHEDULE_CRON) {
+        at_s = next_cron(&schedule->cron, zone, after_s);
+        return schedule->cron.hours == EVERY_HOUR
+                   ? next_repeated(&schedule->cron, zone, after_s, at_s)
+                   : at_s;
+    }
     if (schedule->kind == SCHEDULE_RATE)
         return after_s < begin_s
                    ? begin_s

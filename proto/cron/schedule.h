@@ -6,7 +6,8 @@
  *     cron(0 8 ? * MON-FRI *)       minutes, hours, day of month, month, day of week, year
  *
  * `at` and `cron` use local time (time_zone.h). A time that is skipped in spring is delayed by the
- * length of the gap, and a time that repeats in autumn fires once.
+ * length of the gap, and a time that repeats in autumn fires once, unless the schedule is for every
+ * hour.
  */
 #pragma once
 
