@@ -43,6 +43,7 @@ static const struct level_row rows[] = {
     {&state__filter_verdicts__descriptor, NULL, 3},
     {&command__change_topic__descriptor, "filter_verdicts", 3},
     {&state__alarm__descriptor, "height", 3},
+    {&state__deployment_group__descriptor, "former_service_seqs", 3},
     {&state__pending_alarm__descriptor, NULL, 3},
     {&command__end_deliveries__descriptor, "undelivered", 3},
     {&command__undelivered__descriptor, NULL, 3},

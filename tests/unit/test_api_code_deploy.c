@@ -418,9 +418,11 @@ static const struct {
     {"DeleteApplication", "{'applicationName':'shop'}"},
 };
 
-TEST(deployments_end_and_go_with_their_group, .rows = ROWS(deletions))
+/* In the second half of the rows, the group has moved on to another service. */
+TEST(deployments_end_and_go_with_their_group, .rows = 2 * ROWS(deletions))
 {
     scope(text_free) char *stopped = NULL, *active = NULL;
+    int row = _i % ROWS(deletions);
     json_t *json;
 
     world_raise_level(3);
@@ -431,13 +433,22 @@ TEST(deployments_end_and_go_with_their_group, .rows = ROWS(deletions))
     END(WENT_BACK);
     active = deploy("");
     GO(PRODUCTION_TRAFFIC_SHIFT, 100);
-    code_do(deletions[_i].operation, "%s", deletions[_i].request);
+    if (_i != row) {
+        ecs_do("CreateService",
+               "{'serviceName':'next','taskDefinition':'web','desiredCount':0,"
+               "'deploymentController':{'type':'CODE_DEPLOY'}," BALANCER "}",
+               groups[0]);
+        code_do("UpdateDeploymentGroup",
+                "{'applicationName':'shop','currentDeploymentGroupName':'web',"
+                "'ecsServices':[{'clusterName':'default','serviceName':'next'}]}");
+    }
+    code_do(deletions[row].operation, "%s", deletions[row].request);
     ck_assert_code_refuses("GetDeployment", "DeploymentDoesNotExistException", active,
                            "{'deploymentId':'%s'}", active);
     json = code_ok("ListDeployments", "{}");
     ck_assert_uint_eq(count_at(json, "deployments"), 0);
     json_decref(json);
-    if (_i == 1)
+    if (row == 1)
         code_do("CreateApplication", "{'applicationName':'shop','computePlatform':'ECS'}");
     make_deployment_group("");
     free(deploy("")); /* Refused while another is active. */

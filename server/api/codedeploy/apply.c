@@ -285,6 +285,8 @@ static int update_group(struct apply *a, const Codedeploy__UpdateDeploymentGroup
         r = check_group_name_unused(a, application, record->spec->deployment_group_name);
     if (r == 0)
         r = check_group(a, record);
+    if (r == 0)
+        r = remember_former_service(a, before, record);
     if (r != 0)
         return out_up(r);
     r = table_del(a->txn, &deployment_group_table, before);

@@ -21,6 +21,11 @@ int stop_code_deployment(struct apply *a, const Codedeploy__StopDeploymentReques
 int continue_code_deployment(struct apply *a, const Codedeploy__ContinueDeploymentRequest *request);
 
 /* Stop the active deployment of a group that is being deleted, without a rollback. With
- * `deletes_history`, also delete the group's deployments of its service. */
+ * `deletes_history`, also delete the group's deployments of its services. */
 int end_group_deployments(struct apply *a, const State__DeploymentGroup *group,
                           bool deletes_history);
+
+/* If an update gives the group another service, note the old one for end_group_deployments(). The
+ * list is short, and the deployments of a service that drops out of it end now. */
+int remember_former_service(struct apply *a, const State__DeploymentGroup *before,
+                            State__DeploymentGroup *group);

@@ -391,25 +391,79 @@ static int end_if_of_group(struct apply *a, const State__DeploymentGroup *group,
     return r < 0 ? err_up(r) : err_up(code_deployment_delete(a, rollout));
 }
 
-int end_group_deployments(struct apply *a, const State__DeploymentGroup *group,
-                          bool deletes_history)
+static int end_in_service(struct apply *a, const State__DeploymentGroup *group,
+                          const State__Service *service, bool deletes_history)
 {
-    scope(service_record_free) State__Service *service = NULL;
-    scope(scan_fini) struct scan scan = {0};
+    scope(scan_fini) struct scan scan =
+        scan_rollouts(a->txn, &service_deployment_table, service->seq);
     State__ServiceDeployment *rollout;
-    uint32_t level;
-    int r = apply_level(a, &level);
 
-    if (r < 0 || level < LEVEL_DEPLOYMENTS_END_WITH_GROUP)
-        return err_up(r);
-    r = read_group_service(a->txn, group, &service);
-    if (r != 0 || (!deletes_history && service->shifting_deployment_seq == 0))
-        return r < 0 ? err_up(r) : 0;
-    scan = scan_rollouts(a->txn, &service_deployment_table, service->seq);
+    if (!deletes_history && service->shifting_deployment_seq == 0)
+        return 0;
     while (scan_next(&scan, &rollout)) { /* Only the newest can be active. */
         scan.error = end_if_of_group(a, group, service, rollout);
         if (!deletes_history)
             break;
     }
     return err_up(scan.error);
+}
+
+static int end_in_former_service(struct apply *a, const State__DeploymentGroup *group, size_t index,
+                                 bool deletes_history)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    int r = table_service(a->txn, group->former_service_seqs[index], &service);
+
+    return r > 0 ? 0 : err_up(r < 0 ? r : end_in_service(a, group, service, deletes_history));
+}
+
+int end_group_deployments(struct apply *a, const State__DeploymentGroup *group,
+                          bool deletes_history)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    if (r < 0 || level < LEVEL_DEPLOYMENTS_END_WITH_GROUP)
+        return err_up(r);
+    for (size_t i = 0; i < group->n_former_service_seqs && r == 0; i++)
+        r = end_in_former_service(a, group, i, deletes_history);
+    if (r == 0)
+        r = read_group_service(a->txn, group, &service);
+    return r > 0 ? 0 : err_up(r < 0 ? r : end_in_service(a, group, service, deletes_history));
+}
+
+static void forget_former_service(State__DeploymentGroup *group, uint64_t seq)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < group->n_former_service_seqs; i++)
+        if (group->former_service_seqs[i] != seq)
+            group->former_service_seqs[count++] = group->former_service_seqs[i];
+    group->n_former_service_seqs = count;
+}
+
+int remember_former_service(struct apply *a, const State__DeploymentGroup *before,
+                            State__DeploymentGroup *group)
+{
+    enum { FORMER_SERVICES_MAX = 10 };
+    scope(service_record_free) State__Service *former = NULL, *current = NULL;
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    if (r == 0)
+        r = read_group_service(a->txn, before, &former);
+    if (r == 0)
+        r = read_group_service(a->txn, group, &current);
+    if (r != 0 || level < LEVEL_DEPLOYMENTS_END_WITH_GROUP || former->seq == current->seq)
+        return r < 0 ? err_up(r) : 0;
+    forget_former_service(group, current->seq);
+    if (group->n_former_service_seqs == FORMER_SERVICES_MAX) {
+        r = end_in_former_service(a, group, 0, true);
+        forget_former_service(group, group->former_service_seqs[0]);
+    }
+    group->former_service_seqs = mem_resize(group->former_service_seqs,
+                                            group->n_former_service_seqs + 1, sizeof former->seq);
+    group->former_service_seqs[group->n_former_service_seqs++] = former->seq;
+    return err_up(r);
 }
