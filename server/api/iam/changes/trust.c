@@ -2,62 +2,82 @@
  * Trust policies name users and roles by ARN, and match whichever identity currently has that ARN.
  * So, as in AWS, the ARN of a deleted identity is replaced by its unique id, which matches nobody,
  * and that of a renamed identity by its new ARN.
+ *
+ * Every role may name the identity, so documents are edited as text: parsing and printing them
+ * would take ten times as long. They are valid policies.
  */
 #include <jansson.h>
 #include <string.h>
 
+#include "proto/codec/json.h"
 #include "server/api/access.h"
 #include "server/api/iam/changes/apply.h"
 #include "server/api/iam/names.h"
 #include "server/api/text.h"
-
-SCOPED(json_t *, json_decref);
 
 struct rewrite {
     const char *arn, *replacement;
     const char *sessions; /* For a role, the prefix of its session ARNs. Otherwise NULL. */
 };
 
-/* Iterate over an array, or a single value in its place. Return NULL past the end. */
-static json_t *item_at(json_t *json, size_t index)
+/* Decode the JSON string that starts at `begin`, and return its end. */
+static const char *read_string(const char *begin, struct buffer *out)
 {
-    if (json_is_array(json))
-        return json_array_get(json, index);
-    return index == 0 ? json : NULL;
+    const char *end = begin + 1 + strcspn(begin + 1, "\"\\");
+    json_auto_t *json = NULL;
+
+    out->len = 0;
+    if (*end == '"') {
+        buffer_append(out, begin + 1, (size_t)(end - begin - 1));
+        return end + 1;
+    }
+    while (*end && *end != '"')
+        end += *end == '\\' && end[1] ? 2 : 1;
+    end += *end != '\0';
+    json = json_loadb(begin, (size_t)(end - begin), JSON_DECODE_ANY, NULL);
+    buffer_append_text(out, text_or(json_string_value(json), ""));
+    return end;
 }
 
-static bool rewrite_principal(const struct rewrite *rewrite, json_t *principal)
+/* Return the principal's replacement, or NULL if it is another identity. The caller frees it. */
+static char *rewrite_principal(const struct rewrite *rewrite, const char *text)
 {
-    const char *text = text_or(json_string_value(principal), "");
     size_t len = rewrite->sessions ? strlen(rewrite->sessions) : 0;
-    scope(text_free) char *rewritten = NULL;
 
     if (strcmp(text, rewrite->arn) == 0)
-        rewritten = mem_string(rewrite->replacement);
-    else if (len > 0 && strncmp(text, rewrite->sessions, len) == 0)
-        rewritten = mem_format("%s:%s", rewrite->replacement, text + len);
-    return rewritten && json_string_set(principal, rewritten) == 0;
+        return mem_string(rewrite->replacement);
+    if (len > 0 && strncmp(text, rewrite->sessions, len) == 0)
+        return mem_format("%s:%s", rewrite->replacement, text + len);
+    return NULL;
 }
 
 /* Return the rewritten document, or NULL if it does not name the identity. The caller frees the
  * result. */
 static char *rewrite_document(const struct rewrite *rewrite, const char *document)
 {
-    const char *begin = strchr(document, '{'); /* Skips any byte order mark. */
-    scope(json_decref) json_t *json = begin ? json_loads(begin, 0, NULL) : NULL;
-    json_t *statements = json_object_get(json, "Statement"), *statement, *principal;
-    bool changed = false;
+    scope(buffer_fini) struct buffer string = {0}, out = {0};
+    const char *copied = document, *end = document;
+    bool in_principal = false, in_aws = false;
 
-    for (size_t i = 0; (statement = item_at(statements, i)); i++) {
-        json_t *principals = json_object_get(json_object_get(statement, "Principal"), "AWS");
+    for (const char *at; (at = strpbrk(end, "\"}"));) {
+        scope(text_free) char *replacement = NULL;
 
-        for (size_t n = 0; (principal = item_at(principals, n)); n++)
-            changed |= rewrite_principal(rewrite, principal);
+        end = *at == '}' ? at + 1 : read_string(at, &string);
+        if (*at == '}') {
+            in_principal = in_aws = false;
+        } else if (end[strspn(end, " \t\r\n")] == ':') {
+            in_aws = in_principal && strcmp(buffer_text(&string), "AWS") == 0;
+            in_principal |= strcmp(buffer_text(&string), "Principal") == 0;
+        } else if (in_aws && (replacement = rewrite_principal(rewrite, buffer_text(&string)))) {
+            buffer_append(&out, copied, (size_t)(at - copied));
+            json_print_text(replacement, &out);
+            copied = end;
+        }
     }
-    return changed ? json_dumps(json, JSON_COMPACT) : NULL;
+    return out.len > 0 ? mem_format("%s%s", buffer_text(&out), copied) : NULL;
 }
 
-/* Avoid expensive parsing: a document without escapes contains its ARNs literally. */
+/* A document without escapes contains its ARNs literally. */
 static bool may_name(const struct rewrite *rewrite, const char *document)
 {
     return strchr(document, '\\') || strstr(document, rewrite->arn) ||
