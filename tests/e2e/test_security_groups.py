@@ -16,7 +16,7 @@ from test_networks import address_of, register, running
 
 ZONES = ["subnet-us-east-1a", "subnet-us-east-1b"]
 TIMED_OUT = 28  # curl's exit code.
-LISTENER = 8080
+LISTENER, DNS = 8080, 5353
 
 
 def curl(task, address, patience_s):
@@ -139,6 +139,44 @@ def cross_workers_in_a_vpc(lab, vpc, caller):
     assert (known_to(lab, caller), known_to(lab, inside)) == (2, 1)
 
 
+def balance_udp(lab, image):
+    """The machine's dnsmasq in a container of each network mode, through the node of its own worker and that of the other."""
+    ecs, ec2, elbv2 = lab.client(), lab.client(service="ec2"), lab.client(service="elbv2")
+    group = ec2.create_security_group(GroupName="dns", Description="dns")["GroupId"]
+    rule = {"GroupId": group, "FromPort": DNS, "ToPort": DNS, "CidrIp": "0.0.0.0/0"}
+    for protocol in ("tcp", "udp"):
+        ec2.authorize_security_group_ingress(IpProtocol=protocol, **rule)
+    (balancer,) = elbv2.create_load_balancer(Name="dns", Type="network")["LoadBalancers"]
+    arn = {"LoadBalancerArn": balancer["LoadBalancerArn"]}
+    elbv2.modify_load_balancer_attributes(**arn, Attributes=[{"Key": "load_balancing.cross_zone.enabled", "Value": "true"}])
+    folders = [name for name in ("usr", "lib", "lib64") if pathlib.Path("/", name).exists()]
+    volumes = [{"name": name, "host": {"sourcePath": str(pathlib.Path("/", name).resolve())}} for name in folders]
+    ports = {"awsvpc": 5301, "bridge": 5302}
+    for mode, port in ports.items():
+        targets = elbv2.create_target_group(Name=mode, Protocol="UDP", Port=DNS, TargetType="ip" if mode == "awsvpc" else "instance")
+        targets = targets["TargetGroups"][0]["TargetGroupArn"]
+        elbv2.create_listener(**arn, Protocol="UDP", Port=port, DefaultActions=[{"Type": "forward", "TargetGroupArn": targets}])
+        ecs.register_task_definition(family=mode, networkMode=mode, volumes=volumes, containerDefinitions=[{
+            "name": "dns", "image": image, "memory": 32,
+            "portMappings": [{"containerPort": DNS, "hostPort": DNS, "protocol": each} for each in ("tcp", "udp")],
+            "mountPoints": [{"sourceVolume": name, "containerPath": f"/{name}", "readOnly": True} for name in folders],
+            "command": ["/usr/sbin/dnsmasq", "--no-daemon", "--no-resolv", "--user=", "--group=", f"--port={DNS}", f"--address=/{mode}/192.0.2.1"]}])
+        network = {"networkConfiguration": {"awsvpcConfiguration": {"subnets": ZONES, "securityGroups": [group]}}}
+        ecs.create_service(serviceName=mode, taskDefinition=mode, desiredCount=1, **(network if mode == "awsvpc" else {}),
+                           loadBalancers=[{"targetGroupArn": targets, "containerName": "dns", "containerPort": DNS}])
+
+    def nodes():
+        return harness.resolve(balancer["DNSName"], lab.managers()[lab.leader()]["api"])
+
+    def answers(node, mode):
+        words = ["dig", "+short", "+noedns", "+tries=1", "+timeout=1", "-p", str(ports[mode]), f"@{node}", mode]
+        return subprocess.run(words, stdout=subprocess.PIPE, check=False).stdout == b"192.0.2.1\n"
+
+    wait_until("both nodes answer for both", lambda: [answers(node, mode) for node in nodes() for mode in ports] == [True] * 4)
+    ec2.revoke_security_group_ingress(IpProtocol="udp", **rule)
+    wait_until("the group shuts out UDP", lambda: not answers(min(nodes()), "awsvpc"))
+
+
 def test_security_groups_filter(tmp_path):
     missing = harness.no_containers() or container_images.missing()
     if missing:
@@ -152,6 +190,7 @@ def test_security_groups_filter(tmp_path):
             guard_the_database(lab, image)
             guard_a_listener(lab)
             cross_workers_in_a_vpc(lab, *call_from_a_private_subnet(lab))
+            balance_udp(lab, image)
         finally:
             lab.down()
         assert not filter_tables()
