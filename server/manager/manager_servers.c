@@ -85,6 +85,7 @@ static struct api_config api_config(const struct manager *manager)
         .metrics = manager->metrics,
         .inquiries = manager->inquiries,
         .request_errors = manager->request_errors,
+        .logs = manager->logs,
         .name = manager->startup.self.member.name,
         .zone = manager->startup.self.member.zone,
         .settings = *services_api_settings(manager->services),

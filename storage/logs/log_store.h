@@ -86,3 +86,9 @@ struct log_store_counts {
 };
 
 void log_store_counts(struct log_store *store, struct log_store_counts *out);
+
+/* Return a snapshot of the groups' sizes. The caller frees the result. */
+struct log_sizes *log_store_sizes(struct log_store *store);
+/* Return the bytes of a group's lines: compressed in finished files, and plain before that. */
+uint64_t log_sizes_of(const struct log_sizes *sizes, uint64_t group);
+void log_sizes_free(struct log_sizes *sizes);

@@ -23,6 +23,7 @@ def test_events_are_put_at_one_manager_and_read_at_all(lab):
     logs.create_log_stream(logGroupName=GROUP, logStreamName="a/b")
     with pytest.raises(logs.exceptions.ResourceAlreadyExistsException):
         logs.create_log_stream(logGroupName=GROUP, logStreamName="a/b")
+    assert logs.describe_log_groups(logGroupNamePrefix=GROUP)["logGroups"][0]["storedBytes"] == 0
     now = int(time.time() * 1000)
     logs.put_log_events(logGroupName=GROUP, logStreamName="a/b", logEvents=[
         {"timestamp": now + i, "message": f"{'ERROR' if i % 10 == 7 else 'INFO'} {i}"} for i in range(100)])
@@ -32,6 +33,7 @@ def test_events_are_put_at_one_manager_and_read_at_all(lab):
         assert messages(lab, manager["api"], filterPattern="ERROR", limit=3) == [f"ERROR {i}" for i in range(7, 100, 10)]
         stream, = other.describe_log_streams(logGroupName=GROUP)["logStreams"]
         assert (stream["logStreamName"], stream["firstEventTimestamp"], stream["lastEventTimestamp"]) == ("a/b", now, now + 99)
+    wait_until("the lines are counted", lambda: logs.describe_log_groups(logGroupNamePrefix=GROUP)["logGroups"][0]["storedBytes"] >= 700)
     last = logs.get_log_events(logGroupName=GROUP, logStreamName="a/b", limit=2)
     assert [event["message"] for event in last["events"]] == ["INFO 98", "INFO 99"]
     before = logs.get_log_events(logGroupName=GROUP, logStreamName="a/b", limit=2, nextToken=last["nextBackwardToken"])

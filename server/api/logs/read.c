@@ -8,6 +8,7 @@
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
 #include "server/api/text.h"
+#include "storage/logs/log_store.h"
 
 enum { PAGE_DEFAULT = 50 }; /* The default page size. */
 
@@ -63,8 +64,13 @@ int render_describe_log_groups(struct render *render)
     const State__LogGroup *record;
 
     page.filter = is_wanted;
-    while (page_next(&page, &record))
-        ADD(response, log_groups, group_new(render->settings, record));
+    while (page_next(&page, &record)) {
+        Logs__LogGroup *group = group_new(render->settings, record);
+
+        if (render->log_sizes)
+            SET(group, stored_bytes, (int64_t)log_sizes_of(render->log_sizes, record->id));
+        ADD(response, log_groups, group);
+    }
     return page_end(&page, &response->next_token);
 }
 

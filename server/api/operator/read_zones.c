@@ -130,8 +130,9 @@ int render_list_zones(struct render *render)
 
 int render_set_zone(struct render *render)
 {
+    const Operator__SetZoneRequest *request = render->request;
     Operator__SetZoneResponse *response = render->response;
-    struct zones zones = {.only = render->result->name};
+    struct zones zones = {.only = request->name};
     int r = table_all_workers(render->txn, 0, each_worker, &zones);
 
     if (r == 0) /* Show the zone even if all its workers are gone. */

@@ -254,16 +254,17 @@ bool exchange_submit(struct http_exchange *exchange, const struct operation *ope
     pending->socket =
         MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
             ->connect_fd;
-    pending->call = (struct call){.operation = operation,
-                                  .write = writes,
-                                  .stale = stale && !writes,
-                                  .request = request,
-                                  .collect = pending_call_collect,
-                                  .done = on_call_done,
-                                  .is_abandoned = is_call_abandoned,
-                                  .wall_ms = core_loop_wall_ms(),
-                                  .owner = api,
-                                  .share = share_of(exchange, operation, writes ? request : NULL)};
+    pending->call =
+        (struct call){.operation = operation,
+                      .write = writes,
+                      .stale = stale && !writes,
+                      .request = request,
+                      .collect = operation->renders_as_read ? NULL : pending_call_collect,
+                      .done = on_call_done,
+                      .is_abandoned = is_call_abandoned,
+                      .wall_ms = core_loop_wall_ms(),
+                      .owner = api,
+                      .share = share_of(exchange, operation, writes ? request : NULL)};
     list_init(&pending->call.link);
     list_init(&pending->link);
     drop_body(exchange); /* The parsed request has everything. */

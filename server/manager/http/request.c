@@ -31,6 +31,7 @@
 #include "server/manager/http/unzip.h"
 #include "server/manager/services/balancing/request_errors.h"
 #include "server/manager/services/console/console.h"
+#include "server/manager/services/logs/log_service.h"
 #include "server/manager/services/oidc/issuers.h"
 
 #define JSON_TYPE     "application/x-amz-json-1.1"
@@ -429,6 +430,7 @@ struct render_input {
     const struct manager_part *parts; /* Set for an operation that fans out to all managers. */
     size_t part_count;
     const Operator__RequestErrors *request_errors;
+    const struct log_sizes *log_sizes;
 };
 
 static void render_from(struct pending_call *pending, const struct render_input *from)
@@ -438,6 +440,7 @@ static void render_from(struct pending_call *pending, const struct render_input 
                             .parts = from->parts,
                             .part_count = from->part_count,
                             .request_errors = from->request_errors,
+                            .log_sizes = from->log_sizes,
                             .caller = &pending->caller,
                             .session = pending->session,
                             .registry = pending->registry,
@@ -483,7 +486,8 @@ void pending_call_collect(struct call *call, const Command__CommandResult *resul
 
 /* Render a read. The transaction ends before anything is printed or sent. */
 static void render_from_tables(const struct api *api, struct pending_call *pending,
-                               const Operator__RequestErrors *request_errors)
+                               const Operator__RequestErrors *request_errors,
+                               const struct log_sizes *log_sizes)
 {
     scope(guard_read_end) struct txn *txn = NULL;
     struct manager_part parts[LIMIT_MANAGERS];
@@ -494,7 +498,8 @@ static void render_from_tables(const struct api *api, struct pending_call *pendi
         render_from(pending, &(struct render_input){.txn = txn,
                                                     .parts = parts,
                                                     .part_count = count,
-                                                    .request_errors = request_errors});
+                                                    .request_errors = request_errors,
+                                                    .log_sizes = log_sizes});
     else
         pending->rendered = r;
     fanout_responses_free(parts, count);
@@ -503,6 +508,7 @@ static void render_from_tables(const struct api *api, struct pending_call *pendi
 struct response_output {
     const struct http_exchange *exchange;
     Operator__RequestErrors *request_errors; /* A copy, because guarded code takes no lock. */
+    struct log_sizes *log_sizes;             /* The same. */
     struct buffer body;
 };
 
@@ -511,9 +517,9 @@ static void render_and_print(void *context)
     struct response_output *response_output = context;
     struct pending_call *pending = response_output->exchange->pending;
 
-    if (!pending->call.write)
-        render_from_tables(response_output->exchange->api, pending,
-                           response_output->request_errors);
+    if (!pending->call.write || pending->operation->renders_as_read)
+        render_from_tables(response_output->exchange->api, pending, response_output->request_errors,
+                           response_output->log_sizes);
     if (pending->rendered == 0 && pending->operation->complete)
         pending->operation->complete(pending->request, pending->response);
     if (pending->rendered == 0)
@@ -534,9 +540,12 @@ static enum MHD_Result answer_rendered(struct http_exchange *exchange)
 
     if (reports_conditions(pending->operation))
         response_output.request_errors = request_errors_copy(exchange->api->config.request_errors);
+    if (pending->operation->request == &logs__describe_log_groups_request__descriptor)
+        response_output.log_sizes = log_service_sizes(exchange->api->config.logs);
     if (!guard_run(GUARD_THREAD, exchange->operation->name, render_and_print, &response_output))
         discard_results(pending);
     message_free((ProtobufCMessage *)response_output.request_errors);
+    log_sizes_free(response_output.log_sizes);
     if (pending->rendered == RENDER_ABORTED)
         return answer_internal_error(exchange);
     if (pending->rendered == RENDER_PROBLEM)

@@ -191,6 +191,7 @@ int apply_delete_capacity_provider(struct apply *a, const void *message)
 
 struct usage_search {
     const char *name;
+    uint64_t cluster_seq;
     bool found;
 };
 
@@ -227,6 +228,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
 struct pool_walk {
     struct usage_search *search;
     const char *pool;
+    table_each_seq each_task;
 };
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
@@ -237,46 +239,70 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
         table_peek_equals(txn, &worker_table, seq, "capacity_provider", walk->pool, &is_in_pool);
 
     if (r == 0 && is_in_pool)
-        r = table_tasks_of_worker(txn, seq, 0, each_task, walk->search);
+        r = table_tasks_of_worker(txn, seq, 0, walk->each_task, walk->search);
     return r < 0 ? err_up(r) : walk->search->found;
 }
 
-/* Fargate workers run tasks of every cluster, so only the cluster's own tasks show whether it uses
- * Fargate. */
-static int find_fargate_task(struct apply *a, const State__Cluster *cluster,
-                             struct usage_search *search)
+static int each_fargate_task(void *context, struct txn *txn, uint64_t seq)
 {
-    return err_up(table_tasks_of_cluster(a->txn, cluster->seq, false, 0, each_task, search));
+    struct usage_search *search = context;
+    scope(task_status_record_free) State__TaskStatus *status = NULL;
+    scope(task_record_free) State__Task *task = NULL;
+    int r = table_task(txn, seq, &task);
+
+    if (r == 0 && task->cluster_seq == search->cluster_seq &&
+        strcmp(task->capacity_provider, search->name) == 0)
+        r = table_task_status(txn, seq, &status);
+    search->found = status && !status->desired_stopped;
+    return r < 0 ? err_up(r) : search->found;
 }
 
-static int find_task_of_pool(struct apply *a, const State__Cluster *cluster,
-                             struct usage_search *search)
+/* Fargate workers run tasks of every cluster. So search the cluster's tasks or, from level 3 on, if
+ * those are many, the tasks of these workers. */
+static int find_fargate_task(struct apply *a, uint32_t level, struct usage_search *search)
 {
-    struct pool_walk walk = {.search = search};
-    char *pool = NULL;
+    enum { MANY_TASKS = 5000 };
+    scope(cluster_count_record_free) State__ClusterCount *count = NULL;
+    struct pool_walk walk = {search, search->name, each_fargate_task};
+    int r = table_cluster_count(a->txn, search->cluster_seq, &count);
+
+    if (r < 0)
+        return err_up(r);
+    if (level >= 3 && count && count->running_tasks + count->pending_tasks > MANY_TASKS)
+        return err_up(table_workers_containing(a->txn, walk.pool, each_worker, &walk));
+    return err_up(table_tasks_of_cluster(a->txn, search->cluster_seq, false, 0, each_task, search));
+}
+
+static int find_task_of_pool(struct apply *a, struct usage_search *search)
+{
+    scope(text_free) char *pool = NULL;
+    bool may_have_workers = false;
     int r = table_provider_pool(a->txn, search->name, &pool);
 
-    if (r == 0 && pool) {
-        walk.pool = pool;
-        r = table_workers(a->txn, cluster->seq, 0, each_worker, &walk);
-    }
-    free(pool);
+    if (r == 0 && pool)
+        r = table_contains_text(a->txn, &worker_table, pool, &may_have_workers);
+    if (r == 0 && may_have_workers)
+        r = table_workers(a->txn, search->cluster_seq, 0, each_worker,
+                          &(struct pool_walk){search, pool, each_task});
     return err_up(r);
 }
 
 /* Refuse to remove a provider from the cluster while it is in use there. */
 static int check_unused(struct apply *a, const State__Cluster *cluster, const char *name)
 {
-    struct usage_search search = {.name = name};
+    struct usage_search search = {.name = name, .cluster_seq = cluster->seq};
+    bool may_be_in_service = false;
     uint32_t level;
     int r = apply_level(a, &level);
 
     if (r == 0)
+        r = table_contains_text(a->txn, &ecs_service_table, name, &may_be_in_service);
+    if (r == 0 && may_be_in_service)
         r = table_services(a->txn, cluster->seq, 0, each_service, &search);
     if (r == 0 && !search.found)
         r = level >= LEVEL_SHARED_FARGATE && provider_is_fargate(name)
-                ? find_fargate_task(a, cluster, &search)
-                : find_task_of_pool(a, cluster, &search);
+                ? find_fargate_task(a, level, &search)
+                : find_task_of_pool(a, &search);
     if (r < 0)
         return err_up(r);
     return search.found ? in_use(a) : 0;

@@ -7,7 +7,9 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/targets.h"
+#include "server/api/operator/tables.h"
 
 enum {
     VERDICTS_MAX = 200000, /* Per decision. */
@@ -224,6 +226,7 @@ struct decision {
     struct verdict_time time;
     Command__ReportTargets *out;
     bool waits;
+    struct txn *txn;
 };
 
 static struct opinion combine_reports(const struct decision *decision, uint64_t number)
@@ -270,6 +273,17 @@ static State__TargetHealth *new_health(const struct target *target, const struct
                       opinion->unhealthy->description);
 }
 
+/* A worker that cannot be read counts as not fenced, so its task drains for the usual time. */
+static bool is_fenced(struct txn *txn, const struct target *target)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    State__ZoneStatus status;
+
+    return target->task_seq && table_worker(txn, target->worker_seq, &worker) == 0 &&
+           table_zone_status(txn, worker->zone, &status) == 0 &&
+           status == STATE__ZONE_STATUS__ZONE_FENCED;
+}
+
 static int each_target(void *context, const struct target *target)
 {
     struct decision *decision = context;
@@ -277,8 +291,9 @@ static int each_target(void *context, const struct target *target)
     bool all_have_reported =
         decision->time.now_ms >= decision->verdicts->leader_since_ms + NODES_RETURN_MS;
     bool drains = target->drain_until_ms != 0;
-    bool drained = drains && (decision->time.wall_ms >= target->drain_until_ms ||
-                              (all_have_reported && !opinion.any_busy));
+    bool drained =
+        drains && (decision->time.wall_ms >= target->drain_until_ms ||
+                   (all_have_reported && !opinion.any_busy) || is_fenced(decision->txn, target));
     State__TargetHealth *health = drains ? NULL : new_health(target, &opinion, all_have_reported);
     Command__TargetVerdict *verdict;
 
@@ -302,6 +317,7 @@ static int decide_groups(struct decision *decision, struct txn *txn)
 {
     scope(scan_fini) struct scan scan = scan_all(txn, &target_group_table);
 
+    decision->txn = txn;
     while (decision->out->n_verdicts < VERDICTS_MAX && scan_next(&scan, &decision->group))
         scan.error =
             target_cache_read(decision->cache, txn, decision->group, each_target, decision);

@@ -221,3 +221,8 @@ void log_service_close(struct log_service *service)
     pthread_mutex_destroy(&service->lock);
     free(service);
 }
+
+struct log_sizes *log_service_sizes(struct log_service *service)
+{
+    return service ? log_store_sizes(service->store) : NULL;
+}

@@ -43,3 +43,6 @@ void log_service_record_progress(struct log_service *service, const struct log_p
 void log_service_count(struct log_service *service, const State__LogGroup *group,
                        const struct log_batch *lines, const struct tally_run *runs,
                        size_t run_count, uint64_t *left_us);
+
+/* Like log_store_sizes(). Returns NULL if `service` is NULL. */
+struct log_sizes *log_service_sizes(struct log_service *service);
