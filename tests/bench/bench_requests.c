@@ -7,8 +7,9 @@
  *
  * Each request runs in its own process and is rolled back. Times are CPU time, the minimum of two
  * rounds after a first round that measures memory. They exclude the log, the commit, and the
- * leader's reaction to a change. Memory is the peak of the request itself, without the mapped state
- * and follow-up steps. Prints `name: value` lines.
+ * leader's reaction to a change. Memory is the peak of the request and the follow-up steps of one
+ * commit, without the mapped state. A state that an earlier run has left in DIR is used again.
+ * Prints `name: value` lines.
  */
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -17,6 +18,9 @@
 #include "tests/bench/requests_state.h"
 
 enum { ROUNDS = 2, SHOWN = 10, SHOWN_OTHERS = 5, GOAL_MS = 20, GOAL_MB = 50, LARGEST_TAGS = 45 };
+
+/* The leader pauses 10 ms between steps, and a commit frees their pages within 120 ms. */
+enum { STEPS_PER_COMMIT = 12 };
 
 static const size_t MAP_BYTES = (size_t)16 << 30;
 
@@ -87,6 +91,7 @@ static void create_fixtures(void)
 
     open_access();
     set_large_texts();
+    set_subnet_block();
     from = mem_format("%s/data.mdb", world.dir);
     ck_assert_ptr_nonnull(file = fopen(from, "r"));
     for (int c; (c = getc(file)) != EOF;)
@@ -104,6 +109,27 @@ static void share_position(void)
     shared->rng = world.rng;
 }
 
+/* Store what a later run needs besides the tables. */
+static void save_position(const char *path)
+{
+    FILE *file = fopen(path, "w");
+
+    ck_assert(file && fwrite(shared, offsetof(struct shared, body), 1, file) == 1);
+    ck_assert(json_dumpf(variables, file, 0) == 0 && fclose(file) == 0);
+}
+
+static bool load_position(const char *path)
+{
+    FILE *file = fopen(path, "r");
+
+    if (!file)
+        return false;
+    ck_assert(fread(shared, offsetof(struct shared, body), 1, file) == 1);
+    variables = json_loadf(file, 0, NULL);
+    ck_assert(variables && fclose(file) == 0);
+    return true;
+}
+
 static void begin_transaction(void)
 {
     world.index = shared->index;
@@ -119,9 +145,22 @@ static void fill_state(const void *row)
     begin_transaction();
     for (unsigned number = 0; number < scaled(fill->count); number++)
         fill_one(fill, number);
-    finish_steps(&(struct outcome){0});
+    apply_steps(&(struct outcome){0}, UINT_MAX);
     ck_assert_int_eq(txn_commit(txn), 0);
     share_position();
+}
+
+static void prepare_state(void)
+{
+    scope(text_free) char *path = mem_format("%s/position", state_dir);
+
+    if (load_position(path))
+        return;
+    create_fixtures();
+    share_position();
+    for (int i = 0; i < ROWS(fills); i++)
+        in_child(fill_state, &fills[i]);
+    save_position(path);
 }
 
 /* ---- one request */
@@ -141,7 +180,7 @@ static void begin(const struct trial *trial)
 }
 
 /* Perform the request and roll it back. A response that lists failures also counts as a refusal. */
-static struct outcome attempt(const struct trial *trial, const char *body, bool with_steps)
+static struct outcome attempt(const struct trial *trial, const char *body, unsigned max_steps)
 {
     struct outcome outcome = {0};
     scope(text_free) char *answer = NULL;
@@ -152,8 +191,7 @@ static struct outcome attempt(const struct trial *trial, const char *body, bool 
     failure = answer ? strstr(answer, "\"failures\":[{") ?: strstr(answer, "\"Failed\":[{") : NULL;
     if (failure)
         snprintf(outcome.refusal, sizeof outcome.refusal, "%s", failure);
-    if (with_steps)
-        finish_steps(&outcome);
+    apply_steps(&outcome, max_steps);
     txn_abort(txn);
     return outcome;
 }
@@ -162,12 +200,11 @@ static void measure(const void *trial)
 {
     double before_mb = status_mb("RssAnon:");
 
-    /* Skip the follow-up steps: they would accumulate dirty pages that a manager commits. */
-    attempt(trial, shared->body, false);
+    attempt(trial, shared->body, STEPS_PER_COMMIT);
     shared->mb = status_mb("VmHWM:") - mapped_mb() - before_mb;
-    shared->outcome = attempt(trial, shared->body, true);
+    shared->outcome = attempt(trial, shared->body, UINT_MAX);
     for (int i = 1; i < ROUNDS && !*shared->outcome.refusal; i++) {
-        struct outcome next = attempt(trial, shared->body, true);
+        struct outcome next = attempt(trial, shared->body, UINT_MAX);
 
         shared->outcome.raft_ms = MIN(shared->outcome.raft_ms, next.raft_ms);
         shared->outcome.api_ms = MIN(shared->outcome.api_ms, next.api_ms);
@@ -188,7 +225,7 @@ static bool succeeds(const struct trial *trial)
 {
     scope(text_free) char *body = json_dumps(trial->request, JSON_COMPACT);
 
-    return !*attempt(trial, body, false).refusal;
+    return !*attempt(trial, body, 0).refusal;
 }
 
 /* Values that grow together: one member of all elements of a list. */
@@ -443,10 +480,7 @@ int main(int argc, char **argv)
     costs = mem_new_array(struct cost, count);
     shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     ck_assert(shared != MAP_FAILED);
-    create_fixtures();
-    share_position();
-    for (int i = 0; i < ROWS(fills); i++)
-        in_child(fill_state, &fills[i]);
+    prepare_state();
     for (size_t i = 0; i < count; i++) {
         const struct operation *operation =
             argc > 2 ? operation_called(argv[i + 2]) : operation_at(i);

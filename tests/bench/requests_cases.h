@@ -43,6 +43,21 @@
     {                                                                                              \
         "sqs:ReceiveMessage", "{'visibility_timeout':600}", "made", "Messages.0.ReceiptHandle"     \
     }
+#define NO_DEFINITION                                                                              \
+    "'task_definition_arn':null,'execution_role_arn':'fetch','primary_container':{'image':'i'}"
+#define DEAD_LETTERS                                                                               \
+    {                                                                                              \
+        "sqs:CreateQueue",                                                                         \
+            "{'queue_name':'new','attributes':{'RedrivePolicy':'{\\'maxReceiveCount\\':1,"         \
+            "\\'deadLetterTargetArn\\':\\'" AWS("sqs") "jobs\\'}'}}"                               \
+    }
+#define TO_NEW_QUEUE "{'destination_arn':'" AWS("sqs") "new'}"
+#define NEW_GATEWAY                                                                                \
+    {                                                                                              \
+        "ec2:CreateInternetGateway", NULL, "other", "InternetGateway.InternetGatewayId"            \
+    }
+#define OF_NEW_GATEWAY "{'vpc_id':'$made','internet_gateway_id':'$other'}"
+#define RESTIC         "'plan':{'repository':'/backups','secret':'db'}"
 
 static const struct request_case {
     const char *service, *operations; /* Operations are separated by spaces. */
@@ -65,10 +80,10 @@ static const struct request_case {
        "ScalableTargetARN"}}},
 
     {"cais", "DrainWorker ActivateWorker", .members = "{'name':'large-1'}"},
-    {"cais",
-     "RevokeToken",
-     "{'id':'$made'}",
-     {{"cais:CreateToken", NULL, "made", "description.id"}}},
+    {"cais", "RevokeToken", "{'id':'$made'}", {{"cais:ListTokens", NULL, "made", "tokens.0.id"}}},
+    {"cais", "BackupVolume RestoreVolume", .members = "{'replace':true," RESTIC "}"},
+    {"cais", "CancelVolumeJob", NULL, {{"cais:MoveVolume"}}},
+    {"cais", "RemoveAddress", NULL, {{"cais:AddAddress"}}},
     {"cais", "RemoveWorker", .members = "{'name':'large-1','force':true}"},
     {"cais", "SetZone", .members = "{'name':'us-east-1a','status':'FENCED'}"},
     {"cais", "RecordBucketSetting",
@@ -83,13 +98,38 @@ static const struct request_case {
      "GetDashboard DeleteDashboards ListDashboards",
      NULL,
      {{"cloudwatch:PutDashboard"}}},
+    {"cloudwatch", "PutCompositeAlarm", .members = "{'alarm_name':'c0','alarm_rule':'TRUE'}"},
     {"cloudwatch", "DeleteAlarms", .members = "{'alarm_names':['c1']}"},
     {"cloudwatch", "SetAlarmState", .members = "{'state_value':'ALARM'}"},
 
     {"codedeploy", "CreateDeploymentGroup", NULL, {{"codedeploy:DeleteDeploymentGroup"}}},
+    {"codedeploy", "CreateDeployment", NULL, {{"codedeploy:StopDeployment"}}},
     {"codedeploy", "CreateApplication", .members = "{'application_name':'new'}"},
 
-    {"ec2", "DeleteVpc", "{'vpc_id':'$made'}", {NEW_VPC}},
+    {"ec2", "DeleteVpc AssociateVpcCidrBlock", "{'vpc_id':'$made'}", {NEW_VPC}},
+    {"ec2", "AttachInternetGateway", OF_NEW_GATEWAY, {NEW_VPC, NEW_GATEWAY}},
+    {"ec2",
+     "DetachInternetGateway",
+     OF_NEW_GATEWAY,
+     {NEW_VPC, NEW_GATEWAY, {"ec2:AttachInternetGateway", OF_NEW_GATEWAY}}},
+    {"ec2", "AssociateSubnetCidrBlock", .members = "{'ipv6_cidr_block':'$subnet_block'}"},
+    {"ec2",
+     "DisassociateSubnetCidrBlock",
+     "{'association_id':'$other'}",
+     {{"ec2:AssociateSubnetCidrBlock", "{'ipv6_cidr_block':'$subnet_block'}", "other",
+       "Ipv6CidrBlockAssociation.AssociationId"}}},
+    {"ec2",
+     "ModifySecurityGroupRules",
+     "{'security_group_rule':[{'security_group_rule_id':'$made','security_group_rule':{"
+     "'ip_protocol':'-1','cidr_ipv4':'1.0.0.0/8'}}]}",
+     {{"ec2:AuthorizeSecurityGroupIngress", NULL, "made",
+       "SecurityGroupRuleSet.0.SecurityGroupRuleId"}}},
+    {"ec2",
+     "ReplaceNetworkAclAssociation",
+     "{'association_id':'$made'}",
+     {{"ec2:DescribeNetworkAcls",
+       "{'filter':[{'name':'association.subnet-id','value':['$subnet']}]}", "made",
+       "NetworkAclSet.0.AssociationSet.0.NetworkAclAssociationId"}}},
     {"ec2", "DeleteSecurityGroup", .members = NULL},
     {"ec2",
      "DeleteRouteTable",
@@ -139,6 +179,19 @@ static const struct request_case {
     {"ecs", "DeleteTaskDefinitions", NULL, {{"ecs:DeregisterTaskDefinition"}}},
     {"ecs", "DeregisterContainerInstance",
      .members = "{'container_instance':'" LARGE_WORKER "','force':true}"},
+    {"ecs", "CreateExpressGatewayService", .members = "{'service_name':'new'," NO_DEFINITION "}"},
+    {"ecs",
+     "UpdateExpressGatewayService DescribeExpressGatewayService DeleteExpressGatewayService",
+     "{'service_arn':'" ARN "service/default/new'," NO_DEFINITION "}",
+     {{"ecs:CreateExpressGatewayService", "{'service_name':'new'," NO_DEFINITION "}"}}},
+    {"ecs",
+     "DescribeServiceDeployments StopServiceDeployment DescribeServiceRevisions",
+     "{'service_deployment_arn':'$made','service_deployment_arns':['$made'],"
+     "'service_revision_arns':['$other'],'stop_type':'ABORT'}",
+     {{"ecs:UpdateService", "{'desired_count':null}"},
+      {"ecs:ListServiceDeployments", NULL, "made", "serviceDeployments.0.serviceDeploymentArn"},
+      {"ecs:ListServiceDeployments", NULL, "other",
+       "serviceDeployments.0.targetServiceRevisionArn"}}},
     {"ecs", "DeleteAttributes", NULL, {{"ecs:PutAttributes"}}},
     {"ecs", "DeleteService", .members = "{'force':true}"},
     {"ecs", "DeleteCluster", .members = "{'cluster':'c1'}"},
@@ -160,6 +213,13 @@ static const struct request_case {
      "DeleteTargetGroup",
      "{'target_group_arn':'$made'}",
      {{"elasticloadbalancing:CreateTargetGroup", NULL, "made", "TargetGroups.0.TargetGroupArn"}}},
+    {"elasticloadbalancing", "SetSecurityGroups",
+     .members = "{'security_groups':['" DEFAULT_GROUP_ID "']}"},
+    {"elasticloadbalancing",
+     "AddListenerCertificates",
+     NULL,
+     {{"elasticloadbalancing:ModifyListener",
+       "{'protocol':'HTTPS','port':443,'certificates':[{'certificate_arn':'$certificate'}]}"}}},
     {"elasticloadbalancing", "ModifyListener", .members = "{'port':82}"},
 
     {"events",
@@ -189,6 +249,10 @@ static const struct request_case {
     {"iam", "DeletePolicyVersion", "{'version_id':'v2'}", {{"iam:CreatePolicyVersion"}}},
     {"iam", "CreateUser CreateGroup CreateRole CreatePolicy",
      .members = "{'user_name':'new','group_name':'new','role_name':'new','policy_name':'new'}"},
+    {"iam",
+     "DeleteServiceLinkedRole",
+     "{'role_name':'AWSServiceRoleForECS'}",
+     {{"iam:CreateServiceLinkedRole"}}},
     {"iam", "DeleteUser", .members = "{'user_name':'trusted'}"},
     {"iam", "CreateOpenIDConnectProvider",
      .members = "{'url':'https://new.test','client_id_list':['c']}"},
@@ -221,6 +285,22 @@ static const struct request_case {
     {"scheduler", "UpdateSchedule DeleteSchedule GetSchedule", .members = "{'name':'s1'}"},
 
     {"secretsmanager", "CreateSecret", .members = "{'name':'new'}"},
+    {"secretsmanager",
+     "UpdateSecretVersionStage",
+     "{'move_to_version_id':'$made'}",
+     {{"secretsmanager:GetSecretValue", NULL, "made", "VersionId"}}},
+    {"servicediscovery",
+     "DeleteNamespace",
+     "{'id':'$made'}",
+     {{"servicediscovery:CreateHttpNamespace", "{'name':'new'}", "other", "OperationId"},
+      {"servicediscovery:GetOperation", "{'operation_id':'$other'}", "made",
+       "Operation.Targets.NAMESPACE"}}},
+    {"servicediscovery",
+     "UpdateInstanceCustomHealthStatus",
+     "{'service_id':'$made'}",
+     {{"servicediscovery:CreateService", "{'health_check_custom_config':{'failure_threshold':1}}",
+       "made", "Service.Id"},
+      {"servicediscovery:RegisterInstance", "{'service_id':'$made'}"}}},
     {"servicediscovery", "DeregisterInstance GetInstance", .members = "{'instance_id':'i1'}"},
     {"servicediscovery",
      "DeleteService",
@@ -233,6 +313,11 @@ static const struct request_case {
     {"sns", "Publish", .members = "{'topic_arn':'" AWS("sns") "t1','message':'$numbers'}"},
 
     {"sqs", "CreateQueue", .members = "{'queue_name':'new'}"},
+    {"sqs", "StartMessageMoveTask", TO_NEW_QUEUE, {DEAD_LETTERS}},
+    {"sqs",
+     "CancelMessageMoveTask",
+     "{'task_handle':'$made'}",
+     {DEAD_LETTERS, {"sqs:StartMessageMoveTask", TO_NEW_QUEUE, "made", "TaskHandle"}}},
     {"sqs", "RemovePermission", NULL, {{"sqs:AddPermission"}}},
     {"sqs", "ReceiveMessage", .members = "{'max_number_of_messages':10}"},
     {"sqs",

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "proto/level/agent_version.h"
 #include "server/api/codedeploy/tables.h"
 #include "server/api/events/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -20,7 +21,6 @@ enum {
     PLACED_TOGETHER = 500,
     METRIC_ALARMS = 3000,
     RULE_ALARMS = 100,
-    RULE_PARENTS = 149,
     SMALLEST_COUNT = 2,
 };
 
@@ -59,6 +59,18 @@ static inline void set_large_texts(void)
     set_repeated("numbers", "{'n':[", "0,", 130000, "0]}");
 }
 
+/* Set a variable to the first /64 of the fixtures' VPC. */
+static inline void set_subnet_block(void)
+{
+    const char *block;
+
+    add_fixture(&(struct fixture){"ec2:DescribeVpcs", "{'vpc_id':['$vpc']}", "made",
+                                  "VpcSet.0.Ipv6CidrBlockAssociationSet.0.Ipv6CidrBlock"});
+    block = expanded("$made");
+    json_object_set_new(variables, "subnet_block",
+                        json_sprintf("%.*s/64", (int)strcspn(block, "/"), block));
+}
+
 /* ---- state that requests cannot create, or only in quadratic time */
 
 static inline void add_worker(unsigned number)
@@ -77,6 +89,8 @@ static inline void add_worker(unsigned number)
     snprintf(zone, sizeof zone, "us-east-1%c", 'a' + (int)(number % 3));
     body.id = id;
     body.session = 1;
+    body.key = id;
+    body.version = AGENT_STATEFUL_RELEASE;
     body.cluster = "default";
     body.name = name;
     body.zone = zone;
@@ -85,6 +99,31 @@ static inline void add_worker(unsigned number)
     body.attributes = list;
     body.n_attributes = ROWS(attributes);
     APPLY(REGISTER_WORKER, register_worker, &body);
+}
+
+/* A worker reports as many volumes as it may. The first has "data". */
+static inline void add_volumes(unsigned number)
+{
+    Volume__Directory directories[1000], *list[ROWS(directories)];
+    Volume__Inventory inventory = VOLUME__INVENTORY__INIT;
+    Command__ChangeVolume body = COMMAND__CHANGE_VOLUME__INIT;
+    Volume__Report report = VOLUME__REPORT__INIT;
+    char id[33], names[ROWS(directories)][24];
+
+    for (unsigned i = 0; i < scaled(ROWS(directories)); i++) {
+        snprintf(names[i], sizeof names[i], "v%u-%03u", number, i);
+        volume__directory__init(list[inventory.n_directories++] = &directories[i]);
+        directories[i].name = number + i == 0 ? "data" : names[i];
+    }
+    snprintf(id, sizeof id, "b%031u", number);
+    inventory.directories = list;
+    inventory.index = world.index;
+    report.worker_id = id;
+    report.session = 1;
+    report.inventory = &inventory;
+    body.request_case = COMMAND__CHANGE_VOLUME__REQUEST_REPORT;
+    body.report = &report;
+    APPLY(CHANGE_VOLUME, change_volume, &body);
 }
 
 /* The service web gets the first tasks, whose ids are "a" and a number; s1, s2 ... the others. */
@@ -160,14 +199,13 @@ static inline void add_deployment_group(unsigned number)
     ck_assert_int_eq(table_put(txn, &deployment_group_table, group), 0);
 }
 
-/* The first RULE_PARENTS alarms reference the alarm "hot" in their rules, and change state with
- * it. */
+/* All of these change state with the alarm "hot", through c0. */
 static inline void add_composite_alarm(unsigned number)
 {
     scope(buffer_fini) struct buffer request = {0};
 
     buffer_append_format(&request, "{'alarm_name':'c%u','alarm_rule':'%s", number,
-                         number < RULE_PARENTS ? "ALARM(hot)" : "FALSE");
+                         number == 0 ? "ALARM(hot)" : "ALARM(c0)");
     for (unsigned i = 0; i < scaled(RULE_ALARMS - 1); i++)
         buffer_append_format(&request, " OR ALARM(a%u)",
                              (number * RULE_ALARMS + i) % scaled(METRIC_ALARMS));
@@ -243,6 +281,8 @@ static const struct fill {
     {9990, .steps = {{"acm:ImportCertificate"}}},
 
     {LARGE_WORKERS, .add = add_worker},
+    {10, .add = add_volumes},
+    {200, .steps = {{"cais:CreateToken"}}},
     {1000, .steps = {{"ecs:CreateCluster", "{'cluster_name':'c#'}"}}},
     {490,
      .steps = {{"ecs:CreateCapacityProvider",

@@ -20,6 +20,7 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
+#include "server/api/sns/verdicts.h"
 #include "server/api/sqs/tables.h"
 #include "server/manager/http/composed.h"
 #include "tests/unit/access_rows.h"
@@ -90,19 +91,34 @@ static inline void apply_done(Command__Command *command)
     command__command_result__free_unpacked(result, NULL);
 }
 
-/* Apply the steps that a request deferred: fan-out, purge or deletion. */
-static inline void finish_steps(struct outcome *outcome)
+/* Apply one step that a request deferred: of a fan-out, purge, deletion or cascade. Return false if
+ * there is none. */
+static inline bool apply_step(struct outcome *outcome)
 {
-    Command__AdvanceQueues body = COMMAND__ADVANCE_QUEUES__INIT;
+    Command__AdvanceQueues advance = COMMAND__ADVANCE_QUEUES__INIT;
+    Command__ChangeTopic topic = COMMAND__CHANGE_TOPIC__INIT;
+    bool is_parked = verdicts_reach(txn, 0, &topic.filter_verdicts) == 0;
+    double since_ms = thread_ms();
     struct queue_timer timer;
 
-    body.steps = TIMER_STEPS;
-    while (table_queue_first_timer(txn, &timer) == 0 && timer.due_ms <= world.time_ms) {
-        double since_ms = thread_ms();
-
-        APPLY(ADVANCE_QUEUES, advance_queues, &body);
-        note_raft_time(outcome, since_ms);
+    if (is_parked) {
+        topic.request_case = COMMAND__CHANGE_TOPIC__REQUEST_FILTER_VERDICTS;
+        APPLY(CHANGE_TOPIC, change_topic, &topic);
+        message_free(&topic.filter_verdicts->base);
+    } else if (table_queue_first_timer(txn, &timer) == 0 && timer.due_ms <= world.time_ms) {
+        advance.steps = TIMER_STEPS;
+        APPLY(ADVANCE_QUEUES, advance_queues, &advance);
+    } else {
+        return false;
     }
+    note_raft_time(outcome, since_ms);
+    return true;
+}
+
+static inline void apply_steps(struct outcome *outcome, unsigned max_steps)
+{
+    while (max_steps-- > 0 && apply_step(outcome))
+        continue;
 }
 
 /* ---- requests */
@@ -132,7 +148,8 @@ static inline bool write_request(struct pending_call *waiting, struct outcome *o
                                     ? run_task_command(waiting->request)
                                     : command_build(waiting->operation, waiting->request, &stamp);
     Command__CommandResult *result = apply_command(command);
-    bool done = !refused(outcome, result->problem) && render_response(waiting, result, outcome);
+    bool done = !refused(outcome, result->problem) &&
+                (waiting->operation->renders_as_read || render_response(waiting, result, outcome));
 
     command_release(command, waiting->request);
     command__command_result__free_unpacked(result, NULL);
@@ -184,6 +201,8 @@ static inline char *perform(const struct operation *operation, const char *body,
     /* As for all requests, authentication is not measured. */
     if (operation->request == &sts__assume_role_with_web_identity_request__descriptor)
         waiting.caller = (struct caller){.kind = CALLER_ANONYMOUS, .name = "ci.test"};
+    if (done && operation->request == &sns__subscribe_request__descriptor)
+        message_set_text(&((Sns__SubscribeRequest *)waiting.request)->token, mem_string(HEX32));
     if (done && operation->compose)
         done = write_composed(&waiting, outcome);
     else if (done && operation_writes(operation))
