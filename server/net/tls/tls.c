@@ -16,8 +16,8 @@
 #include "server/net/tls/tls_internal.h"
 
 /*
- * OpenSSL reads from `in` and writes to `out`, both in memory. Input is read before more is added,
- * so `in` holds at most one incomplete record besides the newest bytes.
+ * OpenSSL reads from `in` and writes to `output`, both in memory. Input is read before more is
+ * added, so `in` holds at most one incomplete record besides the newest bytes.
  *
  * A listener requires a certificate unless the protocol chosen by ALPN needs none. A client that
  * offers no protocol gets this stricter rule, and is ultimately refused.
@@ -25,7 +25,9 @@
 
 struct tls {
     SSL *ssl;
-    BIO *in, *out;        /* Owned by ssl. */
+    BIO *in; /* Owned by ssl. */
+    BIO_METHOD *output_method;
+    struct buffer output;
     struct identity self; /* `id` is 0 if there is none. */
     enum tls_protocol protocol;
     bool is_server;
@@ -277,17 +279,44 @@ void tls_set_verification(SSL_CTX *context)
 
 /* ---- connections */
 
+static int output_write(BIO *bio, const char *bytes, int len)
+{
+    buffer_append(BIO_get_data(bio), bytes, (size_t)len);
+    return len;
+}
+
+static long output_control(BIO *bio, int command, long number, void *pointer)
+{
+    (void)bio, (void)number, (void)pointer;
+    return command == BIO_CTRL_FLUSH;
+}
+
+/* A memory BIO would keep the space of the connection's largest message, and clear all of it after
+ * each later one. */
+static BIO *output_new(struct tls *tls)
+{
+    BIO *bio;
+
+    tls->output_method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "buffer");
+    must(tls->output_method);
+    BIO_meth_set_write(tls->output_method, output_write);
+    BIO_meth_set_ctrl(tls->output_method, output_control);
+    bio = BIO_new(tls->output_method);
+    must(bio);
+    BIO_set_data(bio, &tls->output);
+    BIO_set_init(bio, 1);
+    return bio;
+}
+
 static struct tls *tls_new(SSL_CTX *context)
 {
     struct tls *tls = mem_new(struct tls);
 
     tls->ssl = SSL_new(context);
     tls->in = BIO_new(BIO_s_mem());
-    tls->out = BIO_new(BIO_s_mem());
     must(tls->ssl);
     must(tls->in);
-    must(tls->out);
-    SSL_set_bio(tls->ssl, tls->in, tls->out);
+    SSL_set_bio(tls->ssl, tls->in, output_new(tls));
     SSL_set_app_data(tls->ssl, tls);
     return tls;
 }
@@ -298,6 +327,8 @@ void tls_free(struct tls *tls)
         return;
     ERR_clear_error();
     SSL_free(tls->ssl);
+    BIO_meth_free(tls->output_method);
+    buffer_fini(&tls->output);
     OPENSSL_cleanse(&tls->pass, sizeof tls->pass);
     free(tls);
 }
@@ -484,7 +515,7 @@ int tls_write(struct tls *tls, struct bytes bytes)
         return 0;
     r = SSL_write(tls->ssl, bytes.base, (int)bytes.len);
     if (r > 0)
-        return 0; /* A memory BIO accepts everything. */
+        return 0; /* output_write() accepts everything. */
     r = translate_result(tls, r);
     return r < 0 ? r : -EPROTO;
 }
@@ -498,17 +529,18 @@ void tls_finish(struct tls *tls)
 
 bool tls_has_output(const struct tls *tls)
 {
-    return BIO_pending(tls->out) > 0;
+    return tls->output.len > 0;
 }
 
 void tls_take_output(struct tls *tls, struct buffer *out)
 {
-    char *bytes;
-    long len = BIO_get_mem_data(tls->out, &bytes);
-
-    if (len > 0)
-        buffer_append(out, bytes, (size_t)len);
-    (void)BIO_reset(tls->out);
+    if (out->base) {
+        buffer_append(out, tls->output.base, tls->output.len);
+        buffer_fini(&tls->output);
+    } else {
+        *out = tls->output;
+        tls->output = (struct buffer){0};
+    }
 }
 
 enum tls_protocol tls_protocol(const struct tls *tls)
