@@ -258,6 +258,16 @@ static bool is_refused(const struct levels *levels, const ProtobufCMessage *mess
            (value && refused_before(levels, field->descriptor, value->name));
 }
 
+/* Every report of a task is trimmed, so the rows are not searched when none can be above `level`.
+ */
+static bool is_above(const struct levels *levels, uint32_t level, const ProtobufCMessage *message,
+                     const ProtobufCFieldDescriptor *field)
+{
+    static const struct levels no_rows;
+
+    return field_added_in(level >= levels->highest ? &no_rows : levels, message, field) > level;
+}
+
 void level_trim(const struct levels *levels, uint32_t level, ProtobufCMessage *message)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
@@ -270,7 +280,7 @@ void level_trim(const struct levels *levels, uint32_t level, ProtobufCMessage *m
 
         if (!is_present(message, field) || is_refused(levels, message, field))
             continue;
-        if (field_added_in(levels, message, field) > level) {
+        if (is_above(levels, level, message, field)) {
             drop_member(message, field);
             continue;
         }
