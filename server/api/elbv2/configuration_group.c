@@ -43,7 +43,7 @@ static Elbv2__ModifyTargetGroupRequest *health_check_of(const Elbv2__CreateTarge
 static int each_target(void *context, const struct target *target)
 {
     struct reading *reading = context;
-    scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+    bool is_lost = false;
     const char *zone = NULL;
     Balancer__Target *out;
     int r;
@@ -52,7 +52,7 @@ static int each_target(void *context, const struct target *target)
         return WALK_CONTINUE;
     r = reading->is_zonal ? target_zone(reading->txn, target, &reading->worker, &zone) : 0;
     if (r >= 0 && target->task_seq)
-        r = table_worker_usage(reading->txn, target->worker_seq, &usage);
+        r = target_cache_is_lost(reading->cache, reading->txn, target->worker_seq, &is_lost);
     if (r < 0)
         return err_up(r);
     out = mem_new(Balancer__Target);
@@ -61,7 +61,7 @@ static int each_target(void *context, const struct target *target)
     out->address = mem_string(target->address);
     out->port = target->port;
     out->is_in_other_zone = zone && strcmp(zone, reading->node->zone) != 0;
-    out->is_on_lost_worker = usage && !usage->connected;
+    out->is_on_lost_worker = is_lost;
     out->draining = target->drain_until_ms != 0;
     out->health = target->health ? target->health->state : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     ADD(reading->group, targets, out);

@@ -26,6 +26,7 @@ static void cached_group_free(void *item)
 void target_cache_fini(struct target_cache *cache)
 {
     tdestroy(cache->groups, cached_group_free);
+    tdestroy(cache->workers, free);
     arena_fini(&cache->arena);
 }
 
@@ -79,4 +80,25 @@ int target_cache_read(struct target_cache *cache, struct txn *txn, const State__
     for (size_t i = 0; i < cached->count && r == 0; i++)
         r = each(context, &cached->targets[i]);
     return r < 0 ? err_up(r) : 0;
+}
+
+int target_cache_is_lost(struct target_cache *cache, struct txn *txn, uint64_t worker_seq,
+                         bool *out)
+{
+    scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+    struct cached_worker {
+        uint64_t seq;
+        bool is_lost;
+    } **found = cache ? tfind(&worker_seq, &cache->workers, numbers_compare) : NULL;
+    int r = found ? 0 : table_worker_usage(txn, worker_seq, &usage);
+
+    if (r < 0)
+        return err_up(r);
+    *out = found ? (*found)->is_lost : usage && !usage->connected;
+    if (cache && !found) {
+        const struct cached_worker worker = {worker_seq, *out};
+
+        must_do(tsearch(mem_copy(&worker, sizeof worker), &cache->workers, numbers_compare));
+    }
+    return 0;
 }

@@ -9,7 +9,7 @@
 /* Initialize to all zeroes. */
 struct target_cache {
     struct arena arena;
-    void *groups; /* A tsearch() tree. */
+    void *groups, *workers; /* tsearch() trees. */
 };
 
 void target_cache_fini(struct target_cache *cache);
@@ -17,6 +17,10 @@ void target_cache_fini(struct target_cache *cache);
 /* Like targets_read(), except that a target's health has no description. `cache` may be NULL. */
 int target_cache_read(struct target_cache *cache, struct txn *txn, const State__TargetGroup *group,
                       int (*each)(void *context, const struct target *target), void *context);
+
+/* Set *out to whether a worker is disconnected. `cache` may be NULL. */
+int target_cache_is_lost(struct target_cache *cache, struct txn *txn, uint64_t worker_seq,
+                         bool *out);
 
 static inline void target_cache_fini_scoped(struct target_cache *cache)
 {

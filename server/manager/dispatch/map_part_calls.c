@@ -114,16 +114,29 @@ static bool may_respond(const struct map_part_calls *calls)
            calls->sent_bytes < TICK_BYTES;
 }
 
-/* News of other workers waits, for the reason in map_pace.h. */
+/* Return the minimum time between two responses to one worker. It grows with the cluster, so that
+ * continuous changes cost a bounded number of responses a second (see also map_pace.h). */
+static uint64_t pause_ms(const struct map_part_calls *calls, enum map_news news)
+{
+    switch (news) {
+    case MAP_NEWS_URGENT:
+        return 0;
+    case MAP_NEWS_MEMBERS:
+        return MIN(calls->server->count, MAP_PAUSE_MAX_MS);
+    case MAP_NEWS_PEERS:
+        return MIN(calls->server->count * MAP_PAUSE_PER_ANSWER_MS, MAP_PAUSE_MAX_MS);
+    case MAP_NEWS_NONE:
+        break;
+    }
+    return WAIT_MS;
+}
+
 static bool is_due(struct map_part_calls *calls, struct waiting *waiting, uint64_t now_ms)
 {
-    uint64_t pause_ms = MIN(calls->server->count * MAP_PAUSE_PER_ANSWER_MS, MAP_PAUSE_MAX_MS);
-
     if (waiting->news_number != calls->index.number)
         waiting->news = map_part_news(&calls->index, &waiting->part);
     waiting->news_number = calls->index.number;
-    return waiting->news == MAP_NEWS_URGENT ||
-           now_ms >= waiting->since_ms + (waiting->news == MAP_NEWS_PEERS ? pause_ms : WAIT_MS);
+    return now_ms >= waiting->since_ms + pause_ms(calls, waiting->news);
 }
 
 static void rotate(struct map_part_calls *calls, uint64_t now_ms)

@@ -55,7 +55,8 @@ struct map_part {
 enum map_news {
     MAP_NEWS_NONE,
     MAP_NEWS_PEERS, /* Only other workers' peers have changed. */
-    MAP_NEWS_URGENT,
+    MAP_NEWS_MEMBERS,
+    MAP_NEWS_URGENT, /* Rules, the worker's own peer, or a wider scope. */
 };
 
 enum map_news map_part_news(struct map_index *index, const struct map_part *part);

@@ -45,18 +45,21 @@ static bool key_has_changed(const struct map_index *index, uint64_t key, uint64_
     return false;
 }
 
-static bool members_have_changed(struct map_index *index, const struct map_part *part)
+static enum map_news news_of_members(struct map_index *index, const struct map_part *part)
 {
+    const Network__Version *known = part->known;
+    bool has_changed =
+        part->wanted->n_keys > 0 && key_has_changed(index, COHORT_UNKNOWN_KEY, known->number);
+
     for (size_t i = 0; i < part->wanted->n_keys; i++) {
         uint64_t key = part->wanted->keys[i];
 
-        if (map_scope_has(part->known->scope, key)
-                ? key_has_changed(index, key, part->known->number)
-                : member_count(index, key) <= MAP_PART_MEMBERS_MAX)
-            return true;
+        if (map_scope_has(known->scope, key))
+            has_changed = has_changed || key_has_changed(index, key, known->number);
+        else if (member_count(index, key) <= MAP_PART_MEMBERS_MAX)
+            return MAP_NEWS_URGENT;
     }
-    return part->wanted->n_keys > 0 &&
-           key_has_changed(index, COHORT_UNKNOWN_KEY, part->known->number);
+    return has_changed ? MAP_NEWS_MEMBERS : MAP_NEWS_NONE;
 }
 
 static bool own_peer_has_changed(const struct map_index *index, const struct map_part *part)
@@ -69,10 +72,14 @@ static bool own_peer_has_changed(const struct map_index *index, const struct map
 
 enum map_news map_part_news(struct map_index *index, const struct map_part *part)
 {
+    enum map_news news;
+
     if (!map_part_is_known(index, part) || index->layout.number > part->known->number ||
-        own_peer_has_changed(index, part) || members_have_changed(index, part))
+        own_peer_has_changed(index, part))
         return MAP_NEWS_URGENT;
-    return index->peers_number > part->known->number ? MAP_NEWS_PEERS : MAP_NEWS_NONE;
+    news = news_of_members(index, part);
+    return news == MAP_NEWS_NONE && index->peers_number > part->known->number ? MAP_NEWS_PEERS
+                                                                              : news;
 }
 
 /* ---- responses */
@@ -145,6 +152,9 @@ static void pack_cohorts(const struct response *response, uint64_t key)
     const struct cohort_list list = cohorts_of_key(&response->index->cohorts, key);
     const Network__Version *since = response->since;
 
+    if (since && map_scope_has(since->scope, key) &&
+        !key_has_changed(response->index, key, since->number))
+        return;
     for (size_t i = 0; i < list.count; i++) {
         struct cohort *cohort = list.items[i];
         const uint64_t *first = selecting_key(cohort, response->scope);
