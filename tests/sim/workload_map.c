@@ -202,7 +202,7 @@ static void report_part(struct world *world, uint32_t node, const Network__Map *
     free(rest.cohorts);
 }
 
-/* A part for which the leader has no news must be right too, in the scope that is still wanted. */
+/* A part for which the leader has no news must be right too. */
 static void update_part(struct map_workload *maps, uint32_t index, const Network__Map *whole)
 {
     struct world *world = maps->workload.world;
@@ -213,8 +213,7 @@ static void update_part(struct map_workload *maps, uint32_t index, const Network
                                   .wanted = wanted};
     scope(buffer_fini) struct buffer packed = {0};
 
-    if (!part.known || !map_scope_covers(wanted, part.known->scope) ||
-        map_part_news(&maps->index, &part) != MAP_NEWS_NONE) {
+    if (!part.known || map_part_news(&maps->index, &part) != MAP_NEWS_NONE) {
         Network__Map *response;
 
         must_do(map_part_pack(&maps->index, &part, &packed));

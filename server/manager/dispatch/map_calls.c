@@ -395,6 +395,7 @@ struct map_calls *map_calls_open(uv_loop_t *loop, struct core *core, struct env 
 void map_calls_notify(struct map_calls *calls)
 {
     watch_server_notify(calls->server);
+    map_part_calls_notify(calls->parts);
 }
 
 void map_calls_close(struct map_calls *calls)

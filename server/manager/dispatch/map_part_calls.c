@@ -50,6 +50,7 @@ struct map_part_calls {
     uint64_t scanned_index; /* Applied index when `index` was last updated. */
     struct buffer response;
     size_t sent_count, sent_bytes; /* In this tick. */
+    size_t quiet_visits; /* Visits in a row without news, since the last change or call. */
     uint64_t next_log_ms;
 };
 
@@ -149,6 +150,8 @@ static void rotate(struct map_part_calls *calls, uint64_t now_ms)
         list_append(&calls->rotation, &waiting->rotation);
         if (is_due(calls, waiting, now_ms))
             respond(calls, waiting);
+        else
+            calls->quiet_visits = waiting->news == MAP_NEWS_NONE ? calls->quiet_visits + 1 : 0;
     }
 }
 
@@ -157,10 +160,13 @@ static void rotate(struct map_part_calls *calls, uint64_t now_ms)
 static void update_index(struct map_part_calls *calls, uint64_t applied_index)
 {
     scope(txn_abort) struct txn *txn = NULL;
+    const uint64_t number = calls->index.number;
     int r = read_stale(calls->env, &txn);
 
     if (r == 0)
         r = map_index_update(&calls->index, txn, TICK_LOADED_MEMBERS);
+    if (calls->index.number != number)
+        calls->quiet_visits = 0;
     calls->scanned_index = r == 0 ? applied_index : 0;
     if (r < 0 && may_log(calls))
         log_error("network.map_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
@@ -184,7 +190,9 @@ static uint64_t tick(void *context)
         update_index(calls, status.applied_index);
     calls->sent_count = calls->sent_bytes = 0;
     rotate(calls, core_loop_now_ms());
-    return POLL_MS;
+    if (!may_respond(calls) || calls->quiet_visits < calls->server->count)
+        return POLL_MS;
+    return watch_server_rest(calls->server, core_loop_now_ms(), POLL_MS);
 }
 
 /* ---- calls */
@@ -205,11 +213,17 @@ void map_part_calls_handle(struct map_part_calls *calls, struct grpc_call *call,
         parked_call_fail(&(*found)->parked, GRPC_CANCELLED, "superseded by a newer call");
     must_do(tsearch(waiting, &calls->by_worker, numbers_compare));
     watch_server_park(calls->server, &waiting->parked, call, waiting->since_ms + WAIT_MS);
+    calls->quiet_visits = 0;
     /* A task may be waiting for a wider scope. */
     if (may_respond(calls) && map_part_is_known(&calls->index, &waiting->part) &&
         !map_scope_covers(request->version->scope, request->scope) &&
         is_due(calls, waiting, waiting->since_ms))
         respond(calls, waiting);
+}
+
+void map_part_calls_notify(struct map_part_calls *calls)
+{
+    watch_server_notify(calls->server);
 }
 
 /* ---- lifecycle */

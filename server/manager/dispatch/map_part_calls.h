@@ -22,5 +22,8 @@ struct map_part_calls *map_part_calls_open(uv_loop_t *loop, struct core *core, s
 void map_part_calls_handle(struct map_part_calls *calls, struct grpc_call *call,
                            Network__WatchRequest *request, uint64_t worker_seq);
 
+/* Report that the tables or the leadership may have changed. */
+void map_part_calls_notify(struct map_part_calls *calls);
+
 /* Fail every call and free `calls`; the loop must keep running until that is done. */
 void map_part_calls_close(struct map_part_calls *calls);

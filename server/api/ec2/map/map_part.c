@@ -59,6 +59,8 @@ static enum map_news news_of_members(struct map_index *index, const struct map_p
         else if (member_count(index, key) <= MAP_PART_MEMBERS_MAX)
             return MAP_NEWS_URGENT;
     }
+    /* A key that stayed in the scope without updates would mislead the next task that needs it. */
+    has_changed |= !map_scope_covers(part->wanted, known->scope);
     return has_changed ? MAP_NEWS_MEMBERS : MAP_NEWS_NONE;
 }
 
