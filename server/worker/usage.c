@@ -27,7 +27,9 @@ static void collect_process(void *context, pid_t pid)
     struct scan *scan = context;
     struct procfs_stat process;
 
-    if (procfs_read_stat(pid, &process) < 0)
+    /* Kernel threads, often most processes, have no session. In a container, the agent and its
+     * children may not have one either. */
+    if ((getsid(pid) == 0 && getsid(0) != 0) || procfs_read_stat(pid, &process) < 0)
         return;
     /* Only a direct child is trusted to name its container in its process name. */
     if (process.parent == getpid())

@@ -4,6 +4,7 @@
 #include <execinfo.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -25,7 +26,7 @@
 
 enum {
     PAGE_BYTES = 4096,
-    WATCHDOG_MS = 100, /* Interval at which the watchdog checks the current entry. */
+    WATCHDOG_MS = 400, /* Interval at which the watchdog checks the current entry. */
     LOOP_MS = 2000,    /* CPU time after which an entry counts as an infinite loop. */
     STACK_BYTES = 64 << 10,
     FRAMES = 32,         /* Maximum depth of the backtrace. */
@@ -50,7 +51,7 @@ struct fatal_note {
     char text[MESSAGE_BYTES]; /* The log line that announces the restart. */
     void *stack; /* Signal stack for the applying thread; NULL if it already had one. */
     pthread_t applier, watcher;
-    atomic_bool stopping;
+    sem_t stop;
     crash_hook *previous_hook;
 };
 
@@ -123,18 +124,24 @@ int fatal_note_applying(struct fatal_note *note, uint64_t index, uint64_t term)
     return 0;
 }
 
+static bool wait_for_stop(struct fatal_note *note)
+{
+    const struct timespec due = clock_deadline(WATCHDOG_MS);
+
+    return sem_clockwait(&note->stop, CLOCK_MONOTONIC, &due) == 0;
+}
+
 /* Watchdog thread: aborts an entry that uses more than LOOP_MS of the applying thread's CPU time,
  * like a failed check. */
 static void *watch(void *context)
 {
     struct fatal_note *note = context;
-    const struct timespec pause = {.tv_nsec = WATCHDOG_MS * 1000000L};
     uint64_t seen = 0, since_ms = 0;
     clockid_t clock;
 
     if (pthread_getcpuclockid(note->applier, &clock) != 0)
         return NULL;
-    while (!atomic_load(&note->stopping)) {
+    do {
         uint64_t index = atomic_load_explicit(&note->page->index, memory_order_relaxed);
 
         if (index != seen || index == 0) {
@@ -144,8 +151,7 @@ static void *watch(void *context)
             pthread_kill(note->applier, SIGABRT);
             return NULL;
         }
-        nanosleep(&pause, NULL);
-    }
+    } while (!wait_for_stop(note));
     return NULL;
 }
 
@@ -229,6 +235,7 @@ static int open_note(struct fatal_note *note, const char *dir, struct fatal_entr
     read_last_crash(note, out_last);
     ensure_signal_stack(note);
     backtrace(&frame, 1); /* The first call loads a library, which a signal handler must not do. */
+    must_succeed(sem_init(&note->stop, 0, 0));
     note->applier = pthread_self();
     return err_new(-pthread_create(&note->watcher, NULL, watch, note));
 }
@@ -260,8 +267,9 @@ void fatal_note_close(struct fatal_note *note)
         return;
     crash_handler_set_hook(note->previous_hook);
     the_note = NULL;
-    atomic_store(&note->stopping, true);
+    must_succeed(sem_post(&note->stop));
     must_succeed(pthread_join(note->watcher, NULL));
+    sem_destroy(&note->stop);
     munmap(note->page, PAGE_BYTES);
     if (note->stack)
         must_succeed(sigaltstack(&none, NULL));
