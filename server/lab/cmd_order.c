@@ -341,8 +341,11 @@ static json_t *run_order(int argc, char **argv, struct invocation *invocation)
     char *dir;
 
     read_arguments(argc, argv, invocation);
-    if (strcmp(invocation->spec->command, "capacity") == 0 && getenv("CAPACITY_ZONES"))
+    if (strcmp(invocation->spec->command, "capacity") == 0 && getenv("CAPACITY_ZONES")) {
         invocation->args[invocation->count++] = getenv("CAPACITY_ZONES");
+        if (getenv("CAPACITY_ENCRYPTED"))
+            invocation->args[invocation->count++] = "encrypted";
+    }
     dir = lab_dir_path(argv[0], invocation->dir);
     if (!dir)
         return NULL;

@@ -29,7 +29,7 @@
 #include "server/lab/containers.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/leftovers.h"
-#include "server/lab/hardware/disk_image.h"
+#include "server/worker/volumes/disk_image.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
 #include "server/lab/links/acceptor.h"

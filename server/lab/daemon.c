@@ -22,6 +22,7 @@
 #include "server/lab/object_store.h"
 #include "server/lab/orders.h"
 #include "server/lab/spares.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 enum {
     STEP_MS = 20,
@@ -288,6 +289,9 @@ static char *start_lab(struct daemon *daemon)
 
     if (r < 0)
         return failure("the control socket", r);
+    r = encrypted_disk_create_key(daemon->dir);
+    if (r < 0)
+        return failure("the storage key", r);
     r = object_store_open(&daemon->loop, daemon->dir, &daemon->object_store);
     if (r < 0)
         return failure("the S3 store (CAIS_LAB_WEED)", r);

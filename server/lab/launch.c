@@ -8,6 +8,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/task/provider.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 enum {
     HEALTHY_AFTER_MS = 500,    /* RUNNING tasks accept connections. */
@@ -133,8 +134,8 @@ static void add_manager(struct launch *launch, const struct layout *layout, size
         add_flag(launch, "--experiment-limit", mem_string("100"));
     if (!getenv("CAIS_RDS_FILE_SYSTEM"))
         add_flag(launch, "--rds-file-system", mem_string("fs-rds"));
-    if (!getenv("CAIS_RDS_ENCRYPTION"))
-        add_flag(launch, "--rds-encryption", mem_string("waived"));
+    if (!getenv("CAIS_RDS_ENCRYPTION") && encrypted_disk_is_offered(dir))
+        add_flag(launch, "--rds-encryption", mem_string("lab"));
     if (!getenv("CAIS_RDS_BACKUPS"))
         add_flag(launch, "--rds-backups", mem_format("%s/rds-backups", dir));
     if (options->spare_workers > 0)

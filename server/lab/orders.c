@@ -22,7 +22,7 @@
 #include "server/lab/spares.h"
 #include "server/lab/status.h"
 
-enum { ARGS_MAX = 5, DELAY_MAX_MS = 60 * 1000 };
+enum { ARGS_MAX = 6, DELAY_MAX_MS = 60 * 1000 };
 
 /* A request, and the response being built for it. */
 struct order {
@@ -469,7 +469,7 @@ static void grow(struct order *order, const struct layout_pool *pool, const char
 
     if (number_parse_u32(count, 0, UINT32_MAX, &total))
         order->error =
-            spares_grow(order->daemon, pool, total, order->arg_count > 4 ? order->args[4] : NULL);
+            spares_grow(order->daemon, pool, total, order->arg_count > 4 ? order->args[4] : NULL, order->arg_count > 5);
     else
         refuse(order, "%s: expected a number of workers", count);
 }
@@ -511,7 +511,7 @@ static const struct {
     {"restore-zone", 1, 1, order_restore_zone},
     {"inject", 1, 1, order_inject},
     {"withdraw", 1, 1, order_withdraw},
-    {"capacity", 4, 5, order_capacity},
+    {"capacity", 4, 6, order_capacity},
 };
 
 static bool read_order(struct order *order, const json_t *request)

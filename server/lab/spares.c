@@ -2,6 +2,8 @@
 
 #include <signal.h>
 #include <string.h>
+#include <unistd.h>
+#include <sys/stat.h>
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
@@ -10,6 +12,8 @@
 #include "server/lab/lab_dir.h"
 #include "server/lab/launch.h"
 #include "server/lab/machine.h"
+#include "server/worker/volumes/encrypted_disk.h"
+#include "server/worker/volumes/disk_image.h"
 
 bool spare_is_unused(const struct daemon *daemon, size_t node)
 {
@@ -61,16 +65,30 @@ static bool choose(const struct daemon *daemon, const unsigned *in_zone, const c
     return found;
 }
 
-/* A worker stays in the cluster that it joined, so it needs a new directory to join another. A
- * group's instance is always a new machine. */
-static int start(struct daemon *daemon, size_t node, const struct layout_pool *pool, bool is_new)
+/* Give a spare worker an empty directory. The caller frees the error message. */
+static char *renew(const struct daemon *daemon, size_t node, bool encrypts)
 {
     scope(text_free) char *dir = daemon_node_dir(daemon, node);
-    struct layout_pool *node_pool = record_spare(daemon->record, node);
-    int r = !is_new && strcmp(node_pool->cluster, pool->cluster) == 0 ? 0 : lab_dir_purge(dir);
+    scope(text_free) char *image = mem_format("%s" DISK_IMAGE_SUFFIX, dir), *problem = NULL;
+    int r = disk_image_unmount(dir);
 
+    if (r == 0)
+        r = lab_dir_purge(dir);
     if (r < 0)
-        return err_up(r);
+        return mem_format("%s cannot be removed: %s", dir, strerror(-r));
+    unlink(image);
+    problem = encrypts ? encrypted_disk_provide(daemon->dir, dir) : NULL;
+    if (problem)
+        return mem_format("Ebs.Encrypted: %s", problem);
+    chmod(dir, 0700);
+    return NULL;
+}
+
+static int start(struct daemon *daemon, size_t node, const struct layout_pool *pool)
+{
+    struct layout_pool *node_pool = record_spare(daemon->record, node);
+    int r;
+
     *node_pool = *pool;
     r = supervisor_start(daemon->supervisor, node);
     if (r < 0)
@@ -79,7 +97,7 @@ static int start(struct daemon *daemon, size_t node, const struct layout_pool *p
 }
 
 char *spares_grow(struct daemon *daemon, const struct layout_pool *pool, unsigned total,
-                  const char *zones)
+                  const char *zones, bool encrypts)
 {
     const struct layout *layout = daemon->layout;
     unsigned in_zone[LAYOUT_ZONES_MAX] = {0}, count = 0;
@@ -92,6 +110,7 @@ char *spares_grow(struct daemon *daemon, const struct layout_pool *pool, unsigne
     }
     for (; count < total; count++) {
         size_t node = 0;
+        char *problem = NULL;
         int r;
 
         if (!choose(daemon, in_zone, zones, &node))
@@ -99,7 +118,12 @@ char *spares_grow(struct daemon *daemon, const struct layout_pool *pool, unsigne
                               "left in %s with power; a new lab can have more: --spare-workers",
                               pool->name, count, total, layout->options.spare_workers,
                               zones ? zones : "a zone");
-        r = start(daemon, node, pool, zones != NULL);
+        /* A group's instance is a new machine, and a worker cannot join another cluster. */
+        if (zones || strcmp(record_spare(daemon->record, node)->cluster, pool->cluster) != 0)
+            problem = renew(daemon, node, encrypts);
+        if (problem)
+            return problem;
+        r = start(daemon, node, pool);
         if (r < 0)
             return mem_format("%s cannot be started: %s", layout->nodes[node].name, strerror(-r));
         in_zone[layout->nodes[node].zone]++;

@@ -255,7 +255,7 @@ const struct flag manager_flags[] = {
      FIELD(rds.file_system)},
     {"rds-encryption", "MODE",
      "for DB instances with StorageEncrypted: none refuses them; disks declares that the workers' "
-     "disks and the shared file system are encrypted; waived accepts them unencrypted [none]",
+     "disks and the shared file system are encrypted; lab uses a lab's encrypted disks [none]",
      FIELD(rds.encryption)},
     {"rds-backups", "REPOSITORY", "the restic repository for new DB snapshots [none]",
      FIELD(rds.backups)},
@@ -402,12 +402,12 @@ static char *check_acme(const struct manager_options *options)
 
 static char *check_rds(const struct manager_options *options)
 {
-    static const char *const encryptions[] = {"none", "disks", "waived", NULL};
+    static const char *const encryptions[] = {"none", "disks", "lab", NULL};
     const char *backups = options->rds.backups;
     scope(text_free) char *hidden = backups ? repository_hide(backups) : NULL;
 
     if (options->rds.encryption && !text_in_list(options->rds.encryption, encryptions))
-        return mem_string("--rds-encryption must be none, disks or waived");
+        return mem_string("--rds-encryption must be none, disks or lab");
     if (options->rds.file_system && !efs_id_is_valid(options->rds.file_system, "fs-"))
         return mem_string("--rds-file-system must be an id such as fs-databases");
     if (backups && repository_problem(backups))

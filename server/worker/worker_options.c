@@ -7,6 +7,7 @@
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
 #include <unistd.h>
+#include <libgen.h>
 
 #include "proto/arn/arn.h"
 #include "proto/balancing/node_addresses.h"
@@ -34,6 +35,7 @@
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/volumes/task_disk.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 enum {
     CPU_UNITS = 1024, /* CPU units per core. */
@@ -227,6 +229,15 @@ static void add_file_system(struct argp_state *state, struct worker_options *out
         add_efs_attribute(state, out, id, EFS_AT_REST);
 }
 
+static void add_lab_file_systems(struct argp_state *state, struct worker_options *out)
+{
+    scope(text_free) char *path = mem_string(out->file_systems.lab);
+
+    add_built_in(out, EFS_ANY_ATTRIBUTE, NULL);
+    if (!out->file_systems.pool.file_system && encrypted_disk_is_offered(dirname(path)))
+        add_efs_attribute(state, out, EFS_POOL, EFS_AT_REST);
+}
+
 static void add_file_systems(struct argp_state *state, struct worker_options *out)
 {
     struct file_system_settings *all = &out->file_systems;
@@ -236,7 +247,7 @@ static void add_file_systems(struct argp_state *state, struct worker_options *ou
     if (all->lab && *all->lab != '/')
         settings_error(state, "--lab-file-systems: \"%s\" is not an absolute path", all->lab);
     if (all->lab)
-        add_built_in(out, EFS_ANY_ATTRIBUTE, NULL);
+        add_lab_file_systems(state, out);
     if (all->pool.file_system)
         add_file_system(state, out, &all->pool);
     for (size_t i = 0; i < all->count; i++)

@@ -12,6 +12,7 @@
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
 #include "server/api/text.h"
+#include "proto/task/lab_encryption.h"
 
 #define REQUEST(NAME) COMMAND__CHANGE_FILE_SYSTEM__REQUEST_##NAME
 #define refuse(a, name, ...)                                                                       \
@@ -87,12 +88,11 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 
 static int check_pool(struct apply *a, bool encrypted)
 {
-    const char *attributes[] = {EFS_ANY_ATTRIBUTE, encrypted ? EFS_ATTRIBUTE EFS_POOL
-                                                       "." EFS_AT_REST
-                                                             : EFS_ATTRIBUTE EFS_POOL};
+    static const char *const plain[] = {EFS_ANY_ATTRIBUTE, EFS_ATTRIBUTE EFS_POOL, NULL};
+    static const char *const at_rest[] = {EFS_ATTRIBUTE EFS_POOL "." EFS_AT_REST, NULL};
 
-    for (size_t i = 0; i < sizeof attributes / sizeof *attributes; i++) {
-        struct pool_search search = {.attribute = attributes[i]};
+    for (const char *const *name = encrypted ? at_rest : plain; *name; name++) {
+        struct pool_search search = {.attribute = *name};
         int r = table_workers_containing(a->txn, search.attribute, each_worker, &search);
 
         if (r < 0 || search.found)
@@ -102,7 +102,7 @@ static int check_pool(struct apply *a, bool encrypted)
                   "No worker has storage for this file system: give workers --file-system-pool "
                   "HOST:/EXPORT%s.",
                   encrypted ? ". Encrypted needs the option " EFS_AT_REST
-                              ", for a server that encrypts its disks"
+                              ", for a server that encrypts its disks, or a lab with " LAB_ENCRYPTION_NEEDS
                             : "");
 }
 

@@ -13,6 +13,7 @@
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/state/zones.h"
+#include "proto/task/lab_encryption.h"
 
 enum { MYSQL_USER_CHARS = 32 };
 
@@ -132,6 +133,8 @@ static int resolve_multi_az(struct apply *a, Database__Instance *instance)
     scope(db_parts_fini) struct db_parts parts = {0};
     int r = db_setting(a, "rds-file-system", &file_system);
 
+    if (text_ends_with(instance->part_name, LAB_ENCRYPTED))
+        text_set(&file_system, LAB_ENCRYPTED_DATABASES);
     if (r == 0 && !file_system)
         return db_refuse_combination(
             a, "MultiAZ needs a file system that the workers of several zones share: name it with "
@@ -164,13 +167,13 @@ static int resolve_encryption(struct apply *a, Database__Instance *instance)
     scope(text_free) char *encryption = NULL;
     int r = db_setting(a, "rds-encryption", &encryption);
 
-    instance->is_encryption_waived = text_equals(encryption, "waived");
-    if (r < 0 || instance->is_encryption_waived || text_equals(encryption, "disks"))
+    if (text_equals(encryption, "lab"))
+        text_set(&instance->part_name, apply_text(a, "%s" LAB_ENCRYPTED, instance->part_name));
+    if (r < 0 || text_in_list(encryption, CHOICES("lab", "disks")))
         return err_up(r);
     return db_refuse_combination(
-        a, "StorageEncrypted: Cais does not encrypt a database's files. If the workers' disks are "
-           "encrypted, run `cais settings set rds-encryption=disks`. To go on without "
-           "encryption, as in a lab, set it to `waived`.");
+        a, "StorageEncrypted: Cais encrypts a database's files only in a lab with " LAB_ENCRYPTION_NEEDS ". If the workers' disks are "
+           "encrypted, run `cais settings set rds-encryption=disks`.");
 }
 
 /* As in AWS, backups are kept for one day by default, but only if there is a place for them. */
@@ -243,10 +246,10 @@ int db_resolve_settings(struct apply *a, Database__Instance *instance)
         r = resolve_subnets(a, instance);
     if (r == 0)
         r = resolve_network(a, instance);
-    if (r == 0 && spec->multi_az && !*instance->file_system)
-        r = resolve_multi_az(a, instance);
     if (r == 0 && spec->storage_encrypted && instance->generation == 0)
         r = resolve_encryption(a, instance);
+    if (r == 0 && spec->multi_az && !*instance->file_system)
+        r = resolve_multi_az(a, instance);
     return out_up(r != 0 ? r : resolve_backups(a, spec));
 }
 

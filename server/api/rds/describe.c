@@ -133,9 +133,6 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
     add_info(out, "engine", true,
              mem_format("The image is %s (setting rds-image-%s). Its log: cais logs %s",
                         instance->image, spec->engine, instance->part_name));
-    add_ignored(out, instance->is_encryption_waived,
-                "StorageEncrypted: the data is NOT encrypted, because the setting "
-                "rds-encryption was `waived`.");
     add_ignored(out, spec->publicly_accessible,
                 "PubliclyAccessible: it has only a private address.");
     add_ignored(out, spec->monitoring_interval > 0 || spec->enable_performance_insights,

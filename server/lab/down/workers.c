@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "server/base/log.h"
 #include "server/cli/logs/task_files.h"
-#include "server/lab/hardware/disk_image.h"
+#include "server/worker/volumes/disk_image.h"
 #include "server/lab/machine.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_files.h"
@@ -129,6 +129,17 @@ static void clear_filter(const char *worker_dir)
     unlink(applied);
 }
 
+static void unmount_disks_in(const char *dir)
+{
+    scope(directory_close) DIR *listing = opendir(dir);
+
+    for (const char *name; (name = directory_read(listing, NULL));) {
+        scope(text_free) char *path = mem_format("%s/%s", dir, name);
+
+        log_failure(path, disk_image_unmount(path));
+    }
+}
+
 static void clear_worker(void *context, const char *worker_dir)
 {
     (void)context;
@@ -137,7 +148,7 @@ static void clear_worker(void *context, const char *worker_dir)
     private_files_close(worker_dir);
     log_failure(worker_dir, network_leave(worker_dir));
     clear_filter(worker_dir);
-    log_failure(worker_dir, disk_image_unmount(worker_dir));
+    unmount_disks_in(worker_dir);
 }
 
 /* `context` is the lab's directory. */
@@ -155,6 +166,10 @@ static void clear_orphan(void *context, const char *worker_dir)
 
 void workers_clear(const char *dir)
 {
+    scope(text_free) char *file_systems = mem_format("%s/file-systems", dir);
+
     each_worker(dir, clear_worker, NULL);
     log_failure(dir, worker_net_each_orphan(clear_orphan, (char *)dir));
+    unmount_disks_in(file_systems);
+    unmount_disks_in(dir);
 }

@@ -1,6 +1,7 @@
 /*
  * The disks that hold the shared volumes of a lab's workers (disk_image.h), and what power cuts and
- * disk faults do to them. Workers have disks only with layout_options.disks.
+ * disk faults do to them. Workers have disks only with layout_options.disks. Encrypted disks
+ * (encrypted_disk.h) need no option, and only power cuts affect them.
  */
 #pragma once
 

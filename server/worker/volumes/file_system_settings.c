@@ -8,6 +8,7 @@
 #include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/efs/efs_volume.h"
+#include "proto/task/lab_encryption.h"
 
 enum {
     TIMEOUT_S = 30,
@@ -338,6 +339,18 @@ void file_system_settings_fini(struct file_system_settings *settings)
 
 /* ---- volumes */
 
+/* An encrypted one is a mount point, so that nothing is written while its disk is missing. */
+static Supervise__FileSystem *lab_file_system_new(const char *lab, const char *id)
+{
+    Supervise__FileSystem *file_system = file_system_new();
+
+    file_system->id = mem_string(id);
+    file_system->source = mem_format("%s/%s", lab, id);
+    if (text_ends_with(id, LAB_ENCRYPTED))
+        file_system->mount_point = mem_string(file_system->source);
+    return file_system;
+}
+
 static char *resolve_file_system(const struct file_system_settings *settings,
                                  const Ecs__EFSVolumeConfiguration *efs,
                                  Supervise__FileSystem **out)
@@ -348,9 +361,7 @@ static char *resolve_file_system(const struct file_system_settings *settings,
     if (!setting && !settings->lab)
         return mem_format("this worker has no %s (cais worker --file-system)", id);
     if (!setting) {
-        *out = file_system_new();
-        (*out)->id = mem_string(id);
-        (*out)->source = mem_format("%s/%s", settings->lab, id);
+        *out = lab_file_system_new(settings->lab, id);
         (*out)->creates = true;
         (*out)->mode = 0755;
         return NULL;
@@ -413,6 +424,13 @@ char *file_system_settings_resolve(const struct file_system_settings *settings,
 
 /* ---- file systems of the EFS API */
 
+Supervise__FileSystem *file_system_settings_pool(const struct file_system_settings *settings, bool is_encrypted)
+{
+    if (settings->pool.file_system)
+        return (Supervise__FileSystem *)message_copy(&settings->pool.file_system->base);
+    return lab_file_system_new(settings->lab, is_encrypted ? EFS_POOL LAB_ENCRYPTED : EFS_POOL);
+}
+
 static char *check_pool(const struct file_system_settings *settings,
                         const Ecs__EFSVolumeConfiguration *efs, const Fs__Grant *grant)
 {
@@ -447,7 +465,6 @@ static char *resolve_grant(const struct file_system_settings *settings,
                            const Ecs__EFSVolumeConfiguration *efs, const Fs__Grant *grant,
                            Supervise__FileSystem **out)
 {
-    const Supervise__FileSystem *pool = settings->pool.file_system;
     scope(text_free) char *root = efs_path_normalize(grant->root);
     char *problem =
         root ? check_pool(settings, efs, grant) : mem_string("a root directory is not valid");
@@ -455,9 +472,7 @@ static char *resolve_grant(const struct file_system_settings *settings,
 
     if (problem)
         return problem;
-    file_system = pool ? (Supervise__FileSystem *)message_copy(&pool->base) : file_system_new();
-    if (!pool)
-        file_system->source = mem_format("%s/" EFS_POOL, settings->lab);
+    file_system = file_system_settings_pool(settings, grant->encrypted);
     message_set_text(&file_system->id, mem_string(efs->file_system_id));
     message_set_text(&file_system->volume, mem_string(grant->volume));
     message_set_text(&file_system->root, mem_format("/%s%s", efs->file_system_id, root));

@@ -12,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <libgen.h>
 
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
@@ -20,6 +21,8 @@
 #include "server/worker/volumes/file_system_root.h"
 #include "server/worker/volumes/file_system_settings.h"
 #include "storage/files/file.h"
+#include "server/worker/volumes/encrypted_disk.h"
+#include "proto/base/text.h"
 
 enum {
     CLONE_TREE = OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE,
@@ -80,17 +83,33 @@ static bool maps_ids(int root)
     return tree >= 0 && map_user(tree, &same, &same, false) == 0;
 }
 
+static char *provide_lab_disk(const Supervise__FileSystem *file_system)
+{
+    scope(text_free) char *path = mem_string(file_system->mount_point);
+
+    if (!text_ends_with(path, LAB_ENCRYPTED))
+        return NULL;
+    return encrypted_disk_provide(dirname(dirname(path)), file_system->mount_point);
+}
+
+char *file_systems_open(const Supervise__FileSystem *file_system, const char *task_id, const char *mount_path, int *out_fd)
+{
+    char *problem;
+
+    if (file_system_is_export(file_system))
+        problem = unshare(CLONE_NEWNS) < 0 ? failure("mount namespace") : stop_mount_propagation();
+    else
+        problem = provide_lab_disk(file_system);
+    return problem ? problem : file_system_root_open(file_system, task_id, mount_path, out_fd);
+}
+
 static char *probe(const Supervise__Spec *spec, const Supervise__FileSystem *file_system,
                    const char *mount_path, bool *out_maps_ids)
 {
     scope(file_close) int root = -1;
     struct statx st;
-    char *problem = NULL;
+    char *problem = file_systems_open(file_system, spec->task_id, mount_path, &root);
 
-    if (file_system_is_export(file_system))
-        problem = unshare(CLONE_NEWNS) < 0 ? failure("mount namespace") : stop_mount_propagation();
-    if (!problem)
-        problem = file_system_root_open(file_system, spec->task_id, mount_path, &root);
     if (problem)
         return problem;
     /* Until now the kernel may have answered from its cache. */

@@ -1,7 +1,7 @@
 /*
  * Provides a task's volumes that have an efsVolumeConfiguration, at tasks/ID/volumes/NAME.
  *
- * The agent never touches such a file system, and nothing is ever mounted in the host's mount
+ * The agent never touches such a file system, and only a lab's disks are mounted in the host's
  * namespace. First a child of the task's supervisor probes each one, with a timeout. A plain
  * process then gets a symlink. A container mounts the file system again in its own mount namespace,
  * so that the mount disappears with its last process.
@@ -18,6 +18,10 @@
 
 #include "proto/supervise.pb-c.h"
 #include "server/worker/volumes/volumes.h"
+
+/* Like file_system_root_open(), for a short-lived process in the host's mount namespace, which it
+ * may leave. */
+char *file_systems_open(const Supervise__FileSystem *file_system, const char *task_id, const char *mount_path, int *out_fd);
 
 /* Probe the task's file systems, create their root directories, and set their maps_ids. Call in the
  * task's directory, before preparing anything else. A failure may leave a killed child that does

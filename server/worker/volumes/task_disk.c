@@ -2,9 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fscrypt.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 
@@ -13,6 +11,7 @@
 #include "server/base/program.h"
 #include "server/base/program_path.h"
 #include "storage/files/file.h"
+#include "server/worker/volumes/fscrypt.h"
 
 enum { PROGRAM_TIMEOUT_MS = 120000 };
 
@@ -45,33 +44,13 @@ static char *format(const char *image, int32_t size_gib)
                                 "-Elazy_itable_init,nodiscard,num_backup_sb=0", image, NULL});
 }
 
-static int add_random_key(int dir, uint8_t out_identifier[FSCRYPT_KEY_IDENTIFIER_SIZE])
-{
-    struct fscrypt_add_key_arg *key = mem_zeroed(1, sizeof *key + FSCRYPT_MAX_KEY_SIZE);
-    int r = 0;
-
-    key->key_spec.type = FSCRYPT_KEY_SPEC_TYPE_IDENTIFIER;
-    key->raw_size = FSCRYPT_MAX_KEY_SIZE;
-    if (getentropy(key->raw, key->raw_size) < 0 || ioctl(dir, FS_IOC_ADD_ENCRYPTION_KEY, key) < 0)
-        r = err_new(-errno);
-    memcpy(out_identifier, key->key_spec.u.identifier, FSCRYPT_KEY_IDENTIFIER_SIZE);
-    explicit_bzero(key->raw, FSCRYPT_MAX_KEY_SIZE);
-    free(key);
-    return r;
-}
-
 static int encrypt_directory(const char *path)
 {
-    struct fscrypt_policy_v2 policy = {.version = FSCRYPT_POLICY_V2,
-                                       .contents_encryption_mode = FSCRYPT_MODE_AES_256_XTS,
-                                       .filenames_encryption_mode = FSCRYPT_MODE_AES_256_CTS,
-                                       .flags = FSCRYPT_POLICY_FLAGS_PAD_32};
-    scope(file_close) int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int r = dir < 0 ? err_new(-errno) : add_random_key(dir, policy.master_key_identifier);
+    uint8_t key[FSCRYPT_MAX_KEY_SIZE];
+    int r = getentropy(key, sizeof key) < 0 ? err_new(-errno) : fscrypt_unlock(path, key);
 
-    if (r < 0)
-        return err_up(r);
-    return ioctl(dir, FS_IOC_SET_ENCRYPTION_POLICY, &policy) < 0 ? err_new(-errno) : 0;
+    explicit_bzero(key, sizeof key);
+    return err_up(r);
 }
 
 /* The directory gets its name last, so that nothing can find it unencrypted. */

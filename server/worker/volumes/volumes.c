@@ -24,6 +24,7 @@
 #include "server/worker/volumes/task_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 enum {
     COPY_TIMEOUT_MS = 600000, /* An image may contain a whole database. */
@@ -172,8 +173,9 @@ char *volumes_stored_name(const Supervise__Spec *spec, const Ecs__Volume *volume
 static char *own_path(const Supervise__Spec *spec, const Ecs__Volume *volume)
 {
     scope(text_free) char *name = volumes_stored_name(spec, volume);
+    scope(text_free) char *home = volume_home_of("../..", name);
 
-    return path_in(is_shared(volume) ? "../.." : ".", name);
+    return path_in(is_shared(volume) ? home : ".", name);
 }
 
 /* Return the path for an image's VOLUME. Volume names cannot contain '@', so it cannot collide. */
@@ -240,7 +242,10 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
 {
     const char *directory = volume_directory(volume);
     const char *options = volume_memory_options(volume);
+    char *problem = is_shared(volume) ? volume_home_provide("../..", volume->name) : NULL;
 
+    if (problem)
+        return problem;
     if (volume->configured_at_launch)
         return provide_disk(spec, container, point, out);
     if (host_volumes_contain(spec, volume->name)) {
@@ -282,7 +287,8 @@ int volumes_clean_up(const Supervise__Spec *spec)
 
     for (size_t i = 0; i < spec->definition->n_volumes && r == 0; i++) {
         scope(text_free) char *name = volumes_stored_name(spec, spec->definition->volumes[i]);
-        scope(text_free) char *temp_path = mem_format("../../volumes/%s.%s", name, spec->task_id);
+        scope(text_free) char *home = volume_home_of("../..", name);
+scope(text_free) char *temp_path = mem_format("%s/volumes/%s.%s", home, name, spec->task_id);
 
         r = tree_remove(temp_path);
     }

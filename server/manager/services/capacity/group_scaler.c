@@ -131,6 +131,7 @@ static bool order_machines(const struct evaluation *e, size_t missing, char **ou
     scope(text_free) char *image = mem_format("CAPACITY_IMAGE_ID=%s", group->launch->image_id);
     scope(buffer_fini) struct buffer zones = {0};
     scope(text_free) char *count = NULL;
+    const char *encrypted = group->launch->encrypted ? "CAPACITY_ENCRYPTED=true" : NULL;
     size_t total = missing;
 
     for (size_t i = 0; i < group->spec->n_availability_zones; i++)
@@ -143,7 +144,7 @@ static bool order_machines(const struct evaluation *e, size_t missing, char **ou
     return capacity_command_run(
         e->scaler->command,
         &(struct capacity_order){"grow", group->launch->cluster, group->name, count,
-                                 (const char *const[]){buffer_text(&zones), type, image, NULL},
+                                 (const char *const[]){buffer_text(&zones), type, image, encrypted, NULL},
                                  out_problem},
         &e->known->grow);
 }

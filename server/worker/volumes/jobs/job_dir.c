@@ -10,10 +10,11 @@
 #include "proto/base/number.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
-char *job_dir_path(const char *dir, uint64_t job_id)
+char *job_dir_path(const char *home, uint64_t job_id)
 {
-    return mem_format("%s/volumes/.jobs/%" PRIu64, dir, job_id);
+    return mem_format("%s/volumes/.jobs/%" PRIu64, home, job_id);
 }
 
 int job_dir_lock(const char *path, int *out_fd)
@@ -29,15 +30,26 @@ int job_dir_lock(const char *path, int *out_fd)
     return 0;
 }
 
-int job_dir_each(const char *dir, void (*each)(void *context, uint64_t job_id), void *context)
+static int visit_home(const char *home, job_dir_visitor *each, void *context)
 {
-    scope(text_free) char *path = mem_format("%s/volumes/.jobs", dir);
+    scope(text_free) char *path = mem_format("%s/volumes/.jobs", home);
     scope(directory_close) DIR *jobs = NULL;
     int r = directory_open(path, &jobs);
     uint64_t id;
 
-    for (const char *name; (name = directory_read(jobs, &r));)
+    for (const char *name; (name = directory_read(jobs, &r));) {
+        scope(text_free) char *job_path = mem_format("%s/%s", path, name);
+
         if (number_parse(name, 0, UINT64_MAX, &id))
-            each(context, id);
+            each(context, id, job_path);
+    }
     return err_up(r);
+}
+
+int job_dir_each(const char *dir, job_dir_visitor *each, void *context)
+{
+    scope(text_free) char *encrypted = volume_home(dir, true);
+    int r = visit_home(dir, each, context);
+
+    return err_up(r < 0 ? r : visit_home(encrypted, each, context));
 }

@@ -23,6 +23,7 @@
 #include "server/base/clock.h"
 #include "server/worker/supervisor/process.h"
 #include "server/worker/volumes/jobs/job_dir.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 enum {
     AGENT_FD = STDIN_FILENO,
@@ -87,11 +88,12 @@ bool step_is_cancelled(void)
 
 static _Noreturn void run_child(const Volume__StepStart *start, step_function *run, pid_t parent)
 {
+    const char *home = volume_home_of(start->dir, start->order->volume);
     const struct step step = {
         .order = start->order,
         .start = start,
-        .volume_path = mem_format("%s/volumes/%s", start->dir, start->order->volume),
-        .job_path = job_dir_path(start->dir, start->order->job_id),
+        .volume_path = mem_format("%s/volumes/%s", home, start->order->volume),
+        .job_path = job_dir_path(home, start->order->job_id),
         .lock_fd = LOCK_FD,
     };
 

@@ -19,6 +19,7 @@
 #include "server/worker/volumes/jobs/step.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 #define LISTEN  VOLUME__STEP__STEP_LISTEN
 #define COPY    VOLUME__STEP__STEP_COPY
@@ -213,13 +214,15 @@ static bool must_wait_for_tasks(const struct step_runner *runner, const struct j
 /* The job stays due while tasks or an earlier step's processes are in the way. */
 static void try_to_start(const struct step_runner *runner, struct job *job)
 {
-    scope(text_free) char *path = job_dir_path(runner->config.dir, job->order->job_id);
+    scope(text_free) char *home = volume_home_of(runner->config.dir, job->order->volume);
+scope(text_free) char *path = job_dir_path(home, job->order->job_id), *problem = NULL;
     scope(file_close) int lock_fd = -1;
     int r;
 
     if (must_wait_for_tasks(runner, job))
         return;
-    r = directory_make(path);
+    problem = volume_home_provide(runner->config.dir, job->order->volume);
+    r = problem ? -ENOKEY : directory_make(path);
     if (r == 0)
         r = job_dir_lock(path, &lock_fd);
     if (r == JOB_DIR_HELD)
@@ -230,7 +233,7 @@ static void try_to_start(const struct step_runner *runner, struct job *job)
     if (r == 0)
         return;
     hang_up(job);
-    set_failure(job, mem_format("the worker cannot start the step in %s: %s", path, strerror(-r)));
+    set_failure(job, mem_format("the worker cannot start the step in %s: %s", path, problem ? problem : strerror(-r)));
 }
 
 /* Return whether the process has ended. If it was killed, the rest of its group is killed too. */
@@ -332,11 +335,10 @@ void step_runner_set_orders(struct step_runner *runner, Volume__Order *const *or
 
 /* ---- polling */
 
-static void discard_if_stray(void *context, uint64_t job_id)
+static void discard_if_stray(void *context, uint64_t job_id, const char *path)
 {
     struct step_runner *runner = context;
     const struct job *job = find_job(runner, job_id);
-    scope(text_free) char *path = job_dir_path(runner->config.dir, job_id);
     scope(file_close) int lock_fd = -1;
 
     if (job && !job->is_withdrawn)

@@ -12,6 +12,7 @@
 #include "proto/limits/volumes.h"
 #include "proto/task/volume_name.h"
 #include "storage/files/directory.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 enum {
     FIRST_INTERVAL_MS = 2000,
@@ -70,16 +71,26 @@ static int add_entry(const struct listing *old, DIR *dir, const char *name, stru
     return 0;
 }
 
-int listing_read(struct listing *listing)
+static int add_entries(const struct listing *old, bool is_encrypted, struct listing *fresh)
 {
-    scope(text_free) char *path = mem_format("%s/volumes", listing->dir);
+    scope(text_free) char *home = volume_home(old->dir, is_encrypted);
+    scope(text_free) char *path = mem_format("%s/volumes", home);
     scope(directory_close) DIR *dir = NULL;
-    struct listing fresh = {0};
     int r = directory_open(path, &dir);
 
-    for (const char *name; r == 0 && !fresh.is_truncated && (name = directory_read(dir, &r));)
-        if (volume_name_is_valid(name))
-            r = add_entry(listing, dir, name, &fresh);
+    for (const char *name; r == 0 && !fresh->is_truncated && (name = directory_read(dir, &r));)
+        if (volume_name_is_valid(name) && volume_is_encrypted(name) == is_encrypted)
+            r = add_entry(old, dir, name, fresh);
+    return err_up(r);
+}
+
+int listing_read(struct listing *listing)
+{
+    struct listing fresh = {0};
+    int r = add_entries(listing, false, &fresh);
+
+    if (r == 0)
+        r = add_entries(listing, true, &fresh);
     free_items(r < 0 ? &fresh : listing);
     if (r < 0)
         return err_up(r);
@@ -115,7 +126,8 @@ static struct listed_volume *most_due(const struct listing *listing)
 
 static void start_measuring(struct listing *listing, struct listed_volume *item, uint64_t now_ms)
 {
-    scope(text_free) char *path = mem_format("%s/volumes/%s/.", listing->dir, item->name);
+    scope(text_free) char *home = volume_home_of(listing->dir, item->name);
+scope(text_free) char *path = mem_format("%s/volumes/%s/.", home, item->name);
     const char *const argv[] = {"du", "-s", "-x", "-k", path, NULL};
 
     if (chore_start(&listing->chore, NULL, argv) < 0) {

@@ -16,6 +16,7 @@
 #include "server/base/log.h"
 #include "server/worker/volumes/sync/local_users.h"
 #include "storage/files/directory.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 #define ASIDE_PREFIX ".removed-"
 
@@ -25,9 +26,9 @@ struct removal {
     const char *problem; /* Why it is still in place, a static string; or NULL. */
 };
 
-int removals_resume(struct removals *removals)
+static int resume_in(struct removals *removals, const char *home)
 {
-    scope(text_free) char *path = mem_format("%s/volumes", removals->dir);
+    scope(text_free) char *path = mem_format("%s/volumes", home);
     scope(directory_close) DIR *dir = NULL;
     int r = directory_open(path, &dir);
 
@@ -40,10 +41,19 @@ int removals_resume(struct removals *removals)
     return err_up(r);
 }
 
+int removals_resume(struct removals *removals)
+{
+    scope(text_free) char *encrypted = volume_home(removals->dir, true);
+    int r = resume_in(removals, removals->dir);
+
+    return err_up(r < 0 ? r : resume_in(removals, encrypted));
+}
+
 /* Return NULL, or why the volume is still in place. */
 static const char *move_aside(struct removals *removals, struct removal *removal)
 {
-    scope(text_free) char *path = mem_format("%s/volumes/%s", removals->dir, removal->name);
+    scope(text_free) char *home = volume_home_of(removals->dir, removal->name);
+scope(text_free) char *path = mem_format("%s/volumes/%s", home, removal->name);
     scope(text_free) char *aside = NULL;
     struct stat st;
 
@@ -54,7 +64,7 @@ static const char *move_aside(struct removals *removals, struct removal *removal
     if (volume_is_used_here(removals->dir, removal->name))
         return "a task on the worker still uses it";
     aside =
-        mem_format("%s/volumes/" ASIDE_PREFIX "%llu", removals->dir, (unsigned long long)st.st_ino);
+        mem_format("%s/volumes/" ASIDE_PREFIX "%llu", home, (unsigned long long)st.st_ino);
     if (renameat2(AT_FDCWD, path, AT_FDCWD, aside, RENAME_NOREPLACE) < 0)
         return errno == EBUSY ? "it is a mount point: unmount it" : strerror(errno);
     log_info("volume.removed volume=%s", removal->name);

@@ -1,4 +1,4 @@
-#include "server/lab/hardware/disk_image.h"
+#include "server/worker/volumes/disk_image.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+#include <libgen.h>
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
@@ -36,14 +37,16 @@ enum { EXT4_GOING_FLAGS_DEFAULT = 0, EXT4_GOING_FLAGS_NOLOGFLUSH = 2 };
  * missing sync. */
 #define MOUNT_OPTIONS "commit=86400,noauto_da_alloc,noinit_itable"
 
-static char *image_path(const char *dir)
+static char *image_path(const char *path)
 {
-    return mem_format("%s/volumes.img", dir);
+    return mem_format("%s" DISK_IMAGE_SUFFIX, path);
 }
 
-static char *mount_path(const char *dir)
+static int stat_parent(const char *path, struct stat *out)
 {
-    return mem_format("%s/volumes", dir);
+    scope(text_free) char *copy = mem_string(path);
+
+    return stat(dirname(copy), out);
 }
 
 /* ---- loop devices */
@@ -72,17 +75,16 @@ static int loop_attach(int image, char **out_path)
     return err_new(control < 0 ? -errno : -EBUSY);
 }
 
-/* Open the device that a lab has mounted on the worker's volumes. Return -1 if there is none. */
-static int loop_find(const char *dir, struct loop_info64 *out)
+/* Open the device that a lab has mounted at `path`. Return -1 if there is none. */
+static int loop_find(const char *path, struct loop_info64 *out)
 {
-    scope(text_free) char *path = mount_path(dir);
     scope(text_free) char *link = NULL;
     scope(text_free) char *target = NULL;
     scope(text_free) char *device = NULL;
     struct stat parent, root;
     int loop;
 
-    if (stat(dir, &parent) < 0 || lstat(path, &root) < 0 || root.st_dev == parent.st_dev ||
+    if (stat_parent(path, &parent) < 0 || lstat(path, &root) < 0 || root.st_dev == parent.st_dev ||
         major(root.st_dev) != LOOP_MAJOR)
         return -1;
     link = mem_format("/sys/dev/block/%d:%u", LOOP_MAJOR, minor(root.st_dev));
@@ -108,13 +110,20 @@ static int loop_fence(int loop, struct loop_info64 info)
 
 /* ---- mounts */
 
-int disk_image_shut_down(const char *dir, bool flushes)
+bool disk_image_is_mounted(const char *path)
+{
+    struct loop_info64 info;
+    scope(file_close) int loop = loop_find(path, &info);
+
+    return loop >= 0;
+}
+
+int disk_image_shut_down(const char *path, bool flushes)
 {
     uint32_t how = flushes ? EXT4_GOING_FLAGS_DEFAULT : EXT4_GOING_FLAGS_NOLOGFLUSH;
-    scope(text_free) char *path = mount_path(dir);
     scope(file_close) int root = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     struct loop_info64 info;
-    scope(file_close) int loop = loop_find(dir, &info);
+    scope(file_close) int loop = loop_find(path, &info);
     struct stat directory, device;
 
     /* Had somebody unmounted the image, this would shut down the machine's own file system. */
@@ -127,37 +136,34 @@ int disk_image_shut_down(const char *dir, bool flushes)
 enum { NOT_MOUNTED = 1 };
 
 /* End the topmost mount's use of the image. May return NOT_MOUNTED. */
-static int release(const char *dir, bool unmounts)
+static int release(const char *path, bool unmounts)
 {
-    scope(text_free) char *path = mount_path(dir);
     struct loop_info64 info;
-    scope(file_close) int loop = loop_find(dir, &info);
+    scope(file_close) int loop = loop_find(path, &info);
 
     if (loop < 0)
         return NOT_MOUNTED;
-    (void)disk_image_shut_down(dir, true); /* One that cannot be flushed must be released too. */
+    (void)disk_image_shut_down(path, true); /* One that cannot be flushed must be released too. */
     if (unmounts && umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
         return err_new(-errno);
     return err_up(loop_fence(loop, info));
 }
 
 /* Removing the mount point also removes the mount's copies in other namespaces. */
-int disk_image_unmount(const char *dir)
+int disk_image_unmount(const char *path)
 {
-    scope(text_free) char *path = mount_path(dir);
-    bool is_ours = disk_image_exists(dir);
+    bool is_ours = disk_image_exists(path);
     int r;
 
-    while ((r = release(dir, true)) == 0)
+    while ((r = release(path, true)) == 0)
         is_ours = true;
     if (is_ours)
         rmdir(path);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int mount_file(const char *file, const char *dir)
+int disk_image_mount_file(const char *file, const char *path, const char *options)
 {
-    scope(text_free) char *path = mount_path(dir);
     scope(text_free) char *device = NULL;
     scope(file_close) int image = open(file, O_RDWR | O_CLOEXEC);
     scope(file_close) int loop = image < 0 ? err_new(-errno) : loop_attach(image, &device);
@@ -165,15 +171,15 @@ static int mount_file(const char *file, const char *dir)
     if (loop < 0)
         return err_up(loop);
     mkdir(path, 0700);
-    return mount(device, path, "ext4", 0, MOUNT_OPTIONS) < 0 ? err_new(-errno) : 0;
+    return mount(device, path, "ext4", 0, options) < 0 ? err_new(-errno) : 0;
 }
 
-int disk_image_mount(const char *dir)
+int disk_image_mount(const char *path)
 {
-    scope(text_free) char *image = image_path(dir);
-    int r = release(dir, false);
+    scope(text_free) char *image = image_path(path);
+    int r = release(path, false);
 
-    return err_up(r < 0 ? r : mount_file(image, dir));
+    return err_up(r < 0 ? r : disk_image_mount_file(image, path, MOUNT_OPTIONS));
 }
 
 /* ---- creating */
@@ -189,15 +195,15 @@ const char *disk_image_lacks(void)
     return mkfs ? NULL : "disks need mkfs.ext4 (package e2fsprogs)";
 }
 
-bool disk_image_exists(const char *dir)
+bool disk_image_exists(const char *path)
 {
-    scope(text_free) char *image = image_path(dir);
+    scope(text_free) char *image = image_path(path);
 
     return access(image, F_OK) == 0;
 }
 
 /* With these options an empty image takes 200 KiB. */
-static char *format(const char *file, const char *contents)
+char *disk_image_format(const char *file, const char *contents)
 {
     scope(text_free) char *mkfs = program_path("mkfs.ext4");
     const char *const argv[] = {mkfs ? mkfs : "mkfs.ext4",
@@ -205,7 +211,7 @@ static char *format(const char *file, const char *contents)
                                 "-b4096",
                                 "-m0",
                                 "-Jsize=64",
-                                "-Osparse_super2,^resize_inode,^fast_commit",
+                                "-Oencrypt,sparse_super2,^resize_inode,^fast_commit",
                                 "-Elazy_itable_init,lazy_journal_init,nodiscard,num_backup_sb=0",
                                 "-d",
                                 contents,
@@ -223,13 +229,12 @@ static char *format(const char *file, const char *contents)
 }
 
 /* The volumes are removed only when their copy is durable, and has been mounted once. */
-static int install(const char *draft, const char *dir)
+static int install(const char *draft, const char *path)
 {
-    scope(text_free) char *image = image_path(dir);
-    scope(text_free) char *path = mount_path(dir);
+    scope(text_free) char *image = image_path(path);
     scope(text_free) char *lost = mem_format("%s/lost+found", path);
     bool is_empty = rmdir(path) == 0;
-    int r = mount_file(draft, dir);
+    int r = disk_image_mount_file(draft, path, MOUNT_OPTIONS);
 
     if (r < 0)
         return err_up(r);
@@ -238,18 +243,17 @@ static int install(const char *draft, const char *dir)
     r = directory_sync(path);
     if (r == 0)
         r = renameat2(AT_FDCWD, draft, AT_FDCWD, image, 0) < 0 ? err_new(-errno)
-                                                               : directory_sync(dir);
+                                                               : directory_sync_parent(path);
     if (r == 0 && is_empty)
         return 0;
-    if (disk_image_unmount(dir) == 0 && r == 0)
+    if (disk_image_unmount(path) == 0 && r == 0)
         (void)tree_remove(path); /* The mount hides what is left. */
-    return err_up(r < 0 ? r : disk_image_mount(dir));
+    return err_up(r < 0 ? r : disk_image_mount(path));
 }
 
-char *disk_image_create(const char *dir)
+char *disk_image_create(const char *path)
 {
-    scope(text_free) char *draft = mem_format("%s/volumes.draft", dir);
-    scope(text_free) char *path = mount_path(dir);
+    scope(text_free) char *draft = mem_format("%s.draft", path);
     struct stat parent, volumes;
     char *problem;
     int r;
@@ -257,11 +261,11 @@ char *disk_image_create(const char *dir)
     if (disk_image_lacks())
         return mem_string(disk_image_lacks());
     mkdir(path, 0700);
-    if (stat(dir, &parent) < 0 || lstat(path, &volumes) < 0 || !S_ISDIR(volumes.st_mode) ||
+    if (stat_parent(path, &parent) < 0 || lstat(path, &volumes) < 0 || !S_ISDIR(volumes.st_mode) ||
         volumes.st_dev != parent.st_dev)
         return mem_format("%s is not a plain directory", path);
-    problem = format(draft, path);
-    r = problem ? 0 : install(draft, dir);
+    problem = disk_image_format(draft, path);
+    r = problem ? 0 : install(draft, path);
     unlink(draft);
     return r < 0 ? mem_format("a disk cannot be mounted: %s", strerror(-r)) : problem;
 }
@@ -269,11 +273,10 @@ char *disk_image_create(const char *dir)
 /* ---- space */
 
 /* A request that fails keeps what it got, and smaller ones take what it has left. */
-int disk_image_fill(const char *dir)
+int disk_image_fill(const char *path)
 {
-    scope(text_free) char *path = mount_path(dir);
     struct loop_info64 info;
-    scope(file_close) int loop = loop_find(dir, &info);
+    scope(file_close) int loop = loop_find(path, &info);
     int fd = loop < 0 ? -1 : open(path, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
     int r;
 
@@ -289,15 +292,15 @@ int disk_image_fill(const char *dir)
     return fd;
 }
 
-uint64_t disk_image_unsynced_bytes(const char *dir)
+uint64_t disk_image_unsynced_bytes(const char *path)
 {
     struct loop_info64 info = {0};
-    scope(file_close) int loop = loop_find(dir, &info);
-    scope(text_free) char *path =
+    scope(file_close) int loop = loop_find(path, &info);
+    scope(text_free) char *counter =
         mem_format("/sys/fs/ext4/loop%u/delayed_allocation_blocks", info.lo_number);
     scope(buffer_fini) struct buffer text = {0};
 
-    if (loop < 0 || file_read(path, SIZE_MAX, &text) < 0)
+    if (loop < 0 || file_read(counter, SIZE_MAX, &text) < 0)
         return 0;
     return (uint64_t)number_prefix(buffer_text(&text)) * BLOCK_BYTES;
 }
