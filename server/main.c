@@ -27,6 +27,7 @@
 #include "server/worker/supervisor/shim.h"
 #include "server/worker/volumes/jobs/move/move.h"
 #include "server/worker/volumes/jobs/steps.h"
+#include "server/worker/volumes/sync/erasure.h"
 #include "server/worker/volumes/sync/trash.h"
 #include "server/worker/worker_main.h"
 
@@ -87,6 +88,7 @@ static const struct cli_command commands[] = {
     {STEP_COMMAND, NULL, NULL, steps_main},
     {MOVE_LINK_COMMAND, NULL, NULL, move_link_main},
     {TRASH_COMMAND, NULL, NULL, trash_main},
+    {ERASURE_COMMAND, NULL, NULL, erasure_main},
     {"version", "[--check]", "print the version; compare it with the cluster's", version_main},
 };
 

@@ -29,13 +29,13 @@
 #include "server/lab/containers.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/leftovers.h"
-#include "server/worker/volumes/disk_image.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
 #include "server/lab/links/acceptor.h"
 #include "server/lab/ready.h"
 #include "server/lab/relay/tap.h"
 #include "server/lab/traffic/latencies.h"
+#include "server/worker/volumes/disk_image.h"
 
 enum { SOCKET_PATH_MAX = 92 }; /* DIR/control.sock must fit into a socket address. */
 

@@ -469,7 +469,8 @@ static void grow(struct order *order, const struct layout_pool *pool, const char
 
     if (number_parse_u32(count, 0, UINT32_MAX, &total))
         order->error =
-            spares_grow(order->daemon, pool, total, order->arg_count > 4 ? order->args[4] : NULL, order->arg_count > 5);
+            spares_grow(order->daemon, pool, total, order->arg_count > 4 ? order->args[4] : NULL,
+                        order->arg_count > 5);
     else
         refuse(order, "%s: expected a number of workers", count);
 }

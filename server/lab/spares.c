@@ -2,8 +2,8 @@
 
 #include <signal.h>
 #include <string.h>
-#include <unistd.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
@@ -12,8 +12,8 @@
 #include "server/lab/lab_dir.h"
 #include "server/lab/launch.h"
 #include "server/lab/machine.h"
-#include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/disk_image.h"
+#include "server/worker/volumes/encrypted_disk.h"
 
 bool spare_is_unused(const struct daemon *daemon, size_t node)
 {

@@ -500,12 +500,13 @@ static void open_impairer(struct worker *worker, uv_loop_t *loop)
     worker->impairer = impairer_open(loop, &impairer);
 }
 
-static void open_volumes(struct worker *worker, uv_loop_t *loop)
+static void open_volumes(struct worker *worker, uv_loop_t *loop, const struct worker_config *config)
 {
     const struct volume_sync_config volumes = {.link = worker->link,
                                                .identity = worker_core_identity(worker->core),
                                                .store = worker->enrolment ? worker->store : NULL,
-                                               .dir = worker->dir};
+                                               .dir = worker->dir,
+                                               .file_systems = config->file_systems};
 
     worker->volumes = volume_sync_open(loop, &volumes);
 }
@@ -570,7 +571,7 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
     open_names(worker, loop, config);
     open_map(worker, loop, config);
     if (config->open_runtime != runtime_hollow_open)
-        open_volumes(worker, loop);
+        open_volumes(worker, loop, config);
     if (config->accepts_faults)
         open_impairer(worker, loop);
 }

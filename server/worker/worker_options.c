@@ -2,12 +2,12 @@
 
 #include <argp.h>
 #include <arpa/inet.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
 #include <unistd.h>
-#include <libgen.h>
 
 #include "proto/arn/arn.h"
 #include "proto/balancing/node_addresses.h"
@@ -34,8 +34,8 @@
 #include "server/worker/network/public/public_settings.h"
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/oci/oci.h"
-#include "server/worker/volumes/task_disk.h"
 #include "server/worker/volumes/encrypted_disk.h"
+#include "server/worker/volumes/task_disk.h"
 
 enum {
     CPU_UNITS = 1024, /* CPU units per core. */

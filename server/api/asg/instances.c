@@ -226,8 +226,7 @@ static void record_launch(struct apply *a, Fleet__Group *group, const char *name
     bool is_unguarded =
         *group->launch->security_groups && !attribute_find(worker, SECURITY_GROUPS_ATTRIBUTE);
     const char *cause = apply_text(
-        a,
-        "Its worker has registered. Cais has not run user data, and has not attached disks.%s",
+        a, "Its worker has registered. Cais has not run user data, and has not attached disks.%s",
         is_unguarded ? " The worker cannot filter traffic, so its security groups are not enforced."
                      : "");
 

@@ -3,6 +3,7 @@
 
 #include "proto/base/text.h"
 #include "proto/task/attributes.h"
+#include "proto/task/lab_encryption.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/ecs/tables.h"
@@ -12,7 +13,6 @@
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
 #include "server/api/text.h"
-#include "proto/task/lab_encryption.h"
 
 #define REQUEST(NAME) COMMAND__CHANGE_FILE_SYSTEM__REQUEST_##NAME
 #define refuse(a, name, ...)                                                                       \
@@ -98,12 +98,13 @@ static int check_pool(struct apply *a, bool encrypted)
         if (r < 0 || search.found)
             return err_up(r);
     }
-    return refuse(a, "BadRequest",
-                  "No worker has storage for this file system: give workers --file-system-pool "
-                  "HOST:/EXPORT%s.",
-                  encrypted ? ". Encrypted needs the option " EFS_AT_REST
-                              ", for a server that encrypts its disks, or a lab with " LAB_ENCRYPTION_NEEDS
-                            : "");
+    return refuse(
+        a, "BadRequest",
+        "No worker has storage for this file system: give workers --file-system-pool "
+        "HOST:/EXPORT%s.",
+        encrypted ? ". Encrypted needs the option " EFS_AT_REST
+                    ", for a server that encrypts its disks, or a lab with " LAB_ENCRYPTION_NEEDS
+                  : "");
 }
 
 static int check_token_unused(struct apply *a, const char *token)
@@ -183,7 +184,19 @@ static int delete_file_system(struct apply *a, const char *name)
         return refuse(a, "FileSystemInUse",
                       "File system '%s' has mount targets. Delete them first.", record->id);
     r = table_del_prefix(a->txn, &access_point_table, efs_children(EFS_ACCESS_POINT, record->id));
-    return err_up(r < 0 ? r : table_del(a->txn, &file_system_table, record));
+    if (r == 0)
+        r = table_del(a->txn, &file_system_table, record);
+    text_set(&record->id, apply_text(a, EFS_DELETED "%s", record->id));
+    text_set(&record->creation_token, "");
+    return err_up(r < 0 ? r : table_put(a->txn, &file_system_table, record));
+}
+
+int apply_file_system_erased(struct apply *a, const char *id)
+{
+    if (!efs_id_is_pooled(id))
+        return 0;
+    return err_up(
+        table_del_prefix(a->txn, &file_system_table, key_with_text(key_text(EFS_DELETED), id)));
 }
 
 static int put_lifecycle(struct apply *a, const Efs__PutLifecycleConfigurationRequest *request)

@@ -68,16 +68,18 @@ static size_t page_size(int32_t requested)
 static int describe_file_system(struct render *render, Fs__FileSystem *record,
                                 Efs__FileSystemDescription *out)
 {
+    bool is_deleted = text_starts_with(record->id, EFS_DELETED);
+    const char *id = record->id + (is_deleted ? strlen(EFS_DELETED) : 0);
     size_t count = 0;
-    int r = table_count(render->txn, &mount_target_table,
-                        efs_children(EFS_MOUNT_TARGET, record->id), &count);
+    int r =
+        table_count(render->txn, &mount_target_table, efs_children(EFS_MOUNT_TARGET, id), &count);
 
     out->owner_id = mem_string(render->settings->account);
     out->creation_token = mem_string(record->creation_token);
-    out->file_system_id = mem_string(record->id);
-    out->file_system_arn = efs_arn(render->settings, record->id);
+    out->file_system_id = mem_string(id);
+    out->file_system_arn = efs_arn(render->settings, id);
     SET_TIME(out, creation_time, record->created_ms);
-    out->life_cycle_state = mem_string(AVAILABLE);
+    out->life_cycle_state = mem_string(is_deleted ? "deleting" : AVAILABLE);
     out->name = name_in(record->tags, record->n_tags);
     SET(out, number_of_mount_targets, (int32_t)count);
     out->performance_mode = mem_string(record->performance_mode);

@@ -49,7 +49,8 @@ int efs_find(struct txn *txn, const struct record_table *table, const char *name
 {
     const char *id = name ? efs_id_of(name) : "", *type = table->type->short_name;
     scope(text_free) char *error = NULL;
-    int r = table_get(txn, table, key_text(id), out);
+    int r =
+        text_starts_with(id, EFS_DELETED) ? TABLE_ABSENT : table_get(txn, table, key_text(id), out);
 
     if (r <= 0)
         return err_up(r);

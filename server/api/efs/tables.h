@@ -9,6 +9,8 @@
 #include "server/api/kit/resource.h"
 
 #define EFS_MOUNT_TARGET "fsmt-"
+/* A deleted file system's id has this prefix until a worker has erased its files. */
+#define EFS_DELETED      "deleted-"
 
 extern const struct record_table file_system_table, access_point_table, mount_target_table;
 

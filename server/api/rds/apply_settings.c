@@ -5,6 +5,7 @@
 #include "proto/base/text.h"
 #include "proto/level/agent_version.h"
 #include "proto/limits/rds.h"
+#include "proto/task/lab_encryption.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/attach/vpc_choice.h"
 #include "server/api/rds/apply.h"
@@ -13,7 +14,6 @@
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/state/zones.h"
-#include "proto/task/lab_encryption.h"
 
 enum { MYSQL_USER_CHARS = 32 };
 
@@ -171,9 +171,9 @@ static int resolve_encryption(struct apply *a, Database__Instance *instance)
         text_set(&instance->part_name, apply_text(a, "%s" LAB_ENCRYPTED, instance->part_name));
     if (r < 0 || text_in_list(encryption, CHOICES("lab", "disks")))
         return err_up(r);
-    return db_refuse_combination(
-        a, "StorageEncrypted: Cais encrypts a database's files only in a lab with " LAB_ENCRYPTION_NEEDS ". If the workers' disks are "
-           "encrypted, run `cais settings set rds-encryption=disks`.");
+    return db_refuse_combination(a, "StorageEncrypted: Cais encrypts a database's files only in a "
+                                    "lab with " LAB_ENCRYPTION_NEEDS ". If the workers' disks are "
+                                    "encrypted, run `cais settings set rds-encryption=disks`.");
 }
 
 /* As in AWS, backups are kept for one day by default, but only if there is a place for them. */

@@ -1,6 +1,7 @@
 /* ChangeVolume: dispatches its requests, and applies workers' reports. */
 #include "server/api/volumes/apply.h"
 
+#include "server/api/efs/api.h"
 #include "server/api/state/record_cache.h"
 #include "server/api/volumes/apply_job.h"
 #include "server/api/volumes/inventory.h"
@@ -62,7 +63,7 @@ static int apply_report(struct apply *a, const Volume__Report *report)
         r = apply_inventory(a, worker, report->inventory);
     for (size_t i = 0; i < report->n_results && r == 0; i++)
         r = job_apply_result(a, seq, report->results[i]);
-    return err_up(r);
+    return err_up(r < 0 ? r : apply_file_system_erased(a, report->erased_file_system));
 }
 
 int apply_change_volume(struct apply *a, const void *message)

@@ -12,7 +12,6 @@
 #include "proto/base/mem.h"
 #include "server/base/log.h"
 #include "server/cli/logs/task_files.h"
-#include "server/worker/volumes/disk_image.h"
 #include "server/lab/machine.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_files.h"
@@ -22,6 +21,7 @@
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/users/id_range.h"
+#include "server/worker/volumes/disk_image.h"
 #include "storage/files/directory.h"
 
 enum { STEP_MS = 5, STEPS_MAX = 400, CGROUP_DEPTH_MAX = 8 };

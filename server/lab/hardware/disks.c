@@ -1,8 +1,8 @@
 #include "server/lab/hardware/disks.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <string.h>
-#include <errno.h>
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
@@ -14,15 +14,15 @@
 #include "server/lab/faults/programs.h"
 #include "server/lab/faults/touched.h"
 #include "server/worker/volumes/disk_image.h"
+#include "server/worker/volumes/encrypted_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
-#include "server/worker/volumes/encrypted_disk.h"
 
 struct disk {
     enum { DISK_NONE, DISK_WORKING, DISK_DEAD, DISK_OFF } state;
     bool is_full, is_dead; /* What faults demand. */
     int filler;            /* From disk_image_fill(), or negative. */
-    char *dir; /* The node's. */
+    char *dir;             /* The node's. */
     char *path, *encrypted_path;
     char *problem; /* Why it could not be created. */
 };
@@ -40,7 +40,10 @@ struct disks *disks_new(struct daemon *daemon)
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
         char *dir = daemon_node_dir(daemon, i);
 
-        disks->all[i] = (struct disk){.filler = -1, .dir = dir, .path = mem_format("%s/volumes", dir), .encrypted_path = volume_home(dir, true)};
+        disks->all[i] = (struct disk){.filler = -1,
+                                      .dir = dir,
+                                      .path = mem_format("%s/volumes", dir),
+                                      .encrypted_path = volume_home(dir, true)};
     }
     return disks;
 }
@@ -91,7 +94,8 @@ static bool is_written(const Supervise__Spec *spec, const Ecs__Volume *volume)
 
 static bool is_multi_az_database(const struct lab_task *task)
 {
-    return task->spec->n_file_systems == 1 && text_equals(task->spec->file_systems[0]->id, LAB_ENCRYPTED_DATABASES);
+    return task->spec->n_file_systems == 1 &&
+           text_equals(task->spec->file_systems[0]->id, LAB_ENCRYPTED_DATABASES);
 }
 
 /* Return why a task's lasting volume is on no disk of the lab, or NULL if it has no such volume.
@@ -114,7 +118,8 @@ bool disks_are_used_by(const struct lab_task *task)
     const Ecs__RegisterTaskDefinitionRequest *definition = task->spec->definition;
 
     for (size_t i = 0; definition && i < definition->n_volumes; i++)
-        if (volume_is_shared(definition->volumes[i]) && !volume_is_encrypted(definition->volumes[i]->name))
+        if (volume_is_shared(definition->volumes[i]) &&
+            !volume_is_encrypted(definition->volumes[i]->name))
             return true;
     return false;
 }
@@ -211,7 +216,8 @@ void disks_remove(struct disks *disks, size_t node)
 /* Mount an encrypted disk that exists, so that its files do not appear to be missing. */
 static bool unlock(const struct disks *disks, const struct disk *disk, const char *path)
 {
-    scope(text_free) char *problem = disk_image_exists(path) ? encrypted_disk_provide(disks->daemon->dir, path) : NULL;
+    scope(text_free) char *problem =
+        disk_image_exists(path) ? encrypted_disk_provide(disks->daemon->dir, path) : NULL;
 
     if (problem)
         log_failure(disk, problem);
@@ -262,14 +268,16 @@ static char *discard(struct disks *disks, size_t node, uint64_t *out_bytes)
 /* Its next user mounts it again. Return whether it has lost what was not synced. */
 static bool discard_encrypted(const char *path)
 {
-    return !disk_image_is_mounted(path) || (disk_image_shut_down(path, false) == 0 && disk_image_unmount(path) == 0);
+    return !disk_image_is_mounted(path) ||
+           (disk_image_shut_down(path, false) == 0 && disk_image_unmount(path) == 0);
 }
 
 /* A file server's client loses its cache. Here all clients share one, so it can be discarded only
  * if the node was the only client. */
 static bool discard_databases(const struct lab_inventory *inventory, size_t node)
 {
-    scope(text_free) char *path = mem_format("%s/file-systems/" LAB_ENCRYPTED_DATABASES, inventory->dir);
+    scope(text_free) char *path =
+        mem_format("%s/file-systems/" LAB_ENCRYPTED_DATABASES, inventory->dir);
     bool is_client = false;
 
     for (size_t i = 0; i < inventory->count; i++) {
@@ -298,7 +306,8 @@ void disks_power_off(struct disks *disks, size_t node, json_t *output, json_t *t
         json_array_append_new(output, json_sprintf("%s lost at least %llu KiB of unsynced pages",
                                                    name, (unsigned long long)bytes >> 10));
     for (size_t i = 0; i < inventory->count && !why; i++)
-        if (inventory->tasks[i].node == node && !(has_cut_databases && is_multi_az_database(&inventory->tasks[i])))
+        if (inventory->tasks[i].node == node &&
+            !(has_cut_databases && is_multi_az_database(&inventory->tasks[i])))
             why = find_spared(inventory->tasks[i].spec);
     if (!why)
         return;

@@ -9,6 +9,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/volumes.h"
+#include "server/api/efs/tables.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
@@ -25,6 +26,7 @@ enum {
     REST_FACTOR = 20,
     REQUEST_BYTES = 768 << 10, /* Its report must fit in a command. */
     BUCKETS = 1024,
+    ERASER_MS = LIMIT_VOLUME_POLL_MS + 5000,
 };
 
 #define UNREADABLE "the volumes cannot be read"
@@ -46,6 +48,7 @@ struct waiting {
     uint64_t worker_seq;
     uint32_t digest;
     bool is_deferred; /* It reports something, and the cluster's level is too low. */
+    bool is_eraser;
     struct submission *submission;
 };
 
@@ -56,6 +59,7 @@ struct volume_calls {
     struct list buckets[BUCKETS]; /* All calls, by worker seq. A worker has at most one. */
     struct list storing;
     uint64_t scanned_index, scan_at_ms;
+    uint64_t eraser_seq, eraser_until_ms;
 };
 
 /* ---- submissions */
@@ -90,6 +94,7 @@ static void submit(struct volume_calls *calls, struct waiting *waiting,
     report->worker_id = mem_string(request->worker_id);
     report->session = request->session;
     report->inventory = steal(request->inventory);
+    report->erased_file_system = mem_string(request->erased_file_system);
     report->results = steal(request->results);
     report->n_results = request->n_results;
     request->n_results = 0;
@@ -124,6 +129,19 @@ static void add_orders_to_digest(Volume__SyncResponse *response)
     }
 }
 
+static int add_erasure(struct txn *txn, Volume__SyncResponse *response)
+{
+    scope(scan_fini) struct scan scan = scan_prefix(txn, &file_system_table, key_text(EFS_DELETED));
+    const Fs__FileSystem *deleted;
+
+    if (scan_next(&scan, &deleted)) {
+        response->erasure = mem_string(deleted->id + strlen(EFS_DELETED));
+        response->is_erasure_encrypted = deleted->encrypted;
+        response->digest = crc32c(response->digest, deleted->id, strlen(deleted->id));
+    }
+    return err_up(scan.error);
+}
+
 enum answer { IF_CHANGED, NOW, NOW_STORED };
 
 static void answer(const struct reading *reading, struct waiting *waiting, enum answer when)
@@ -134,7 +152,8 @@ static void answer(const struct reading *reading, struct waiting *waiting, enum 
     response->index = reading->status.applied_index;
     response->stored = when == NOW_STORED;
     if (inventory_expect(reading->txn, waiting->worker_seq, response) < 0 ||
-        volume_orders_of_worker(reading->txn, waiting->worker_seq, response) < 0) {
+        volume_orders_of_worker(reading->txn, waiting->worker_seq, response) < 0 ||
+        (waiting->is_eraser && add_erasure(reading->txn, response) < 0)) {
         parked_call_fail(&waiting->parked, GRPC_INTERNAL, UNREADABLE);
         return;
     }
@@ -179,7 +198,7 @@ static void answer_changed(struct volume_calls *calls, const struct reading *rea
 
         if (waiting->is_deferred && reading->status.level >= LEVEL_VOLUMES)
             answer(reading, waiting, NOW);
-        else if (!waiting->submission && (count > 0 || waiting->digest != 0))
+        else if (!waiting->submission && (count > 0 || waiting->digest != 0 || waiting->is_eraser))
             answer(reading, waiting, IF_CHANGED);
     }
     calls->scanned_index = reading->status.applied_index;
@@ -261,9 +280,21 @@ static bool needs_command(struct txn *txn, const State__Worker *worker,
 {
     scope(copy_edits_fini) struct copy_edits edits = {0};
 
-    return request->n_results > 0 ||
+    return request->n_results > 0 || *request->erased_file_system ||
            inventory_compare(txn, worker, request->inventory, core_loop_wall_ms(), &edits) < 0 ||
            edits.count > 0;
+}
+
+/* One worker erases all deleted file systems, for as long as its calls offer that. */
+static bool claim_erasures(struct volume_calls *calls, uint64_t worker_seq)
+{
+    uint64_t now_ms = core_loop_now_ms();
+
+    if (worker_seq != calls->eraser_seq && now_ms < calls->eraser_until_ms)
+        return false;
+    calls->eraser_seq = worker_seq;
+    calls->eraser_until_ms = now_ms + ERASER_MS;
+    return true;
 }
 
 static void accept_call(struct volume_calls *calls, const struct reading *reading,
@@ -271,9 +302,10 @@ static void accept_call(struct volume_calls *calls, const struct reading *readin
                         Volume__SyncRequest *request)
 {
     struct waiting *waiting = park(calls, call, worker->seq);
-    bool reports = request->inventory || request->n_results > 0;
+    bool reports = request->inventory || request->n_results > 0 || *request->erased_file_system;
 
     waiting->digest = request->digest;
+    waiting->is_eraser = request->can_erase && claim_erasures(calls, worker->seq);
     waiting->is_deferred = reports && reading->status.level < LEVEL_VOLUMES;
     if (!reports || waiting->is_deferred)
         answer(reading, waiting, IF_CHANGED);

@@ -424,7 +424,8 @@ char *file_system_settings_resolve(const struct file_system_settings *settings,
 
 /* ---- file systems of the EFS API */
 
-Supervise__FileSystem *file_system_settings_pool(const struct file_system_settings *settings, bool is_encrypted)
+Supervise__FileSystem *file_system_settings_pool(const struct file_system_settings *settings,
+                                                 bool is_encrypted)
 {
     if (settings->pool.file_system)
         return (Supervise__FileSystem *)message_copy(&settings->pool.file_system->base);

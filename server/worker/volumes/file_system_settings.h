@@ -64,7 +64,8 @@ char *file_system_settings_resolve_pooled(const struct file_system_settings *set
 
 /* Return the storage for file systems of the EFS API. There must be a pool or `lab`. The caller
  * frees the result. */
-Supervise__FileSystem *file_system_settings_pool(const struct file_system_settings *settings, bool is_encrypted);
+Supervise__FileSystem *file_system_settings_pool(const struct file_system_settings *settings,
+                                                 bool is_encrypted);
 
 static inline bool file_system_is_export(const Supervise__FileSystem *file_system)
 {

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <poll.h>
 #include <sched.h>
@@ -12,17 +13,16 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <libgen.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/worker/users/id_range.h"
 #include "server/worker/users/user_namespace.h"
+#include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/file_system_root.h"
 #include "server/worker/volumes/file_system_settings.h"
 #include "storage/files/file.h"
-#include "server/worker/volumes/encrypted_disk.h"
-#include "proto/base/text.h"
 
 enum {
     CLONE_TREE = OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE,
@@ -92,7 +92,8 @@ static char *provide_lab_disk(const Supervise__FileSystem *file_system)
     return encrypted_disk_provide(dirname(dirname(path)), file_system->mount_point);
 }
 
-char *file_systems_open(const Supervise__FileSystem *file_system, const char *task_id, const char *mount_path, int *out_fd)
+char *file_systems_open(const Supervise__FileSystem *file_system, const char *task_id,
+                        const char *mount_path, int *out_fd)
 {
     char *problem;
 

@@ -21,7 +21,8 @@
 
 /* Like file_system_root_open(), for a short-lived process in the host's mount namespace, which it
  * may leave. */
-char *file_systems_open(const Supervise__FileSystem *file_system, const char *task_id, const char *mount_path, int *out_fd);
+char *file_systems_open(const Supervise__FileSystem *file_system, const char *task_id,
+                        const char *mount_path, int *out_fd);
 
 /* Probe the task's file systems, create their root directories, and set their maps_ids. Call in the
  * task's directory, before preparing anything else. A failure may leave a killed child that does

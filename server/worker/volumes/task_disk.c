@@ -10,8 +10,8 @@
 #include "proto/base/mem.h"
 #include "server/base/program.h"
 #include "server/base/program_path.h"
-#include "storage/files/file.h"
 #include "server/worker/volumes/fscrypt.h"
+#include "storage/files/file.h"
 
 enum { PROGRAM_TIMEOUT_MS = 120000 };
 

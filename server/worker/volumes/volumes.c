@@ -20,11 +20,11 @@
 #include "server/worker/images/image_view.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/root.h"
+#include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/host_volumes.h"
 #include "server/worker/volumes/task_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
-#include "server/worker/volumes/encrypted_disk.h"
 
 enum {
     COPY_TIMEOUT_MS = 600000, /* An image may contain a whole database. */
@@ -288,7 +288,8 @@ int volumes_clean_up(const Supervise__Spec *spec)
     for (size_t i = 0; i < spec->definition->n_volumes && r == 0; i++) {
         scope(text_free) char *name = volumes_stored_name(spec, spec->definition->volumes[i]);
         scope(text_free) char *home = volume_home_of("../..", name);
-scope(text_free) char *temp_path = mem_format("%s/volumes/%s.%s", home, name, spec->task_id);
+        scope(text_free) char *temp_path =
+            mem_format("%s/volumes/%s.%s", home, name, spec->task_id);
 
         r = tree_remove(temp_path);
     }

@@ -143,9 +143,9 @@ static bool order_machines(const struct evaluation *e, size_t missing, char **ou
     count = mem_format("%zu", total);
     return capacity_command_run(
         e->scaler->command,
-        &(struct capacity_order){"grow", group->launch->cluster, group->name, count,
-                                 (const char *const[]){buffer_text(&zones), type, image, encrypted, NULL},
-                                 out_problem},
+        &(struct capacity_order){
+            "grow", group->launch->cluster, group->name, count,
+            (const char *const[]){buffer_text(&zones), type, image, encrypted, NULL}, out_problem},
         &e->known->grow);
 }
 

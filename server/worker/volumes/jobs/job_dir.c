@@ -8,9 +8,9 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/number.h"
+#include "server/worker/volumes/encrypted_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
-#include "server/worker/volumes/encrypted_disk.h"
 
 char *job_dir_path(const char *home, uint64_t job_id)
 {

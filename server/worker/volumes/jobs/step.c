@@ -22,8 +22,8 @@
 #include "proto/task/volume_name.h"
 #include "server/base/clock.h"
 #include "server/worker/supervisor/process.h"
-#include "server/worker/volumes/jobs/job_dir.h"
 #include "server/worker/volumes/encrypted_disk.h"
+#include "server/worker/volumes/jobs/job_dir.h"
 
 enum {
     AGENT_FD = STDIN_FILENO,

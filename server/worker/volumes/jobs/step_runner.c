@@ -15,11 +15,11 @@
 #include "proto/task/volume_name.h"
 #include "server/base/log.h"
 #include "server/base/spawn.h"
+#include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/jobs/job_dir.h"
 #include "server/worker/volumes/jobs/step.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
-#include "server/worker/volumes/encrypted_disk.h"
 
 #define LISTEN  VOLUME__STEP__STEP_LISTEN
 #define COPY    VOLUME__STEP__STEP_COPY
@@ -215,7 +215,7 @@ static bool must_wait_for_tasks(const struct step_runner *runner, const struct j
 static void try_to_start(const struct step_runner *runner, struct job *job)
 {
     scope(text_free) char *home = volume_home_of(runner->config.dir, job->order->volume);
-scope(text_free) char *path = job_dir_path(home, job->order->job_id), *problem = NULL;
+    scope(text_free) char *path = job_dir_path(home, job->order->job_id), *problem = NULL;
     scope(file_close) int lock_fd = -1;
     int r;
 
@@ -233,7 +233,8 @@ scope(text_free) char *path = job_dir_path(home, job->order->job_id), *problem =
     if (r == 0)
         return;
     hang_up(job);
-    set_failure(job, mem_format("the worker cannot start the step in %s: %s", path, problem ? problem : strerror(-r)));
+    set_failure(job, mem_format("the worker cannot start the step in %s: %s", path,
+                                problem ? problem : strerror(-r)));
 }
 
 /* Return whether the process has ended. If it was killed, the rest of its group is killed too. */

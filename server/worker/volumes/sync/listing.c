@@ -11,8 +11,8 @@
 #include "proto/base/number.h"
 #include "proto/limits/volumes.h"
 #include "proto/task/volume_name.h"
-#include "storage/files/directory.h"
 #include "server/worker/volumes/encrypted_disk.h"
+#include "storage/files/directory.h"
 
 enum {
     FIRST_INTERVAL_MS = 2000,
@@ -127,7 +127,7 @@ static struct listed_volume *most_due(const struct listing *listing)
 static void start_measuring(struct listing *listing, struct listed_volume *item, uint64_t now_ms)
 {
     scope(text_free) char *home = volume_home_of(listing->dir, item->name);
-scope(text_free) char *path = mem_format("%s/volumes/%s/.", home, item->name);
+    scope(text_free) char *path = mem_format("%s/volumes/%s/.", home, item->name);
     const char *const argv[] = {"du", "-s", "-x", "-k", path, NULL};
 
     if (chore_start(&listing->chore, NULL, argv) < 0) {

@@ -14,9 +14,9 @@
 #include "proto/limits/volumes.h"
 #include "proto/task/volume_name.h"
 #include "server/base/log.h"
+#include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/sync/local_users.h"
 #include "storage/files/directory.h"
-#include "server/worker/volumes/encrypted_disk.h"
 
 #define ASIDE_PREFIX ".removed-"
 
@@ -53,7 +53,7 @@ int removals_resume(struct removals *removals)
 static const char *move_aside(struct removals *removals, struct removal *removal)
 {
     scope(text_free) char *home = volume_home_of(removals->dir, removal->name);
-scope(text_free) char *path = mem_format("%s/volumes/%s", home, removal->name);
+    scope(text_free) char *path = mem_format("%s/volumes/%s", home, removal->name);
     scope(text_free) char *aside = NULL;
     struct stat st;
 
@@ -63,8 +63,7 @@ scope(text_free) char *path = mem_format("%s/volumes/%s", home, removal->name);
         return "it is a symbolic link: delete the link and its data by hand";
     if (volume_is_used_here(removals->dir, removal->name))
         return "a task on the worker still uses it";
-    aside =
-        mem_format("%s/volumes/" ASIDE_PREFIX "%llu", home, (unsigned long long)st.st_ino);
+    aside = mem_format("%s/volumes/" ASIDE_PREFIX "%llu", home, (unsigned long long)st.st_ino);
     if (renameat2(AT_FDCWD, path, AT_FDCWD, aside, RENAME_NOREPLACE) < 0)
         return errno == EBUSY ? "it is a mount point: unmount it" : strerror(errno);
     log_info("volume.removed volume=%s", removal->name);

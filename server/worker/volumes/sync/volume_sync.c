@@ -12,6 +12,7 @@
 #include "server/worker/session/watch_client.h"
 #include "server/worker/volumes/jobs/step.h"
 #include "server/worker/volumes/jobs/step_runner.h"
+#include "server/worker/volumes/sync/erasure.h"
 #include "server/worker/volumes/sync/listing.h"
 #include "server/worker/volumes/sync/local_users.h"
 #include "server/worker/volumes/sync/removals.h"
@@ -32,6 +33,7 @@ struct volume_sync {
     struct trash *trash;
     struct listing listing;
     struct removals removals;
+    struct erasure erasure;
     bool is_registered;
     bool is_current; /* The last call of this registration was answered. */
 
@@ -113,7 +115,9 @@ static void call_manager(struct volume_sync *sync, bool is_pending)
         sync->is_held_back = sync->settled_index != sync->index;
     }
     step_runner_report(sync->runner, request);
-    sync->call_reports = request->inventory || request->n_results > 0;
+    erasure_report(&sync->erasure, request);
+    sync->call_reports =
+        request->inventory || request->n_results > 0 || *request->erased_file_system;
     if (is_pending && !sync->call_reports)
         return;
     request->worker_id = mem_string(sync->config.identity->worker_id);
@@ -131,6 +135,7 @@ static void execute(struct volume_sync *sync, const Volume__SyncResponse *respon
 
     sync->retry_at_ms = is_blocked ? clock_steady_ms() + REMOVAL_RETRY_MS : UINT64_MAX;
     step_runner_set_orders(sync->runner, response->orders, response->n_orders);
+    erasure_execute(&sync->erasure, response);
 }
 
 static bool on_result(void *context, struct watch_result *result)
@@ -172,6 +177,7 @@ static void poll_parts(struct volume_sync *sync, uint64_t now_ms)
     sync->wants_check |= step_runner_poll(sync->runner, sync->is_registered && sync->is_current);
     sync->wants_check |= trash_poll(sync->trash, now_ms);
     sync->wants_check |= listing_poll(&sync->listing, now_ms);
+    sync->wants_check |= erasure_poll(&sync->erasure);
     if (step_runner_is_settled(sync->runner))
         sync->settled_index = sync->index;
     if (now_ms >= sync->retry_at_ms) {
@@ -183,7 +189,8 @@ static void poll_parts(struct volume_sync *sync, uint64_t now_ms)
 static void schedule_tick(struct volume_sync *sync, uint64_t now_ms)
 {
     const uint64_t dues_ms[] = {trash_due_ms(sync->trash), listing_due_ms(&sync->listing),
-                                step_runner_is_busy(sync->runner) ? 0 : UINT64_MAX};
+                                step_runner_is_busy(sync->runner) ? 0 : UINT64_MAX,
+                                sync->erasure.chore.pid ? 0 : UINT64_MAX};
     uint64_t due_ms = sync->retry_at_ms;
 
     for (size_t i = 0; i < sizeof dues_ms / sizeof *dues_ms; i++)
@@ -275,6 +282,7 @@ struct volume_sync *volume_sync_open(uv_loop_t *loop, const struct volume_sync_c
     sync->trash = trash_new();
     sync->listing = (struct listing){.dir = config->dir};
     sync->removals = (struct removals){.dir = config->dir, .trash = sync->trash};
+    sync->erasure = (struct erasure){.settings = config->file_systems, .dir = config->dir};
     sync->retry_at_ms = UINT64_MAX;
     log_listing(sync, removals_resume(&sync->removals));
     return sync;
@@ -287,6 +295,7 @@ void volume_sync_close(struct volume_sync *sync)
     watch_client_close(sync->watch);
     step_runner_free(sync->runner);
     removals_fini(&sync->removals);
+    chore_fini(&sync->erasure.chore);
     trash_free(sync->trash);
     listing_fini(&sync->listing);
     forget(&sync->stored);

@@ -13,6 +13,7 @@
 
 #include "server/worker/session/manager_link.h"
 #include "server/worker/session/worker_store.h"
+#include "server/worker/volumes/file_system_settings.h"
 
 struct volume_sync;
 
@@ -22,6 +23,7 @@ struct volume_sync_config {
     const Worker__RegisterRequest *identity;
     struct store *store; /* For the worker's TLS credentials. NULL if it runs without TLS. */
     const char *dir;
+    const struct file_system_settings *file_systems; /* May be NULL. */
 };
 
 struct volume_sync *volume_sync_open(uv_loop_t *loop, const struct volume_sync_config *config);
