@@ -9,6 +9,7 @@
 #include "proto/base/err.h"
 #include "proto/base/format.h"
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
@@ -302,6 +303,17 @@ void access_key(struct access *access, struct access_need *need, const char *nam
                 const char *value)
 {
     access_key_values(access, need, name, &value, value != NULL);
+}
+
+void access_put_time(struct access *access, uint64_t now_ms)
+{
+    scope(buffer_fini) struct buffer text = {0};
+
+    timestamp_print((int64_t)now_ms, &text);
+    access_key(access, &access->request_keys, "aws:CurrentTime",
+               access_text(access, "%s", buffer_text(&text)));
+    access_key(access, &access->request_keys, "aws:EpochTime",
+               access_text(access, "%llu", (unsigned long long)(now_ms / 1000)));
 }
 
 bool access_wants(const struct access *access, const char *name)

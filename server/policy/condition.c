@@ -315,6 +315,9 @@ static bool holds(const struct condition *condition, const struct policy_request
 /* Requests to other services do not have the key in AWS either. */
 static bool is_undecidable(const struct condition *condition, const struct policy_request *request)
 {
+    for (const char *const *key = request->unknown_keys; key && *key; key++)
+        if (strcasecmp(*key, condition->key) == 0)
+            return true;
     return condition->unsupported && key_may_apply(condition->unsupported, request->action) &&
            !key_in_request(request, condition->unsupported);
 }

@@ -101,6 +101,8 @@ struct policy_request {
     size_t key_count;
     /* Treat an unsupported key as absent, even in a Deny. Used by apply below level 3. */
     bool lenient;
+    /* Keys that fail closed in this request, like unsupported ones. Ends with NULL; may be NULL. */
+    const char *const *unknown_keys;
 };
 
 /* ---- the policies that apply to a request */

@@ -22,6 +22,7 @@ struct mount {
     const char *role;                      /* The task role as requested, or "". */
     const Ecs__EFSVolumeConfiguration *volume;
     Fs__Grant *grant;
+    uint64_t now_ms;
 };
 
 #define refuse(mount, ...)                                                                         \
@@ -115,6 +116,9 @@ static int check_mount_target(const struct mount *mount)
 
 /* ---- policies */
 
+const char *const efs_unknown_keys[] = {"aws:SourceIp", "aws:SourceVpc", "aws:TokenIssueTime",
+                                        "aws:VpcSourceIp", NULL};
+
 static void put_role_keys(struct access *access, struct access_need *need,
                           const struct principal *role)
 {
@@ -138,10 +142,12 @@ static bool allows(const struct mount *mount, const Fs__FileSystem *file_system,
     scope(text_free) char *arn = efs_arn(mount->settings, file_system->id);
     scope(text_free) char *point_arn = point ? efs_arn(mount->settings, point) : NULL;
     struct access access = {.txn = mount->txn, .settings = mount->settings};
-    struct access_need *need = access_action(&access, action, arn);
-    struct policy_request question = {0};
+    struct access_need *need;
+    struct policy_request question = {.unknown_keys = efs_unknown_keys};
     struct policy_decision decision;
 
+    access_put_time(&access, mount->now_ms);
+    need = access_action(&access, action, arn);
     access_key(&access, need, "aws:SecureTransport",
                efs_wants_encryption(mount->volume) ? "true" : "false");
     access_key(&access, need, "aws:PrincipalIsAWSService", "false");
@@ -254,10 +260,11 @@ static int decide(const struct mount *mount)
 }
 
 int efs_grants_add(struct txn *txn, const State__Settings *settings,
-                   const Ecs__RegisterTaskDefinitionRequest *definition,
+                   const Ecs__RegisterTaskDefinitionRequest *definition, uint64_t now_ms,
                    Worker__Assignment *assignment)
 {
-    struct mount mount = {.txn = txn, .settings = settings, .attachment = assignment->attachment};
+    struct mount mount = {
+        .txn = txn, .settings = settings, .attachment = assignment->attachment, .now_ms = now_ms};
     int r = 0;
 
     for (size_t i = 0; definition && i < definition->n_volumes && r >= 0; i++) {

@@ -10,8 +10,11 @@
 #include "proto/worker.pb-c.h"
 #include "storage/env/env.h"
 
+/* The condition keys that a mount has no value for. Ends with NULL. */
+extern const char *const efs_unknown_keys[];
+
 /* Add a grant, which may be a refusal, for each such volume of the definition. The assignment must
  * already have its overrides and attachment. `definition` may be NULL. */
 int efs_grants_add(struct txn *txn, const State__Settings *settings,
-                   const Ecs__RegisterTaskDefinitionRequest *definition,
+                   const Ecs__RegisterTaskDefinitionRequest *definition, uint64_t now_ms,
                    Worker__Assignment *assignment);

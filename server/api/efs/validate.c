@@ -1,5 +1,6 @@
 #include "proto/base/text.h"
 #include "server/api/efs/api.h"
+#include "server/api/efs/grants.h"
 #include "server/api/efs/tables.h"
 #include "server/api/kms/keys.h"
 
@@ -21,18 +22,13 @@ static void check_permissions(struct check *check, const char *text)
             check, "Permissions must be 3 or 4 octal digits that allow something, such as 755.");
 }
 
-/* A mount has no address, and is only checked when its task starts. */
 static void check_mount_key(void *check, const char *key)
 {
-    static const char *const absent[] = {"aws:CurrentTime",    "aws:EpochTime",
-                                         "aws:SourceIp",       "aws:SourceVpc",
-                                         "aws:TokenIssueTime", "aws:VpcSourceIp"};
-
-    for (size_t i = 0; i < sizeof absent / sizeof *absent; i++)
-        if (strcasecmp(key, absent[i]) == 0)
+    for (const char *const *unknown = efs_unknown_keys; *unknown; unknown++)
+        if (strcasecmp(key, *unknown) == 0)
             check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY,
                          "The condition key \"%s\" is not supported: mounts do not have it.",
-                         absent[i]);
+                         *unknown);
 }
 
 static void check_policy(struct check *check, const char *text)

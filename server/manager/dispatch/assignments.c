@@ -418,7 +418,7 @@ static int add_volumes(struct assembly *all, const State__Task *task,
     if (at == all->response->n_definitions)
         return 0;
     r = efs_grants_add(all->core->txn, all->settings, all->response->definitions[at]->spec,
-                       assignment);
+                       all->core->wall_ms, assignment);
     if (r < 0)
         return err_up(r);
     return err_up(existing_volumes_add(all->core->txn, task, all->response->definitions[at]->spec,

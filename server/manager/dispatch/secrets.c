@@ -6,7 +6,6 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/base/timestamp.h"
 #include "proto/limits/secrets.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/secret.h"
@@ -27,17 +26,6 @@ struct requester {
     uint64_t now_ms;
 };
 
-static void put_time_keys(struct access *access, uint64_t now_ms)
-{
-    scope(buffer_fini) struct buffer text = {0};
-
-    timestamp_print((int64_t)now_ms, &text);
-    access_key(access, &access->request_keys, "aws:CurrentTime",
-               access_text(access, "%s", buffer_text(&text)));
-    access_key(access, &access->request_keys, "aws:EpochTime",
-               access_text(access, "%llu", (unsigned long long)(now_ms / 1000)));
-}
-
 /* Check the action that ECS performs as the execution role. If it is denied, sets *out_problem,
  * which the caller frees. */
 static int authorize_role(const struct requester *requester, const char *value_from,
@@ -46,7 +34,7 @@ static int authorize_role(const struct requester *requester, const char *value_f
     struct access access = {.txn = requester->txn, .settings = requester->settings};
     int r;
 
-    put_time_keys(&access, requester->now_ms);
+    access_put_time(&access, requester->now_ms);
     r = access_value(&access, value_from);
     if (r >= 0)
         *out_problem = requester->role ? service_role_refusal(requester->role, &access)
