@@ -49,21 +49,27 @@ static bool needs_restart(const Database__Instance *old, const Database__Instanc
            !SAME_TEXTS(old->spec, instance->spec, enable_cloudwatch_logs_exports);
 }
 
+/* Until the copy on the shared file system is complete, the volume still has the data. */
+static bool is_converting(const Database__Instance *instance)
+{
+    return instance->phase == DB_PHASE(CREATE) && instance->origin == DB_ORIGIN(VOLUME);
+}
+
 static int check_change(struct apply *a, const Database__Instance *old,
                         const Rds__CreateDBInstanceRequest *spec, bool is_immediate)
 {
     const struct db_engine *engine = db_engine_named(spec->engine);
     int major_len = db_major_len(engine, spec->engine_version);
 
-    if (old->phase > DB_PHASE(SERVE) ||
-        (old->phase == DB_PHASE(CREATE) && old->spec->multi_az != spec->multi_az))
+    if (old->phase > DB_PHASE(SERVE) || (old->phase == DB_PHASE(CREATE) && !is_converting(old) &&
+                                         old->spec->multi_az != spec->multi_az))
         return db_refuse(a, db_instances.wrong_state, "The DB instance %s is not available.",
                          old->name);
     if (major_len != db_major_len(engine, old->spec->engine_version) ||
         strncmp(spec->engine_version, old->spec->engine_version, (size_t)major_len) != 0)
         return db_refuse_combination(a, "Changing the major EngineVersion is not supported by "
                                         "Cais: load a dump into a new instance.");
-    if (old->spec->multi_az && !spec->multi_az)
+    if (old->spec->multi_az && !spec->multi_az && !is_converting(old))
         return db_refuse_combination(
             a, "Turning MultiAZ off is not supported by Cais: restore a snapshot.");
     if (strcasecmp(old->spec->db_subnet_group_name, spec->db_subnet_group_name) != 0)
@@ -125,9 +131,12 @@ int db_modify_instance(struct apply *a, const void *message)
     if (r != 0)
         return out_up(r);
     reschedule_backups(a, old, instance);
-    if (instance->spec->multi_az != old->spec->multi_az) {
+    if (instance->spec->multi_az && !old->spec->multi_az) {
         instance->phase = DB_PHASE(CREATE);
         instance->origin = DB_ORIGIN(VOLUME);
+    } else if (!instance->spec->multi_az && old->spec->multi_az) {
+        instance->phase = DB_PHASE(SERVE);
+        text_set(&instance->file_system, "");
     }
     if (needs_restart(old, instance))
         r = db_restart(a, instance, "modifying");

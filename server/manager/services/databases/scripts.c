@@ -30,17 +30,19 @@ static const char common[] =
     /* The data directory gets its name only when it is complete. A restore restarts the task. */
     "populate() {\n"
     "  origin=$1; shift\n"
-    "  rm -rf $new $live; mkdir $new; chown $owner $new\n"
+    "  [ $origin != volume ] || [ -d $volume/live/db ] || fail 'the volume has no data to copy'\n"
+    "  rm -rf $new $live; mkdir $new; chown $owner $new; trap 'rm -rf $new' EXIT\n"
     "  case $origin in\n"
     "  new) initialize $new/db \"$@\"; touch $new/set-$RDS_PASSWORD_VERSION ;;\n"
     "  snapshot) [ -d $backup ] || idle; restore $new/db \"$@\" ;;\n"
-    "  volume) cp -a $volume/live/. $new; [ -d $new/db ] ;;\n"
+    "  volume) cp -a $volume/live/. $new ;;\n"
     "  esac\n"
     "  touch $new/.cais-no-backup; sync -f $new; mv $new $live; sync $RDS_HOME; drop_backup\n"
     "}\n"
+    /* A conversion that was undone may have left an older copy. */
     "create() {\n"
     "  mkdir -p $RDS_HOME; chmod 711 $RDS_HOME; lock\n"
-    "  [ -d $live/db ] || populate $RDS_ORIGIN \"$@\"\n"
+    "  [ -d $live/db ] && [ $RDS_ORIGIN != volume ] || populate $RDS_ORIGIN \"$@\"\n"
     "  touch " DB_DONE_PATH "; idle\n"
     "}\n"
     /* After `cais volumes restore`, the volume has only the backup. */
