@@ -8,7 +8,6 @@ import pathlib
 import re
 import signal
 import subprocess
-import urllib.request
 
 import botocore.auth
 import botocore.awsrequest
@@ -178,44 +177,38 @@ def encryption(**default):
 
 def test_other_settings_are_refused_by_name(s3):
     s3.create_bucket(Bucket="plain")
-    cold = {"Status": "Enabled", "Filter": {}, "Transitions": [{"Days": 30, "StorageClass": "GLACIER"}]}
+    cold = {"Status": "Enabled", "Filter": {"Tag": {"Key": "a", "Value": "1"}}, "Transitions": [{"Days": 30, "StorageClass": "GLACIER"}]}
     for name, call, request in (
             ("public-read", s3.put_bucket_acl, {"ACL": "public-read"}),
             ("MalformedPolicy", s3.put_bucket_policy, {"Policy": "{}"}),
             ("20 KiB", s3.put_bucket_policy, {"Policy": " " * 30000}),
             ("website", s3.put_bucket_website, {"WebsiteConfiguration": {}}),
-            ("Transition", s3.put_bucket_lifecycle_configuration, {"LifecycleConfiguration": {"Rules": [cold]}}),
+            ("Filter/Tag", s3.put_bucket_lifecycle_configuration, {"LifecycleConfiguration": {"Rules": [cold]}}),
             ("KMSMasterKeyID", s3.put_bucket_encryption, encryption(SSEAlgorithm="aws:kms", KMSMasterKeyID="mine"))):
         assert name in refusal(call, Bucket="plain", **request)
 
 
-def test_a_lifecycle_rule_acts_or_is_refused(lab, s3):
-    def put_rule(**changes):
-        s3.put_bucket_lifecycle_configuration(Bucket="aging", LifecycleConfiguration={"Rules": [
-            {"Status": "Enabled", "Filter": {"Prefix": "logs/"}, "Expiration": {"Days": 2}, **changes}]})
-
-    def days_left():
-        """Return the lifetime that the store gives a new object, or 0."""
-        key = f"logs/{os.urandom(8).hex()}"
-        s3.put_object(Bucket="aging", Key=key)
-        port = re.search(r"filer\.port=(\d+)", (lab.directory / "s3" / "options").read_text())[1]
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/buckets/aging/{key}?metadata=true", timeout=harness.HANG_S) as response:
-            return json.load(response)["TtlSec"] / 86400
-
-    versioning = {"Bucket": "aging", "VersioningConfiguration": {"Status": "Enabled"}}
-    assert "NoSuchBucket" in refusal(put_rule) and "NoSuchBucket" in refusal(s3.put_bucket_versioning, **versioning)
-    s3.create_bucket(Bucket="aging")
-    put_rule()
-    wait_until("new objects expire", lambda: days_left() == 2)
-    others = {"Filter": {"Tag": {"Key": "a", "Value": "1"}}, "Expiration": {"Date": "2040-01-01"},
-              "NoncurrentVersionExpiration": {"NoncurrentDays": 1}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}}
-    for name, value in others.items():
-        assert name in refusal(put_rule, **{name: value})
-    assert "support Versioning" in refusal(s3.put_bucket_versioning, **versioning)
-    put_rule(Status="Disabled", **others)
-    wait_until("new objects stay", lambda: days_left() == 0)
-    s3.put_bucket_versioning(**versioning)
-    assert "support Versioning" in refusal(put_rule)
+def test_lifecycle_rules_expire_what_they_select(s3):
+    rules = [{"Status": "Enabled", "Filter": {"Prefix": "old/"}, "Expiration": {"Date": "2020-01-01"}},
+             {"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}, "Transitions": [{"Days": 0, "StorageClass": "GLACIER"}],
+              "NoncurrentVersionExpiration": {"NoncurrentDays": 1}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}}]
+    assert "NoSuchBucket" in refusal(s3.put_bucket_lifecycle_configuration, Bucket="aging", LifecycleConfiguration={"Rules": rules})
+    for bucket in ("aging", "history"):
+        s3.create_bucket(Bucket=bucket)
+        if bucket == "history":
+            s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+        for key in ("new", "new", "old/a&b ü+?"):
+            s3.put_object(Bucket=bucket, Key=key, Body=b"1")
+        s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": rules})
+    wait_until("only the old ones expire", lambda: [
+        each["Key"] for bucket in ("aging", "history") for each in s3.list_objects_v2(Bucket=bucket)["Contents"]] == ["new", "new"])
+    history = s3.list_object_versions(Bucket="history")
+    assert (len(history["Versions"]), len(history["DeleteMarkers"])) == (3, 1)
+    for bucket in ("aging", "history"):
+        answer = s3.get_bucket_lifecycle_configuration(Bucket=bucket)
+        assert answer["Rules"][1] == rules[1] and "all_storage_classes_128K" in answer["ResponseMetadata"]["HTTPHeaders"].values()
+        s3.delete_bucket_lifecycle(Bucket=bucket)
+        assert "NoSuchLifecycleConfiguration" in refusal(s3.get_bucket_lifecycle_configuration, Bucket=bucket)
 
 
 def test_emptied_directories_do_not_hide_a_buckets_objects(s3):

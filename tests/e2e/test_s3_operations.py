@@ -80,8 +80,9 @@ ROWS = {
     "GetBucketVersioning": Row("GET /shop?versioning"),
     "PutBucketVersioning": Row("PUT /shop?versioning"),
     "GetBucketLifecycleConfiguration": Row("GET /shop?lifecycle", "GetLifecycleConfiguration"),
+    # An enabled rule would add the manager's own requests to those that are counted.
     "PutBucketLifecycleConfiguration": Row("PUT /shop?lifecycle", "PutLifecycleConfiguration", xml(
-        "LifecycleConfiguration", f"|<Rule><Status>Enabled</Status><Prefix>#/</Prefix>{xml('Expiration/Days', 1)}</Rule>|")),
+        "LifecycleConfiguration", f"|<Rule><Status>Disabled</Status><Prefix>#/</Prefix>{xml('Expiration/Days', 1)}</Rule>|")),
     "DeleteBucketLifecycle": Row("DELETE /shop?lifecycle", "PutLifecycleConfiguration"),
     "GetBucketTagging": Row("GET /shop?tagging"),
     "PutBucketTagging": Row("PUT /shop?tagging"),
@@ -182,7 +183,7 @@ def open_site(path, name, keys_line, *options):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with open_site(tmp_path_factory.mktemp("site"), "m1", "lifecycle = basic") as made:
+    with open_site(tmp_path_factory.mktemp("site"), "m1", "lifecycle = cais") as made:
         yield made
 
 

@@ -142,7 +142,7 @@ static int add_element(struct reader *reader, const char *parent)
     const char *const *known = reader->schema->paths;
     struct s3_document *out = reader->out;
 
-    while (*known && strcmp(*known, path) != 0)
+    while (*known && strcmp(*known, path) != 0 && strcmp(*known, S3_IGNORE_OTHERS) != 0)
         known++;
     if (!*known)
         return s3_refuse(reader->refusal, "MalformedXML", 400, "Cais does not support %s in %s.",
@@ -155,7 +155,7 @@ static int add_element(struct reader *reader, const char *parent)
 }
 
 /* Read the rest of the last element that was added: text or children, and its end tag. The schema
- * limits the depth. */
+ * or ELEMENTS_MAX limits the depth. */
 static int read_content(struct reader *reader)
 {
     struct xml *xml = &reader->xml;
@@ -172,6 +172,8 @@ static int read_content(struct reader *reader)
     for (; token == TOKEN_BEGIN; token = next_markup(xml))
         if (add_element(reader, path) != 0 || read_content(reader) != 0)
             return S3_REFUSED;
+    if (strcmp(path, S3_IGNORE_OTHERS) == 0)
+        free(reader->out->items[--reader->out->count].text);
     return token == TOKEN_END && strcmp(xml->name, name) == 0 ? 0 : s3_malformed(reader->refusal);
 }
 

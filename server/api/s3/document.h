@@ -13,6 +13,9 @@ struct s3_schema {
     const char *const *paths; /* Of all elements that may be below the root. NULL-terminated. */
 };
 
+/* As the last path, for a store's responses: other elements are dropped instead of refused. */
+#define S3_IGNORE_OTHERS "*"
+
 #define S3_SCHEMA(root, ...)                                                                       \
     {                                                                                              \
         (root), (const char *const[])                                                              \

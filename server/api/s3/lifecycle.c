@@ -2,67 +2,248 @@
 
 #include "proto/base/number.h"
 #include "proto/base/text.h"
-#include "server/api/s3/document.h"
+#include "proto/base/timestamp.h"
+#include "server/api/kit/rules.h"
+#include "server/api/state/apply_internal.h"
 
-#define DAYS "Rule/Expiration/Days"
-#define SUPPORTED                                                                                  \
-    "Rule", "Rule/ID", "Rule/Status", "Rule/Prefix", "Rule/Filter", "Rule/Filter/Prefix",          \
-        "Rule/Filter/And", "Rule/Filter/And/Prefix", "Rule/Expiration", DAYS
+#define DAYS        "Rule/Expiration/Days"
+#define DATE        "Rule/Expiration/Date"
+#define MARKERS     "Rule/Expiration/ExpiredObjectDeleteMarker"
+#define OLD         "Rule/NoncurrentVersionExpiration"
+#define UPLOAD_DAYS "Rule/AbortIncompleteMultipartUpload/DaysAfterInitiation"
 #define FILTERS(in)                                                                                \
-    in "/Tag", in "/Tag/Key", in "/Tag/Value", in "/ObjectSizeGreaterThan", in "/ObjectSizeLessThan"
+    in, in "/Prefix", in "/Tag", in "/Tag/Key", in "/Tag/Value", in "/ObjectSizeGreaterThan",      \
+        in "/ObjectSizeLessThan"
 #define NONCURRENT(in) in, in "/NoncurrentDays", in "/NewerNoncurrentVersions"
+#define ENTRY(in)      in, in "/Key", in "/VersionId", in "/IsLatest", in "/LastModified"
 
-enum { DAYS_MAX = INT32_MAX / (24 * 60 * 60) }; /* SeaweedFS counts the seconds in 32 bits. */
+enum { DAY_MS = 24 * 60 * 60 * 1000 };
 
-static const char *const supported[] = {SUPPORTED, NULL};
-static const struct s3_schema schema = S3_SCHEMA(
-    "LifecycleConfiguration", SUPPORTED, FILTERS("Rule/Filter"), FILTERS("Rule/Filter/And"),
-    "Rule/Expiration/Date", "Rule/Expiration/ExpiredObjectDeleteMarker", "Rule/Transition",
-    "Rule/Transition/Date", "Rule/Transition/Days", "Rule/Transition/StorageClass",
-    NONCURRENT("Rule/NoncurrentVersionExpiration"), NONCURRENT("Rule/NoncurrentVersionTransition"),
+static const struct s3_schema rules_schema = S3_SCHEMA(
+    "LifecycleConfiguration", "Rule", "Rule/ID", "Rule/Status", "Rule/Prefix",
+    FILTERS("Rule/Filter"), FILTERS("Rule/Filter/And"), "Rule/Expiration", DAYS, DATE, MARKERS,
+    "Rule/Transition", "Rule/Transition/Date", "Rule/Transition/Days",
+    "Rule/Transition/StorageClass", NONCURRENT(OLD), NONCURRENT("Rule/NoncurrentVersionTransition"),
     "Rule/NoncurrentVersionTransition/StorageClass", "Rule/AbortIncompleteMultipartUpload",
-    "Rule/AbortIncompleteMultipartUpload/DaysAfterInitiation");
+    UPLOAD_DAYS);
 
-/* Terraform sends some options that it does not use as false or 0. */
-static bool is_supported(const struct s3_element *element)
+static const struct s3_schema versions_schema =
+    S3_SCHEMA("ListVersionsResult", "IsTruncated", ENTRY("DeleteMarker"), ENTRY("Version"),
+              "Version/Size", "Version/ETag", S3_IGNORE_OTHERS);
+
+/* These return 0 for what is absent or invalid. Terraform sends 0 for options that it omits. */
+static uint64_t number_of(const char *text)
 {
-    if (text_ends_with(element->path, "/Prefix"))
-        return s3_key_is_safe(element->text, true);
-    return text_in_list(element->path, supported) || text_equals(element->text, "false") ||
-           text_equals(element->text, "0");
+    uint64_t number;
+
+    return text && number_parse(text, 0, INT64_MAX, &number) ? number : 0;
+}
+
+static uint64_t time_of(const char *text)
+{
+    int64_t ms;
+
+    return text && timestamp_read(text, &ms) ? (uint64_t)ms : 0;
+}
+
+static bool is_enabled(const struct s3_document *rule)
+{
+    return text_equals(s3_document_text(rule, "Rule/Status"), "Enabled");
+}
+
+/* ---- checking */
+
+static bool is_valid(const struct s3_element *element)
+{
+    if (text_equals(element->path, MARKERS))
+        return text_in_list(element->text, CHOICES("true", "false"));
+    if (text_ends_with(element->path, "/Date"))
+        return time_of(element->text) > 0;
+    if (strstr(element->path, "Days") || strstr(element->path, "/Newer") ||
+        strstr(element->path, "/ObjectSize"))
+        return number_of(element->text) > 0 || text_equals(element->text, "0");
+    return true;
+}
+
+static bool has_action(const struct s3_document *rule)
+{
+    return number_of(s3_document_text(rule, DAYS)) || s3_document_text(rule, DATE) ||
+           s3_document_text(rule, MARKERS) ||
+           number_of(s3_document_text(rule, OLD "/NoncurrentDays")) ||
+           number_of(s3_document_text(rule, UPLOAD_DAYS)) ||
+           s3_document_text(rule, "Rule/Transition") ||
+           s3_document_text(rule, "Rule/NoncurrentVersionTransition");
 }
 
 static int check_rule(const struct s3_document *rule, struct s3_refusal *refusal)
 {
-    const char *days = s3_document_text(rule, DAYS);
-
-    if (!text_equals(s3_document_text(rule, "Rule/Status"), "Enabled"))
-        return s3_malformed(refusal);
-    for (size_t i = 0; i < rule->count; i++)
-        if (!is_supported(&rule->items[i]))
-            return s3_refuse(refusal, "InvalidRequest", 400,
-                             "The store does not support this %s: it only expires objects after a "
-                             "number of days, by prefix. Remove it, or disable the rule.",
-                             rule->items[i].path);
-    if (days && number_parse_u32(days, 1, DAYS_MAX, &(uint32_t){0}))
+    if (!is_enabled(rule))
+        return text_equals(s3_document_text(rule, "Rule/Status"), "Disabled")
+                   ? 0
+                   : s3_malformed(refusal);
+    for (const struct s3_element *at = rule->items; at < rule->items + rule->count; at++) {
+        if (text_ends_with(at->path, "/Tag"))
+            return s3_refuse(
+                refusal, "InvalidRequest", 400,
+                "Cais does not support %s: filter by prefix or size, or disable the rule.",
+                at->path);
+        if (!is_valid(at))
+            return s3_refuse(refusal, "InvalidArgument", 400, "%s is not valid.", at->path);
+    }
+    if (has_action(rule))
         return 0;
-    return s3_refuse(refusal, "InvalidArgument", 400, DAYS " must be 1 to %d.", DAYS_MAX);
+    return s3_refuse(refusal, "InvalidArgument", 400,
+                     "A rule needs an action, and an expiration a date or at least 1 day.");
 }
 
-int s3_lifecycle_check(const char *text, bool *out_expires, struct s3_refusal *out_refusal)
+int s3_lifecycle_read(const char *text, struct s3_document *out, struct s3_refusal *out_refusal)
 {
-    scope(s3_document_fini) struct s3_document document = {0};
-    bool expires = false;
+    int r = s3_document_read(text, &rules_schema, out, out_refusal);
 
-    if (s3_document_read(text, &schema, &document, out_refusal) != 0)
-        return S3_REFUSED;
-    for (struct s3_document rule = {0}; s3_document_next(&document, "Rule", &rule);) {
-        if (text_equals(s3_document_text(&rule, "Rule/Status"), "Disabled"))
-            continue;
-        if (check_rule(&rule, out_refusal) != 0)
-            return S3_REFUSED;
-        expires = true;
+    for (struct s3_document rule = {0}; r == 0 && s3_document_next(out, "Rule", &rule);)
+        r = check_rule(&rule, out_refusal);
+    return r;
+}
+
+/* ---- evaluating */
+
+struct candidate {
+    enum { CURRENT, REPLACED, LONE_MARKER, UPLOAD } kind;
+    const char *key;
+    uint64_t since_ms; /* When it was written, replaced or started. 0: unknown. */
+    uint64_t size, newer_count;
+};
+
+static bool passes(const struct s3_element *filter, const struct candidate *candidate)
+{
+    uint64_t size = strstr(filter->path, "/ObjectSize") ? number_of(filter->text) : 0;
+
+    if (text_ends_with(filter->path, "/Prefix"))
+        return text_starts_with(candidate->key, filter->text);
+    return size == 0 || (text_ends_with(filter->path, "LessThan") ? candidate->size < size
+                                                                  : candidate->size > size);
+}
+
+/* As in AWS, the time is rounded up to midnight UTC. */
+static bool is_older(const struct candidate *candidate, const char *days, uint64_t now_ms)
+{
+    return candidate->since_ms > 0 && number_of(days) > 0 &&
+           now_ms / DAY_MS > candidate->since_ms / DAY_MS + number_of(days);
+}
+
+static bool rule_expires(const struct s3_document *rule, const struct candidate *candidate,
+                         uint64_t now_ms)
+{
+    const char *date = s3_document_text(rule, DATE);
+
+    for (size_t i = 0; i < rule->count; i++)
+        if (!passes(&rule->items[i], candidate))
+            return false;
+    if (candidate->kind == UPLOAD)
+        return is_older(candidate, s3_document_text(rule, UPLOAD_DAYS), now_ms);
+    if (candidate->kind == REPLACED)
+        return is_older(candidate, s3_document_text(rule, OLD "/NoncurrentDays"), now_ms) &&
+               candidate->newer_count >=
+                   number_of(s3_document_text(rule, OLD "/NewerNoncurrentVersions"));
+    if (candidate->kind == LONE_MARKER && text_equals(s3_document_text(rule, MARKERS), "true"))
+        return true;
+    return date ? now_ms >= time_of(date)
+                : is_older(candidate, s3_document_text(rule, DAYS), now_ms);
+}
+
+static bool has_expired(const struct s3_document *rules, struct candidate candidate,
+                        uint64_t now_ms)
+{
+    for (struct s3_document rule = {0}; s3_document_next(rules, "Rule", &rule);)
+        if (is_enabled(&rule) && rule_expires(&rule, &candidate, now_ms))
+            return true;
+    return false;
+}
+
+bool s3_lifecycle_is_enabled(const struct s3_document *rules)
+{
+    for (struct s3_document rule = {0}; s3_document_next(rules, "Rule", &rule);)
+        if (is_enabled(&rule))
+            return true;
+    return false;
+}
+
+bool s3_lifecycle_aborts(const struct s3_document *rules, const char *key, const char *started,
+                         uint64_t now_ms)
+{
+    return has_expired(rules, (struct candidate){UPLOAD, key, .since_ms = time_of(started)},
+                       now_ms);
+}
+
+/* ---- listings, in which each key's versions go from new to old */
+
+void s3_version_cursor_fini(struct s3_version_cursor *cursor)
+{
+    free(cursor->key);
+    free(cursor->version_id);
+    *cursor = (struct s3_version_cursor){0};
+}
+
+static void finish_key(const struct s3_expiry *expiry, struct s3_version_cursor *cursor)
+{
+    const struct candidate marker = {LONE_MARKER, cursor->key, .since_ms = cursor->modified_ms};
+
+    if (cursor->is_current_marker && has_expired(expiry->rules, marker, expiry->now_ms))
+        expiry->expire(expiry->context, cursor->key, cursor->version_id, NULL);
+    s3_version_cursor_fini(cursor);
+}
+
+static const char *member_of(const struct s3_document *entry, const char *name)
+{
+    scope(text_free) char *path = mem_format("%s/%s", entry->items->path, name);
+
+    return s3_document_text(entry, path);
+}
+
+static bool scan_entry(const struct s3_expiry *expiry, const struct s3_document *entry,
+                       struct s3_version_cursor *cursor)
+{
+    const char *key = member_of(entry, "Key"), *id = member_of(entry, "VersionId");
+    bool is_current = !text_equals(member_of(entry, "IsLatest"), "false");
+    uint64_t modified_ms = time_of(member_of(entry, "LastModified"));
+    struct candidate candidate = {CURRENT, key, modified_ms,
+                                  .size = number_of(member_of(entry, "Size"))};
+
+    if (!key || !*key || !id || !*id)
+        return false;
+    if (!text_equals(cursor->key, key))
+        finish_key(expiry, cursor);
+    if (!is_current) {
+        candidate.kind = REPLACED;
+        candidate.since_ms = cursor->modified_ms;
+        candidate.newer_count = cursor->noncurrent_count++;
     }
-    *out_expires = expires;
-    return 0;
+    text_set(&cursor->key, key);
+    text_set(&cursor->version_id, id);
+    cursor->modified_ms = modified_ms;
+    cursor->is_current_marker = false;
+    if (is_current && text_equals(entry->items->path, "DeleteMarker"))
+        cursor->is_current_marker = cursor->noncurrent_count == 0;
+    else if (has_expired(expiry->rules, candidate, expiry->now_ms))
+        expiry->expire(expiry->context, key, is_current ? NULL : id, member_of(entry, "ETag"));
+    return true;
+}
+
+bool s3_lifecycle_scan(const struct s3_expiry *expiry, const char *page,
+                       struct s3_version_cursor *cursor)
+{
+    scope(s3_document_fini) struct s3_document listing = {0};
+    struct s3_document entry = {0};
+
+    if (s3_document_read(page, &versions_schema, &listing, NULL) != 0)
+        return false;
+    for (size_t i = 0; i < listing.count; i++)
+        if (text_in_list(listing.items[i].path, CHOICES("Version", "DeleteMarker")) &&
+            s3_document_next(&listing, listing.items[i].path, &entry) &&
+            !scan_entry(expiry, &entry, cursor))
+            return false;
+    if (text_equals(s3_document_text(&listing, "IsTruncated"), "true"))
+        return entry.items != NULL;
+    finish_key(expiry, cursor);
+    return true;
 }

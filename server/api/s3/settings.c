@@ -8,8 +8,6 @@
 
 #define XML(name, content) "<" #name ">" content "</" #name ">"
 
-enum { DOCUMENT_BYTES = 20 << 10 };
-
 const struct record_table bucket_setting_table = {
     TABLE_BUCKET_SETTING, &bucket__setting__descriptor, .key = {"bucket", "name"}};
 
@@ -160,6 +158,8 @@ static const struct kind {
      XML(OwnershipControls, XML(Rule, XML(ObjectOwnership, "BucketOwnerEnforced"))),
      &ownership_schema, check_ownership},
     {S3_ENCRYPTION, .schema = &encryption_schema, .check = check_encryption},
+    {S3_LIFECYCLE, .missing = "NoSuchLifecycleConfiguration"},
+    {S3_MINIMUM_SIZE, .initial = NULL},
     {"acl", .initial = "private"},
     {"accelerate", .initial = "<AccelerateConfiguration/>"},
     {"logging", .initial = "<BucketLoggingStatus/>"},
@@ -185,10 +185,10 @@ int s3_setting_read(struct s3_request *request, const char *text, struct s3_refu
     const struct kind *kind = kind_named(request->row->selector);
     scope(s3_document_fini) struct s3_document document = {0};
 
-    if (strlen(text) > DOCUMENT_BYTES)
+    if (strlen(text) > S3_SETTING_BYTES)
         return s3_refuse(out_refusal, "MaxMessageLengthExceeded", 400,
                          "A bucket's %s must have at most %d KiB.", kind->name,
-                         DOCUMENT_BYTES >> 10);
+                         S3_SETTING_BYTES >> 10);
     if (text_equals(kind->name, "acl"))
         return read_acl(request, text, out_refusal);
     buffer_append_text(&request->body, text);
@@ -263,5 +263,5 @@ void validate_bucket_setting(struct check *check, const void *request)
     if (!setting->bucket || !s3_bucket_is_valid(setting->bucket))
         check_parameter(check, "Bucket must be a valid bucket name.");
     check_name(check, "Name", setting->name);
-    check_length(check, "Document", setting->document, DOCUMENT_BYTES);
+    check_length(check, "Document", setting->document, S3_SETTING_BYTES);
 }

@@ -13,7 +13,11 @@
 #define S3_POLICY        "policy"
 #define S3_CORS          "cors"
 #define S3_ENCRYPTION    "encryption"
+#define S3_LIFECYCLE     "lifecycle"
+#define S3_MINIMUM_SIZE  "minimumSize" /* A header that comes with lifecycle rules. */
 #define S3_PUBLIC_ACCESS "publicAccessBlock"
+
+enum { S3_SETTING_BYTES = 20 << 10 };
 
 /* Check the body of a PUT, and set request->body to the document to store. Outcomes: enum
  * s3_outcome. */

@@ -9,6 +9,7 @@
 #include "server/manager/services/experiments/experiments.h"
 #include "server/manager/services/gateway/image_expiry.h"
 #include "server/manager/services/gateway/image_registry.h"
+#include "server/manager/services/gateway/s3_expiry.h"
 #include "server/manager/services/gateway/s3_store.h"
 #include "server/manager/services/issuer/issuer.h"
 #include "server/manager/services/oidc/issuers.h"
@@ -97,6 +98,9 @@ static char *start_s3(struct services *services, const struct manager_options *o
     if (error)
         return error;
     services->api.gateway.s3 = created.gateway.s3;
+    runner_remove(services->manager->runner, S3_EXPIRY_CONTROLLER);
+    if (created.gateway.s3 && s3_store_lacks_lifecycle(created.gateway.s3))
+        runner_add(services->manager->runner, s3_expiry_new(created.gateway.s3));
     own(services, created);
     return NULL;
 }

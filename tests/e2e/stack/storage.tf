@@ -154,7 +154,17 @@ resource "aws_s3_bucket_lifecycle_configuration" "logs" {
       prefix = "AWSLogs/"
     }
     expiration {
-      days = 30
+      days = 90
+    }
+    transition {
+      days          = 30
+      storage_class = "STANDARD_IA"
+    }
+    noncurrent_version_expiration {
+      noncurrent_days = 7
+    }
+    abort_incomplete_multipart_upload {
+      days_after_initiation = 1
     }
   }
 }

@@ -55,7 +55,7 @@ static CURLcode transfer(const struct curl_library *curl, CURL *easy, const stru
 const char *fetch_perform(const struct fetch *fetch, long *out_status, struct buffer *out_body)
 {
     struct curl_library *curl = curl_library_load();
-    struct curl_slist *headers;
+    struct curl_slist *headers = NULL;
     const char *error;
     CURLcode code;
     CURL *easy;
@@ -64,7 +64,8 @@ const char *fetch_perform(const struct fetch *fetch, long *out_status, struct bu
         return "libcurl is not installed";
     easy = curl->easy_init();
     mem_must_have(easy);
-    headers = fetch->header ? curl->slist_append(NULL, fetch->header) : NULL;
+    for (size_t i = 0; i < fetch->header_count; i++)
+        headers = curl->slist_append(headers, fetch->headers[i].base);
     configure(curl, easy, fetch);
     curl->easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
     curl->easy_setopt(easy, CURLOPT_WRITEDATA, out_body);

@@ -12,7 +12,8 @@ enum { FETCH_TIMEOUT_MS = 10000, FETCH_BYTES_MAX = 256 << 10 };
 
 struct fetch {
     const char *method, *url;
-    const char *header;              /* "Name: value", or NULL. */
+    const struct bytes *headers; /* "Name: value", each followed by a NUL. */
+    size_t header_count;
     const char *authority;           /* PEM file of CA certificates; NULL for the system's. */
     const atomic_bool *is_cancelled; /* Checked ten times a second. */
 };

@@ -535,6 +535,7 @@ static void add_response_headers(const struct http_exchange *exchange,
                                  struct MHD_Response *response)
 {
     const struct s3_request *request = exchange->subject;
+    const struct proxied *proxied = exchange->service_state;
     scope(settings_record_free) State__Settings *settings =
         request && request->row->level == S3_BUCKET ? read_settings(exchange) : NULL;
 
@@ -542,6 +543,8 @@ static void add_response_headers(const struct http_exchange *exchange,
         MHD_add_response_header(response, REGION_HEADER, settings->region);
     if (request && request->row->plan == S3_CREATE_BUCKET)
         MHD_add_response_header(response, MHD_HTTP_HEADER_LOCATION, request->uri);
+    if (proxied && proxied->steps.minimum_size)
+        MHD_add_response_header(response, S3_MINIMUM_SIZE_HEADER, proxied->steps.minimum_size);
     s3_web_add_headers(exchange, response);
 }
 

@@ -3,17 +3,16 @@
 #include "proto/base/must.h"
 #include "proto/base/text.h"
 #include "proto/sigv4/canonical.h"
+#include "server/api/kit/rules.h"
 #include "server/api/logs/access_logs.h"
 #include "server/api/s3/lifecycle.h"
 #include "server/api/s3/settings.h"
 #include "server/api/s3/tags.h"
+#include "server/api/text.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/services/gateway/s3_checksum.h"
 #include "server/manager/services/gateway/s3_store.h"
-
-/* Terraform sets this with lifecycle rules, and waits until it reads the same value. */
-#define MINIMUM_SIZE "x-amz-transition-default-minimum-object-size"
 
 /* A step returns 0 to go on, -errno, S3_REFUSED, or one of these. */
 enum step_outcome { STEP_ANSWERED = S3_REFUSED + 1, STEP_SUSPENDED, STEP_CLOSED };
@@ -30,10 +29,7 @@ static int call_store(struct s3_steps *s, const char *method, const char *query,
 {
     scope(text_free) char *uri = mem_format("/%s%s", s->request->name.bucket, query);
     scope(buffer_fini) struct buffer payload = {0}, md5 = {0};
-    const char *size =
-        MHD_lookup_connection_value(s->exchange->connection, MHD_HEADER_KIND, MINIMUM_SIZE);
-    scope(text_free) char *size_header = size ? mem_format(MINIMUM_SIZE ": %s", size) : NULL;
-    struct bytes body = text_bytes(text), headers[2];
+    struct bytes body = text_bytes(text), headers[1];
     struct s3_store_request request = {.method = method,
                                        .uri = uri,
                                        .headers = headers,
@@ -49,8 +45,6 @@ static int call_store(struct s3_steps *s, const char *method, const char *query,
     s3_append_md5(body, &md5);
     if (body.len > 0)
         headers[request.header_count++] = text_bytes(buffer_text(&md5));
-    if (size_header)
-        headers[request.header_count++] = text_bytes(size_header);
     s->relay =
         s3_store_forward(s->exchange->settings->gateway.s3, s->exchange->connection, &request);
     if (!s->relay)
@@ -303,62 +297,46 @@ static int tag_new_bucket(struct s3_steps *s)
     return s->request->bucket_tags.count > 0 ? store_tags(s, NULL) : 0;
 }
 
-/* ---- a store with basic lifecycle rules, which exclude versioning */
+/* ---- lifecycle rules that the managers carry out (s3_expiry.h) */
 
-static int check_rules(struct s3_steps *s)
+static const char *minimum_size_of(const struct s3_steps *s)
 {
-    if (s->request->body.len > RELAY_FLOW_BYTES) /* Before the old rules are removed. */
+    return text_or(MHD_lookup_connection_value(s->exchange->connection, MHD_HEADER_KIND,
+                                               S3_MINIMUM_SIZE_HEADER),
+                   "all_storage_classes_128K");
+}
+
+static int check_lifecycle(struct s3_steps *s)
+{
+    scope(s3_document_fini) struct s3_document rules = {0};
+
+    if (s->request->body.len > S3_SETTING_BYTES)
         return refuse_size(s);
-    return s3_lifecycle_check(buffer_text(&s->request->body), &s->expires, &s->refusal);
+    if (!text_in_list(minimum_size_of(s),
+                      CHOICES("all_storage_classes_128K", "varies_by_storage_class")))
+        return s3_refuse(&s->refusal, "InvalidArgument", 400,
+                         S3_MINIMUM_SIZE_HEADER " is not valid.");
+    return s3_lifecycle_read(buffer_text(&s->request->body), &rules, &s->refusal);
 }
 
-static int refuse_combination(struct s3_steps *s)
+static int store_minimum_size(struct s3_steps *s)
 {
-    return s3_refuse(&s->refusal, "InvalidRequest", 400,
-                     "The store does not support Versioning, even if it is suspended, together "
-                     "with an enabled lifecycle rule.");
+    Bucket__Setting setting = BUCKET__SETTING__INIT;
+
+    setting.bucket = s->request->name.bucket;
+    setting.name = S3_MINIMUM_SIZE;
+    setting.document = s->minimum_size = mem_string(minimum_size_of(s));
+    return call_core(s, &setting);
 }
 
-static int fetch_versioning(struct s3_steps *s)
+static int read_minimum_size(struct s3_steps *s)
 {
-    return call_store(s, "GET", "?versioning=", "");
-}
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(s->exchange->api->config.env, &txn);
 
-static int exclude_versioning(struct s3_steps *s)
-{
-    const char *text = buffer_text(&s->body);
-
-    return s->expires && (strstr(text, ">Enabled<") || strstr(text, ">Suspended<"))
-               ? refuse_combination(s)
-               : require_bucket(s);
-}
-
-static int fetch_rules(struct s3_steps *s)
-{
-    return call_store(s, "GET", "?lifecycle=", "");
-}
-
-static int exclude_rules(struct s3_steps *s)
-{
-    return strstr(buffer_text(&s->body), "<Status>Enabled<") ? refuse_combination(s) : 0;
-}
-
-/* SeaweedFS would go on applying a rule that the new configuration omits or disables. */
-static int remove_rules(struct s3_steps *s)
-{
-    return call_store(s, "DELETE", "?lifecycle=", "");
-}
-
-static int forward_document(struct s3_steps *s)
-{
-    return call_store(s, "PUT", strchr(s->request->uri, '?'), buffer_text(&s->request->body));
-}
-
-static int answer_empty(struct s3_steps *s)
-{
-    s->status = MHD_HTTP_OK;
-    buffer_clear(&s->body);
-    return 0;
+    return err_up(
+        r < 0 ? r
+              : s3_setting_get(txn, s->request->name.bucket, S3_MINIMUM_SIZE, &s->minimum_size));
 }
 
 /* ---- plans */
@@ -379,24 +357,19 @@ static step *const *const plans[] = {
     [S3_CHANGE_TAGS] = STEPS(find_bucket, require_bucket, fetch_tags, change_tags),
 };
 
-/* Each checks again after its change, so that two simultaneous requests cannot both succeed. */
-static step *const *const put_basic_lifecycle =
-    STEPS(check_rules, fetch_versioning, exclude_versioning, remove_rules, forward_document,
-          fetch_versioning, exclude_versioning, answer_empty);
-static step *const *const put_basic_versioning =
-    STEPS(fetch_rules, exclude_rules, forward_document, require_bucket, fetch_rules, exclude_rules,
-          answer_empty);
+static step *const *const put_lifecycle =
+    STEPS(check_lifecycle, find_bucket, require_bucket, store_minimum_size, store_setting);
+static step *const *const get_lifecycle =
+    STEPS(find_bucket, require_bucket, catch_up, read_minimum_size, answer_setting);
 
 static step *const *plan_of(const struct http_exchange *exchange, const struct s3_operation *row)
 {
-    if (s3_store_has_basic_lifecycle(exchange->settings->gateway.s3) &&
-        text_equals(row->method, "PUT")) {
-        if (text_equals(row->selector, "lifecycle"))
-            return put_basic_lifecycle;
-        if (text_equals(row->selector, "versioning"))
-            return put_basic_versioning;
-    }
-    return plans[row->plan];
+    if (!text_equals(row->selector, S3_LIFECYCLE) ||
+        !s3_store_lacks_lifecycle(exchange->settings->gateway.s3))
+        return plans[row->plan];
+    if (text_equals(row->method, "DELETE"))
+        return plans[S3_CHANGE_SETTING];
+    return text_equals(row->method, "PUT") ? put_lifecycle : get_lifecycle;
 }
 
 bool s3_steps_needed(const struct http_exchange *exchange, const struct s3_request *request)
@@ -442,4 +415,5 @@ void s3_steps_fini(struct s3_steps *steps)
     relay_free(steps->relay);
     s3_refusal_fini(&steps->refusal);
     buffer_fini(&steps->body);
+    free(steps->minimum_size);
 }

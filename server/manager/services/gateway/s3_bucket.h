@@ -11,6 +11,9 @@
 #include "server/api/s3/api.h"
 #include "server/manager/http/http_internal.h"
 
+/* Terraform sets this with lifecycle rules, and waits until it reads the same value. */
+#define S3_MINIMUM_SIZE_HEADER "x-amz-transition-default-minimum-object-size"
+
 /* The progress of one request. It starts as all zeroes. */
 struct s3_steps {
     /* The result: a refusal if its code is set, and otherwise a status and a body. Between steps,
@@ -18,10 +21,10 @@ struct s3_steps {
     struct s3_refusal refusal;
     unsigned status;
     struct buffer body;
+    char *minimum_size; /* For S3_MINIMUM_SIZE_HEADER, or NULL. */
 
     struct http_exchange *exchange;
     struct s3_request *request;
-    bool expires; /* The request has an enabled lifecycle rule. */
     size_t next_index;
     struct relay *relay; /* The request to the store that is in flight, or NULL. */
     bool is_optional;    /* The steps go on if the store denies or lacks that request. */

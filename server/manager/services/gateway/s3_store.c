@@ -18,7 +18,7 @@
 enum { DATE_CHARS = 16, DAY_CHARS = 8, OWN_HEADERS = 3 };
 
 struct s3_store {
-    char *url, *host;
+    char *url, *host, *authority;
     char *key, *secret, *region, *lifecycle;
     struct upstream *upstream;
 };
@@ -121,6 +121,7 @@ char *s3_store_open(const struct s3_store_config *config, struct s3_store **out)
     int r;
 
     store->region = mem_string(REGION);
+    store->authority = mem_string(config->authority);
     error = read_url(store, config->url);
     if (!error)
         error = read_keys(store, config->keys);
@@ -150,6 +151,7 @@ void s3_store_free(struct s3_store *store)
         explicit_bzero(store->secret, strlen(store->secret));
     free(store->url);
     free(store->host);
+    free(store->authority);
     free(store->key);
     free(store->secret);
     free(store->region);
@@ -157,9 +159,9 @@ void s3_store_free(struct s3_store *store)
     free(store);
 }
 
-bool s3_store_has_basic_lifecycle(const struct s3_store *store)
+bool s3_store_lacks_lifecycle(const struct s3_store *store)
 {
-    return text_equals(store->lifecycle, "basic");
+    return text_equals(store->lifecycle, "cais");
 }
 
 /* ---- requests */
@@ -168,6 +170,7 @@ bool s3_store_has_basic_lifecycle(const struct s3_store *store)
 struct signing {
     struct bytes *headers;
     size_t header_count;
+    char *own[OWN_HEADERS], *authorization;
 };
 
 static bool is_named(struct bytes header, const char *name)
@@ -231,37 +234,61 @@ static char *sign(const struct s3_store *store, const struct s3_store_request *r
                       store->key, DAY_CHARS, date, store->region, buffer_text(&names), signature);
 }
 
-struct relay *s3_store_forward(struct s3_store *store, struct MHD_Connection *connection,
-                               const struct s3_store_request *request)
+static struct signing signing_of(const struct s3_store *store,
+                                 const struct s3_store_request *request)
 {
-    struct bytes *headers = mem_new_array(struct bytes, request->header_count + OWN_HEADERS + 1);
-    struct signing signing = {headers, request->header_count + OWN_HEADERS};
-    scope(text_free) char *url = mem_format("%s%s", store->url, request->uri);
-    scope(text_free) char *host = mem_format("host: %s", store->host);
-    scope(text_free) char *payload = mem_format("x-amz-content-sha256: %s", request->payload);
-    scope(text_free) char *date_header = NULL, *authorization = NULL;
-    const struct relay_request relay_request = {.method = request->method,
-                                                .url = url,
-                                                .headers = headers,
-                                                .header_count = signing.header_count + 1,
-                                                .length = request->length,
-                                                .is_serial = request->is_serial};
+    struct signing out = {.headers =
+                              mem_new_array(struct bytes, request->header_count + OWN_HEADERS + 1)};
     char date[DATE_CHARS + 1];
     time_t now = time(NULL);
-    struct relay *relay;
     struct tm tm;
 
     strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-    date_header = mem_format("x-amz-date: %s", date);
+    out.own[0] = mem_format("host: %s", store->host);
+    out.own[1] = mem_format("x-amz-content-sha256: %s", request->payload);
+    out.own[2] = mem_format("x-amz-date: %s", date);
     for (size_t i = 0; i < request->header_count; i++)
-        headers[i] = request->headers[i];
-    headers[request->header_count] = text_bytes(host);
-    headers[request->header_count + 1] = text_bytes(payload);
-    headers[request->header_count + 2] = text_bytes(date_header);
-    qsort(headers, signing.header_count, sizeof *headers, by_name);
-    authorization = sign(store, request, &signing, date);
-    headers[signing.header_count] = text_bytes(authorization);
-    relay = relay_begin(store->upstream, connection, &relay_request);
-    free(headers);
-    return relay;
+        out.headers[out.header_count++] = request->headers[i];
+    for (size_t i = 0; i < OWN_HEADERS; i++)
+        out.headers[out.header_count++] = text_bytes(out.own[i]);
+    qsort(out.headers, out.header_count, sizeof *out.headers, by_name);
+    out.authorization = sign(store, request, &out, date);
+    out.headers[out.header_count++] = text_bytes(out.authorization);
+    return out;
+}
+
+static void signing_fini_scoped(struct signing *signing)
+{
+    for (size_t i = 0; i < OWN_HEADERS; i++)
+        free(signing->own[i]);
+    free(signing->authorization);
+    free(signing->headers);
+}
+
+struct relay *s3_store_forward(struct s3_store *store, struct MHD_Connection *connection,
+                               const struct s3_store_request *request)
+{
+    scope(signing_fini) struct signing signing = signing_of(store, request);
+    scope(text_free) char *url = mem_format("%s%s", store->url, request->uri);
+    const struct relay_request relay_request = {.method = request->method,
+                                                .url = url,
+                                                .headers = signing.headers,
+                                                .header_count = signing.header_count,
+                                                .length = request->length,
+                                                .is_serial = request->is_serial};
+
+    return relay_begin(store->upstream, connection, &relay_request);
+}
+
+const char *s3_store_fetch(const struct s3_store *store, const struct s3_store_request *request,
+                           const atomic_bool *is_cancelled, long *out_status,
+                           struct buffer *out_body)
+{
+    scope(signing_fini) struct signing signing = signing_of(store, request);
+    scope(text_free) char *url = mem_format("%s%s", store->url, request->uri);
+    const struct fetch fetch = {request->method,  url,
+                                signing.headers,  signing.header_count,
+                                store->authority, is_cancelled};
+
+    return fetch_perform(&fetch, out_status, out_body);
 }

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "server/manager/services/gateway/fetch.h"
 #include "server/manager/services/gateway/upstream.h"
 
 struct s3_store;
@@ -11,7 +12,7 @@ struct s3_store;
 struct s3_store_config {
     const char *url; /* "http://10.0.0.7:8333", without a path. */
     /* A file in the format of ~/.aws/credentials with aws_access_key_id, aws_secret_access_key and,
-     * unless it is us-east-1, region. See also s3_store_has_basic_lifecycle(). */
+     * unless it is us-east-1, region. See also s3_store_lacks_lifecycle(). */
     const char *keys;
     const char *authority; /* See upstream_config.authority. */
 };
@@ -22,9 +23,8 @@ char *s3_store_open(const struct s3_store_config *config, struct s3_store **out)
 void s3_store_stop(struct s3_store *store);
 void s3_store_free(struct s3_store *store);
 
-/* Return whether the keys file has "lifecycle = basic": the store ignores most lifecycle rules
- * (server/api/s3/lifecycle.h), and all those of a bucket with versioning. */
-bool s3_store_has_basic_lifecycle(const struct s3_store *store);
+/* Return whether the keys file has "lifecycle = cais": the managers carry out the rules. */
+bool s3_store_lacks_lifecycle(const struct s3_store *store);
 
 struct s3_store_request {
     const char *method;
@@ -43,3 +43,8 @@ struct s3_store_request {
 /* Sign a request and start forwarding it. See relay_begin(). */
 struct relay *s3_store_forward(struct s3_store *store, struct MHD_Connection *connection,
                                const struct s3_store_request *request);
+
+/* Sign and send a request without a body, like fetch_perform(). */
+const char *s3_store_fetch(const struct s3_store *store, const struct s3_store_request *request,
+                           const atomic_bool *is_cancelled, long *out_status,
+                           struct buffer *out_body);
