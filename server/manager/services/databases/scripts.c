@@ -106,9 +106,10 @@ static const char postgres[] =
 
 static const char mysql[] =
     "owner=mysql stop_signal=TERM\n"
-    "server=mysqld client=mysql tool=mysql\n"
-    "! has mariadbd || server=mariadbd client=mariadb tool=mariadb-\n"
-    "admin='--no-defaults --user=root --socket=/tmp/mysql.sock'\n"
+    "server=mysqld client=mysql tool=mysql login='--no-defaults --user=root'\n"
+    /* From 11.4 on, MariaDB's clients would use TLS on a socket too, and verify it. */
+    "! has mariadbd || server=mariadbd client=mariadb tool=mariadb- login=\"$login --skip-ssl\"\n"
+    "admin=\"$login --socket=/tmp/mysql.sock\"\n"
     "answers() { ${tool}admin $admin ping; }\n"
     /* Without --flush-privileges, a restore fails at a view whose definer is not loaded yet. */
     "dump() {\n"
@@ -134,13 +135,13 @@ static const char mysql[] =
     "    esac\n"
     "  done\n"
     "  exec $server --no-defaults --user=mysql --datadir=\"$data\" --pid-file=/tmp/mysql.pid \\\n"
-    "    --skip-name-resolve --skip-log-bin --secure-file-priv=/tmp \"$@\"\n"
+    "    --skip-name-resolve --skip-log-bin --secure-file-priv=/tmp --tmpdir=${data%/db} \"$@\"\n"
     "}\n"
     /* This server has another socket, so that the health check does not find it. */
     "run_sql() {\n"
     "  exec_server \"$@\" --skip-networking --socket=/tmp/setup.sock --max-allowed-packet=1G \\\n"
     "    --general-log=0 --slow-query-log=0 --event-scheduler=OFF &\n"
-    "  setup='--no-defaults --user=root --socket=/tmp/setup.sock'\n"
+    "  setup=\"$login --socket=/tmp/setup.sock\"\n"
     "  until ${tool}admin $setup ping >/dev/null 2>&1; do kill -0 $!; sleep 0.2; done\n"
     "  $client $setup --binary-mode --max-allowed-packet=1G\n"
     "  kill $!; wait $!\n"
