@@ -99,8 +99,13 @@ def test_an_access_point_sets_root_owner_and_user(site, efs, fs):
     assert "no access point" in site.run("true", volume)
     assert "FileSystemInUse" in refusal(efs.delete_file_system, FileSystemId=fs)
     efs.delete_mount_target(MountTargetId=target["MountTargetId"])
+    (site.top / "pool/other").mkdir()
+    (site.top / "pool/other/file").touch()
+    (site.top / "pool" / fs / "link").symlink_to("../other")
     efs.delete_file_system(FileSystemId=fs)
     assert "the file system does not exist" in site.run("true", {"fileSystemId": fs})
+    harness.wait_until("it is no longer listed", lambda: fs not in str(efs.describe_file_systems()))
+    assert not (site.top / "pool" / fs).exists() and (site.top / "pool/other/file").exists()
 
 
 def test_a_task_needs_a_mount_target_in_its_zone_that_admits_it(site, efs, fs):
@@ -145,6 +150,12 @@ def test_a_policy_decides_who_mounts_writes_and_is_root(site, efs, fs):
     assert run(site, "cat /v/file; busybox touch /v/open/new 2>&1 | busybox grep Read-only", secure, role) == 0
     assert run(site, "echo >/v/open/new; ! busybox touch /v/new", as_role, role) == 0
     assert (site.top / "pool" / fs / "open/new").stat().st_uid == 65534
+    for condition, denies in (({"DateLessThan": {"aws:CurrentTime": "2020-01-01T00:00:00Z"}}, False),
+                              ({"NumericGreaterThan": {"aws:EpochTime": "1600000000"}}, True), ({"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}, True)):
+        site.lab.client(service="iam").put_role_policy(RoleName="writer", PolicyName="deny", PolicyDocument=json.dumps({"Statement": [
+            {"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": condition}]}))
+        result = run(site, "true", as_role, role)
+        assert "ClientMount" in result if denies else result == 0
 
 
 def test_a_deny_applies_to_mounts_or_is_refused(site, efs, fs):

@@ -15,6 +15,7 @@ import pytest
 
 import databases
 import harness
+import raw_bytes
 from harness import wait_until
 
 pytestmark = pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
@@ -24,6 +25,7 @@ IMAGE = f"oci:{databases.IMAGE}:latest"
 PASSWORD = "it's $(a) `b` \\n%s;--'"
 SUBNETS = [f"subnet-us-east-1{zone}" for zone in "abc"]
 COMMON = {"DBInstanceClass": "db.t3.micro", "AllocatedStorage": 20, "MasterUsername": "Master", "DBName": "Shop", "BackupRetentionPeriod": 0}
+ENCRYPTS = raw_bytes.can_encrypt()
 APPLICATION = (harness.ROOT / "tests/e2e/rds_app.py").read_text()
 
 
@@ -103,10 +105,11 @@ def site(lab):
         made.set_parameter(group, "max_connections", "42", "pending-reboot")
     made.set_parameter("maria", "character_set_client", "latin2", "immediate")
     made.set_parameter("maria", "time_zone", "Asia/Tokyo", "immediate")
-    made.create("ha", Engine="postgres", MultiAZ=True, ManageMasterUserPassword=True, DBSubnetGroupName="two", Tags=[{"Key": "drill", "Value": "yes"}])
+    made.create("ha", Engine="postgres", MultiAZ=True, ManageMasterUserPassword=True, DBSubnetGroupName="two", StorageEncrypted=ENCRYPTS,
+                Tags=[{"Key": "drill", "Value": "yes"}])
     made.create("pg", Engine="postgres", MasterUserPassword=PASSWORD, DBParameterGroupName="pg", AvailabilityZone="us-east-1c", Port=5433,
-                DeletionProtection=True, StorageEncrypted=True, EnableCloudwatchLogsExports=["postgresql"])
-    made.create("maria", Engine="mariadb", MasterUserPassword=PASSWORD, DBParameterGroupName="maria", AvailabilityZone="us-east-1c")
+                DeletionProtection=True, EnableCloudwatchLogsExports=["postgresql"])
+    made.create("maria", Engine="mariadb", MasterUserPassword=PASSWORD, DBParameterGroupName="maria", AvailabilityZone="us-east-1c", StorageEncrypted=ENCRYPTS)
     return made
 
 
@@ -118,7 +121,6 @@ def test_an_available_instance_answers_with_its_settings(site):
     instance = site.wait("pg")
     assert site.sql("pg", "show max_connections", sslmode="require") == ["42"]
     assert (instance["AvailabilityZone"], instance["Endpoint"]["Port"]) == ("us-east-1c", 5433)
-    assert "NOT encrypted" in str(instance["StatusInfos"])
     with pytest.raises(psycopg2.OperationalError, match="password authentication failed"):
         site.sql("pg", "select 1", "another password")
     site.sql("pg", "create table kept as select 7")
@@ -129,6 +131,7 @@ def test_an_available_instance_answers_with_its_settings(site):
     site.wait("maria")
     assert site.mariadb("maria", "create table kept as select 8; select @@max_connections, @@global.character_set_client") == ["42", "latin2"]
     assert site.mariadb("maria", "select hour(from_unixtime(0))") == ["9"]
+    site.mariadb("maria", "create table secret as select 'hidden-42' as word")
     # Such a view can be restored only after its definer.
     site.mariadb("maria", "create function one() returns int return 1; create view seen as select * from kept where one()")
     site.rds.create_db_snapshot(DBInstanceIdentifier="maria", DBSnapshotIdentifier="manual")
@@ -147,6 +150,18 @@ def test_what_is_in_use_or_protected_stays(site):
         site.rds.create_db_instance_read_replica(DBInstanceIdentifier="other", SourceDBInstanceIdentifier="pg")
 
 
+def test_a_failed_conversion_to_multi_az_is_undone(site):
+    home = site.lab.directory / "file-systems/fs-rds" / site.service("pg")
+    home.parent.mkdir(exist_ok=True)
+    home.touch()
+    site.rds.modify_db_instance(DBInstanceIdentifier="pg", MultiAZ=True, ApplyImmediately=True)
+    wait_until("the copy fails", lambda: "task" in [info["StatusType"] for info in site.describe("pg")["StatusInfos"]], every=0.3)
+    site.rds.modify_db_instance(DBInstanceIdentifier="pg", MultiAZ=False, ApplyImmediately=True)
+    assert not site.wait("pg")["MultiAZ"] and site.sql("pg", "select * from kept") == [7]
+    home.unlink()
+    (home / "live/db").mkdir(parents=True)  # The next conversion must not trust what an earlier one has left.
+
+
 def test_modifications_act_and_keep_the_data(site):
     site.set_parameter("pg", "rds.force_ssl", "1", "pending-reboot")
     assert site.describe("pg")["DBParameterGroups"][0]["ParameterApplyStatus"] == "pending-reboot"
@@ -158,6 +173,18 @@ def test_modifications_act_and_keep_the_data(site):
     assert (site.lab.directory / "file-systems/fs-rds" / site.service("pg") / "live/db/PG_VERSION").exists()
     with pytest.raises(psycopg2.OperationalError, match="no encryption"):
         site.sql("pg", "select 1", password, sslmode="disable")
+
+
+@pytest.mark.skipif(not ENCRYPTS, reason="no fscrypt or loop devices")
+def test_encrypted_rows_and_snapshots_are_not_in_the_raw_bytes(site):
+    site.wait("ha")
+    site.wait_saved(DBSnapshotIdentifier="manual")
+    for name, word in (("ha", "hidden-42"), ("pg", "plain-42")):
+        site.sql(name, f"create table secret as select '{word}'", site.secret(name)["password"])
+    stored = [path for pattern in ("file-systems", "rds-backups", "w*/volumes", "w*/*.img") for path in site.lab.directory.glob(pattern)]
+    assert raw_bytes.files_with("plain-42", *stored) and not raw_bytes.files_with("hidden-42", *stored)
+    for unlocked in ("w3/encrypted", "file-systems/fs-rds--encrypted"):
+        assert raw_bytes.files_with("hidden-42", site.lab.directory / unlocked)
 
 
 def test_a_database_whose_files_are_gone_does_not_come_back_empty(site):
@@ -243,6 +270,9 @@ def test_no_commit_is_lost_when_the_zone_loses_power(site, application):
     for _ in range(int(os.environ.get("E2E_FAULTS", "1"))):
         zone, leader = site.wait("ha")["AvailabilityZone"], site.lab.leader()
         application.wait_writing()
+        (home,) = site.lab.directory.glob("file-systems/*/rds-ha-*")
+        unsynced = home / f"unsynced-{time.time()}"
+        unsynced.write_text("written")
         start = time.time()
         site.lab.cais("fail-zone", zone)
         wait_until("the status changes", lambda: site.describe("ha")["DBInstanceStatus"] != "available", every=0.3)
@@ -252,6 +282,7 @@ def test_no_commit_is_lost_when_the_zone_loses_power(site, application):
         print(f"{zone}, leader {leader} then {site.lab.leader()}: writes after {seconds:.1f} s, {len(lost)} of {len(application.acknowledged())} lost")
         site.lab.cais("restore-zone", zone)
         assert not lost
+        assert not (ENCRYPTS and unsynced.exists() and unsynced.read_text() == "written"), "the cut discards what was not synced"
         assert seconds < 30
 
 
@@ -287,5 +318,5 @@ def test_deletion_leaves_only_manual_snapshots(site):
     assert [secret["Name"] for secret in site.secrets.list_secrets()["SecretList"]] == ["rds!backups"]
     site.rds.delete_db_snapshot(DBSnapshotIdentifier="final")
     wait_until("its password is deleted too", lambda: not site.secrets.list_secrets()["SecretList"])
-    assert not list(site.lab.directory.glob("file-systems/fs-rds/*"))
-    wait_until("the volumes are deleted", lambda: not list(site.lab.directory.glob("w*/volumes/rds-*")))
+    assert not list(site.lab.directory.glob("file-systems/fs-rds*/*"))
+    wait_until("the volumes are deleted", lambda: not [*site.lab.directory.glob("w*/volumes/rds-*"), *site.lab.directory.glob("w*/encrypted/volumes/rds-*")])

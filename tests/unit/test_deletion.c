@@ -6,6 +6,8 @@
 #include <regex.h>
 
 #include "proto/level/level.h"
+#include "server/api/efs/tables.h"
+#include "server/api/state/tables.h"
 #include "server/manager/services/notifications/outbox.h"
 #include "storage/record.h"
 #include "tests/unit/access_world.h"
@@ -261,6 +263,38 @@ static void end_deliveries(void)
     outbox_free(outbox);
 }
 
+/* Report, as the first worker, that a deleted file system is erased. Return false if none is left.
+ */
+static bool erase_file_system(void)
+{
+    Command__ChangeVolume change = COMMAND__CHANGE_VOLUME__INIT;
+    Command__Command command = COMMAND__COMMAND__INIT;
+    Volume__Report report = VOLUME__REPORT__INIT;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    scope(text_free) char *id = NULL;
+    const Fs__FileSystem *deleted;
+    struct scan scan;
+    struct txn *txn;
+
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    scan = scan_prefix(txn, &file_system_table, key_text(EFS_DELETED));
+    if (scan_next(&scan, &deleted) && table_worker(txn, 1, &worker) == 0)
+        id = mem_string(deleted->id + strlen(EFS_DELETED));
+    scan_fini(&scan);
+    txn_abort(txn);
+    if (!id)
+        return false;
+    report.worker_id = worker->id;
+    report.session = worker->session;
+    report.erased_file_system = id;
+    change.request_case = COMMAND__CHANGE_VOLUME__REQUEST_REPORT;
+    change.report = &report;
+    command.body_case = COMMAND__COMMAND__BODY_CHANGE_VOLUME;
+    command.change_volume = &change;
+    world_do(&command);
+    return true;
+}
+
 /* Advance the clock and run the work that becomes due. */
 static void advance_time(uint64_t ms)
 {
@@ -274,6 +308,8 @@ static void advance_time(uint64_t ms)
     leader_change();
     leader_work();
     end_deliveries();
+    while (erase_file_system())
+        continue;
     command.body_case = COMMAND__COMMAND__BODY_ADVANCE_QUEUES;
     command.advance_queues = &advance;
     world_do(&command);

@@ -3,8 +3,8 @@
 #include "proto/base/number.h"
 #include "proto/base/text.h"
 #include "proto/base/timestamp.h"
+#include "proto/codec/message.h"
 #include "server/api/kit/rules.h"
-#include "server/api/state/apply_internal.h"
 
 #define DAYS        "Rule/Expiration/Days"
 #define DATE        "Rule/Expiration/Date"
@@ -218,8 +218,8 @@ static bool scan_entry(const struct s3_expiry *expiry, const struct s3_document 
         candidate.since_ms = cursor->modified_ms;
         candidate.newer_count = cursor->noncurrent_count++;
     }
-    text_set(&cursor->key, key);
-    text_set(&cursor->version_id, id);
+    message_set_text(&cursor->key, mem_string(key));
+    message_set_text(&cursor->version_id, mem_string(id));
     cursor->modified_ms = modified_ms;
     cursor->is_current_marker = false;
     if (is_current && text_equals(entry->items->path, "DeleteMarker"))
