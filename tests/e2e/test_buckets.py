@@ -198,7 +198,7 @@ def test_lifecycle_rules_expire_what_they_select(s3):
         if bucket == "history":
             s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
         for key in ("new", "new", "old/a&b ü+?"):
-            s3.put_object(Bucket=bucket, Key=key, Body=b"1")
+            s3.put_object(Bucket=bucket, Key=key)
         s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": rules})
     wait_until("only the old ones expire", lambda: [
         each["Key"] for bucket in ("aging", "history") for each in s3.list_objects_v2(Bucket=bucket)["Contents"]] == ["new", "new"])

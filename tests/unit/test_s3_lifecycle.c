@@ -16,10 +16,11 @@
 
 enum { NOW_MS = 8 * 24 * 60 * 60 * 1000 }; /* The start of day 9. */
 
+/* As in SeaweedFS, two entries of b claim to be the latest. */
 static const char *const pages[] = {
     PAGE(true, ENTRY(Version, a, 7, true) ENTRY(Version, a, 3, false)),
     PAGE(true, ENTRY(Version, a, 2, false) ENTRY(DeleteMarker, b, 8, true)),
-    PAGE(false, ENTRY(Version, b, 1, false) ENTRY(Version, c, 2, true)
+    PAGE(false, ENTRY(Version, b, 1, true) ENTRY(Version, c, 2, true)
                 ENTRY(DeleteMarker, d, 5, true)),
 };
 
@@ -48,9 +49,9 @@ static const char *const invalid[] = {
 };
 /* clang-format on */
 
-static void record(void *expired, const char *key, const char *version_id, const char *etag)
+static void record(void *expired, const char *key, const char *version_id, uint64_t modified_ms)
 {
-    (void)etag;
+    (void)modified_ms;
     buffer_append_format(expired, "%s%s ", key, version_id ? version_id : "");
 }
 

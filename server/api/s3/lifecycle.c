@@ -29,7 +29,7 @@ static const struct s3_schema rules_schema = S3_SCHEMA(
 
 static const struct s3_schema versions_schema =
     S3_SCHEMA("ListVersionsResult", "IsTruncated", ENTRY("DeleteMarker"), ENTRY("Version"),
-              "Version/Size", "Version/ETag", S3_IGNORE_OTHERS);
+              "Version/Size", S3_IGNORE_OTHERS);
 
 /* These return 0 for what is absent or invalid. Terraform sends 0 for options that it omits. */
 static uint64_t number_of(const char *text)
@@ -189,7 +189,7 @@ static void finish_key(const struct s3_expiry *expiry, struct s3_version_cursor 
     const struct candidate marker = {LONE_MARKER, cursor->key, .since_ms = cursor->modified_ms};
 
     if (cursor->is_current_marker && has_expired(expiry->rules, marker, expiry->now_ms))
-        expiry->expire(expiry->context, cursor->key, cursor->version_id, NULL);
+        expiry->expire(expiry->context, cursor->key, cursor->version_id, 0);
     s3_version_cursor_fini(cursor);
 }
 
@@ -205,6 +205,7 @@ static bool scan_entry(const struct s3_expiry *expiry, const struct s3_document 
 {
     const char *key = member_of(entry, "Key"), *id = member_of(entry, "VersionId");
     bool is_current = !text_equals(member_of(entry, "IsLatest"), "false");
+    bool is_marker = text_equals(entry->items->path, "DeleteMarker");
     uint64_t modified_ms = time_of(member_of(entry, "LastModified"));
     struct candidate candidate = {CURRENT, key, modified_ms,
                                   .size = number_of(member_of(entry, "Size"))};
@@ -213,6 +214,8 @@ static bool scan_entry(const struct s3_expiry *expiry, const struct s3_document 
         return false;
     if (!text_equals(cursor->key, key))
         finish_key(expiry, cursor);
+    /* SeaweedFS lists an object from before versioning as the latest, even after newer ones. */
+    is_current &= modified_ms >= cursor->modified_ms;
     if (!is_current) {
         candidate.kind = REPLACED;
         candidate.since_ms = cursor->modified_ms;
@@ -222,10 +225,10 @@ static bool scan_entry(const struct s3_expiry *expiry, const struct s3_document 
     message_set_text(&cursor->version_id, mem_string(id));
     cursor->modified_ms = modified_ms;
     cursor->is_current_marker = false;
-    if (is_current && text_equals(entry->items->path, "DeleteMarker"))
+    if (is_current && is_marker)
         cursor->is_current_marker = cursor->noncurrent_count == 0;
     else if (has_expired(expiry->rules, candidate, expiry->now_ms))
-        expiry->expire(expiry->context, key, is_current ? NULL : id, member_of(entry, "ETag"));
+        expiry->expire(expiry->context, key, is_current ? NULL : id, is_marker ? 0 : modified_ms);
     return true;
 }
 

@@ -29,8 +29,8 @@ void s3_version_cursor_fini(struct s3_version_cursor *cursor);
 struct s3_expiry {
     const struct s3_document *rules;
     uint64_t now_ms;
-    /* `version_id` is NULL for a current version, and `etag` for a delete marker. */
-    void (*expire)(void *context, const char *key, const char *version_id, const char *etag);
+    /* `version_id` is NULL for a current version, and `modified_ms` is 0 for a delete marker. */
+    void (*expire)(void *context, const char *key, const char *version_id, uint64_t modified_ms);
     void *context;
 };
 

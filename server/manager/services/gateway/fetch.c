@@ -1,6 +1,7 @@
 #include "server/manager/services/gateway/fetch.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "proto/base/mem.h"
 #include "server/manager/services/gateway/curl_library.h"
@@ -27,6 +28,10 @@ static void configure(const struct curl_library *curl, CURL *easy, const struct 
     curl->easy_setopt(easy, CURLOPT_PROXY, "");
     curl->easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl->easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)FETCH_TIMEOUT_MS);
+    if (strcmp(fetch->method, "HEAD") == 0) {
+        curl->easy_setopt(easy, CURLOPT_NOBODY, 1L);
+        curl->easy_setopt(easy, CURLOPT_HEADER, 1L);
+    }
     if (fetch->authority) {
         curl->easy_setopt(easy, CURLOPT_CAINFO, fetch->authority);
         curl->easy_setopt(easy, CURLOPT_CAPATH, NULL);

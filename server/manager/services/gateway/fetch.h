@@ -19,5 +19,5 @@ struct fetch {
 };
 
 /* Return NULL if the server responded, with any status, or else a static error message. Appends
- * the response's body to `out_body`. */
+ * the response's body to `out_body`, or for HEAD its headers. */
 const char *fetch_perform(const struct fetch *fetch, long *out_status, struct buffer *out_body);

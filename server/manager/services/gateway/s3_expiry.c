@@ -1,5 +1,7 @@
 #include "server/manager/services/gateway/s3_expiry.h"
 
+#include <time.h>
+
 #include "proto/base/text.h"
 #include "server/api/kit/rules.h"
 #include "server/api/s3/lifecycle.h"
@@ -79,18 +81,45 @@ static bool list(struct sweeper *sweeper, const char *key, const char *const *qu
 
 /* ---- versions and uploads; each sweep returns whether there is another page */
 
-/* The condition spares an object that was overwritten after the listing. */
-static void expire(void *sweeper, const char *key, const char *version_id, const char *etag)
+/* Return an If-Match header, or NULL if the object has changed since it was listed. The ETags in
+ * SeaweedFS's listings can be wrong. The caller frees the result. */
+static char *condition_of(struct sweeper *sweeper, const char *key, const char *const *query,
+                          uint64_t modified_ms)
 {
-    scope(text_free) char *condition = mem_format("if-match: %s", etag ? etag : "");
-    scope(buffer_fini) struct buffer body = {0};
-    const struct bytes header = text_bytes(condition);
-    const struct s3_store_request request = {"DELETE", .headers = &header,
-                                             .header_count = etag != NULL};
+    scope(buffer_fini) struct buffer response = {0};
+    const time_t modified = (time_t)(modified_ms / 1000);
+    char since[64];
+    struct bytes header = {since, 0};
+    const struct s3_store_request head = {"HEAD", .headers = &header, .header_count = 1};
+    const char *etag;
+    struct tm tm;
 
-    /* In SeaweedFS such a key is the directory of other objects. */
-    if (!text_ends_with(key, "/"))
-        call(sweeper, request, key, CHOICES("versionId", version_id), &body);
+    if (gmtime_r(&modified, &tm))
+        header.len = strftime(since, sizeof since, "if-unmodified-since: %a, %d %b %Y %T GMT", &tm);
+    if (header.len == 0 || !call(sweeper, head, key, query, &response))
+        return NULL;
+    etag = strcasestr(buffer_text(&response), "\netag:");
+    if (!etag)
+        return NULL;
+    etag += strlen("\netag:");
+    return mem_format("if-match:%.*s", (int)strcspn(etag, "\r\n"), etag);
+}
+
+/* Only a version without an id can be overwritten. */
+static void expire(void *sweeper, const char *key, const char *version_id, uint64_t modified_ms)
+{
+    const char *const query[] = {"versionId", version_id, NULL};
+    bool may_change = modified_ms > 0 && (!version_id || text_equals(version_id, "null"));
+    scope(text_free) char *condition =
+        may_change ? condition_of(sweeper, key, query, modified_ms) : NULL;
+    scope(buffer_fini) struct buffer body = {0};
+    const struct bytes header = text_bytes(condition ? condition : "");
+    const struct s3_store_request request = {"DELETE", .headers = &header,
+                                             .header_count = may_change};
+
+    /* In SeaweedFS a key that ends in a slash is the directory of other objects. */
+    if ((condition || !may_change) && !text_ends_with(key, "/"))
+        call(sweeper, request, key, query, &body);
 }
 
 static bool sweep_versions(struct sweeper *sweeper, const struct s3_document *rules)
