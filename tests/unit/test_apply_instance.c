@@ -113,7 +113,8 @@ TEST(the_operator_names_a_worker_and_a_deadline)
                       "2 workers are named \"w\": specify one by its id");
 }
 
-TEST(a_name_that_two_have_means_the_connected_one)
+/* In the second row the old record is not lost yet, but has the new one's address. */
+TEST(a_name_that_two_have_means_the_connected_one, .rows = 2)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
@@ -124,7 +125,9 @@ TEST(a_name_that_two_have_means_the_connected_one)
     settings.level = 3;
     bootstrap.settings = &settings;
     APPLY(BOOTSTRAP, bootstrap, &bootstrap);
-    lose_worker(register_worker(1, "", 4096, 4096, 1));
+    seq = register_worker(1, "", 4096, 4096, 1);
+    if (_i == 0)
+        lose_worker(seq);
     seq = register_worker(2, "", 4096, 4096, 1);
     drain_by_name("w", 0);
     ck_assert_worker(seq, DRAINING, w.now_ms, 0);

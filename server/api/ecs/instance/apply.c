@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
+#include "proto/codec/message.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/instance/apply.h"
@@ -96,20 +98,24 @@ struct name_search {
     bool inactive_too; /* Also match INACTIVE workers, but only by id. */
     uint64_t seq, connected_seq;
     size_t count, connected_count;
+    char *connected_address;
 };
 
-static int add_match(struct name_search *name_search, struct txn *txn, uint64_t seq)
+static int add_match(struct name_search *name_search, struct txn *txn, const State__Worker *worker)
 {
     State__WorkerUsage *usage;
-    int r = table_worker_usage(txn, seq, &usage);
+    int r = table_worker_usage(txn, worker->seq, &usage);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    name_search->seq = seq;
+    name_search->seq = worker->seq;
     name_search->count++;
     if (usage->connected) {
-        name_search->connected_seq = seq;
-        name_search->connected_count++;
+        name_search->connected_seq = worker->seq;
+        /* An older record at the same address has only not been declared lost yet. */
+        name_search->connected_count +=
+            !text_equals(name_search->connected_address, worker->address);
+        message_set_text(&name_search->connected_address, mem_string(worker->address));
     }
     state__worker_usage__free_unpacked(usage, NULL);
     return 0;
@@ -126,7 +132,7 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     if ((worker->status != INACTIVE && strcmp(worker->name, name_search->name) == 0) ||
         ((worker->status != INACTIVE || name_search->inactive_too) &&
          strcmp(worker->id, name_search->name) == 0))
-        r = add_match(name_search, txn, seq);
+        r = add_match(name_search, txn, worker);
     state__worker__free_unpacked(worker, NULL);
     return err_up(r);
 }
@@ -139,6 +145,7 @@ static int load_by_name(struct apply *a, const char *name, bool is_removal, stru
     uint32_t level = 0;
     int r = table_workers_containing(a->txn, name, each_worker, &name_search);
 
+    free(name_search.connected_address);
     if (r == 0 && name_search.count > 1 && name_search.connected_count == 1 && !is_removal)
         r = apply_level(a, &level);
     if (r < 0)
