@@ -213,6 +213,8 @@ static const struct request_case {
      "DeleteTargetGroup",
      "{'target_group_arn':'$made'}",
      {{"elasticloadbalancing:CreateTargetGroup", NULL, "made", "TargetGroups.0.TargetGroupArn"}}},
+    {"elasticloadbalancing", "RegisterTargets", .members = NULL},
+    {"elasticloadbalancing", "RegisterTargets", .members = "{'targets':[{'id':'large-1'}]}"},
     {"elasticloadbalancing", "SetSecurityGroups",
      .members = "{'security_groups':['" DEFAULT_GROUP_ID "']}"},
     {"elasticloadbalancing",

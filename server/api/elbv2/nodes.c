@@ -1,14 +1,18 @@
 #include "server/api/elbv2/nodes.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <string.h>
 
 #include "proto/arn/arn.h"
 #include "proto/balancing/node_addresses.h"
+#include "proto/codec/outline.h"
 #include "proto/task/task_network.h"
 #include "server/api/asg/tables.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/words.h"
+#include "storage/record.h"
 
 const char *node_addresses_of(const State__Worker *worker)
 {
@@ -102,7 +106,36 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     return WALK_STOP;
 }
 
-int table_instance_target(struct txn *txn, const char *id, State__Worker **out)
+static int add_name(void *names, struct txn *txn, struct bytes key, struct bytes value)
+{
+    enum { FIELD_STATUS = 4, FIELD_NAME = 5 }; /* Of state.Worker, and packed in this order. */
+    struct outline_member field;
+
+    (void)txn;
+    while (outline_next(&value, &field) && field.number <= FIELD_NAME) {
+        if (field.number == FIELD_STATUS && field.value == STATE__WORKER_STATUS__WORKER_INACTIVE)
+            break;
+        if (field.number == FIELD_NAME &&
+            !json_object_getn(names, field.content.base, field.content.len))
+            json_object_setn_new_nocheck(names, field.content.base, field.content.len,
+                                         json_integer((json_int_t)be64_get(key.base)));
+    }
+    return WALK_CONTINUE;
+}
+
+static int search_names(struct txn *txn, json_t *names, struct search *search)
+{
+    int r = json_object_size(names) > 0
+                ? 0
+                : record_walk(txn, TABLE_WORKER, &(struct key){0}, 0, add_name, names);
+    const json_t *seq = json_object_get(names, search->name);
+
+    if (r == 0 && seq)
+        r = each_worker(search, txn, (uint64_t)json_integer_value(seq));
+    return r < 0 ? err_up(r) : 0;
+}
+
+int table_instance_target(struct txn *txn, const char *id, json_t *names, State__Worker **out)
 {
     struct search search = {.name = id};
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -121,7 +154,8 @@ int table_instance_target(struct txn *txn, const char *id, State__Worker **out)
     r = asg_standalone_worker(txn, id, out);
     if (r != TABLE_ABSENT)
         return err_up(r);
-    r = table_all_workers(txn, 0, each_worker, &search);
+    r = names ? search_names(txn, names, &search)
+              : table_workers_containing(txn, id, each_worker, &search);
     if (r < 0)
         return err_up(r);
     if (!search.found)
@@ -138,7 +172,7 @@ int table_target_worker(struct txn *txn, const State__Target *target, State__Wor
     if (r < 0)
         return err_up(r);
     if (r > 0 || worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE) {
-        r = table_instance_target(txn, target->id, out);
+        r = table_instance_target(txn, target->id, NULL, out);
         return r > 0 ? TABLE_ABSENT : err_up(r);
     }
     *out = steal(worker);

@@ -38,9 +38,13 @@ const char *target_group_vpc(const State__TargetGroup *group);
  * ids, it is in all zones. */
 bool balancer_has_zone(const State__LoadBalancer *balancer, const char *zone);
 
+struct json_t;
+
 /* Find the worker that a target of type `instance` names: by its id, its EC2 instance or its name.
+ * `names` is NULL, or an initially empty object that caches all workers' names for further calls.
  */
-int table_instance_target(struct txn *txn, const char *id, State__Worker **out);
+int table_instance_target(struct txn *txn, const char *id, struct json_t *names,
+                          State__Worker **out);
 /* Find the worker of a registered target. Search by name only if the original worker is gone,
  * because another worker may have its name now. */
 int table_target_worker(struct txn *txn, const State__Target *target, State__Worker **out);

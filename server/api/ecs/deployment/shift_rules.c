@@ -159,13 +159,13 @@ static int choose_group(const struct group_choice *b, const Ecs__LoadBalancer *b
 /* ---- the rules */
 
 /* Set the rule's traffic split, even if someone else has changed it. */
-static int set_share(struct apply *a, const State__ShiftedRule *rule, uint32_t share)
+static int set_share(struct apply *a, struct forward *forward, const State__ShiftedRule *rule,
+                     uint32_t share)
 {
-    scope(forward_fini) struct forward forward = {0};
-    int r = forward_find(a->txn, rule->arn, &forward);
+    int r = forward_seek(a, rule->arn, forward);
 
     if (r == 0)
-        r = forward_set_share(a, &forward, rule->source_group_arn, rule->target_group_arn, share);
+        forward_set_share(forward, rule->source_group_arn, rule->target_group_arn, share);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -173,12 +173,13 @@ static int set_share(struct apply *a, const State__ShiftedRule *rule, uint32_t s
  * So those rules are reset without checking for outside changes. */
 static int reset_unowned_rules(struct apply *a, const State__Shift *shift)
 {
+    scope(forward_fini) struct forward forward = {0};
     int r = 0;
 
     for (size_t i = 0; i < shift->n_rules && r == 0; i++)
         if (shift->rules[i]->test || shift->source_seq == 0)
-            r = set_share(a, shift->rules[i], 0);
-    return err_up(r);
+            r = set_share(a, &forward, shift->rules[i], 0);
+    return err_up(r < 0 ? r : forward_store(a, &forward));
 }
 
 static bool is_advanced(const Ecs__CreateServiceRequest *spec)
@@ -223,17 +224,16 @@ static char *describe_expected(const State__ShiftedRule *rule, uint32_t share)
 }
 
 /* Check that the rule matches either the last step or the next one. */
-static int check_unchanged(struct apply *a, const State__ShiftedRule *rule, uint32_t before,
-                           uint32_t after, char **out_changed)
+static int check_unchanged(struct apply *a, struct forward *forward, const State__ShiftedRule *rule,
+                           uint32_t before, uint32_t after, char **out_changed)
 {
-    scope(forward_fini) struct forward forward = {0};
-    int r = forward_find(a->txn, rule->arn, &forward);
+    int r = forward_seek(a, rule->arn, forward);
 
     if (r < 0)
         return err_up(r);
     if (r > 0 ||
-        (!forward_has_share(&forward, rule->source_group_arn, rule->target_group_arn, before) &&
-         !forward_has_share(&forward, rule->source_group_arn, rule->target_group_arn, after)))
+        (!forward_has_share(forward, rule->source_group_arn, rule->target_group_arn, before) &&
+         !forward_has_share(forward, rule->source_group_arn, rule->target_group_arn, after)))
         *out_changed = describe_expected(rule, before);
     return 0;
 }
@@ -241,14 +241,16 @@ static int check_unchanged(struct apply *a, const State__ShiftedRule *rule, uint
 int shift_rules_update(struct apply *a, const State__Shift *shift, uint32_t production,
                        uint32_t test, char **out_changed)
 {
+    scope(forward_fini) struct forward forward = {0};
     int r = 0;
 
     *out_changed = NULL;
     for (size_t i = 0; i < shift->n_rules && r == 0 && !*out_changed; i++)
         r = shift->rules[i]->test
-                ? check_unchanged(a, shift->rules[i], shift->test, test, out_changed)
-                : check_unchanged(a, shift->rules[i], shift->production, production, out_changed);
+                ? check_unchanged(a, &forward, shift->rules[i], shift->test, test, out_changed)
+                : check_unchanged(a, &forward, shift->rules[i], shift->production, production,
+                                  out_changed);
     for (size_t i = 0; i < shift->n_rules && r == 0 && !*out_changed; i++)
-        r = set_share(a, shift->rules[i], shift->rules[i]->test ? test : production);
-    return err_up(r);
+        r = set_share(a, &forward, shift->rules[i], shift->rules[i]->test ? test : production);
+    return err_up(r < 0 ? r : forward_store(a, &forward));
 }

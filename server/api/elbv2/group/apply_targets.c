@@ -1,6 +1,7 @@
 /* Registers and deregisters targets manually. The targets of ECS tasks are stored in the tasks' own
  * records. */
 #include <arpa/inet.h>
+#include <jansson.h>
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -27,11 +28,31 @@ static size_t index_of(const State__TargetGroup *group, const Elbv2__TargetDescr
     return at;
 }
 
+/* Only its size limits a request's list, so a set of "PORT ID" spares most searches of the group.
+ * The caller frees the key. */
+static char *key_of(uint32_t port, const char *id)
+{
+    return mem_format("%u %s", port, id ? id : "");
+}
+
+static json_t *active_targets(const State__TargetGroup *group)
+{
+    json_t *set = json_object();
+
+    for (size_t i = 0; i < group->n_targets; i++) {
+        scope(text_free) char *key = key_of(group->targets[i]->port, group->targets[i]->id);
+
+        if (group->targets[i]->drain_until_ms == 0)
+            json_object_set_nocheck(set, key, json_true());
+    }
+    return set;
+}
+
 /* ---- RegisterTargets */
 
 /* Check a target's id. *out_worker_seq is 0 for an IP target. */
 static int check_target(struct apply *a, const State__TargetGroup *group, const char *id,
-                        uint64_t *out_worker_seq)
+                        json_t *names, uint64_t *out_worker_seq)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
     uint8_t address[4];
@@ -44,7 +65,7 @@ static int check_target(struct apply *a, const State__TargetGroup *group, const 
                    : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                                   "The IP address '%.64s' is not a valid IPv4 address",
                                   id ? id : "");
-    r = id ? table_instance_target(a->txn, id, &worker) : TABLE_ABSENT;
+    r = id ? table_instance_target(a->txn, id, names, &worker) : TABLE_ABSENT;
     if (r == 0)
         *out_worker_seq = worker->seq;
     return r > 0 ? apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_TARGET,
@@ -96,16 +117,24 @@ int change_register_targets(struct apply *a, const char *id,
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(zones_fini) struct zones zones = {0};
+    json_auto_t *names = json_object(), *checked = json_object();
     int r = find_target_group(a, request->target_group_arn, &group);
+    json_auto_t *active = r == 0 ? active_targets(group) : NULL;
 
     (void)id;
-    for (size_t i = 0; i < request->n_targets && r == 0; i++) {
-        uint64_t worker_seq;
+    for (size_t i = 0; i < request->n_targets && r == 0 && group->n_targets <= GROUP_TARGETS_MAX;
+         i++) {
+        scope(text_free) char *key =
+            key_of(port_of(group, request->targets[i]), request->targets[i]->id);
+        bool is_repeated = json_object_get(checked, key) != NULL;
+        uint64_t worker_seq = 0;
 
-        r = check_target(a, group, request->targets[i]->id, &worker_seq);
+        json_object_set_nocheck(checked, key, json_true());
+        if (!is_repeated)
+            r = check_target(a, group, request->targets[i]->id, names, &worker_seq);
         if (r == 0)
             r = check_zone(a, request->targets[i]->availability_zone, &zones);
-        if (r == 0 && index_of(group, request->targets[i]) == group->n_targets)
+        if (r == 0 && !is_repeated && !json_object_get(active, key))
             add_target(group, request->targets[i], worker_seq);
     }
     if (r != 0)
@@ -148,14 +177,21 @@ static void deregister_target(State__TargetGroup *group, const Elbv2__TargetDesc
 int change_deregister_targets(struct apply *a, const char *id,
                               const Elbv2__DeregisterTargetsRequest *request)
 {
+    json_auto_t *active = NULL;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     int r = find_target_group(a, request->target_group_arn, &group);
 
     (void)id;
     if (r != 0)
         return out_up(r);
-    for (size_t i = 0; i < request->n_targets; i++)
-        deregister_target(group, request->targets[i], a->now_ms);
+    active = active_targets(group);
+    for (size_t i = 0; i < request->n_targets; i++) {
+        scope(text_free) char *key =
+            key_of(port_of(group, request->targets[i]), request->targets[i]->id);
+
+        if (json_object_del(active, key) == 0)
+            deregister_target(group, request->targets[i], a->now_ms);
+    }
     return err_up(table_put_target_group(a->txn, group));
 }
 

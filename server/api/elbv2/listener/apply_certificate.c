@@ -63,15 +63,20 @@ int change_add_listener_certificates(struct apply *a, const char *id,
     (void)id;
     if (r == 0)
         r = check_secure(a, record);
-    if (r == 0)
-        r = certificates_check(a, request->certificates, request->n_certificates);
     if (r != 0)
         return out_up(r);
     spec = record->spec;
-    for (size_t i = 0; i < request->n_certificates; i++)
-        if (index_of(spec, request->certificates[i]->certificate_arn) == spec->n_certificates)
-            ADD(spec, certificates,
-                (Elbv2__Certificate *)message_copy(&request->certificates[i]->base));
+    for (size_t i = 0;
+         i < request->n_certificates && spec->n_certificates <= LISTENER_CERTIFICATES_MAX + 1;
+         i++) {
+        if (index_of(spec, request->certificates[i]->certificate_arn) < spec->n_certificates)
+            continue;
+        r = certificates_check(a, &request->certificates[i], 1);
+        if (r != 0)
+            return out_up(r);
+        ADD(spec, certificates,
+            (Elbv2__Certificate *)message_copy(&request->certificates[i]->base));
+    }
     if (spec->n_certificates > LISTENER_CERTIFICATES_MAX + 1)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "A listener can have at most %d certificates besides the default one.",

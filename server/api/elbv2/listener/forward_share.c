@@ -185,25 +185,49 @@ static int32_t weight_for(uint32_t share)
     return share == SHARE_ALL ? FULL_WEIGHT : (int32_t)share;
 }
 
-int forward_set_share(struct apply *a, const struct forward *forward, const char *from,
-                      const char *to, uint32_t share)
+void forward_set_share(struct forward *forward, const char *from, const char *to, uint32_t share)
 {
     Elbv2__ForwardActionConfig *config = forward->action->forward_config;
-    scope(message_free) ProtobufCMessage *before = NULL;
-    int r;
 
     if (has_group(config, from) && has_group(config, to) &&
         forward_has_share(forward, from, to, share))
-        return 0;
-    before = message_copy(&forward->listener->base);
+        return;
+    if (!forward->stored)
+        forward->stored = (State__Listener *)message_copy(&forward->listener->base);
     set_groups(forward->action, from, to);
     for (size_t i = 0; i < config->n_target_groups; i++)
         SET(config->target_groups[i], weight,
             weight_for(text_equals(config->target_groups[i]->target_group_arn, to)
                            ? share
                            : SHARE_ALL - share));
+}
+
+int forward_store(struct apply *a, struct forward *forward)
+{
+    scope(listener_record_free) State__Listener *before = steal(forward->stored);
+    int r;
+
+    if (!before)
+        return 0;
     r = table_put(a->txn, &listener_table, forward->listener);
-    return r < 0 ? err_up(r)
-                 : err_up(forwards_changed(a, forward->balancer, (const State__Listener *)before,
-                                           forward->listener));
+    return err_up(r < 0 ? r : forwards_changed(a, forward->balancer, before, forward->listener));
+}
+
+int forward_seek(struct apply *a, const char *arn, struct forward *forward)
+{
+    struct balancing_arn parsed = balancing_arn_parse(arn);
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    /* Managers of level 2 store the listener after each rule. */
+    if (r == 0 && level >= 3 && forward->listener &&
+        rule_arn_is_under(arn, forward->balancer, forward->listener)) {
+        forward->action = action_of(forward->listener, &parsed);
+        return forward->action ? 0 : TABLE_ABSENT;
+    }
+    if (r == 0)
+        r = forward_store(a, forward);
+    forward_fini(forward);
+    *forward = (struct forward){0};
+    return r < 0 ? err_up(r) : forward_find(a->txn, arn, forward);
 }

@@ -15,13 +15,15 @@ enum { SHARE_ALL = 1000 };
 struct forward {
     State__LoadBalancer *balancer;
     State__Listener *listener;
-    Elbv2__Action *action; /* Points into the listener's record. */
+    Elbv2__Action *action;   /* Points into the listener's record. */
+    State__Listener *stored; /* The record as it was, if `listener` has changes to store. */
 };
 
 static inline void forward_fini(struct forward *forward)
 {
     load_balancer_record_free(forward->balancer);
     listener_record_free(forward->listener);
+    listener_record_free(forward->stored);
 }
 
 static inline void forward_fini_scoped(struct forward *forward)
@@ -32,6 +34,9 @@ static inline void forward_fini_scoped(struct forward *forward)
 /* Find the forward action of the rule with this ARN. A listener's ARN means its default rule.
  * Return TABLE_ABSENT if the rule does not exist or does not forward. */
 int forward_find(struct txn *txn, const char *arn, struct forward *out);
+/* Like forward_find(), for one rule after another. The listener is stored and read only when the
+ * next rule is another listener's. `forward` starts zeroed. */
+int forward_seek(struct apply *a, const char *arn, struct forward *forward);
 
 /* The rules that an ARN stands for. An application load balancer's listener stands for all its
  * rules that forward to either of two target groups, and any other ARN for itself. Zero-initialized
@@ -56,7 +61,7 @@ const char *forward_main_group(const struct forward *forward);
 bool forward_has_share(const struct forward *forward, const char *from, const char *to,
                        uint32_t share);
 
-/* Send `share` of the requests to `to` and the rest to `from`, keep both groups in use, and store
- * the listener. */
-int forward_set_share(struct apply *a, const struct forward *forward, const char *from,
-                      const char *to, uint32_t share);
+/* Send `share` of the requests to `to` and the rest to `from`, and keep both groups in use. */
+void forward_set_share(struct forward *forward, const char *from, const char *to, uint32_t share);
+/* Store the listener, if forward_set_share() has changed it. */
+int forward_store(struct apply *a, struct forward *forward);
