@@ -1,6 +1,7 @@
 /* Tests that a resource with many records disappears at once, while each command removes only a
  * bounded number of the records. The tables are checked after every command, and they alone track
  * the remaining work. */
+#include "server/api/codedeploy/tables.h"
 #include "server/api/ecr/tables.h"
 #include "server/api/events/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -224,6 +225,34 @@ TEST(a_schedule_of_a_deleted_group_does_not_run)
     ck_assert_uint_eq(keys_in(TABLE_INVOCATION), 0);
     finish(TABLE_SCHEDULE);
     ck_assert_uint_eq(keys_in(TABLE_TIMER), 0);
+}
+
+/* ---- deployment groups */
+
+TEST(the_groups_of_an_application_go_in_steps)
+{
+    Codedeploy__CreateDeploymentGroupRequest spec =
+        CODEDEPLOY__CREATE_DEPLOYMENT_GROUP_REQUEST__INIT;
+    Codedeploy__ECSService service = CODEDEPLOY__ECSSERVICE__INIT;
+    scope(code_application_record_free) State__CodeApplication *application = NULL;
+    State__DeploymentGroup group = STATE__DEPLOYMENT_GROUP__INIT;
+    char name[16];
+
+    queues_open_at(3);
+    done("CodeDeploy_20141006.CreateApplication", "'applicationName':'a','computePlatform':'ECS'");
+    ck_assert_int_eq(table_get(w.txn, &code_application_table, key_text("a"), &application), 0);
+    spec.deployment_group_name = service.cluster_name = service.service_name = name;
+    spec.ecs_services = &(Codedeploy__ECSService *){&service};
+    spec.n_ecs_services = 1;
+    group.application_id = application->id;
+    group.spec = &spec;
+    for (int i = 0; i < 1000; i++) {
+        snprintf(name, sizeof name, "g%d", i);
+        ck_assert_int_eq(table_put(w.txn, &deployment_group_table, &group), 0);
+    }
+    done("CodeDeploy_20141006.DeleteApplication", "'applicationName':'a'");
+    ck_assert_int_eq(finish(TABLE_DEPLOYMENT_GROUP), 2);
+    ck_assert_uint_eq(keys_in(TABLE_DEPLOYMENT_GROUP), 0);
 }
 
 SUITE(.tear_down = queues_close);

@@ -6,19 +6,16 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "proto/codec/outline.h"
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/state/deletions.h"
 #include "server/api/state/quota.h"
 
-enum {
-    UUID_CHARS = 36,
-    /* Bounds the work of DeleteApplication. The records of further groups' deployments are deleted
-     * with their service deployments. Changing it requires a new level. */
-    HISTORIES_DELETED_MAX = 50,
-};
+enum { UUID_CHARS = 36 };
 
 /* ---- lookups */
 
@@ -87,30 +84,30 @@ static int update_application(struct apply *a, const Codedeploy__UpdateApplicati
     return r < 0 ? err_up(r) : err_up(table_put(a->txn, &code_application_table, record));
 }
 
-static int delete_groups(struct apply *a, const State__CodeApplication *application)
+int deployment_group_remove(struct apply *a, const struct key *key)
 {
-    scope(scan_fini) struct scan scan =
-        scan_prefix(a->txn, &deployment_group_table, key_under(application->id));
-    State__DeploymentGroup *group;
+    scope(deployment_group_record_free) State__DeploymentGroup *group = NULL;
+    int r = table_get(a->txn, &deployment_group_table, *key, &group);
 
-    for (size_t count = 1; scan_next(&scan, &group); count++) {
-        scan.error = end_group_deployments(a, group, count <= HISTORIES_DELETED_MAX);
-        if (scan.error == 0)
-            scan.error = table_del(a->txn, &deployment_group_table, group);
-    }
-    return err_up(scan.error);
+    if (r == 0)
+        r = end_group_deployments(a, group);
+    if (r == 0)
+        r = table_del(a->txn, &deployment_group_table, group);
+    return r < 0 ? err_up(r) : 0;
 }
 
 /* As in CodeDeploy, deleting a nonexistent application succeeds. */
 static int delete_application(struct apply *a, const Codedeploy__DeleteApplicationRequest *request)
 {
     scope(code_application_record_free) State__CodeApplication *record = NULL;
+    struct key groups;
     int r =
         table_get(a->txn, &code_application_table, key_text(request->application_name), &record);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    r = delete_groups(a, record);
+    groups = key_under(record->id);
+    r = deletion_begin(a, TABLE_DEPLOYMENT_GROUP, &groups);
     return r < 0 ? err_up(r) : err_up(table_del(a->txn, &code_application_table, record));
 }
 
@@ -145,24 +142,75 @@ static const char *short_name(const char *text)
     return slash ? slash + 1 : text;
 }
 
+struct rival_search {
+    const State__DeploymentGroup *group;
+    const char *cluster, *service;
+    uint32_t spec_id, services_id; /* Field numbers. */
+    State__DeploymentGroup *found;
+};
+
+static uint32_t field_id(const ProtobufCMessage *message, const char *name)
+{
+    return protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name)->id;
+}
+
+/* Return the content of a packed message's field, or the whole message if it is not found. */
+static struct bytes packed_field(struct bytes message, uint32_t id)
+{
+    struct outline_member field;
+
+    for (struct bytes left = message; outline_next(&left, &field);)
+        if (field.number == id)
+            return field.content;
+    return message;
+}
+
+/* Unpacking every group would take ten times as long. */
+static int find_rival(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    struct rival_search *search = context;
+    scope(deployment_group_record_free) State__DeploymentGroup *other = NULL;
+    struct bytes services = packed_field(packed_field(value, search->spec_id), search->services_id);
+    const Codedeploy__ECSService *taken;
+    int r;
+
+    (void)txn, (void)key;
+    if (!memmem(services.base, services.len, search->service, strlen(search->service)))
+        return WALK_CONTINUE;
+    r = record_unpack(value, deployment_group_table.type, &other);
+    if (r < 0)
+        return err_up(r);
+    taken = other->spec->ecs_services[0];
+    if (strcmp(other->id, search->group->id) != 0 &&
+        strcmp(short_name(taken->service_name), search->service) == 0 &&
+        strcmp(short_name(taken->cluster_name), search->cluster) == 0)
+        search->found = steal(other);
+    return search->found != NULL;
+}
+
 /* Refuse a group whose service belongs to another group. */
 static int check_service_unused(struct apply *a, const State__DeploymentGroup *group)
 {
-    scope(scan_fini) struct scan scan = scan_all(a->txn, &deployment_group_table);
     const Codedeploy__ECSService *service = group->spec->ecs_services[0];
-    State__DeploymentGroup *other;
+    struct rival_search search = {group,
+                                  short_name(service->cluster_name),
+                                  short_name(service->service_name),
+                                  field_id(&group->base, "spec"),
+                                  field_id(&group->spec->base, "ecs_services"),
+                                  NULL};
+    int r = record_walk(a->txn, TABLE_DEPLOYMENT_GROUP, &(struct key){0}, 0, find_rival, &search);
+    struct key groups;
 
-    while (scan_next(&scan, &other)) {
-        const Codedeploy__ECSService *taken = other->spec->ecs_services[0];
-
-        if (strcmp(other->id, group->id) != 0 &&
-            strcmp(short_name(taken->service_name), short_name(service->service_name)) == 0 &&
-            strcmp(short_name(taken->cluster_name), short_name(service->cluster_name)) == 0)
-            return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVICE_MAPPING_LIMIT,
-                                "The service %.255s already belongs to another deployment group.",
-                                service->service_name);
-    }
-    return err_up(scan.error);
+    if (!search.found)
+        return err_up(r);
+    groups = key_under(search.found->application_id);
+    deployment_group_record_free(search.found);
+    r = deletion_check_done(a, TABLE_DEPLOYMENT_GROUP, &groups,
+                            "deployment groups of a deleted application");
+    return r != 0 ? out_up(r)
+                  : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVICE_MAPPING_LIMIT,
+                                 "The service %.255s already belongs to another deployment group.",
+                                 service->service_name);
 }
 
 /* Refuse a group that cannot deploy its service. */
@@ -306,7 +354,7 @@ static int delete_group(struct apply *a, const Codedeploy__DeleteDeploymentGroup
                       key_texts(application->id, request->deployment_group_name), &record);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    r = end_group_deployments(a, record, true);
+    r = end_group_deployments(a, record);
     return r < 0 ? err_up(r) : err_up(table_del(a->txn, &deployment_group_table, record));
 }
 

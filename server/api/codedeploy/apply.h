@@ -20,10 +20,10 @@ int create_code_deployment(struct apply *a, const Command__ChangeCodeDeploy *bod
 int stop_code_deployment(struct apply *a, const Codedeploy__StopDeploymentRequest *request);
 int continue_code_deployment(struct apply *a, const Codedeploy__ContinueDeploymentRequest *request);
 
-/* Stop the active deployment of a group that is being deleted, without a rollback. With
- * `deletes_history`, also delete the group's deployments of its services. */
-int end_group_deployments(struct apply *a, const State__DeploymentGroup *group,
-                          bool deletes_history);
+/* Delete the deployments of a group that is being deleted. Active ones stop, without a rollback. */
+int end_group_deployments(struct apply *a, const State__DeploymentGroup *group);
+/* Delete one group of a deleted application (state/deletions.h). */
+int deployment_group_remove(struct apply *a, const struct key *key);
 
 /* If an update gives the group another service, note the old one for end_group_deployments(). The
  * list is short, and the deployments of a service that drops out of it end now. */

@@ -391,46 +391,44 @@ static int end_if_of_group(struct apply *a, const State__DeploymentGroup *group,
     return r < 0 ? err_up(r) : err_up(code_deployment_delete(a, rollout));
 }
 
+enum { RECORD_DELETION_WORK = 10 }; /* For a group or a deployment (state/deletions.h). */
+
 static int end_in_service(struct apply *a, const State__DeploymentGroup *group,
-                          const State__Service *service, bool deletes_history)
+                          const State__Service *service)
 {
     scope(scan_fini) struct scan scan =
         scan_rollouts(a->txn, &service_deployment_table, service->seq);
     State__ServiceDeployment *rollout;
 
-    if (!deletes_history && service->shifting_deployment_seq == 0)
-        return 0;
-    while (scan_next(&scan, &rollout)) { /* Only the newest can be active. */
+    while (scan_next(&scan, &rollout)) {
         scan.error = end_if_of_group(a, group, service, rollout);
-        if (!deletes_history)
-            break;
+        a->deletion_work += RECORD_DELETION_WORK;
     }
     return err_up(scan.error);
 }
 
-static int end_in_former_service(struct apply *a, const State__DeploymentGroup *group, size_t index,
-                                 bool deletes_history)
+static int end_in_former_service(struct apply *a, const State__DeploymentGroup *group, size_t index)
 {
     scope(service_record_free) State__Service *service = NULL;
     int r = table_service(a->txn, group->former_service_seqs[index], &service);
 
-    return r > 0 ? 0 : err_up(r < 0 ? r : end_in_service(a, group, service, deletes_history));
+    return r > 0 ? 0 : err_up(r < 0 ? r : end_in_service(a, group, service));
 }
 
-int end_group_deployments(struct apply *a, const State__DeploymentGroup *group,
-                          bool deletes_history)
+int end_group_deployments(struct apply *a, const State__DeploymentGroup *group)
 {
     scope(service_record_free) State__Service *service = NULL;
     uint32_t level;
     int r = apply_level(a, &level);
 
+    a->deletion_work += RECORD_DELETION_WORK;
     if (r < 0 || level < LEVEL_DEPLOYMENTS_END_WITH_GROUP)
         return err_up(r);
     for (size_t i = 0; i < group->n_former_service_seqs && r == 0; i++)
-        r = end_in_former_service(a, group, i, deletes_history);
+        r = end_in_former_service(a, group, i);
     if (r == 0)
         r = read_group_service(a->txn, group, &service);
-    return r > 0 ? 0 : err_up(r < 0 ? r : end_in_service(a, group, service, deletes_history));
+    return r > 0 ? 0 : err_up(r < 0 ? r : end_in_service(a, group, service));
 }
 
 static void forget_former_service(State__DeploymentGroup *group, uint64_t seq)
@@ -459,7 +457,7 @@ int remember_former_service(struct apply *a, const State__DeploymentGroup *befor
         return r < 0 ? err_up(r) : 0;
     forget_former_service(group, current->seq);
     if (group->n_former_service_seqs == FORMER_SERVICES_MAX) {
-        r = end_in_former_service(a, group, 0, true);
+        r = end_in_former_service(a, group, 0);
         forget_former_service(group, group->former_service_seqs[0]);
     }
     group->former_service_seqs = mem_resize(group->former_service_seqs,

@@ -5,6 +5,7 @@
 #include "proto/base/err.h"
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/tables.h"
+#include "server/api/state/deletions.h"
 #include "server/api/state/tables_check_internal.h"
 
 static int check_deployment(struct tables_check *c, const State__CodeDeployment *record)
@@ -28,6 +29,8 @@ static int check_groups(struct tables_check *c)
     size_t all, owned = 0;
 
     scan.error = txn_count(c->txn, TABLE_DEPLOYMENT_GROUP, &all);
+    if (scan.error == 0)
+        scan.error = deletion_count_pending(c->txn, TABLE_DEPLOYMENT_GROUP, &owned);
     while (scan_next(&scan, &application)) {
         size_t count;
 

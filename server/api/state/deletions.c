@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "server/api/codedeploy/apply.h"
 #include "server/api/eventbridge_scheduler/api.h"
 #include "server/api/events/tables.h"
 #include "server/api/sqs/tables_write.h"
@@ -131,7 +132,9 @@ static int delete_some(struct apply *a, enum table table, const struct key *pref
         *out_empty = r == TABLE_ABSENT;
         if (r != 0 || a->deletion_work >= max_work)
             return r < 0 ? err_up(r) : 0;
-        r = table == TABLE_SCHEDULE ? delete_schedule(a, &key) : record_drop(a->txn, table, &key);
+        r = table == TABLE_SCHEDULE           ? delete_schedule(a, &key)
+            : table == TABLE_DEPLOYMENT_GROUP ? deployment_group_remove(a, &key)
+                                              : record_drop(a->txn, table, &key);
         if (r < 0)
             return err_up(r);
     }
