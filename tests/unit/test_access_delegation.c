@@ -399,6 +399,22 @@ TEST(a_new_user_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
     close_access();
 }
 
+TEST(only_principals_are_rewritten_in_a_trust_policy)
+{
+    open_access_at(LEVEL_STRICT_POLICIES);
+    set_document("door",
+                 "{'Effect':'Allow','Action':'sts:AssumeRole','Principal' : {'AWS' : ['" IAM_ARN
+                 "user/eve','000000000000']},"
+                 "'Condition':{'ArnEquals':{'aws:PrincipalArn':'" IAM_ARN "user/eve'}}}");
+    call_ok_as(&administrator, "iam:CreateRole",
+               "{'role_name':'door','assume_role_policy_document':'$door'}");
+    delete_eve();
+    create_eve();
+    eve_may(ALLOW_ALL);
+    call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
+    close_access();
+}
+
 TEST(trust_policies_stay_as_they_are_below_level_3)
 {
     open_access_at(LEVEL_STRICT_POLICIES - 1);

@@ -88,6 +88,23 @@ TEST(an_event_warns_of_a_volume_that_fargate_does_not_track)
     ck_assert_ptr_nonnull(strstr(events, "may start on an empty volume data"));
 }
 
+TEST(a_fargate_provider_is_in_use_until_its_task_is_stopped)
+{
+    static const char removal[] =
+        "{\"cluster\":\"default\",\"capacityProviders\":[\"blue\",\"FARGATE\"],"
+        "\"defaultCapacityProviderStrategy\":[]}";
+    json_auto_t *json = NULL;
+
+    world_raise_level(2);
+    world_raise_level(3);
+    json = ecs_ok("RunTask", "{\"taskDefinition\":\"small\",\"count\":3," STRATEGY(
+                                 ITEM("FARGATE_SPOT", ",\"weight\":1")) "}");
+    ck_assert_ecs_refused("PutClusterCapacityProviders", removal, "ResourceInUseException",
+                          "is in use");
+    json_decref(ecs_ok("StopTask", "{\"task\":\"%s\"}", text_at(json, "tasks.2.taskArn")));
+    do_ok("PutClusterCapacityProviders", removal);
+}
+
 /* The fake leader places tasks on the workers round-robin. */
 TEST(tasks_say_whose_capacity_they_use)
 {

@@ -1,4 +1,5 @@
 /* Test service tasks as load balancer targets. */
+#include "server/manager/services/balancing/verdicts.h"
 #include "tests/unit/target_world.h"
 
 #define RUNNING      STATE__TASK_STATE__TASK_RUNNING
@@ -276,6 +277,33 @@ TEST(a_fenced_zone_waits_for_nothing)
     ck_assert(change_of(1)->is_order);
     stop_task(id_of(2), "enough");
     ck_assert_drains(2, RUNNING, 0);
+}
+
+TEST(in_a_large_fenced_zone_the_leader_ends_the_drains)
+{
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    struct verdicts *verdicts = verdicts_new(0);
+    Command__ReportTargets *body = NULL;
+    bool waits;
+
+    create_fixtures("60", -1, 0);
+    raise.level = 3;
+    APPLY(RAISE_LEVEL, raise_level, &raise);
+    for (unsigned id = 2; id <= 65; id++)
+        worker = register_worker(id, "default", 1024, 1024, 1);
+    place_tasks(service, primary_of(service), 1, 1, worker);
+    report_running(worker, 1, 4001, NULL);
+    stop_task(id_of(1), "enough");
+    set_zone(STATE__ZONE_STATUS__ZONE_FENCED);
+    ck_assert_drains(1, DEACTIVATING, w.now_ms + 60000);
+    ck_assert_int_eq(
+        verdicts_decide(verdicts, w.txn, NULL, (struct verdict_time){0, w.now_ms}, &body, &waits),
+        0);
+    ck_assert_ptr_nonnull(body);
+    APPLY(REPORT_TARGETS, report_targets, body);
+    ck_assert_drains(1, DEACTIVATING, 0);
+    command__report_targets__free_unpacked(body, NULL);
+    verdicts_free(verdicts);
 }
 
 TEST(an_unhealthy_target_is_told_and_counts_as_a_failure_once)

@@ -15,7 +15,7 @@
 #include "server/api/sqs/tables_write.h"
 
 enum {
-    MATCH_STEP_WORK = 4, /* For the dearest steps: a byte of dense JSON, or a `cidr`. */
+    MATCH_STEP_WORK = 4, /* For the slowest steps: a byte of dense JSON, or a `cidr`. */
     DELIVERY_WORK = 1000,
     COPIED_BYTES_PER_WORK = 4,
 };

@@ -179,14 +179,27 @@ static bool is_considered(const struct search *search, const State__Worker *work
            (!search->name || strcmp(worker->name, search->name) == 0);
 }
 
+/* This runs in apply. So after enough eligible workers, only those with ties to the volume count.
+ */
+static bool is_surplus(const struct search *search, uint64_t seq)
+{
+    enum { ELIGIBLE_MAX = 1000 };
+
+    return search->eligible_count >= ELIGIBLE_MAX && !sites_find(search->sites, seq) &&
+           !seq_set_has(&search->ties.companions, seq);
+}
+
 static int consider(void *context, struct txn *txn, uint64_t seq)
 {
     struct search *search = context;
     scope(candidate_fini) struct candidate candidate = {0};
     int64_t ranks[RANKS];
     char *obstacle;
-    int r = candidate_read(txn, seq, &candidate);
+    int r;
 
+    if (is_surplus(search, seq))
+        return WALK_CONTINUE;
+    r = candidate_read(txn, seq, &candidate);
     if (r < 0 || !is_considered(search, candidate.worker))
         return err_up(r);
     rank(search, &candidate, ranks);

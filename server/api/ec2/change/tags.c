@@ -92,8 +92,14 @@ static bool has_tag(const Vpc__Resource *resource, const char *key, size_t *out_
 {
     size_t at = 0;
 
-    while (at < resource->n_tags && strcmp(resource->tags[at]->key, key) < 0)
-        at++;
+    for (size_t end = resource->n_tags; at < end;) {
+        size_t middle = (at + end) / 2;
+
+        if (strcmp(resource->tags[middle]->key, key) < 0)
+            at = middle + 1;
+        else
+            end = middle;
+    }
     *out_at = at;
     return at < resource->n_tags && same(resource->tags[at]->key, key);
 }

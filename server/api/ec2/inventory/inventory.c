@@ -120,6 +120,11 @@ void *inventory_message(struct inventory *inventory, const ProtobufCMessageDescr
     return message;
 }
 
+void *inventory_list(struct inventory *inventory, size_t count)
+{
+    return allocate(inventory, count * sizeof(void *));
+}
+
 void *inventory_copy_as(struct inventory *inventory, const ProtobufCMessageDescriptor *type,
                         const ProtobufCMessage *message)
 {

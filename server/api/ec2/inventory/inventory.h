@@ -84,6 +84,8 @@ void inventory_remove(struct inventory *inventory, const Vpc__Resource *resource
 
 /* Allocate an empty message of this type. */
 void *inventory_message(struct inventory *inventory, const ProtobufCMessageDescriptor *type);
+/* Allocate an array for `count` pointers. */
+void *inventory_list(struct inventory *inventory, size_t count);
 /* Like message_copy_as(). */
 void *inventory_copy_as(struct inventory *inventory, const ProtobufCMessageDescriptor *type,
                         const ProtobufCMessage *message);

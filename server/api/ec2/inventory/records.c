@@ -42,6 +42,18 @@ static const char *copy(struct inventory *inventory, struct bytes bytes)
     return text;
 }
 
+/* Rules that were created together are neighbours. They share one string, so that loops can compare
+ * pointers. */
+static const char *group_id_of(struct inventory *inventory, struct bytes id)
+{
+    const char *last =
+        inventory->record_count ? inventory->records[inventory->record_count - 1].group_id : "";
+
+    return id.len > 0 && strlen(last) == id.len && memcmp(last, id.base, id.len) == 0
+               ? last
+               : copy(inventory, id);
+}
+
 static struct resource_record record_of(struct inventory *inventory, struct bytes value)
 {
     struct resource_record record = {{copy(inventory, value), value.len}, .id = "", .group_id = ""};
@@ -52,7 +64,7 @@ static struct resource_record record_of(struct inventory *inventory, struct byte
         if (member.number == FIELD_ID)
             record.id = copy(inventory, member.content);
         else if (member.number == FIELD_GROUP_ID)
-            record.group_id = copy(inventory, member.content);
+            record.group_id = group_id_of(inventory, member.content);
         else if (member.number == FIELD_RULE)
             record.terms = member.content;
         else if (member.number == FIELD_EGRESS)

@@ -141,14 +141,16 @@ Network__Layout *layout_of(struct inventory *inventory)
     Network__Layout *layout = inventory_message(inventory, &network__layout__descriptor);
 
     layout->default_subnet = unlisted_subnet(inventory);
+    layout->subnets = inventory_list(inventory, inventory_count(inventory, KIND_SUBNET));
+    layout->groups = inventory_list(inventory, inventory_count(inventory, KIND_GROUP));
     inventory_each (subnet, inventory, KIND_SUBNET)
-        APPEND(inventory, layout, subnets, subnet_of(inventory, subnet));
+        layout->subnets[layout->n_subnets++] = subnet_of(inventory, subnet);
     inventory_each (record, inventory, KIND_GROUP) {
         Network__Group *group = inventory_message(inventory, &network__group__descriptor);
 
         group->id = record->id;
         group->vpc_id = record->vpc_id;
-        APPEND(inventory, layout, groups, group);
+        layout->groups[layout->n_groups++] = group;
     }
     inventory_each (rule, inventory, KIND_RULE)
         add_rule(inventory, layout, rule);
@@ -167,12 +169,26 @@ static size_t member_size(size_t len)
     return size;
 }
 
+struct last_group {
+    const char *id;
+    Network__Group **group;
+};
+
+static Network__Group **group_of_next(const Network__Layout *layout,
+                                      const struct resource_record *rule, struct last_group *last)
+{
+    if (rule->group_id != last->id)
+        *last = (struct last_group){rule->group_id, group_of(layout, rule->group_id)};
+    return last->group;
+}
+
 size_t layout_size_of_packed(const struct inventory *inventory, const Network__Layout *layout)
 {
     size_t *added = mem_new_array(size_t, layout->n_groups), size = 0;
+    struct last_group last = {0};
 
     packed_rules_each (rule, inventory) {
-        Network__Group **group = group_of(layout, rule->group_id);
+        Network__Group **group = group_of_next(layout, rule, &last);
 
         if (group)
             added[group - layout->groups] += member_size(rule->terms.len);
@@ -186,13 +202,42 @@ size_t layout_size_of_packed(const struct inventory *inventory, const Network__L
     return size;
 }
 
-/* `layout` must be heap-allocated. */
-static int add_packed(const struct inventory *inventory, Network__Layout *layout)
+/* Add a rule as an unknown field, which packs to the same bytes at a fraction of the cost. */
+static void add_opaque(Network__Group *group, const struct resource_record *record, uint32_t id)
 {
+    ProtobufCMessage *base = &group->base;
+    size_t len = member_size(record->terms.len) - 1, at = 0;
+    uint8_t *data = mem_resize(NULL, len, 1);
+
+    for (size_t rest = record->terms.len; at < len - record->terms.len; rest >>= 7)
+        data[at++] = (uint8_t)(rest > 0x7f ? rest | 0x80 : rest);
+    memcpy(data + at, record->terms.base, record->terms.len);
+    base->unknown_fields = message_array_grow(base->unknown_fields, base->n_unknown_fields,
+                                              sizeof *base->unknown_fields);
+    base->unknown_fields[base->n_unknown_fields++] =
+        (ProtobufCMessageUnknownField){id, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, len, data};
+}
+
+static uint32_t group_field_id(const char *name)
+{
+    return protobuf_c_message_descriptor_get_field_by_name(&network__group__descriptor, name)->id;
+}
+
+/* `layout` must be heap-allocated. */
+static int add_packed(const struct inventory *inventory, bool is_for_packing,
+                      Network__Layout *layout)
+{
+    uint32_t ingress = group_field_id("ingress"), egress = group_field_id("egress");
+    struct last_group last = {0};
+
     packed_rules_each (record, inventory) {
-        Network__Group **group = group_of(layout, record->group_id);
+        Network__Group **group = group_of_next(layout, record, &last);
         Network__Rule *rule;
 
+        if (group && is_for_packing) {
+            add_opaque(*group, record, record->egress ? egress : ingress);
+            continue;
+        }
         if (!group || record_unpack(record->terms, &network__rule__descriptor, &rule) < 0)
             return err_new(-EUCLEAN);
         if (record->egress)
@@ -251,7 +296,7 @@ static int add_hosted_zones(struct txn *txn, Network__Layout *layout)
 
 /* ---- the whole layout */
 
-int layout_read(struct txn *txn, Network__Layout **out)
+static int read_layout(struct txn *txn, bool is_for_packing, Network__Layout **out)
 {
     static const State__Settings none = STATE__SETTINGS__INIT;
     scope(settings_record_free) State__Settings *settings = NULL;
@@ -264,7 +309,7 @@ int layout_read(struct txn *txn, Network__Layout **out)
     if (r < 0)
         return err_up(r);
     layout = (Network__Layout *)message_copy(&layout_of(&inventory)->base);
-    r = add_packed(&inventory, layout);
+    r = add_packed(&inventory, is_for_packing, layout);
     /* Below this level, workers would not be notified of changes to domains. */
     if (r == 0 && settings && settings->level >= MAP_FIRST_LEVEL)
         r = add_domains(txn, layout);
@@ -276,4 +321,14 @@ int layout_read(struct txn *txn, Network__Layout **out)
     }
     *out = layout;
     return 0;
+}
+
+int layout_read(struct txn *txn, Network__Layout **out)
+{
+    return err_up(read_layout(txn, false, out));
+}
+
+int layout_read_for_packing(struct txn *txn, Network__Layout **out)
+{
+    return err_up(read_layout(txn, true, out));
 }

@@ -34,7 +34,7 @@ int map_version(struct txn *txn, Network__Version *out);
 int map_read(struct txn *txn, const Network__Version *since, Network__Map **out);
 
 /* Add the layout to a map, or a worker to its `peers` or `peers_gone`. `context` is the map. */
-int map_add_layout(struct txn *txn, Network__Map *map);
+int map_add_layout(struct txn *txn, bool is_for_packing, Network__Map *map);
 int map_add_peer(void *context, struct txn *txn, uint64_t seq);
 
 uint64_t map_member_digest(const Network__Member *member);
@@ -70,6 +70,8 @@ int map_read_members(struct txn *txn, Network__Map **out);
 /* Read the layout without nodes, members' names and virtual services. The caller frees *out
  * (layout.c). */
 int layout_read(struct txn *txn, Network__Layout **out);
+/* The same, faster, but groups' rules are only visible once the layout is packed. */
+int layout_read_for_packing(struct txn *txn, Network__Layout **out);
 
 /* Add the nodes of all load balancers to a layout (map_nodes.c). */
 int map_add_nodes(struct txn *txn, Network__Layout *layout);

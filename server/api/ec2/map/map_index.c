@@ -29,7 +29,7 @@ void map_index_fini(struct map_index *index)
 static int read_layout(struct map_index *index, struct txn *txn)
 {
     scope(map_free) Network__Map *map = (Network__Map *)message_new(&network__map__descriptor);
-    int r = map_add_layout(txn, map);
+    int r = map_add_layout(txn, true, map);
 
     if (r == 0)
         map_pack(map, &index->layout.packed);

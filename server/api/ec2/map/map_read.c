@@ -161,9 +161,9 @@ static int add_virtual_services(struct txn *txn, Network__Layout *layout)
     return err_up(scan.error);
 }
 
-int map_add_layout(struct txn *txn, Network__Map *map)
+int map_add_layout(struct txn *txn, bool is_for_packing, Network__Map *map)
 {
-    int r = layout_read(txn, &map->layout);
+    int r = (is_for_packing ? layout_read_for_packing : layout_read)(txn, &map->layout);
 
     if (r == 0)
         r = add_names(txn, map->layout);
@@ -175,7 +175,7 @@ int map_add_layout(struct txn *txn, Network__Map *map)
 static int read_all(struct txn *txn, Network__Map *map)
 {
     const struct key all = {0};
-    int r = map_add_layout(txn, map);
+    int r = map_add_layout(txn, false, map);
 
     map->complete = true;
     if (r == 0)
@@ -265,7 +265,7 @@ static int read_changed(struct txn *txn, struct journal *journal, Network__Map *
         else if (change->kind == NETWORK__CHANGE_KIND__CHANGE_PEER)
             r = map_add_peer(map, txn, change->seq);
         else if (!map->layout)
-            r = map_add_layout(txn, map);
+            r = map_add_layout(txn, false, map);
     }
     cohorts_fini(&reading.known);
     return err_up(r);

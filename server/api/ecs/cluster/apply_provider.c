@@ -257,20 +257,34 @@ static int each_fargate_task(void *context, struct txn *txn, uint64_t seq)
     return r < 0 ? err_up(r) : search->found;
 }
 
-/* Fargate workers run tasks of every cluster. So search the cluster's tasks or, from level 3 on, if
- * those are many, the tasks of these workers. */
+static int count_tasks(void *context, struct txn *txn, uint64_t seq)
+{
+    scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+    int r = table_worker_usage(txn, seq, &usage);
+
+    if (r == 0)
+        *(size_t *)context += usage->running_tasks + usage->pending_tasks;
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
+}
+
+/* Fargate workers run tasks of every cluster. So search the cluster's tasks or, from level 3 on,
+ * those of these workers if they are fewer. */
 static int find_fargate_task(struct apply *a, uint32_t level, struct usage_search *search)
 {
-    enum { MANY_TASKS = 5000 };
     scope(cluster_count_record_free) State__ClusterCount *count = NULL;
     struct pool_walk walk = {search, search->name, each_fargate_task};
+    size_t in_pool = 0;
     int r = table_cluster_count(a->txn, search->cluster_seq, &count);
 
+    if (r == 0)
+        r = table_workers_containing(a->txn, walk.pool, count_tasks, &in_pool);
     if (r < 0)
         return err_up(r);
-    if (level >= 3 && count && count->running_tasks + count->pending_tasks > MANY_TASKS)
-        return err_up(table_workers_containing(a->txn, walk.pool, each_worker, &walk));
-    return err_up(table_tasks_of_cluster(a->txn, search->cluster_seq, false, 0, each_task, search));
+    if (level < 3 || !count || in_pool >= count->running_tasks + count->pending_tasks)
+        return err_up(
+            table_tasks_of_cluster(a->txn, search->cluster_seq, false, 0, each_task, search));
+    return in_pool == 0 ? 0
+                        : err_up(table_workers_containing(a->txn, walk.pool, each_worker, &walk));
 }
 
 static int find_task_of_pool(struct apply *a, struct usage_search *search)

@@ -1,9 +1,12 @@
 /* Users' access keys. Keys created with `cais keys` have no user, and are not visible here. */
+#include <errno.h>
 #include <string.h>
 
+#include "proto/codec/outline.h"
 #include "server/api/iam/changes/apply.h"
 #include "server/api/operator/tables.h"
 #include "server/api/operator/tables_write.h"
+#include "storage/record.h"
 
 static inline void access_key_free(State__AccessKey *key)
 {
@@ -40,19 +43,30 @@ static void keys_fini(struct keys *keys)
     free(keys->ids);
 }
 
-static int each_key(void *context, const State__AccessKey *key)
+/* There may be ten thousand keys, so they are not unpacked. */
+static int each_key(void *context, struct txn *txn, struct bytes id, struct bytes value)
 {
+    enum { FIELD_USER = 60 }; /* In state.AccessKey. */
     struct keys *keys = context;
+    struct outline_member field;
 
-    if (strcasecmp(key->user, keys->user) == 0)
-        ADD(keys, ids, mem_string(key->id));
-    return WALK_CONTINUE;
+    (void)txn;
+    while (outline_next(&value, &field))
+        if (field.number == FIELD_USER && field.content.len == strlen(keys->user) &&
+            strncasecmp(field.content.base, keys->user, field.content.len) == 0)
+            ADD(keys, ids, mem_format("%.*s", (int)id.len, (const char *)id.base));
+    return value.len > 0 ? err_new(-EUCLEAN) : WALK_CONTINUE;
+}
+
+static int keys_read(struct txn *txn, struct keys *keys)
+{
+    return err_up(record_walk(txn, TABLE_ACCESS_KEY, &(struct key){0}, 0, each_key, keys));
 }
 
 int count_keys(struct apply *a, const char *user, size_t *out)
 {
     struct keys keys = {.user = user};
-    int r = table_access_keys(a->txn, each_key, &keys);
+    int r = keys_read(a->txn, &keys);
 
     *out = keys.n_ids;
     keys_fini(&keys);
@@ -81,7 +95,7 @@ static int rename_key(struct apply *a, const char *id, const char *user)
 int rename_in_keys(struct apply *a, const char *before, const char *new_name)
 {
     struct keys keys = {.user = before};
-    int r = table_access_keys(a->txn, each_key, &keys);
+    int r = keys_read(a->txn, &keys);
 
     for (size_t i = 0; i < keys.n_ids && r == 0; i++)
         r = rename_key(a, keys.ids[i], new_name);

@@ -6,6 +6,7 @@
 #include "proto/limits/addresses.h"
 #include "proto/network/cidr.h"
 #include "server/api/ec2/map/map_write.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/addresses/api.h"
@@ -56,8 +57,10 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 static int check_is_free(struct apply *a, const char *address)
 {
     struct owner_search search = {.a = a, .address = address};
-    int r = table_all_workers(a->txn, 0, each_worker, &search);
+    int r = table_workers_containing(a->txn, address, each_worker, &search);
 
+    if (r == 0 && !search.owner) /* It may be inside a range. */
+        r = table_workers_containing(a->txn, BALANCER_ATTRIBUTE, each_worker, &search);
     if (r < 0)
         return err_up(r);
     if (search.owner)
