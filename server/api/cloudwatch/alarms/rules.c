@@ -190,7 +190,7 @@ int alarm_set_state_by_rule(struct apply *a, State__Alarm *alarm, State__AlarmSt
 static int evaluate_rule(struct composites *all, struct composite *item, enum alarm_cause cause)
 {
     const State__Alarm *child = changed_child(all, item->rule);
-    State__AlarmState state;
+    State__AlarmState state = item->alarm->state;
     int r;
 
     if (cause == ALARM_CHILD_CHANGED && !child)

@@ -1,5 +1,6 @@
 /* DescribeTargetHealth: lists a target group's manually registered targets and the tasks of its ECS
  * services. */
+#include <jansson.h>
 #include <string.h>
 
 #include "server/api/elbv2/api.h"
@@ -11,6 +12,7 @@
 struct report {
     struct render *render;
     const State__TargetGroup *group;
+    json_t *requested; /* "PORT ID" of each target in the request: whether it is in the response. */
 };
 
 /* ---- one target */
@@ -67,23 +69,39 @@ static Elbv2__TargetHealthDescription *target_of(const struct report *report, ch
 
 /* ---- filtering by the request */
 
-static bool is_same(const struct report *report, const Elbv2__TargetDescription *requested,
-                    const char *id, uint32_t port)
+static uint32_t port_of(const struct report *report, const Elbv2__TargetDescription *requested)
 {
-    uint32_t wanted = (uint32_t)(requested->has_port ? requested->port : report->group->spec->port);
-
-    return text_equals(requested->id, id) && wanted == port;
+    return (uint32_t)(requested->has_port ? requested->port : report->group->spec->port);
 }
 
-/* A request without targets selects all of them. */
-static bool is_requested(const struct report *report, const char *id, uint32_t port)
+/* The caller frees the result. */
+static char *key_of(const char *id, uint32_t port)
+{
+    return mem_format("%u %s", port, id ? id : "");
+}
+
+static void index_requested(const struct report *report)
 {
     const Elbv2__DescribeTargetHealthRequest *request = report->render->request;
 
-    for (size_t i = 0; i < request->n_targets; i++)
-        if (is_same(report, request->targets[i], id, port))
-            return true;
-    return request->n_targets == 0;
+    for (size_t i = 0; i < request->n_targets; i++) {
+        scope(text_free) char *key =
+            key_of(request->targets[i]->id, port_of(report, request->targets[i]));
+
+        json_object_set_nocheck(report->requested, key, json_false());
+    }
+}
+
+/* Return whether a target belongs in the response, and note that it is there. A request without
+ * targets selects all of them. */
+static bool select_target(const struct report *report, const char *id, uint32_t port)
+{
+    scope(text_free) char *key = key_of(id, port);
+
+    if (!json_object_get(report->requested, key))
+        return json_object_size(report->requested) == 0;
+    json_object_set_nocheck(report->requested, key, json_true());
+    return true;
 }
 
 /* Add a target to the response if it was requested. Takes ownership of `id`. */
@@ -93,7 +111,7 @@ static void add_target(const struct report *report, char *id, uint32_t port, con
     Elbv2__DescribeTargetHealthResponse *response = report->render->response;
     Elbv2__TargetHealthDescription *item;
 
-    if (!is_requested(report, id, port)) {
+    if (!select_target(report, id, port)) {
         free(id);
         return;
     }
@@ -177,19 +195,6 @@ static int each_target(void *context, const struct target *target)
 
 /* ---- DescribeTargetHealth */
 
-static bool is_in_response(const struct report *report, const Elbv2__TargetDescription *requested)
-{
-    const Elbv2__DescribeTargetHealthResponse *response = report->render->response;
-
-    for (size_t i = 0; i < response->n_target_health_descriptions; i++) {
-        const Elbv2__TargetDescription *target = response->target_health_descriptions[i]->target;
-
-        if (is_same(report, requested, target->id, (uint32_t)target->port))
-            return true;
-    }
-    return false;
-}
-
 /* Report each requested target that is not in the group as not registered. */
 static void add_missing(const struct report *report)
 {
@@ -199,12 +204,11 @@ static void add_missing(const struct report *report)
 
     for (size_t i = 0; i < request->n_targets; i++) {
         const Elbv2__TargetDescription *requested = request->targets[i];
+        scope(text_free) char *key = key_of(requested->id, port_of(report, requested));
 
-        if (!is_in_response(report, requested))
-            add_target(
-                report, mem_string(requested->id),
-                (uint32_t)(requested->has_port ? requested->port : report->group->spec->port), "",
-                health_status);
+        if (json_is_false(json_object_get(report->requested, key)))
+            add_target(report, mem_string(requested->id), port_of(report, requested), "",
+                       health_status);
     }
 }
 
@@ -212,12 +216,14 @@ int render_describe_target_health(struct render *render)
 {
     const Elbv2__DescribeTargetHealthRequest *request = render->request;
     scope(target_group_record_free) State__TargetGroup *group = NULL;
-    struct report report = {.render = render};
+    json_auto_t *requested = json_object();
+    struct report report = {.render = render, .requested = requested};
     int r = render_find_group(render, request->target_group_arn, &group);
 
     if (r != 0)
         return render_up(r);
     report.group = group;
+    index_requested(&report);
     r = add_registered(&report);
     if (r == 0)
         r = targets_read(render->txn, group, each_target, &report);
