@@ -301,8 +301,8 @@ static inline void eve_may(const char *format, ...)
     "'availability_zones':['us-east-1a']," LAUNCH_CONFIGURATION
 #define LAUNCH_TEMPLATE "{'launch_template_name':'web','launch_template_data':{'image_id':'ami-1'}}"
 #define NEW_INSTANCE                                                                               \
-    "{'min_count':1,'max_count':1,'image_id':'ami-1','subnet_id':'$subnet','security_group_id':['" \
-    "$firewall']}"
+    "{'min_count':1,'max_count':1,'image_id':'ami-1','subnet_id':'$subnet',"                       \
+    "'security_group_id':['$guard']}"
 #define KEY_PAIR(name) "{'key_name':'" name "','public_key_material':'" SSH_PUBLIC_KEY "'}"
 #define IN_VPC         "{'vpc_id':'$vpc'}"
 #define METRIC_ALARM                                                                               \
@@ -462,8 +462,10 @@ static const struct fixture {
     {"autoscaling:CreateAutoScalingGroup", "{" MACHINES "}", NULL, NULL},
     {"ec2:CreateSecurityGroup", "{'vpc_id':'$vpc','group_name':'web','group_description':'d'}",
      "firewall", "GroupId"},
+    {"ec2:CreateSecurityGroup", "{'vpc_id':'$vpc','group_name':'machine','group_description':'d'}",
+     "guard", "GroupId"},
     {"ec2:RunInstances", NEW_INSTANCE, "machine", "InstancesSet.0.InstanceId"},
-    {"ec2:CreateTags", "{'resource_id':['$machine']}", NULL, NULL},
+    {"ec2:CreateTags", "{'resource_id':['$machine','$guard']}", NULL, NULL},
     {"ec2:CreateNetworkAcl", IN_VPC, "acl", "NetworkAcl.NetworkAclId"},
     {"ec2:CreateTags",
      "{'resource_id':['$vpc','$subnet','$gateway','$egress','$vpn','$address','$nat','$table','$"

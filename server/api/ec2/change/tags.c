@@ -1,6 +1,7 @@
 /* Tags of network resources. Unlike ECS, EC2 allows any characters in them. */
 #include "proto/base/text.h"
 #include "proto/limits/ecs.h"
+#include "proto/task/task_network.h"
 #include "server/api/ec2/change/change.h"
 
 enum { RESOURCES_MAX = 1000 };
@@ -130,7 +131,10 @@ void change_tag_new(struct ec2_change *c, Vpc__Resource *resource)
 
 static Vpc__Resource *find_any(struct ec2_change *c, const char *id)
 {
-    return change_find(c, kind_of(id), id);
+    /* An id that no instance here can have is InvalidID, as in version 0.2.0. */
+    bool is_foreign = kind_of(id) == KIND_INSTANCE && !vpc_id_is_user_created(id);
+
+    return change_find(c, is_foreign ? KIND_NONE : kind_of(id), id);
 }
 
 int change_create_tags(struct ec2_change *c, const void *message)
