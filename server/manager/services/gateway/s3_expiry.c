@@ -88,18 +88,16 @@ static char *condition_of(struct sweeper *sweeper, const char *key, const char *
 {
     scope(buffer_fini) struct buffer response = {0};
     const time_t modified = (time_t)(modified_ms / 1000);
-    char since[64];
-    struct bytes header = {since, 0};
-    const struct s3_store_request head = {"HEAD", .headers = &header, .header_count = 1};
+    const struct s3_store_request head = {.method = "HEAD"};
+    char unchanged[64];
     const char *etag;
     struct tm tm;
 
-    if (gmtime_r(&modified, &tm))
-        header.len = strftime(since, sizeof since, "if-unmodified-since: %a, %d %b %Y %T GMT", &tm);
-    if (header.len == 0 || !call(sweeper, head, key, query, &response))
+    if (!gmtime_r(&modified, &tm) || !call(sweeper, head, key, query, &response))
         return NULL;
+    strftime(unchanged, sizeof unchanged, "\nlast-modified: %a, %d %b %Y %T GMT", &tm);
     etag = strcasestr(buffer_text(&response), "\netag:");
-    if (!etag)
+    if (!etag || !strcasestr(buffer_text(&response), unchanged))
         return NULL;
     etag += strlen("\netag:");
     return mem_format("if-match:%.*s", (int)strcspn(etag, "\r\n"), etag);
