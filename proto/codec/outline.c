@@ -27,8 +27,13 @@ bool outline_next(struct bytes *left, struct outline_member *out)
     const uint8_t *from = left->base;
     uint64_t tag;
 
-    if (!read_varint(left, &tag) || !read_varint(left, &out->value))
+    if (left->len >= 2 && (from[0] | from[1]) < 0x80) { /* Most fields: one byte for each. */
+        tag = from[0];
+        out->value = from[1];
+        *left = (struct bytes){from + 2, left->len - 2};
+    } else if (!read_varint(left, &tag) || !read_varint(left, &out->value)) {
         return false;
+    }
     out->number = (uint32_t)(tag >> 3);
     out->wire = tag & 7;
     out->content = (struct bytes){0};

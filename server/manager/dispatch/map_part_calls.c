@@ -27,6 +27,10 @@ enum {
     TICK_RESPONSES = 64,
     TICK_BYTES = 8 << 20,
     TICK_LOADED_MEMBERS = 50000,
+    /* Every worker gets the whole layout. So a large one is followed by a pause, and the changes of
+     * a burst share the next. */
+    LAYOUT_BYTES_PER_PAUSE_MS = 512,
+    LAYOUT_PAUSE_MAX_MS = 200,
 };
 
 struct waiting {
@@ -51,7 +55,7 @@ struct map_part_calls {
     struct buffer response;
     size_t sent_count, sent_bytes; /* In this tick. */
     size_t quiet_visits; /* Visits in a row without news, since the last change or call. */
-    uint64_t next_log_ms;
+    uint64_t next_log_ms, next_update_ms;
 };
 
 static void waiting_free(struct parked_call *parked)
@@ -160,13 +164,17 @@ static void rotate(struct map_part_calls *calls, uint64_t now_ms)
 static void update_index(struct map_part_calls *calls, uint64_t applied_index)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    const uint64_t number = calls->index.number;
+    const uint64_t number = calls->index.number, layout_number = calls->index.layout.number;
     int r = read_stale(calls->env, &txn);
 
     if (r == 0)
         r = map_index_update(&calls->index, txn, TICK_LOADED_MEMBERS);
     if (calls->index.number != number)
         calls->quiet_visits = 0;
+    if (calls->index.is_loaded && calls->index.layout.number != layout_number)
+        calls->next_update_ms =
+            core_loop_now_ms() +
+            MIN(calls->index.layout.packed.len / LAYOUT_BYTES_PER_PAUSE_MS, LAYOUT_PAUSE_MAX_MS);
     calls->scanned_index = r == 0 ? applied_index : 0;
     if (r < 0 && may_log(calls))
         log_error("network.map_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
@@ -186,11 +194,13 @@ static uint64_t tick(void *context)
         buffer_fini(&calls->response);
         return WATCH_SLEEP;
     }
-    if (!calls->index.is_loaded || status.applied_index != calls->scanned_index)
+    if (!calls->index.is_loaded || (status.applied_index != calls->scanned_index &&
+                                    core_loop_now_ms() >= calls->next_update_ms))
         update_index(calls, status.applied_index);
     calls->sent_count = calls->sent_bytes = 0;
     rotate(calls, core_loop_now_ms());
-    if (!may_respond(calls) || calls->quiet_visits < calls->server->count)
+    if (!may_respond(calls) || calls->quiet_visits < calls->server->count ||
+        status.applied_index != calls->scanned_index)
         return POLL_MS;
     return watch_server_rest(calls->server, core_loop_now_ms(), POLL_MS);
 }
