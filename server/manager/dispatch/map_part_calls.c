@@ -25,7 +25,7 @@ enum {
     /* The thread also serves heartbeats, so the work of a tick is limited. */
     TICK_VISITS = 512,
     TICK_RESPONSES = 64,
-    TICK_BYTES = 8 << 20,
+    TICK_BYTES = 4 << 20,
     TICK_LOADED_MEMBERS = 50000,
     /* Every worker gets the whole layout. So a large one is followed by a pause, and the changes of
      * a burst share the next. */
