@@ -426,13 +426,14 @@ static void add_clients(struct world *world)
     }
 }
 
-/* Some workloads need level 2. The map also starts in a cluster that is upgraded to it. */
+/* Some workloads need level 2 or 3. The map also starts in a cluster that is upgraded to 2. */
 static unsigned first_level(const struct sim_plan *plan)
 {
-    const bool needs_level =
-        plan->has_capacity || plan->has_backups || (plan->has_map && plan->level == 0);
+    const bool needs_level = plan->has_capacity || plan->has_backups;
 
     if ((plan->has_leases || plan->has_volumes || plan->has_deletions) && plan->level < 3)
+        return 3;
+    if (plan->has_map && plan->level == 0)
         return 3;
     return needs_level && plan->level < 2 ? 2 : plan->level;
 }
