@@ -376,6 +376,62 @@ TEST(vpcs_are_apart, .rows = 2)
     ck_assert(is_dropped(near, address_of(plain), 80));
 }
 
+TEST(with_a_part_the_default_vpc_refuses_only_the_subnets_of_workers)
+{
+    static Network__Scope none = NETWORK__SCOPE__INIT;
+    static Network__Host host = NETWORK__HOST__INIT;
+    scope(text_free) char *script = NULL, *route = NULL;
+    Supervise__Network outside, *plain;
+
+    allow_ingress(WEB, ALL, ALL, "0.0.0.0/0");
+    publish_map();
+    plain = task_in(one, WEB, NULL);
+    serve(plain, "0.0.0.0", 80);
+    host.subnet = address_prefix(plain, WORKER_NET_PREFIX) ^ 1024;
+    script = mem_format("ip addr add %1$s dev eth0; ip route add default via 192.0.2.1 src %1$s",
+                        text_of(host.subnet + 5));
+    route = mem_format("ip route add %s via 192.0.2.2", text_of(host.subnet + 5));
+    open_outside(&outside);
+    run_in(&outside, script);
+    run_script(route, NULL);
+    map.version->scope = &none;
+    publish_map();
+    ck_assert_reaches(&outside, address_of(plain), 80);
+    peers[1].host = &host;
+    publish_map();
+    ck_assert(is_dropped(&outside, address_of(plain), 80));
+}
+
+TEST(vpcs_are_apart_while_a_part_lacks_the_subnet_of_the_caller)
+{
+    static Network__Scope none = NETWORK__SCOPE__INIT;
+    static Network__Host callee = NETWORK__HOST__INIT, caller = NETWORK__HOST__INIT;
+    Supervise__Network *plain, *near;
+
+    allow_ingress(WEB, ALL, ALL, "0.0.0.0/0");
+    publish_map();
+    plain = task_in(one, WEB, NULL);
+    near = task_in(other, WEB, &subnets[NEAR]);
+    serve(plain, "0.0.0.0", 80);
+    callee.subnet = address_prefix(plain, WORKER_NET_PREFIX);
+    callee.isolation = NETWORK__ISOLATION__ISOLATION_INBOUND;
+    peers[0].host = &callee;
+    peers[1].host = &caller;
+    map.version->scope = &none;
+    /* At first only the caller's worker has a part, and so the callee's checks nothing. */
+    ck_assert_int_eq(message_file_write(other, "network-map", &map.base), 0);
+    update(other, false);
+    ck_assert(is_dropped(near, address_of(plain), 80));
+
+    ck_assert_int_eq(message_file_write(one, "network-map", &map.base), 0);
+    caller.subnet = address_prefix(near, WORKER_NET_PREFIX);
+    ck_assert_int_eq(message_file_write(other, "network-map", &map.base), 0);
+    update(other, false);
+    ck_assert_reaches(near, address_of(plain), 80);
+    update(one, false);
+    ck_assert(is_dropped(near, address_of(plain), 80));
+}
+
 TEST(a_private_subnet_needs_a_route_and_is_not_called)
 {
     static Network__Route route = NETWORK__ROUTE__INIT, *routes[] = {&route};

@@ -223,12 +223,20 @@ static struct name acl_chain(struct draft *draft, const Network__Attachment *att
 
 /* ---- isolation of VPCs */
 
-/* The worker's own tasks are checked as callers. Hosts on the machines' segments are not tasks. */
+static void subnets_of_peers(const Network__Map *map, struct subnet_set *out)
+{
+    *out = (struct subnet_set){0};
+    for (size_t i = 0; i < map->n_peers; i++)
+        subnet_set_add(out, map->peers[i]->host->subnet);
+}
+
+/* The worker's own tasks are checked as callers. Hosts on the machines' segments are not tasks, and
+ * outside hosts may also use the IPv4 subnets that no worker has. */
 struct name isolation_chain(struct draft *draft)
 {
     const struct name name = {"from-other-vpcs"};
     scope(buffer_fini) struct buffer rules = {0};
-    struct subnet_set exempt;
+    struct subnet_set exempt, peers;
 
     if (ruleset_has_chain(draft->ruleset, name.text))
         return name;
@@ -239,20 +247,28 @@ struct name isolation_chain(struct draft *draft)
     match_both_families(draft, &(struct members){.kind = OF_MACHINES}, INGRESS, "return", &rules);
     match_both_families(draft, &(struct members){.kind = OF_VPC, .id = VPC_ID}, INGRESS, "return",
                         &rules);
-    buffer_append_text(&rules,
-                       "ip saddr " VPC_ADDRESSES " drop\nip6 saddr " VPC_IPV6_ADDRESSES " drop\n");
+    subnets_of_peers(draft->input->map, &peers);
+    subnets_match(draft, "peers", &peers, INGRESS, "drop", &rules);
+    /* These are tasks even if the map does not have their worker yet. */
+    buffer_append_text(&rules, "iifname \"cais*\" ip saddr " VPC_ADDRESSES " drop\n"
+                               "ip6 saddr " VPC_IPV6_ADDRESSES " drop\n");
     add_chain(draft, &name, &rules);
     return name;
 }
 
-/* Let packets pass to the other workers that check the caller's VPC themselves. */
+/* Let packets pass to the other workers that check the caller's VPC themselves. They can do that
+ * only if isolation_chain() takes this worker's subnet for one of tasks. */
 static void write_isolating_peers(struct draft *draft, struct buffer *out)
 {
     const Network__Map *map = draft->input->map;
-    struct subnet_set subnets = {0}, excluded;
+    struct subnet_set subnets = {0}, excluded, peers;
+    const uint32_t own = draft->input->bridge->subnet;
 
     subnets_of_machines(map, &excluded);
-    subnet_set_add(&excluded, draft->input->bridge->subnet);
+    subnets_of_peers(map, &peers);
+    if (subnet_set_has(&excluded, own) || !subnet_set_has(&peers, own))
+        return;
+    subnet_set_add(&excluded, own);
     for (size_t i = 0; i < map->n_peers; i++) {
         const Network__Host *host = map->peers[i]->host;
 
