@@ -144,6 +144,7 @@ def test_access_logs_are_deleted_with_their_bucket(lab, s3):
     logs.create_log_group(logGroupName=prefix + "access/own")
     for name in ("access", "access/web", "access-2"):
         logs.create_log_group(logGroupName=prefix + name, tags={"cais:deleted-with-bucket": name.partition("/")[0]})
+    assert "NoSuchBucket" in refusal(s3.delete_bucket, Bucket="access")
     s3.create_bucket(Bucket="access")
     s3.put_object(Bucket="access", Key="a")
     assert "not empty" in str(refusal(s3.delete_bucket, Bucket="access"))

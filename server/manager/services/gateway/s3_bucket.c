@@ -194,7 +194,8 @@ static int remove_settings(struct s3_steps *s)
     return count > 0 ? call_core(s, &all) : err_up(r);
 }
 
-/* The command that deletes a bucket's access logs also removes its settings. */
+/* The command that deletes a bucket's access logs also removes its settings. A load balancer may
+ * name a bucket that does not exist, and a request that fails must leave its logs. */
 static int remove_access_logs(struct s3_steps *s)
 {
     Bucket__Setting all = BUCKET__SETTING__INIT;
@@ -202,7 +203,7 @@ static int remove_access_logs(struct s3_steps *s)
     scope(scan_fini) struct scan scan = {0};
     int r = read_stale(s->exchange->api->config.env, &txn);
 
-    if (r < 0)
+    if (r < 0 || s->status == MHD_HTTP_NOT_FOUND)
         return err_up(r);
     all.bucket = s->request->name.bucket;
     SET(&all, is_deleted, true);
