@@ -4,7 +4,9 @@
 #include "server/api/rds/api.h"
 #include "server/api/rds/engines.h"
 #include "server/api/secretsmanager/value_from.h"
+#include "server/base/program.h"
 #include "server/manager/services/databases/plan.h"
+#include "server/manager/services/databases/scripts.h"
 #include "tests/unit/apply_world.h"
 
 #define DB    "'DBInstanceIdentifier':'db'"
@@ -402,3 +404,28 @@ TEST(listings_have_filters_pages_and_tags)
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);
+
+/* The database is served on another worker, so the first one's volume keeps its old data. */
+TEST(a_conversion_replaces_only_a_copy_that_was_never_served)
+{
+    static const char steps[] =
+        "set -e; dir=$(mktemp -d); trap 'rm -rf $dir' EXIT; cd $dir\n"
+        "RDS_HOME=shared RDS_ORIGIN=volume RDS_PORT=1 RDS_PASSWORD_VERSION= script=$1\n"
+        "on() (\n"
+        "  eval \"$(printf %s \"$script\" |\n"
+        "    sed \"s," DB_VOLUME_PATH ",$1,g; s," DB_DONE_PATH ",done,\")\"\n"
+        "  idle() { :; }; chown() { :; }; sync() { :; }; has() { false; }\n"
+        "  run_engine() { echo newest >$1/rows; }\n"
+        "  $2\n"
+        ")\n"
+        "mkdir -p first/live/db second shared/live/db; echo old >first/live/db/rows\n"
+        "on first create; cat shared/live/db/rows\n"
+        "on second serve; on first create; cat shared/live/db/rows\n";
+    scope(text_free) char *script = db_script(db_engine_named("postgres")), *problem = NULL;
+    const char *const argv[] = {"sh", "-c", steps, "sh", script, NULL};
+    scope(buffer_fini) struct buffer rows = {0};
+    int r = program_run(&(struct program){.argv = argv, .timeout_ms = 10000}, &rows, &problem);
+
+    ck_assert_msg(r == 0, "%s", problem);
+    ck_assert_str_eq(buffer_text(&rows), "old\nnewest\n");
+}

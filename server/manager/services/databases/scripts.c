@@ -39,10 +39,12 @@ static const char common[] =
     "  esac\n"
     "  touch $new/.cais-no-backup; sync -f $new; mv $new $live; sync $RDS_HOME; drop_backup\n"
     "}\n"
-    /* A conversion that was undone may have left an older copy. */
+    /* A conversion that was undone may have left an older copy. One that has been served is newer
+     * than the volume: this task may be a lost worker's, which has waited for the lock. */
     "create() {\n"
     "  mkdir -p $RDS_HOME; chmod 711 $RDS_HOME; lock\n"
-    "  [ -d $live/db ] && [ $RDS_ORIGIN != volume ] || populate $RDS_ORIGIN \"$@\"\n"
+    "  [ -d $live/db ] && { [ $RDS_ORIGIN != volume ] || [ -e $live/served ]; } ||\n"
+    "    populate $RDS_ORIGIN \"$@\"\n"
     "  touch " DB_DONE_PATH "; idle\n"
     "}\n"
     /* After `cais volumes restore`, the volume has only the backup. */
@@ -50,7 +52,7 @@ static const char common[] =
     "  lock\n"
     "  [ -d $live/db ] || [ ! -d $RDS_HOME/backup ] || populate snapshot \"$@\"\n"
     "  [ -d $live/db ] || fail 'the data of this DB instance is missing: restore a snapshot'\n"
-    "  [ $RDS_HOME = $volume ] || rm -rf $volume/live\n"
+    "  [ $RDS_HOME = $volume ] || { touch $live/served; sync $live; rm -rf $volume/live; }\n"
     "  update_password $live \"$@\"; unset RDS_PASSWORD\n"
     "  if has openssl; then\n"
     "    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 \\\n"
