@@ -14,7 +14,6 @@
 #include "server/base/descriptors.h"
 #include "server/base/directory_lock.h"
 #include "server/base/log.h"
-#include "server/base/startup_pages.h"
 #include "server/base/systemd.h"
 #include "server/disk/encryption.h"
 #include "server/disk/key_change.h"
@@ -218,7 +217,6 @@ static void close_loop(struct manager *manager)
     uv_close((uv_handle_t *)&manager->interrupt, NULL);
     uv_close((uv_handle_t *)&manager->power, NULL);
     uv_close((uv_handle_t *)&manager->linger, NULL);
-    uv_close((uv_handle_t *)&manager->startup_timer, NULL);
     key_change_close(manager->key_change);
     core_loop_close(&manager->core_loop);
     missed_close(manager->missed);
@@ -281,7 +279,6 @@ static void init_loop(struct manager *manager)
     must_succeed(uv_signal_init(&manager->loop, &manager->interrupt));
     must_succeed(uv_signal_init(&manager->loop, &manager->power));
     must_succeed(uv_timer_init(&manager->loop, &manager->linger));
-    startup_pages_release_later(&manager->loop, &manager->startup_timer);
     manager->power.data = manager;
     manager->linger.data = manager;
     manager->term.data = manager;

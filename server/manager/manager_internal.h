@@ -32,7 +32,7 @@ struct manager {
     uv_loop_t loop;
     struct core_loop core_loop;
     uv_signal_t term, interrupt, power;
-    uv_timer_t linger, startup_timer;
+    uv_timer_t linger;
 
     struct encryption encryption;
     struct key_change *key_change; /* NULL if nothing is encrypted. */

@@ -16,7 +16,6 @@
 #include "server/base/descriptors.h"
 #include "server/base/directory_lock.h"
 #include "server/base/log.h"
-#include "server/base/startup_pages.h"
 #include "server/base/systemd.h"
 #include "server/disk/encryption.h"
 #include "server/worker/check.h"
@@ -32,7 +31,6 @@ enum { LOCK_TRIES = 40, LOCK_RETRY_MS = 25, NEIGHBOURS = 16384 };
 struct run {
     uv_loop_t loop;
     uv_signal_t terminate, interrupt, power;
-    uv_timer_t startup_timer;
     uint64_t shutdown_timeout_ms;
     int signal; /* The last one received. */
     struct worker *worker;
@@ -47,7 +45,6 @@ static void stop(void *context)
     uv_close((uv_handle_t *)&run->terminate, NULL);
     uv_close((uv_handle_t *)&run->interrupt, NULL);
     uv_close((uv_handle_t *)&run->power, NULL);
-    uv_close((uv_handle_t *)&run->startup_timer, NULL);
 }
 
 /* systemd sends SIGTERM both for a restart, which tasks outlive, and for a shutdown. */
@@ -175,7 +172,6 @@ static int run_worker(const struct worker_options *options, const struct worker_
         watch_signal(&run, &run.terminate, SIGTERM);
         watch_signal(&run, &run.interrupt, SIGINT);
         watch_signal(&run, &run.power, SIGPWR);
-        startup_pages_release_later(&run.loop, &run.startup_timer);
     }
     uv_run(&run.loop, UV_RUN_DEFAULT);
     must_do(uv_loop_close(&run.loop) == 0);
