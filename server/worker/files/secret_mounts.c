@@ -144,8 +144,9 @@ static void create_below(const char *top, const char *path, bool is_directory)
         int parent = dir;
         int r = next || is_directory ? mkdirat(dir, name, 0) : mknodat(dir, name, S_IFREG, 0);
 
-        if (r == 0 && fchownat(dir, name, st.st_uid, st.st_gid, 0) == 0)
-            fchmodat(dir, name, 0755, 0);
+        if (r == 0 && fchownat(dir, name, st.st_uid, st.st_gid, 0) == 0 &&
+            fchmodat(dir, name, 0755, 0) < 0)
+            return;
         dir = openat(parent, name, flags);
         close(parent);
         name = next;
