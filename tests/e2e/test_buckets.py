@@ -139,7 +139,7 @@ def test_access_logs_are_deleted_with_their_bucket(lab, s3):
     logs, prefix = lab.client(service="logs"), "/aws/elasticloadbalancing/"
 
     def groups():
-        return {group["logGroupName"].removeprefix(prefix) for group in logs.describe_log_groups(logGroupNamePrefix=prefix)["logGroups"]}
+        return {group["logGroupName"].removeprefix(prefix) for group in logs.describe_log_groups(logGroupNamePrefix=prefix + "access")["logGroups"]}
 
     logs.create_log_group(logGroupName=prefix + "access/own")
     for name in ("access", "access/web", "access-2"):
@@ -152,6 +152,24 @@ def test_access_logs_are_deleted_with_their_bucket(lab, s3):
     s3.delete_object(Bucket="access", Key="a")
     s3.delete_bucket(Bucket="access")
     assert groups() == {"access/own", "access-2"}
+
+
+def test_access_logs_stay_unless_the_caller_may_delete_them(lab, s3):
+    iam, logs, prefix = lab.client(service="iam"), lab.client(service="logs"), "/aws/elasticloadbalancing/"
+    trust = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": "*"}, "Action": "sts:AssumeRole"}]}
+    role = iam.create_role(RoleName="admin", AssumeRolePolicyDocument=json.dumps(trust))["Role"]["Arn"]
+    iam.attach_role_policy(RoleName="admin", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess")
+    key = lab.client(service="sts").assume_role(RoleArn=role, RoleSessionName="bob", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": "*", "Resource": "*"},
+        {"Effect": "Deny", "Action": "logs:DeleteLogGroup", "Resource": f"arn:aws:logs:*:*:log-group:{prefix}denied/b:*"}]}))["Credentials"]
+    bob = harness.session(aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"],
+                          aws_session_token=key["SessionToken"]).client("s3", endpoint_url=lab.endpoint)
+    for bucket, left in (("denied", 2), ("permitted", 0)):
+        s3.create_bucket(Bucket=bucket)
+        for name in "ab":
+            logs.create_log_group(logGroupName=f"{prefix}{bucket}/{name}", tags={"cais:deleted-with-bucket": bucket})
+        bob.delete_bucket(Bucket=bucket)
+        assert len(logs.describe_log_groups(logGroupNamePrefix=prefix + bucket)["logGroups"]) == left
 
 
 def test_s3_control_has_the_same_tags(lab, s3):

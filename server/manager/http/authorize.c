@@ -449,6 +449,20 @@ Command__Problem *authorize(struct http_exchange *exchange, const Sts__Session *
     return authorize_once(exchange, session, request, false, &was_stale);
 }
 
+bool authorize_also(struct http_exchange *exchange, const ProtobufCMessage *request)
+{
+    const struct operation *operation = exchange->operation;
+    struct audit_record *record = steal(exchange->record);
+    scope(problem_free) Command__Problem *problem = NULL;
+
+    exchange->operation = operation_of_request(request->descriptor);
+    problem = authorize(exchange, exchange->session, request);
+    audit_record_free(exchange->record);
+    exchange->record = record;
+    exchange->operation = operation;
+    return !problem;
+}
+
 void record_refused(struct http_exchange *exchange, const Sts__Session *session)
 {
     bool was_stale;

@@ -20,6 +20,10 @@
 Command__Problem *authorize(struct http_exchange *exchange, const Sts__Session *session,
                             const ProtobufCMessage *request);
 
+/* Return whether the caller's policies would also allow this request of another operation. That is
+ * not audited. No transaction may be open. */
+bool authorize_also(struct http_exchange *exchange, const ProtobufCMessage *request);
+
 /* Start the audit record for an authenticated caller whose call was refused before
  * authorization. */
 void record_refused(struct http_exchange *exchange, const Sts__Session *session);

@@ -11,6 +11,7 @@
 #include "server/api/text.h"
 #include "server/base/log.h"
 #include "server/manager/consensus/core/visibility.h"
+#include "server/manager/http/authorize.h"
 #include "server/manager/services/gateway/s3_checksum.h"
 #include "server/manager/services/gateway/s3_store.h"
 
@@ -135,6 +136,7 @@ static int await_core(struct s3_steps *s)
     if (s->exchange->state != EXCHANGE_RETURNED)
         return s->exchange->state == EXCHANGE_WAITING ? STEP_SUSPENDED : STEP_CLOSED;
     s->is_in_core = false;
+    s->exchange->session = steal(s->exchange->pending->session); /* For authorize_also(). */
     call = &s->exchange->pending->call;
     problem = call->result ? call->result->problem : NULL;
     if (problem && problem_status(problem->code) < 500)
@@ -194,21 +196,41 @@ static int remove_settings(struct s3_steps *s)
     return count > 0 ? call_core(s, &all) : err_up(r);
 }
 
+/* Append the name of each of the bucket's log groups, with its terminator. */
+static int list_access_logs(const struct s3_steps *s, struct buffer *out)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(scan_fini) struct scan scan = {0};
+    const State__LogGroup *group;
+    int r = read_stale(s->exchange->api->config.env, &txn);
+
+    if (r < 0)
+        return err_up(r);
+    scan = access_logs_scan(txn, s->request->name.bucket);
+    while ((group = access_logs_next(&scan, s->request->name.bucket)))
+        buffer_append(out, group->name, strlen(group->name) + 1);
+    return err_up(scan.error);
+}
+
 /* The command that deletes a bucket's access logs also removes its settings. A load balancer may
  * name a bucket that does not exist, and a request that fails must leave its logs. */
 static int remove_access_logs(struct s3_steps *s)
 {
+    Logs__DeleteLogGroupRequest request = LOGS__DELETE_LOG_GROUP_REQUEST__INIT;
     Bucket__Setting all = BUCKET__SETTING__INIT;
-    scope(txn_abort) struct txn *txn = NULL;
-    scope(scan_fini) struct scan scan = {0};
-    int r = read_stale(s->exchange->api->config.env, &txn);
+    scope(buffer_fini) struct buffer names = {0};
+    int r = s->status == MHD_HTTP_NOT_FOUND ? 0 : list_access_logs(s, &names);
 
-    if (r < 0 || s->status == MHD_HTTP_NOT_FOUND)
+    if (r < 0 || names.len == 0)
         return err_up(r);
+    for (size_t at = 0; at < names.len; at += strlen(request.log_group_name) + 1) {
+        request.log_group_name = (char *)names.base + at;
+        if (!authorize_also(s->exchange, &request.base))
+            return 0;
+    }
     all.bucket = s->request->name.bucket;
     SET(&all, is_deleted, true);
-    scan = access_logs_scan(txn, all.bucket);
-    return access_logs_next(&scan, all.bucket) ? call_core(s, &all) : err_up(scan.error);
+    return call_core(s, &all);
 }
 
 static int remove_orphans(struct s3_steps *s)
