@@ -20,7 +20,9 @@ enum { NOW_MS = 8 * 24 * 60 * 60 * 1000 }; /* The start of day 9. */
 static const char *const pages[] = {
     PAGE(true, ENTRY(Version, a, 7, true) ENTRY(Version, a, 3, false)),
     PAGE(true, ENTRY(Version, a, 2, false) ENTRY(DeleteMarker, b, 8, true)),
-    PAGE(false, ENTRY(Version, b, 1, true) ENTRY(Version, c, 2, true)
+    PAGE(false, X(Version, X(Key, "b") X(VersionId, "null") X(IsLatest, "true")
+                           X(LastModified, NOON(1)))
+                ENTRY(Version, c, 2, true)
                 ENTRY(DeleteMarker, d, 5, true)),
 };
 
@@ -69,6 +71,23 @@ TEST(rules_expire_versions_across_pages)
         ck_assert_ptr_null(cursor.key);
         ck_assert_str_eq(buffer_text(&expired), rows[i].expired);
     }
+}
+
+TEST(a_current_version_stays_after_the_clock_has_stepped_back)
+{
+    const char *page = PAGE(false, ENTRY(Version, a, 3, false) ENTRY(Version, a, 2, true));
+    scope(s3_document_fini) struct s3_document rules = {0};
+    scope(buffer_fini) struct buffer expired = {0};
+    const struct s3_expiry expiry = {&rules, NOW_MS, record, &expired};
+
+    ck_assert_int_eq(s3_lifecycle_read(RULE(OLD(1, "")), &rules, &(struct s3_refusal){0}), 0);
+    ck_assert(s3_lifecycle_scan(&expiry, page, &(struct s3_version_cursor){0}));
+    ck_assert_str_eq(buffer_text(&expired), "");
+    ck_assert(!s3_lifecycle_null_is_replaced(""));
+    ck_assert(!s3_lifecycle_null_is_replaced("HTTP/1.1 200 OK\r\n"));
+    ck_assert(!s3_lifecycle_null_is_replaced("HTTP/1.1 200 OK\r\nX-Amz-Version-Id: null\r\n"));
+    ck_assert(s3_lifecycle_null_is_replaced("HTTP/1.1 200 OK\r\nX-Amz-Version-Id: 67\r\n"));
+    ck_assert(s3_lifecycle_null_is_replaced("HTTP/1.1 404 Not Found\r\n"));
 }
 
 TEST(only_an_upload_that_is_known_to_be_old_is_aborted)

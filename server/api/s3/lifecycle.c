@@ -214,20 +214,20 @@ static bool scan_entry(const struct s3_expiry *expiry, const struct s3_document 
         return false;
     if (!text_equals(cursor->key, key))
         finish_key(expiry, cursor);
-    /* SeaweedFS lists an object from before versioning as the latest, even after newer ones. */
-    is_current &= modified_ms >= cursor->modified_ms;
+    /* SeaweedFS lists an object from before versioning as the latest, even after newer ones. The
+     * times are only a hint, since clocks can step back: see s3_lifecycle_null_is_replaced(). */
+    if (!is_marker && text_equals(id, "null"))
+        is_current &= modified_ms >= cursor->modified_ms;
     if (!is_current) {
         candidate.kind = REPLACED;
         candidate.since_ms = cursor->modified_ms;
         candidate.newer_count = cursor->noncurrent_count++;
     }
+    cursor->is_current_marker = is_current && is_marker && !cursor->key;
     message_set_text(&cursor->key, mem_string(key));
     message_set_text(&cursor->version_id, mem_string(id));
     cursor->modified_ms = modified_ms;
-    cursor->is_current_marker = false;
-    if (is_current && is_marker)
-        cursor->is_current_marker = cursor->noncurrent_count == 0;
-    else if (has_expired(expiry->rules, candidate, expiry->now_ms))
+    if (!(is_current && is_marker) && has_expired(expiry->rules, candidate, expiry->now_ms))
         expiry->expire(expiry->context, key, is_current ? NULL : id, is_marker ? 0 : modified_ms);
     return true;
 }
@@ -249,4 +249,12 @@ bool s3_lifecycle_scan(const struct s3_expiry *expiry, const char *page,
         return entry.items != NULL;
     finish_key(expiry, cursor);
     return true;
+}
+
+bool s3_lifecycle_null_is_replaced(const char *response)
+{
+    if (strcasestr(response, "\nx-amz-version-id: null"))
+        return false;
+    return text_starts_with(response + strcspn(response, " "), " 404") ||
+           strcasestr(response, "\nx-amz-version-id: ");
 }

@@ -38,3 +38,7 @@ struct s3_expiry {
  * empty after the last page. Return false if the response is malformed. */
 bool s3_lifecycle_scan(const struct s3_expiry *expiry, const char *page,
                        struct s3_version_cursor *cursor);
+
+/* Return whether the status line and headers from HEAD of a key show that its version "null" is not
+ * the current one. Check this before deleting that version, because a listing cannot tell. */
+bool s3_lifecycle_null_is_replaced(const char *response);

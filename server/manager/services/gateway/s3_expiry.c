@@ -103,6 +103,15 @@ static char *condition_of(struct sweeper *sweeper, const char *key, const char *
     return mem_format("if-match:%.*s", (int)strcspn(etag, "\r\n"), etag);
 }
 
+static bool null_is_replaced(struct sweeper *sweeper, const char *key)
+{
+    static const char *const no_query[] = {NULL, NULL};
+    scope(buffer_fini) struct buffer response = {0};
+
+    call(sweeper, (struct s3_store_request){.method = "HEAD"}, key, no_query, &response);
+    return s3_lifecycle_null_is_replaced(buffer_text(&response));
+}
+
 /* Only a version without an id can be overwritten. */
 static void expire(void *sweeper, const char *key, const char *version_id, uint64_t modified_ms)
 {
@@ -115,6 +124,8 @@ static void expire(void *sweeper, const char *key, const char *version_id, uint6
     const struct s3_store_request request = {"DELETE", .headers = &header,
                                              .header_count = may_change};
 
+    if (condition && version_id && !null_is_replaced(sweeper, key))
+        return;
     /* In SeaweedFS a key that ends in a slash is the directory of other objects. */
     if ((condition || !may_change) && !text_ends_with(key, "/"))
         call(sweeper, request, key, query, &body);
