@@ -1,6 +1,7 @@
 /* Tests RDS's commands together with the controller's plans. tests/e2e/test_rds.py has engines. */
 #include "proto/base/text.h"
 #include "proto/codec/json.h"
+#include "proto/efs/efs_volume.h"
 #include "server/api/rds/api.h"
 #include "server/api/rds/engines.h"
 #include "server/api/secretsmanager/value_from.h"
@@ -428,4 +429,31 @@ TEST(a_conversion_replaces_only_a_copy_that_was_never_served)
 
     ck_assert_msg(r == 0, "%s", problem);
     ck_assert_str_eq(buffer_text(&rows), "old\nnewest\n");
+}
+
+TEST(only_a_worker_with_the_pool_can_report_an_erasure)
+{
+    Command__ChangeVolume body = COMMAND__CHANGE_VOLUME__INIT;
+    Volume__Report erased = VOLUME__REPORT__INIT;
+    scope(text_free) char *id = NULL, *members = NULL;
+
+    join_worker(2, "us-east-1b", "0.3.0", "cais.efs.pool");
+    change("efs.CreateFileSystem", "'CreationToken':'t'");
+    id = mem_format("%.*s", (int)EFS_POOLED_CHARS,
+                    strstr(call("efs.DescribeFileSystems", ""), "fs-"));
+    members = mem_format("'FileSystemId':'%s'", id);
+    change("efs.DeleteFileSystem", members);
+    body.request_case = COMMAND__CHANGE_VOLUME__REQUEST_REPORT;
+    body.report = &erased;
+    erased.erased_file_system = id;
+    for (uint64_t seq = 1; seq <= 2; seq++) {
+        scope(worker_record_free) State__Worker *worker = NULL;
+
+        ck_assert_int_eq(table_worker(w.txn, seq, &worker), 0);
+        erased.worker_id = worker->id;
+        erased.session = worker->session;
+        APPLY(CHANGE_VOLUME, change_volume, &body);
+        ck_assert_done();
+        ck_assert_uint_eq(count(TABLE_FILE_SYSTEM), 2 - seq);
+    }
 }

@@ -28,5 +28,7 @@ int render_mount_targets(struct render *render);
 command_applier apply_change_file_system;
 access_collector access_efs, access_create_file_system;
 
-/* Remove the record of a deleted file system, if there is one. */
-int apply_file_system_erased(struct apply *a, const char *id);
+bool efs_worker_has_pool(const State__Worker *worker);
+
+/* Remove the record of a deleted file system, if there is one and the worker has the pool. */
+int apply_file_system_erased(struct apply *a, const State__Worker *worker, const char *id);

@@ -191,9 +191,15 @@ static int delete_file_system(struct apply *a, const char *name)
     return err_up(r < 0 ? r : table_put(a->txn, &file_system_table, record));
 }
 
-int apply_file_system_erased(struct apply *a, const char *id)
+bool efs_worker_has_pool(const State__Worker *worker)
 {
-    if (!efs_id_is_pooled(id))
+    return attribute_find(worker, EFS_ANY_ATTRIBUTE) ||
+           attribute_find(worker, EFS_ATTRIBUTE EFS_POOL);
+}
+
+int apply_file_system_erased(struct apply *a, const State__Worker *worker, const char *id)
+{
+    if (!efs_id_is_pooled(id) || !efs_worker_has_pool(worker))
         return 0;
     return err_up(
         table_del_prefix(a->txn, &file_system_table, key_with_text(key_text(EFS_DELETED), id)));

@@ -59,11 +59,12 @@ static int apply_report(struct apply *a, const Volume__Report *report)
         return invalid(a, "stale session");
     if (malformed)
         return invalid(a, malformed);
-    if (report->inventory)
+    r = apply_file_system_erased(a, worker, report->erased_file_system);
+    if (r == 0 && report->inventory)
         r = apply_inventory(a, worker, report->inventory);
     for (size_t i = 0; i < report->n_results && r == 0; i++)
         r = job_apply_result(a, seq, report->results[i]);
-    return err_up(r < 0 ? r : apply_file_system_erased(a, report->erased_file_system));
+    return err_up(r < 0 ? r : 0);
 }
 
 int apply_change_volume(struct apply *a, const void *message)

@@ -9,6 +9,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/volumes.h"
+#include "server/api/efs/api.h"
 #include "server/api/efs/tables.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/apply.h"
@@ -49,6 +50,7 @@ struct waiting {
     uint32_t digest;
     bool is_deferred; /* It reports something, and the cluster's level is too low. */
     bool is_eraser;
+    size_t erasure_turn;
     struct submission *submission;
 };
 
@@ -60,6 +62,7 @@ struct volume_calls {
     struct list storing;
     uint64_t scanned_index, scan_at_ms;
     uint64_t eraser_seq, eraser_until_ms;
+    size_t erasure_turn; /* Counts the claims that have ended. */
 };
 
 /* ---- submissions */
@@ -129,11 +132,17 @@ static void add_orders_to_digest(Volume__SyncResponse *response)
     }
 }
 
-static int add_erasure(struct txn *txn, Volume__SyncResponse *response)
+static int add_erasure(struct txn *txn, size_t turn, Volume__SyncResponse *response)
 {
     scope(scan_fini) struct scan scan = scan_prefix(txn, &file_system_table, key_text(EFS_DELETED));
     const Fs__FileSystem *deleted;
+    size_t count = 0;
+    int r = table_count(txn, &file_system_table, key_text(EFS_DELETED), &count);
 
+    if (r < 0 || count == 0)
+        return err_up(r);
+    for (turn %= count; turn > 0 && scan_next(&scan, &deleted);)
+        turn--;
     if (scan_next(&scan, &deleted)) {
         response->erasure = mem_string(deleted->id + strlen(EFS_DELETED));
         response->is_erasure_encrypted = deleted->encrypted;
@@ -153,7 +162,7 @@ static void answer(const struct reading *reading, struct waiting *waiting, enum 
     response->stored = when == NOW_STORED;
     if (inventory_expect(reading->txn, waiting->worker_seq, response) < 0 ||
         volume_orders_of_worker(reading->txn, waiting->worker_seq, response) < 0 ||
-        (waiting->is_eraser && add_erasure(reading->txn, response) < 0)) {
+        (waiting->is_eraser && add_erasure(reading->txn, waiting->erasure_turn, response) < 0)) {
         parked_call_fail(&waiting->parked, GRPC_INTERNAL, UNREADABLE);
         return;
     }
@@ -285,13 +294,16 @@ static bool needs_command(struct txn *txn, const State__Worker *worker,
            edits.count > 0;
 }
 
-/* One worker erases all deleted file systems, for as long as its calls offer that. */
+/* One worker erases all deleted file systems, for as long as its calls offer that. After a failure
+ * its claim ends, and the next one starts with another file system. */
 static bool claim_erasures(struct volume_calls *calls, uint64_t worker_seq)
 {
     uint64_t now_ms = core_loop_now_ms();
 
     if (worker_seq != calls->eraser_seq && now_ms < calls->eraser_until_ms)
         return false;
+    if (calls->eraser_seq && now_ms >= calls->eraser_until_ms)
+        calls->erasure_turn++;
     calls->eraser_seq = worker_seq;
     calls->eraser_until_ms = now_ms + ERASER_MS;
     return true;
@@ -302,10 +314,15 @@ static void accept_call(struct volume_calls *calls, const struct reading *readin
                         Volume__SyncRequest *request)
 {
     struct waiting *waiting = park(calls, call, worker->seq);
-    bool reports = request->inventory || request->n_results > 0 || *request->erased_file_system;
+    bool reports;
 
     waiting->digest = request->digest;
-    waiting->is_eraser = request->can_erase && claim_erasures(calls, worker->seq);
+    waiting->is_eraser =
+        request->can_erase && efs_worker_has_pool(worker) && claim_erasures(calls, worker->seq);
+    waiting->erasure_turn = calls->erasure_turn;
+    if (!waiting->is_eraser && *request->erased_file_system)
+        *request->erased_file_system = '\0';
+    reports = request->inventory || request->n_results > 0 || *request->erased_file_system;
     waiting->is_deferred = reports && reading->status.level < LEVEL_VOLUMES;
     if (!reports || waiting->is_deferred)
         answer(reading, waiting, IF_CHANGED);
