@@ -76,7 +76,7 @@ struct render {
     /* For operations that report the condition of services; or NULL (operator_services.proto). */
     const struct Operator__RequestErrors *request_errors;
     const struct log_sizes *log_sizes; /* For DescribeLogGroups; or NULL (log_store.h). */
-    const char *user_agent; /* Only while an operation is composed; may be NULL. */
+    const char *user_agent;            /* Only while an operation is composed; may be NULL. */
 };
 
 /* Set an optional scalar. */
