@@ -121,7 +121,7 @@ static char *reconcile(void *context, const struct map_round *round)
     int r = reconciler->is_prepared ? 0 : prepare(reconciler);
     bool is_on = r == 0 && round->map && filter_is_on(reconciler->dir);
 
-    if (round->own)
+    if (round->map && round->own)
         warn_of_unguarded(reconciler, round);
     if (is_on)
         r = update(reconciler, round, &problem);
