@@ -305,10 +305,12 @@ const struct operation *operation_of_request(const ProtobufCMessageDescriptor *t
 int validate_request(const ProtobufCMessage *request, Command__Problem **out_problem)
 {
     const struct operation *operation = operation_of_request(request->descriptor);
-    struct check check = {0};
+    struct check check = {.request = request};
 
     if (operation && operation->api->rules)
         check_rules(&check, operation, operation->api->rules, request);
+    if (operation && operation->rules)
+        check_rules(&check, operation, operation->rules, request);
     if (operation && operation->validate)
         operation->validate(&check, request);
     if (!operation)

@@ -55,7 +55,7 @@ struct operation {
     const char *name;
     const ProtobufCMessageDescriptor *request;
     const ProtobufCMessageDescriptor *response;
-    validate_operation *validate; /* Runs after its API's rules. May be NULL. */
+    validate_operation *validate; /* Runs after all rules. May be NULL. */
     /* Outcomes: enum render_outcome. With render_managed, apply builds the response. NULL: the
      * response is a stream (Backup, or an upgraded connection). */
     int (*render)(struct render *render);
@@ -72,6 +72,7 @@ struct operation {
     /* Declares what it requires of the caller's policies. NULL: use the API's default. */
     access_collector *access;
     const struct api_resource *resource; /* For render_resource_tags() (kit/resource.h). */
+    const struct field_rule *rules;      /* Checked after its API's rules (kit/rules.h). */
     enum operation_record record;
     enum operation_reach reach;
     /* The message that each manager returns for OPERATION_READS_LOCAL and OPERATION_WRITES_LOCAL;

@@ -17,7 +17,9 @@
 
 struct check {
     Command__Problem *problem;
-    bool no_id; /* The problem is a malformed id (VALIDATE_NO_ID). */
+    bool no_id;          /* The problem is a malformed id (VALIDATE_NO_ID). */
+    const void *request; /* The whole request, set by validate_request(). */
+    const char *owner; /* The name of the part being checked, such as a container (kit/rules.h). */
 };
 
 /* Quotes at most 64 bytes of user input. */

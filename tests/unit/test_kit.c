@@ -1,6 +1,7 @@
 /* Tests for the resource kit: keys, scans, pages and every API's validation rules. */
 #include <errno.h>
 
+#include "proto/codec/json_name.h"
 #include "proto/sns.pb-c.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
@@ -235,29 +236,18 @@ static void assert_fits(const struct field_rule *rule, const ProtobufCFieldDescr
     bool is_text = field->type == PROTOBUF_C_TYPE_STRING;
     bool is_number = field->type == PROTOBUF_C_TYPE_INT32 || field->type == PROTOBUF_C_TYPE_INT64;
 
-    ck_assert_msg(is_text || (!rule->text && !rule->choices), "%s is no string", rule->field);
+    ck_assert_msg(is_text || (!rule->text && !rule->valid && !rule->is_name && !rule->is_owner),
+                  "%s is no string", rule->field);
+    ck_assert(is_text || field->type == PROTOBUF_C_TYPE_ENUM || !rule->choices);
+    for (const char *const *choice = rule->choices; !is_text && choice && *choice; choice++)
+        ck_assert_msg(json_name_value(field->descriptor, *choice), "no value %s", *choice);
+    ck_assert_msg(is_list || (!rule->pair && !rule->list), "%s is no list", rule->field);
     ck_assert_msg(field->type == PROTOBUF_C_TYPE_MESSAGE || (!rule->rules && !rule->check),
                   "%s is no message", rule->field);
     ck_assert_msg(is_list || is_text || is_number || rule->max == 0, "%s has no size", rule->field);
     ck_assert_msg(rule->min <= rule->max, "%s needs a max", rule->field);
-    ck_assert(!rule->tags || (is_list && field->descriptor == &secrets__tag__descriptor));
-}
-
-/* Returns whether the row applies to this message. */
-static bool check_row(const struct field_rule *rule, const struct operation *operation,
-                      const ProtobufCMessageDescriptor *type)
-{
-    const ProtobufCFieldDescriptor *field;
-
-    if (!field_rule_applies(rule, operation, type))
-        return false;
-    if (!rule->field)
-        return true;
-    field = protobuf_c_message_descriptor_get_field_by_name(type, rule->field);
-    assert_fits(rule, field);
-    for (const struct field_rule *inner = rule->rules; inner && !field_rule_is_end(inner); inner++)
-        ck_assert_msg(check_row(inner, operation, field->descriptor), "no field %s", inner->field);
-    return true;
+    ck_assert(!rule->tags || (is_list && (field->descriptor == &secrets__tag__descriptor ||
+                                          field->descriptor == &ecs__tag__descriptor)));
 }
 
 static void assert_operations_exist(const struct api_definition *api, const char *names)
@@ -271,28 +261,60 @@ static void assert_operations_exist(const struct api_definition *api, const char
     }
 }
 
+/* Returns whether the row applies to this message. */
+static bool check_row(const struct field_rule *rule, const struct operation *operation,
+                      const ProtobufCMessageDescriptor *type)
+{
+    const ProtobufCFieldDescriptor *field;
+
+    if (!field_rule_applies(rule, operation, type))
+        return false;
+    if (rule->field) {
+        field = protobuf_c_message_descriptor_get_field_by_name(type, rule->field);
+        assert_fits(rule, field);
+        type = field->descriptor;
+    }
+    for (const struct field_rule *inner = rule->rules; inner && !field_rule_is_end(inner);
+         inner++) {
+        const struct field_rule filter = {.only = inner->only, .except = inner->except};
+
+        assert_operations_exist(operation->api, inner->only);
+        assert_operations_exist(operation->api, inner->except);
+        if (field_rule_applies(&filter, operation, type))
+            ck_assert_msg(check_row(inner, operation, type), "no field %s", inner->field);
+    }
+    return true;
+}
+
+/* Each row must apply to one of the operations that use the table. */
+static void assert_rules_apply(const struct api_definition *api, const struct field_rule *rules)
+{
+    for (const struct field_rule *rule = rules; rule && !field_rule_is_end(rule); rule++) {
+        size_t uses = 0;
+
+        assert_operations_exist(api, rule->only);
+        assert_operations_exist(api, rule->except);
+        for (size_t i = 0; i < api->operation_count; i++)
+            if (rules == api->rules || rules == api->operations[i].rules)
+                uses += check_row(rule, &api->operations[i], api->operations[i].request);
+        ck_assert_msg(uses > 0, "%s: no request has %s", api->service, rule->field);
+    }
+}
+
 TEST(every_rule_applies_to_some_operation)
 {
-    for (size_t i = 0; i < api_count; i++) {
-        const struct api_definition *api = apis[i];
-
-        for (const struct field_rule *rule = api->rules; rule && !field_rule_is_end(rule); rule++) {
-            size_t uses = 0;
-
-            assert_operations_exist(api, rule->only);
-            assert_operations_exist(api, rule->except);
-            for (size_t j = 0; j < api->operation_count; j++)
-                uses += check_row(rule, &api->operations[j], api->operations[j].request);
-            ck_assert_msg(uses > 0, "%s: no request has %s", api->service, rule->field);
-        }
-    }
+    for (size_t i = 0; i < api_count; i++)
+        assert_rules_apply(apis[i], apis[i]->rules);
+    for (size_t i = 0; i < operation_count(); i++)
+        assert_rules_apply(operation_at(i)->api, operation_at(i)->rules);
 }
 
 TEST(every_operation_is_validated)
 {
     for (size_t i = 0; i < operation_count(); i++)
-        ck_assert_msg(operation_at(i)->validate || operation_at(i)->api->rules, "%s",
-                      operation_at(i)->name);
+        ck_assert_msg(operation_at(i)->validate || operation_at(i)->rules ||
+                          operation_at(i)->api->rules,
+                      "%s", operation_at(i)->name);
 }
 
 TEST(a_field_is_read_without_unpacking_its_record)

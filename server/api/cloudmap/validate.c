@@ -18,8 +18,6 @@ enum {
 #define check_input(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, __VA_ARGS__)
 
-#define RULES(...) ((const struct field_rule[]){__VA_ARGS__, {0}})
-
 /* The contents of rows, with Cloud Map's messages. */
 #define REQUIRED(Name)     .required = true, .error = Name " is missing."
 #define BYTES(Name, count) .max = (count), .error = Name " must have at most {max} bytes."

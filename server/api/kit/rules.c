@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/fields.h"
@@ -28,19 +29,44 @@ static bool has_word(const char *words, const char *word)
     return false;
 }
 
+/* Look up a field by name. A search costs more than most checks, so each thread remembers where it
+ * found the name. A stale hint only causes another search. */
+static inline const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescriptor *type,
+                                                         const char *name)
+{
+    static _Thread_local uint8_t hints[1024];
+    uint8_t *hint = &hints[((uintptr_t)type + (uintptr_t)name) % sizeof hints];
+    const ProtobufCFieldDescriptor *field;
+
+    if (*hint < type->n_fields) {
+        field = &type->fields[*hint];
+        if (field->name == name || strcmp(field->name, name) == 0)
+            return field;
+    }
+    field = protobuf_c_message_descriptor_get_field_by_name(type, name);
+    if (field)
+        *hint = (uint8_t)(field - type->fields);
+    return field;
+}
+
+static inline bool is_for_operation(const struct field_rule *rule,
+                                    const struct operation *operation)
+{
+    return (!rule->only || has_word(rule->only, operation_action(operation))) &&
+           (!rule->except || !has_word(rule->except, operation_action(operation)));
+}
+
 bool field_rule_applies(const struct field_rule *rule, const struct operation *operation,
                         const ProtobufCMessageDescriptor *type)
 {
-    const char *action = operation_action(operation);
-
-    return (!rule->field || protobuf_c_message_descriptor_get_field_by_name(type, rule->field)) &&
-           (!rule->only || has_word(rule->only, action)) &&
-           (!rule->except || !has_word(rule->except, action));
+    return (!rule->field || find_field(type, rule->field)) && is_for_operation(rule, operation);
 }
 
 /* Return the field's name as clients write it. */
 static const char *name_of(struct subject *s)
 {
+    if (s->rule->name)
+        return s->rule->name;
     if (s->name.len == 0)
         json_name_append(s->message->descriptor, s->field->name, &s->name);
     return buffer_text(&s->name);
@@ -57,22 +83,40 @@ static size_t count_of(const struct subject *s)
     return is_list(s) ? message_const_member(s->message, size_t, s->field->quantifier_offset) : 1;
 }
 
-static const void *element(const struct subject *s, size_t index)
+static const void *elements_of(const struct subject *s)
 {
-    return is_list(s) ? message_const_member(s->message, void **, s->field->offset)[index]
-                      : message_const_member(s->message, void *, s->field->offset);
+    return is_list(s) ? message_const_member(s->message, void *, s->field->offset)
+                      : (const char *)s->message + s->field->offset;
 }
 
-/* Refuse with the row's own message. Returns false if it has none. */
-static bool refuse_custom(struct subject *s, const char *value)
+/* Return a string, a message or the name of an enum's value, or NULL if the field is absent. */
+static const void *element(const struct subject *s, size_t index)
 {
-    scope(text_free) char *partial = NULL, *text = NULL;
+    const ProtobufCEnumValue *value;
 
-    if (!s->rule->error)
+    if (s->field->type != PROTOBUF_C_TYPE_ENUM)
+        return ((void *const *)elements_of(s))[index];
+    if (!message_has(s->message, s->field))
+        return NULL;
+    value = protobuf_c_enum_descriptor_get_value(s->field->descriptor,
+                                                 ((const int *)elements_of(s))[index]);
+    return value ? json_name_of_value(value) : "";
+}
+
+/* Refuse with one of the row's own messages. Returns false if `error` is NULL. */
+static bool refuse_custom(struct subject *s, const char *error, const char *value)
+{
+    scope(text_free) char *with_min = NULL, *with_max = NULL, *with_owner = NULL, *text = NULL;
+    const struct field_rule *rule = s->rule;
+
+    if (!error)
         return false;
-    partial = placeholder_fill(s->rule->error, "{max}", "%" PRId64, s->rule->max);
-    text = placeholder_fill(partial, "{value}", QUOTED, value);
-    check_refuse(s->check, s->operation->api->invalid, "%s", text);
+    with_min = placeholder_fill(error, "{min}", "%" PRId64, rule->min);
+    with_max = placeholder_fill(with_min, "{max}", "%" PRId64, rule->max);
+    with_owner =
+        placeholder_fill(with_max, "{owner}", "%s", s->check->owner ? s->check->owner : "");
+    text = placeholder_fill(with_owner, "{value}", QUOTED, value);
+    check_refuse(s->check, rule->code ? rule->code : s->operation->api->invalid, "%s", text);
     return true;
 }
 
@@ -92,12 +136,14 @@ static void check_bounds(struct subject *s)
 {
     const struct field_rule *rule = s->rule;
     int64_t size = size_of(s);
+    bool is_text = !is_list(s) && s->field->type == PROTOBUF_C_TYPE_STRING;
 
-    if ((size >= rule->min && size <= rule->max) || refuse_custom(s, ""))
+    if ((size >= rule->min && size <= rule->max) ||
+        refuse_custom(s, rule->error, is_text ? element(s, 0) : ""))
         return;
     if (is_list(s) && size > rule->max)
         check_count(s->check, name_of(s), (size_t)size, (size_t)rule->max);
-    else if (!is_list(s) && s->field->type != PROTOBUF_C_TYPE_STRING)
+    else if (!is_list(s) && !is_text)
         check_range(s->check, name_of(s), true, size, rule->min, rule->max);
     else if (size > rule->max)
         check_length(s->check, name_of(s), element(s, 0), (size_t)rule->max);
@@ -106,65 +152,114 @@ static void check_bounds(struct subject *s)
                         rule->min);
 }
 
-static void check_choice(struct subject *s, const char *text)
+static bool is_allowed(const struct field_rule *rule, const char *text)
 {
-    for (const char *const *choice = s->rule->choices; *choice; choice++)
-        if (strcmp(*choice, text) == 0)
-            return;
-    if (!refuse_custom(s, text))
-        check_refuse(s->check, s->operation->api->invalid, "%s cannot have the value '" QUOTED "'.",
-                     name_of(s), text);
+    return (!rule->choices || text_in_list(text, rule->choices)) &&
+           (!rule->valid || rule->valid(text));
 }
 
-static void check_element(struct subject *s, const void *value)
+static void check_element(struct subject *s, size_t index)
 {
     const struct field_rule *rule = s->rule;
+    const void *value = element(s, index);
 
-    if (rule->choices && value)
-        check_choice(s, value);
-    if (rule->text)
+    if (value && !is_allowed(rule, value) && !refuse_custom(s, rule->error, value))
+        check_refuse(s->check, s->operation->api->invalid, "%s cannot have the value '" QUOTED "'.",
+                     name_of(s), (const char *)value);
+    if (rule->text && (value || !rule->optional))
         rule->text(s->check, value);
     if (rule->rules && value)
         check_rules(s->check, s->operation, rule->rules, value);
     if (rule->check && value)
         rule->check(s->check, value);
+    for (size_t i = 0; rule->pair && i < index && !s->check->problem; i++)
+        rule->pair(s->check, element(s, i), value);
+}
+
+/* Like message_has_value(), without its search in the common cases. */
+static bool has_value(const struct subject *s)
+{
+    const char *text;
+
+    if (is_list(s))
+        return count_of(s) > 0;
+    if (s->field->type != PROTOBUF_C_TYPE_STRING)
+        return message_has_value(s->message, s->field->name);
+    text = element(s, 0);
+    return text && *text;
+}
+
+static void check_presence(struct subject *s)
+{
+    const struct field_rule *rule = s->rule;
+
+    if (rule->present ? message_has(s->message, s->field) : has_value(s))
+        return;
+    if (!refuse_custom(s, rule->missing ? rule->missing : rule->error, ""))
+        check_parameter(s->check, "%s can not be %s.", name_of(s), is_list(s) ? "empty" : "blank");
 }
 
 static void check_field(struct subject *s)
 {
     const struct field_rule *rule = s->rule;
-    bool has_elements = rule->choices || rule->text || rule->rules || rule->check;
+    bool has_elements =
+        rule->choices || rule->valid || rule->text || rule->rules || rule->check || rule->pair;
 
-    if (rule->required && !message_has_value(s->message, rule->field) && !refuse_custom(s, ""))
-        check_parameter(s->check, "%s can not be %s.", name_of(s), is_list(s) ? "empty" : "blank");
-    if (rule->max != 0 && message_has(s->message, s->field))
+    if (rule->missing || rule->required || rule->present)
+        check_presence(s);
+    if (rule->max != 0 && (rule->defaults_to_zero || message_has(s->message, s->field)))
         check_bounds(s);
     if (rule->unsupported && message_has_non_default(s->message, rule->field))
         check_unsupported(s->check, true, name_of(s));
-    if (rule->tags)
-        check_plain_tags(s->check, count_of(s),
-                         message_const_member(s->message, Secrets__Tag **, s->field->offset));
+    if (rule->is_name)
+        check_name(s->check, name_of(s), element(s, 0));
+    if (rule->tags && s->field->descriptor == &ecs__tag__descriptor)
+        check_tags(s->check, count_of(s), elements_of(s));
+    else if (rule->tags)
+        check_plain_tags(s->check, count_of(s), elements_of(s));
     for (size_t i = 0; has_elements && i < count_of(s) && !s->check->problem; i++)
-        check_element(s, element(s, i));
+        check_element(s, i);
+    if (rule->list && !s->check->problem)
+        rule->list(s->check, count_of(s), elements_of(s));
+    if (rule->is_owner)
+        s->check->owner = element(s, 0);
+}
+
+/* Return whether the field is absent and the row allows that, as with most rows of most requests.
+ */
+static bool can_skip(const struct field_rule *rule, const ProtobufCMessage *message,
+                     const ProtobufCFieldDescriptor *field)
+{
+    if (rule->missing || rule->required || rule->present || rule->defaults_to_zero || rule->text)
+        return false;
+    if (field->label == PROTOBUF_C_LABEL_REPEATED || field->type == PROTOBUF_C_TYPE_MESSAGE ||
+        field->type == PROTOBUF_C_TYPE_STRING)
+        return !message_const_member(message, void *, field->offset);
+    return field->quantifier_offset &&
+           !message_const_member(message, protobuf_c_boolean, field->quantifier_offset);
 }
 
 void check_rules(struct check *check, const struct operation *operation,
                  const struct field_rule *rules, const ProtobufCMessage *message)
 {
-    const ProtobufCMessageDescriptor *type = message->descriptor;
-
     for (const struct field_rule *rule = rules; !field_rule_is_end(rule) && !check->problem;
          rule++) {
-        struct subject s = {check, operation, rule, message, NULL, {0}};
+        const ProtobufCFieldDescriptor *field =
+            rule->field ? find_field(message->descriptor, rule->field) : NULL;
 
-        if (!field_rule_applies(rule, operation, type))
+        if (rule->field && (!field || can_skip(rule, message, field)))
             continue;
-        if (!rule->field) {
+        if (!is_for_operation(rule, operation) || (rule->when && !rule->when(message)))
+            continue;
+        if (field) {
+            struct subject s = {check, operation, rule, message, field, {0}};
+
+            check_field(&s);
+            buffer_fini(&s.name);
+        } else if (rule->rules) {
+            check_rules(check, operation, rule->rules, message);
+        } else {
             rule->check(check, message);
-            continue;
         }
-        s.field = protobuf_c_message_descriptor_get_field_by_name(type, rule->field);
-        check_field(&s);
-        buffer_fini(&s.name);
     }
 }

@@ -10,6 +10,8 @@
  *     };
  *
  * Rows apply in order, and the client gets the first problem. Rules that span fields are functions.
+ * Every row costs time on every request, so a large API gives its operations their own tables
+ * (operation.rules).
  */
 #pragma once
 
@@ -18,31 +20,48 @@
 struct operation;
 
 struct field_rule {
-    /* The field's name in the schema. If NULL, `check` gets the whole message. */
+    /* The field's name in the schema. If NULL, `rules` or `check` gets the whole message. */
     const char *field;
-    const char *only, *except; /* Names of operations, separated by spaces. */
+    const char *only, *except;         /* Names of operations, separated by spaces. */
+    bool (*when)(const void *message); /* The row is skipped unless this returns true. */
+    const char *name;                  /* Replaces the field's name in standard messages. */
 
-    /* These are checked first. Only `required` refuses a field that is absent. */
-    bool required;              /* The field must be set and not empty. */
-    int64_t min, max;           /* A number's value, a string's bytes or a list's length. */
-    const char *const *choices; /* Allowed values of a string, or of each string in a list. */
-    /* Replaces the standard messages of the checks above. May contain {max} or {value}. */
-    const char *error;
-
-    bool unsupported; /* Refuse a request that uses the field (message_has_non_default()). */
-    bool tags;        /* The field is a list of tags. */
+    /* The checks, in order. Of these, only the first four refuse a field that is absent. */
+    const char *missing;   /* Like `required`, with this message. */
+    bool required;         /* The field must be set and not empty. */
+    bool present;          /* The field must be set, but may be empty or false. */
+    bool defaults_to_zero; /* `min` and `max` also apply to an absent number. */
+    int64_t min, max;      /* A number's value, a string's bytes or a list's length. */
+    bool unsupported;      /* Refuse a request that uses the field (message_has_non_default()). */
+    bool is_name;          /* The field is the name of a new resource (check_name()). */
+    bool tags;             /* The field is a list of tags. */
 
     /* These check the value, or each element of a list. */
-    void (*text)(struct check *check, const char *text); /* Gets NULL if the string is absent. */
+    const char *const *choices; /* Allowed values of a string or an enum. */
+    bool (*valid)(const char *text);
+    void (*text)(struct check *check, const char *text); /* Gets NULL if the string is absent, */
+    bool optional;                                       /* unless this is set. */
     const struct field_rule *rules;                      /* Rules for a nested message. */
     validate_operation *check;                           /* Validator for a nested message. */
+    /* Compares an element with each earlier one. Both have passed the checks above. */
+    void (*pair)(struct check *check, const void *earlier, const void *element);
+
+    /* Checks a list as a whole, after its elements have passed. */
+    void (*list)(struct check *check, size_t count, const void *elements);
+
+    /* Replaces the standard messages of `required`, `present`, the bounds, `choices` and `valid`.
+     * May contain {min}, {max}, {value} and {owner}. */
+    const char *error;
+    Command__ErrorCode code; /* For `error` and `missing`. The default is the API's `invalid`. */
+    bool is_owner;           /* This string is the {owner} in later rows' messages. */
 };
 
+#define RULES(...)   ((const struct field_rule[]){__VA_ARGS__, {0}})
 #define CHOICES(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 static inline bool field_rule_is_end(const struct field_rule *rule)
 {
-    return !rule->field && !rule->check;
+    return !rule->field && !rule->rules && !rule->check;
 }
 
 /* Return whether the row applies to a message of this type in a request of this operation. */
