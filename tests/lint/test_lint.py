@@ -92,6 +92,7 @@ LAYERS = (
     ("server/api/ecs/task/apply.c", '#include "server/api/state/tables_write.h"\n', None),
     ("server/api/ecs/task/read.c", "#include <time.h>\n", "is pure"),
     ("server/net/a.c", "#include <ldns/ldns.h>\n", "may not include <ldns/ldns.h>"),
+    ("server/manager/dispatch/a.c", '#include "server/manager/consensus/core/core_internal.h"\n', "struct core is private"),
     ("server/manager/a.c", "#include <raft.h>\n", "libraft's types stay"),
     ("server/manager/consensus/raft/raft_node.c", "#include <raft.h>\n", None),
     ("proto/a.c", "#include <pcre2.h>\n", "which bounds the steps"),

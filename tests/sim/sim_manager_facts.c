@@ -238,7 +238,7 @@ static void report_voters(struct sim_manager *manager)
     struct fact fact = {.kind = FACT_VOTERS};
     size_t count;
     const struct member *members =
-        raft_node_members(manager->core->raft, &count, &fact.voters.index);
+        raft_node_members(manager->core->turn.raft, &count, &fact.voters.index);
 
     for (size_t i = 0; i < count; i++)
         if (members[i].role == MEMBER_VOTER)
@@ -252,17 +252,17 @@ static void report_voters(struct sim_manager *manager)
 static void report_leader(struct sim_manager *manager)
 {
     const struct core *core = manager->core;
-    bool leads = core->raft && core->leads;
+    bool leads = core->turn.raft && core->leads;
 
-    if (manager->reported_leads && (!leads || core->term != manager->reported_term))
+    if (manager->reported_leads && (!leads || core->turn.term != manager->reported_term))
         manager_report_fact(manager, (struct fact){.kind = FACT_FOLLOWS});
-    if (leads && (!manager->reported_leads || core->term != manager->reported_term ||
-                  core->ready != manager->reported_ready))
-        manager_report_fact(manager,
-                            (struct fact){.kind = FACT_LEADS, .leads = {core->term, core->ready}});
+    if (leads && (!manager->reported_leads || core->turn.term != manager->reported_term ||
+                  core->turn.ready != manager->reported_ready))
+        manager_report_fact(manager, (struct fact){.kind = FACT_LEADS,
+                                                   .leads = {core->turn.term, core->turn.ready}});
     manager->reported_leads = leads;
-    manager->reported_term = core->term;
-    manager->reported_ready = core->ready;
+    manager->reported_term = core->turn.term;
+    manager->reported_ready = core->turn.ready;
 }
 
 /* Report the log, which is committed up to `index`. Stored entries are durable by the end of a
@@ -270,7 +270,7 @@ static void report_leader(struct sim_manager *manager)
 static void report_log(struct sim_manager *manager, uint64_t index)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    struct txn *stored = manager->core->txn;
+    struct txn *stored = manager->core->turn.txn;
 
     if (manager->disk.changes == manager->seen_changes && index == manager->seen_index)
         return;
@@ -284,12 +284,12 @@ static void report_log(struct sim_manager *manager, uint64_t index)
 
 void manager_report_turn(struct sim_manager *manager)
 {
-    if (manager->core->raft)
+    if (manager->core->turn.raft)
         report_voters(manager);
     report_leader(manager);
-    if (!manager->core->raft)
+    if (!manager->core->turn.raft)
         return;
-    report_log(manager, raft_node_commit_index(manager->core->raft));
+    report_log(manager, raft_node_commit_index(manager->core->turn.raft));
     if (check_wants(manager->config.check, manager->config.number) == CHECK_WORKERS)
         must_succeed(sim_manager_inspect(manager, INSPECT_WORKERS));
 }
@@ -324,7 +324,7 @@ void manager_report_startup(struct sim_manager *manager)
     if (manager->program > 0)
         manager_report_fact(manager,
                             (struct fact){.kind = FACT_KNOWS, .level = {manager->program, 0}});
-    if (!manager->core->raft)
+    if (!manager->core->turn.raft)
         return; /* Its disk is full. */
     report_voters(manager);
     report_log(manager, 0); /* It reports its commit index in its first turn. */

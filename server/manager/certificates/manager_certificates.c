@@ -43,7 +43,7 @@ void core_certify(struct core *core, const struct certificate_request *request)
 static struct certify_slot *slot_of(struct core *core, uint64_t id)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
     struct certify_slot *free_slot = NULL;
 
     if (!member_find(members, count, id))
@@ -65,7 +65,7 @@ static struct certify_slot *slot_of(struct core *core, uint64_t id)
 
 static void handle_certificate(struct core *core, uint64_t from, const Peer__Certificate *frame)
 {
-    struct certify_slot *slot = raft_node_leads(core->raft) ? slot_of(core, from) : NULL;
+    struct certify_slot *slot = raft_node_leads(core->turn.raft) ? slot_of(core, from) : NULL;
 
     if (!slot)
         return;
@@ -111,13 +111,13 @@ int certify_sign(const struct core *core, const struct certify_params *params, s
         .cluster = core->config.cluster,
         .role = IDENTITY_MANAGER,
         .id = params->id,
-        .now_s = (int64_t)(core->wall_ms / 1000),
+        .now_s = (int64_t)(core->turn.wall_ms / 1000),
         .life_s = core->config.certificate_life_s,
         .from_s = params->from_s,
         .until_s = params->until_s,
     };
     State__Settings *settings = NULL;
-    int r = table_settings(core->txn, &settings);
+    int r = table_settings(core->turn.txn, &settings);
 
     if (r < 0)
         return err_up(r);
@@ -211,7 +211,7 @@ static void report_to_leader(struct core *core, uint64_t leader)
     buffer_clear(&certify->request);
     certify->is_reported = true;
     certify->reported_to = leader;
-    certify->reported_ms = core->now_ms;
+    certify->reported_ms = core->turn.now_ms;
 }
 
 static bool needs_report(const struct core *core, uint64_t leader)
@@ -219,18 +219,18 @@ static bool needs_report(const struct core *core, uint64_t leader)
     const struct certify *certify = &core->certify;
 
     return !certify->is_reported || certify->reported_to != leader || certify->request.len > 0 ||
-           core->now_ms >= certify->reported_ms + REPORT_INTERVAL_MS;
+           core->turn.now_ms >= certify->reported_ms + REPORT_INTERVAL_MS;
 }
 
 int certify_turn(struct core *core)
 {
     struct certify *certify = &core->certify;
-    uint64_t leader = raft_node_leader(core->raft);
+    uint64_t leader = raft_node_leader(core->turn.raft);
     int r = 0;
 
-    if (certify->request.len > 0 && (certify->alone || core->ready))
+    if (certify->request.len > 0 && (certify->alone || core->turn.ready))
         r = sign_own(core);
-    if (r == 0 && core->ready)
+    if (r == 0 && core->turn.ready)
         r = sign_pending(core);
     if (r < 0)
         return err_up(r);

@@ -37,23 +37,24 @@ enum {
 
 /* ---- responses without orders */
 
-static char *leader_address(const struct core *core)
+static char *leader_address(const struct dispatch *dispatch)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
-    const struct member *leader = member_find(members, count, raft_node_leader(core->raft));
+    const struct member *members = raft_node_members(dispatch->turn->raft, &count, NULL);
+    const struct member *leader =
+        member_find(members, count, raft_node_leader(dispatch->turn->raft));
     char text[MEMBER_ADDRESS];
 
-    if (!leader || leader->id == core->config.id)
+    if (!leader || leader->id == dispatch->config->id)
         return mem_string("");
     return mem_string(member_address(leader, leader->rpc_port, text));
 }
 
 /* Return the addresses of the managers' worker RPC, or of their API. The caller frees the
  * result. */
-static char **manager_addresses(const struct core *core, bool api, size_t *out_count)
+static char **manager_addresses(const struct dispatch *dispatch, bool api, size_t *out_count)
 {
-    const struct member *members = raft_node_members(core->raft, out_count, NULL);
+    const struct member *members = raft_node_members(dispatch->turn->raft, out_count, NULL);
     char **addresses = mem_new_array(char *, *out_count);
     char text[MEMBER_ADDRESS];
 
@@ -63,108 +64,112 @@ static char **manager_addresses(const struct core *core, bool api, size_t *out_c
     return addresses;
 }
 
-void dispatch_add_managers(const struct core *core, Worker__PullResponse *response)
+void dispatch_add_managers(const struct dispatch *dispatch, Worker__PullResponse *response)
 {
-    response->managers = manager_addresses(core, false, &response->n_managers);
-    response->apis = manager_addresses(core, true, &response->n_apis);
+    response->managers = manager_addresses(dispatch, false, &response->n_managers);
+    response->apis = manager_addresses(dispatch, true, &response->n_apis);
 }
 
-uint64_t dispatch_managers_index(const struct core *core)
+uint64_t dispatch_managers_index(const struct dispatch *dispatch)
 {
     uint64_t index;
 
-    raft_node_members(core->raft, &(size_t){0}, &index);
+    raft_node_members(dispatch->turn->raft, &(size_t){0}, &index);
     return index;
 }
 
 /* Workers spread their reconnects to the next leader over this time, because each needs a handshake
  * and a registration. It is short enough that none counts as lost while it waits. */
-static uint32_t spread_ms(const struct core *core)
+static uint32_t spread_ms(const struct dispatch *dispatch)
 {
-    size_t ms = core->dispatch.connected > SESSIONS_CROWD
-                    ? core->dispatch.connected * RECONNECT_COST_US / 1000
-                    : 0;
+    size_t ms =
+        dispatch->connected > SESSIONS_CROWD ? dispatch->connected * RECONNECT_COST_US / 1000 : 0;
 
-    return (uint32_t)(ms < core->config.worker_lost_ms / 2 ? ms : core->config.worker_lost_ms / 2);
+    return (uint32_t)(ms < dispatch->config->worker_lost_ms / 2
+                          ? ms
+                          : dispatch->config->worker_lost_ms / 2);
 }
 
-static bool may_succeed(const struct core *core, const struct member *member)
+static bool may_succeed(const struct dispatch *dispatch, const struct member *member)
 {
-    uint64_t last_seen_ms = raft_node_last_seen_ms(core->raft, member->id);
+    uint64_t last_seen_ms = raft_node_last_seen_ms(dispatch->turn->raft, member->id);
 
-    return member->role == MEMBER_VOTER && member->id != core->config.id &&
-           core->now_ms < last_seen_ms + MANAGER_GONE_MS;
+    return member->role == MEMBER_VOTER && member->id != dispatch->config->id &&
+           dispatch->turn->now_ms < last_seen_ms + MANAGER_GONE_MS;
 }
 
 /* Return the probable next leader: the first of the other live voters, because it campaigns first
  * (raft_campaign.c). Returns "" if there are few workers and any manager will do. The caller frees
  * the result. */
-static char *successor_address(const struct core *core)
+static char *successor_address(const struct dispatch *dispatch)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(dispatch->turn->raft, &count, NULL);
     char text[MEMBER_ADDRESS];
 
-    if (spread_ms(core) == 0)
+    if (spread_ms(dispatch) == 0)
         return mem_string("");
     for (size_t i = 0; i < count; i++)
-        if (may_succeed(core, &members[i]))
+        if (may_succeed(dispatch, &members[i]))
             return mem_string(member_address(&members[i], members[i].rpc_port, text));
     return mem_string("");
 }
 
-Worker__RegisterResponse *dispatch_register_response(const struct core *core,
+Worker__RegisterResponse *dispatch_register_response(const struct dispatch *dispatch,
                                                      Worker__Outcome outcome)
 {
     Worker__RegisterResponse *response = mem_new(Worker__RegisterResponse);
 
     worker__register_response__init(response);
     response->outcome = outcome;
-    response->leader = leader_address(core);
+    response->leader = leader_address(dispatch);
     response->message = mem_string("");
     response->container_instance_arn = mem_string("");
-    response->term = core->term;
-    response->heartbeat_ms = core->config.worker_heartbeat_ms;
-    response->lost_after_ms = core->config.worker_lost_ms;
-    response->spread_ms = spread_ms(core);
-    response->successor = successor_address(core);
-    response->managers = manager_addresses(core, false, &response->n_managers);
-    response->apis = manager_addresses(core, true, &response->n_apis);
+    response->term = dispatch->turn->term;
+    response->heartbeat_ms = dispatch->config->worker_heartbeat_ms;
+    response->lost_after_ms = dispatch->config->worker_lost_ms;
+    response->spread_ms = spread_ms(dispatch);
+    response->successor = successor_address(dispatch);
+    response->managers = manager_addresses(dispatch, false, &response->n_managers);
+    response->apis = manager_addresses(dispatch, true, &response->n_apis);
     return response;
 }
 
-Worker__PullResponse *dispatch_pull_response(const struct core *core, Worker__Outcome outcome)
+Worker__PullResponse *dispatch_pull_response(const struct dispatch *dispatch,
+                                             Worker__Outcome outcome)
 {
     Worker__PullResponse *response = mem_new(Worker__PullResponse);
 
     worker__pull_response__init(response);
     response->outcome = outcome;
-    response->spread_ms = spread_ms(core);
-    response->successor = successor_address(core);
-    response->leader = leader_address(core);
-    response->term = core->term;
+    response->spread_ms = spread_ms(dispatch);
+    response->successor = successor_address(dispatch);
+    response->leader = leader_address(dispatch);
+    response->term = dispatch->turn->term;
     return response;
 }
 
-static Worker__ReportResponse *report_response(const struct core *core, Worker__Outcome outcome)
+static Worker__ReportResponse *report_response(const struct dispatch *dispatch,
+                                               Worker__Outcome outcome)
 {
     Worker__ReportResponse *response = mem_new(Worker__ReportResponse);
 
     worker__report_response__init(response);
     response->outcome = outcome;
-    response->leader = leader_address(core);
-    response->term = core->term;
+    response->leader = leader_address(dispatch);
+    response->term = dispatch->turn->term;
     return response;
 }
 
-Lease__RenewResponse *dispatch_renew_response(const struct core *core, Worker__Outcome outcome)
+Lease__RenewResponse *dispatch_renew_response(const struct dispatch *dispatch,
+                                              Worker__Outcome outcome)
 {
     Lease__RenewResponse *response = mem_new(Lease__RenewResponse);
 
     lease__renew_response__init(response);
     response->outcome = outcome;
-    response->leader = leader_address(core);
-    response->term = core->term;
+    response->leader = leader_address(dispatch);
+    response->term = dispatch->turn->term;
     return response;
 }
 
@@ -177,38 +182,38 @@ static Prefetch__PrefetchResponse *prefetch_response(Worker__Outcome outcome)
     return response;
 }
 
-void dispatch_answer_certify(struct core *core, struct rpc *rpc, Worker__Outcome outcome,
+void dispatch_answer_certify(struct dispatch *dispatch, struct rpc *rpc, Worker__Outcome outcome,
                              char *message)
 {
     Worker__CertifyResponse *response = mem_new(Worker__CertifyResponse);
 
     worker__certify_response__init(response);
     response->outcome = outcome;
-    response->leader = leader_address(core);
+    response->leader = leader_address(dispatch);
     response->message = message ? message : mem_string("");
-    core_answer_rpc(core, rpc, &response->base);
+    core_answer_rpc(dispatch->core, rpc, &response->base);
 }
 
-void dispatch_answer_outcome(struct core *core, struct rpc *rpc, Worker__Outcome outcome)
+void dispatch_answer_outcome(struct dispatch *dispatch, struct rpc *rpc, Worker__Outcome outcome)
 {
     switch (rpc->kind) {
     case RPC_CERTIFY:
-        dispatch_answer_certify(core, rpc, outcome, NULL);
+        dispatch_answer_certify(dispatch, rpc, outcome, NULL);
         return;
     case RPC_REGISTER:
-        core_answer_rpc(core, rpc, &dispatch_register_response(core, outcome)->base);
+        core_answer_rpc(dispatch->core, rpc, &dispatch_register_response(dispatch, outcome)->base);
         return;
     case RPC_PULL:
-        core_answer_rpc(core, rpc, &dispatch_pull_response(core, outcome)->base);
+        core_answer_rpc(dispatch->core, rpc, &dispatch_pull_response(dispatch, outcome)->base);
         return;
     case RPC_REPORT:
-        core_answer_rpc(core, rpc, &report_response(core, outcome)->base);
+        core_answer_rpc(dispatch->core, rpc, &report_response(dispatch, outcome)->base);
         return;
     case RPC_RENEW:
-        core_answer_rpc(core, rpc, &dispatch_renew_response(core, outcome)->base);
+        core_answer_rpc(dispatch->core, rpc, &dispatch_renew_response(dispatch, outcome)->base);
         return;
     case RPC_PREFETCH:
-        core_answer_rpc(core, rpc, &prefetch_response(outcome)->base);
+        core_answer_rpc(dispatch->core, rpc, &prefetch_response(outcome)->base);
         return;
     }
 }
@@ -216,7 +221,7 @@ void dispatch_answer_outcome(struct core *core, struct rpc *rpc, Worker__Outcome
 /* ---- what a worker should run */
 
 struct assembly {
-    struct core *core;
+    struct dispatch *dispatch;
     State__Settings *settings;
     Worker__PullResponse *response;
     uint64_t since;
@@ -255,7 +260,7 @@ static int add_definition(struct assembly *all, const State__Task *task, bool is
         all->starting[at] |= is_starting;
         return 0;
     }
-    r = table_task_definition(all->core->txn, task->family, task->revision, &found);
+    r = table_task_definition(all->dispatch->turn->txn, task->family, task->revision, &found);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     all->starting = mem_resize(all->starting, at + 1, sizeof *all->starting);
@@ -272,10 +277,11 @@ static int add_definition(struct assembly *all, const State__Task *task, bool is
 }
 
 /* Get the service's name, or "" if there is no service. The caller frees *out. */
-static int service_name(struct core *core, uint64_t service_seq, char **out)
+static int service_name(struct dispatch *dispatch, uint64_t service_seq, char **out)
 {
     State__Service *service = NULL;
-    int r = service_seq == 0 ? TABLE_ABSENT : table_service(core->txn, service_seq, &service);
+    int r =
+        service_seq == 0 ? TABLE_ABSENT : table_service(dispatch->turn->txn, service_seq, &service);
 
     if (r < 0)
         return err_up(r);
@@ -285,10 +291,11 @@ static int service_name(struct core *core, uint64_t service_seq, char **out)
     return 0;
 }
 
-static int add_cluster(struct core *core, uint64_t cluster_seq, Worker__Assignment *assignment)
+static int add_cluster(struct dispatch *dispatch, uint64_t cluster_seq,
+                       Worker__Assignment *assignment)
 {
     State__Cluster *cluster = NULL;
-    int r = table_cluster(core->txn, cluster_seq, &cluster);
+    int r = table_cluster(dispatch->turn->txn, cluster_seq, &cluster);
 
     if (r < 0)
         return err_up(r);
@@ -311,8 +318,8 @@ static int find_revision(struct assembly *all, const State__Task *task,
         all->revision->deployment_seq != task->deployment_seq) {
         state__service_revision__free_unpacked(all->revision, NULL);
         all->revision = NULL;
-        r = table_service_revision(all->core->txn, task->service_seq, task->deployment_seq,
-                                   &all->revision);
+        r = table_service_revision(all->dispatch->turn->txn, task->service_seq,
+                                   task->deployment_seq, &all->revision);
     }
     *out = all->revision;
     return r < 0 ? err_up(r) : 0;
@@ -349,7 +356,8 @@ static int add_connect(struct assembly *all, const State__Task *task,
     const State__ServiceRevision *revision = NULL;
     int r = task->service_seq ? find_revision(all, task, &revision) : 0;
 
-    return err_up(revision ? connect_orders_add(all->core->txn, revision, assignment) : r);
+    return err_up(revision ? connect_orders_add(all->dispatch->turn->txn, revision, assignment)
+                           : r);
 }
 
 /* Get the virtual address of the task's service, or 0, and whether tasks are ready there. */
@@ -357,7 +365,8 @@ static int read_virtual(struct assembly *all, const State__Task *task, uint32_t 
                         protobuf_c_boolean *out_is_served)
 {
     Network__VirtualService *service = NULL;
-    int r = table_get(all->core->txn, &map_virtual_table, key_number(task->service_seq), &service);
+    int r = table_get(all->dispatch->turn->txn, &map_virtual_table, key_number(task->service_seq),
+                      &service);
 
     if (r < 0)
         return err_up(r);
@@ -380,7 +389,7 @@ static int delay_stop(struct assembly *all, const State__Task *task,
                 status->state == STATE__TASK_STATE__TASK_DEACTIVATING;
     int r = task->service_seq == 0 || !runs
                 ? TABLE_ABSENT
-                : table_service(all->core->txn, task->service_seq, &service);
+                : table_service(all->dispatch->turn->txn, task->service_seq, &service);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
@@ -401,7 +410,7 @@ static int add_role(struct assembly *all, const State__Task *task, Worker__Assig
     const char *requested = task_role_requested(
         assignment->overrides, has_definition ? all->response->definitions[at]->spec : NULL);
     scope(identity_record_free) State__Identity *role = NULL;
-    int r = *requested ? task_role(all->core->txn, requested, &role) : TABLE_ABSENT;
+    int r = *requested ? task_role(all->dispatch->turn->txn, requested, &role) : TABLE_ABSENT;
 
     if (r == 0)
         assignment->role = identity_arn(all->settings, role);
@@ -417,12 +426,13 @@ static int add_volumes(struct assembly *all, const State__Task *task,
 
     if (at == all->response->n_definitions)
         return 0;
-    r = efs_grants_add(all->core->txn, all->settings, all->response->definitions[at]->spec,
-                       all->core->wall_ms, assignment);
+    r = efs_grants_add(all->dispatch->turn->txn, all->settings,
+                       all->response->definitions[at]->spec, all->dispatch->turn->wall_ms,
+                       assignment);
     if (r < 0)
         return err_up(r);
-    return err_up(existing_volumes_add(all->core->txn, task, all->response->definitions[at]->spec,
-                                       assignment));
+    return err_up(existing_volumes_add(all->dispatch->turn->txn, task,
+                                       all->response->definitions[at]->spec, assignment));
 }
 
 static int add_assignment(struct assembly *all, State__Task *task, const State__TaskStatus *status)
@@ -440,9 +450,9 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
                    assignment);
     if (stop)
         return err_up(delay_stop(all, task, status, assignment));
-    r = add_cluster(all->core, task->cluster_seq, assignment);
+    r = add_cluster(all->dispatch, task->cluster_seq, assignment);
     if (r == 0)
-        r = service_name(all->core, task->service_seq, &assignment->service);
+        r = service_name(all->dispatch, task->service_seq, &assignment->service);
     if (r < 0)
         return err_up(r);
     assignment->task_arn = arn_task(all->settings, assignment->cluster, task->id);
@@ -517,9 +527,10 @@ static int add_tasks(struct assembly *all, uint64_t worker_seq,
 
     if (all->since == 0 || all->request->n_deferred ||
         !pending_orders_after(pending, all->since, &seqs, &count))
-        return err_up(table_tasks_of_worker(all->core->txn, worker_seq, 0, each_task, all));
+        return err_up(
+            table_tasks_of_worker(all->dispatch->turn->txn, worker_seq, 0, each_task, all));
     for (size_t i = 0; i < count && r == 0; i++)
-        r = each_task(all, all->core->txn, seqs[i]);
+        r = each_task(all, all->dispatch->turn->txn, seqs[i]);
     free(seqs);
     return err_up(r);
 }
@@ -529,20 +540,23 @@ static bool is_same(const char *role, const char *other)
     return role == other || (role && other && strcmp(role, other) == 0);
 }
 
-int dispatch_add_external_values(const struct core *core, const State__Settings *settings,
+int dispatch_add_external_values(const struct dispatch *dispatch, const State__Settings *settings,
                                  const struct secrets_wanted *wanted,
                                  Worker__PullResponse *response)
 {
-    struct registry_hosts hosts = {.name = core->config.registry};
+    struct registry_hosts hosts = {.name = dispatch->config->registry};
     char **addresses;
-    int r = dispatch_add_secrets(core->txn, settings, wanted, core->wall_ms, response);
+    int r = dispatch_add_secrets(dispatch->turn->txn, settings, wanted, dispatch->turn->wall_ms,
+                                 response);
 
-    if (r == 0 && core->config.has_store)
-        r = dispatch_add_files(core->txn, settings, wanted, core->wall_ms, response);
+    if (r == 0 && dispatch->config->has_store)
+        r = dispatch_add_files(dispatch->turn->txn, settings, wanted, dispatch->turn->wall_ms,
+                               response);
     if (r < 0 || !task_definition_uses_registries(wanted->definition))
         return err_up(r);
-    hosts.addresses = addresses = manager_addresses(core, true, &hosts.address_count);
-    r = dispatch_add_logins(core->txn, settings, &hosts, wanted, core->wall_ms, response);
+    hosts.addresses = addresses = manager_addresses(dispatch, true, &hosts.address_count);
+    r = dispatch_add_logins(dispatch->turn->txn, settings, &hosts, wanted, dispatch->turn->wall_ms,
+                            response);
     for (size_t i = 0; i < hosts.address_count; i++)
         free(addresses[i]);
     free(addresses);
@@ -571,7 +585,7 @@ static int add_secrets_of(struct assembly *all, const Worker__Definition *defini
         }
         any = true;
         last = role;
-        r = dispatch_add_external_values(all->core, all->settings,
+        r = dispatch_add_external_values(all->dispatch, all->settings,
                                          &(struct secrets_wanted){definition->spec, role},
                                          all->response);
     }
@@ -590,18 +604,19 @@ static int add_secrets(struct assembly *all, bool with_files)
     return err_up(r);
 }
 
-int dispatch_orders(struct core *core, uint64_t worker_seq, const Worker__PullRequest *request,
-                    const struct pending_orders *pending, Worker__PullResponse **out)
+int dispatch_orders(struct dispatch *dispatch, uint64_t worker_seq,
+                    const Worker__PullRequest *request, const struct pending_orders *pending,
+                    Worker__PullResponse **out)
 {
-    struct assembly all = {.core = core, .since = request->version, .request = request};
-    int r = table_settings(core->txn, &all.settings);
+    struct assembly all = {.dispatch = dispatch, .since = request->version, .request = request};
+    int r = table_settings(dispatch->turn->txn, &all.settings);
 
     *out = NULL;
     if (r < 0)
         return err_up(r);
     if (r == TABLE_ABSENT)
         return 0; /* No settings yet: this leader is about to write them. */
-    all.response = dispatch_pull_response(core, WORKER__OUTCOME__OK);
+    all.response = dispatch_pull_response(dispatch, WORKER__OUTCOME__OK);
     all.response->version = pending->newest ? pending->newest : 1;
     all.response->complete = all.since == 0;
     r = add_tasks(&all, worker_seq, pending);

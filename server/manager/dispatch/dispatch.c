@@ -10,6 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/lease.pb-c.h"
 #include "proto/prefetch.pb-c.h"
+#include "server/api/state/apply.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/manager/dispatch/prefetch_calls.h"
 #include "server/manager/dispatch/pulls.h"
@@ -25,8 +26,10 @@ enum {
     APPLY_TIMEOUT_MS = 3000,
 };
 
-void dispatch_init(struct dispatch *dispatch)
+void dispatch_init(struct dispatch *dispatch, struct core *core, const struct core_config *config,
+                   const struct turn *turn)
 {
+    *dispatch = (struct dispatch){.core = core, .config = config, .turn = turn};
     list_init(&dispatch->pulls.sessions);
     leases_init(&dispatch->leases);
 }
@@ -51,101 +54,101 @@ void dispatch_register_again(struct dispatch *dispatch)
 /* ---- calls */
 
 /* Find the caller's session. If there is none, the worker is told to register and *out is NULL. */
-static int identify(struct core *core, struct rpc *rpc, const char *worker_id, uint64_t number,
-                    struct session **out)
+static int identify(struct dispatch *dispatch, struct rpc *rpc, const char *worker_id,
+                    uint64_t number, struct session **out)
 {
-    int r = sessions_identify(&core->dispatch.sessions, core->txn, worker_id, number, out);
+    int r = sessions_identify(&dispatch->sessions, dispatch->turn->txn, worker_id, number, out);
 
     if (r < 0)
         return err_up(r);
     if (*out) {
-        (*out)->last_seen_ms = core->now_ms;
+        (*out)->last_seen_ms = dispatch->turn->now_ms;
         (*out)->is_back = true;
-        liveness_agent_called(&(*out)->liveness, core->now_ms);
+        liveness_agent_called(&(*out)->liveness, dispatch->turn->now_ms);
     } else {
-        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REGISTER);
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__REGISTER);
     }
     return 0;
 }
 
-static int handle_pull(struct core *core, struct rpc *rpc)
+static int handle_pull(struct dispatch *dispatch, struct rpc *rpc)
 {
     const Worker__PullRequest *request = (const Worker__PullRequest *)rpc->request;
     struct session *session;
-    int r = identify(core, rpc, request->worker_id, request->session, &session);
+    int r = identify(dispatch, rpc, request->worker_id, request->session, &session);
 
     if (r < 0 || !session)
         return err_up(r);
     if (request->examined || health_is_agent_silent(session))
-        health_record(core, session, request->impairment);
+        health_record(dispatch, session, request->impairment);
     if (session->is_outdated)
-        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REGISTER);
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__REGISTER);
     else
-        pulls_accept(core, session, rpc);
+        pulls_accept(dispatch, session, rpc);
     return 0;
 }
 
-static int handle_report(struct core *core, struct rpc *rpc, struct list *reports)
+static int handle_report(struct dispatch *dispatch, struct rpc *rpc, struct list *reports)
 {
     const Worker__ReportRequest *request = (const Worker__ReportRequest *)rpc->request;
     struct session *session;
-    int r = identify(core, rpc, request->worker_id, request->session, &session);
+    int r = identify(dispatch, rpc, request->worker_id, request->session, &session);
 
     if (r == 0 && session)
-        r = leases_filter_reports(core, session->worker_seq, rpc);
+        r = leases_filter_reports(dispatch, session->worker_seq, rpc);
     if (r == 0 && session)
-        r = dispatch_report_add(core, session, rpc, reports);
+        r = dispatch_report_add(dispatch, session, rpc, reports);
     return err_up(r);
 }
 
-static int handle_renew(struct core *core, struct rpc *rpc)
+static int handle_renew(struct dispatch *dispatch, struct rpc *rpc)
 {
     const Lease__RenewRequest *request = (const Lease__RenewRequest *)rpc->request;
     struct session *session;
-    int r = identify(core, rpc, request->worker_id, request->session, &session);
+    int r = identify(dispatch, rpc, request->worker_id, request->session, &session);
 
     if (r == 0 && session)
-        r = leases_accept(core, session->worker_seq, rpc);
+        r = leases_accept(dispatch, session->worker_seq, rpc);
     return err_up(r);
 }
 
 /* This call is no sign of life: it also comes from an agent that takes no orders. */
-static int handle_prefetch(struct core *core, struct rpc *rpc)
+static int handle_prefetch(struct dispatch *dispatch, struct rpc *rpc)
 {
     const Prefetch__PrefetchRequest *request = (const Prefetch__PrefetchRequest *)rpc->request;
     struct session *session;
-    int r = sessions_identify(&core->dispatch.sessions, core->txn, request->worker_id,
+    int r = sessions_identify(&dispatch->sessions, dispatch->turn->txn, request->worker_id,
                               request->session, &session);
 
     if (r == 0 && session)
-        r = prefetch_calls_answer(core, session->worker_seq, rpc);
+        r = prefetch_calls_answer(dispatch, session->worker_seq, rpc);
     else if (r == 0)
-        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REGISTER);
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__REGISTER);
     return err_up(r);
 }
 
-static int handle_rpc(struct core *core, struct rpc *rpc, struct list *reports)
+static int handle_rpc(struct dispatch *dispatch, struct rpc *rpc, struct list *reports)
 {
-    rpc->deadline_ms = core->now_ms + APPLY_TIMEOUT_MS;
-    if (!core->ready)
-        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__NOT_LEADER);
+    rpc->deadline_ms = dispatch->turn->now_ms + APPLY_TIMEOUT_MS;
+    if (!dispatch->turn->ready)
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__NOT_LEADER);
     else if (protobuf_c_message_get_packed_size(rpc->request) > REQUEST_BYTES)
-        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REFUSED);
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__REFUSED);
     else if (rpc->kind == RPC_REGISTER)
-        return err_up(dispatch_register(core, rpc));
+        return err_up(dispatch_register(dispatch, rpc));
     else if (rpc->kind == RPC_CERTIFY)
-        return err_up(enrol_handle(core, rpc));
+        return err_up(dispatch_certify(dispatch, rpc));
     else if (rpc->kind == RPC_RENEW)
-        return err_up(handle_renew(core, rpc));
+        return err_up(handle_renew(dispatch, rpc));
     else if (rpc->kind == RPC_PREFETCH)
-        return err_up(handle_prefetch(core, rpc));
+        return err_up(handle_prefetch(dispatch, rpc));
     else
-        return err_up(rpc->kind == RPC_PULL ? handle_pull(core, rpc)
-                                            : handle_report(core, rpc, reports));
+        return err_up(rpc->kind == RPC_PULL ? handle_pull(dispatch, rpc)
+                                            : handle_report(dispatch, rpc, reports));
     return 0;
 }
 
-int dispatch_accept(struct core *core, struct list *arrived)
+int dispatch_accept(struct dispatch *dispatch, struct list *arrived)
 {
     struct list reports;
     int r = 0;
@@ -155,89 +158,85 @@ int dispatch_accept(struct core *core, struct list *arrived)
         struct rpc *rpc = list_entry(arrived->next, struct rpc, link);
 
         list_remove(&rpc->link);
-        r = handle_rpc(core, rpc, &reports);
+        r = handle_rpc(dispatch, rpc, &reports);
     }
-    dispatch_report(core, &reports);
+    dispatch_report(dispatch, &reports);
     return err_up(r);
 }
 
-static void expire_proposed(struct core *core)
+static void expire_proposed(struct dispatch *dispatch)
 {
-    list_each (link, &core->proposals.proposed) {
-        struct proposal *proposal = list_entry(link, struct proposal, link);
+    struct list overdue;
 
-        list_each (waiting, &proposal->rpcs) {
-            struct rpc *rpc = list_entry(waiting, struct rpc, link);
-
-            if (core->now_ms < rpc->deadline_ms)
-                continue;
-            list_remove(waiting);
-            dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__NOT_LEADER);
-        }
+    list_init(&overdue);
+    proposals_take_overdue_rpcs(dispatch->core, &overdue);
+    list_each (link, &overdue) {
+        list_remove(link);
+        dispatch_answer_outcome(dispatch, list_entry(link, struct rpc, link),
+                                WORKER__OUTCOME__NOT_LEADER);
     }
 }
 
 /* ---- the turn */
 
-int dispatch_turn(struct core *core)
+int dispatch_turn(struct dispatch *dispatch)
 {
     int r;
 
-    if (!core->ready)
+    if (!dispatch->turn->ready)
         return 0;
-    if (worker_timeouts_are_due(core)) {
-        r = worker_timeouts_check(core);
+    if (worker_timeouts_are_due(dispatch)) {
+        r = worker_timeouts_check(dispatch);
         if (r < 0)
             return err_up(r);
-        expire_proposed(core);
+        expire_proposed(dispatch);
     }
-    r = leases_turn(core);
-    return err_up(r < 0 ? r : pulls_turn(core));
+    r = leases_turn(dispatch);
+    return err_up(r < 0 ? r : pulls_turn(dispatch));
 }
 
-uint64_t dispatch_deadline(const struct core *core)
+uint64_t dispatch_deadline(const struct dispatch *dispatch)
 {
-    if (!core->ready)
+    if (!dispatch->turn->ready)
         return UINT64_MAX;
-    if (!list_is_empty(&core->dispatch.pulls.sessions))
-        return core->now_ms + 1;
-    return MIN(worker_timeouts_deadline(core), leases_deadline(core));
+    if (!list_is_empty(&dispatch->pulls.sessions))
+        return dispatch->turn->now_ms + 1;
+    return MIN(worker_timeouts_deadline(dispatch), leases_deadline(dispatch));
 }
 
-void dispatch_changed(struct core *core, uint64_t index, const struct change *change)
+void dispatch_changed(struct dispatch *dispatch, uint64_t index, const struct change *change)
 {
     uint64_t seq = change->kind == CHANGE_TASK ? change->task.worker_seq : change->seq;
-    struct session *session = sessions_find(&core->dispatch.sessions, seq);
+    struct session *session = sessions_find(&dispatch->sessions, seq);
 
-    leases_changed(&core->dispatch.leases, change);
+    leases_changed(&dispatch->leases, change);
     if (!session)
         return;
     if (change->kind == CHANGE_TASK && change->task.is_order) {
-        pulls_add_order(core, session, index, change->seq);
+        pulls_add_order(dispatch, session, index, change->seq);
     } else if (change->kind == CHANGE_WORKER_LOST) {
         session->connected = false;
-        pulls_end(core, session, WORKER__OUTCOME__REGISTER);
+        pulls_end(dispatch, session, WORKER__OUTCOME__REGISTER);
     }
 }
 
 /* ---- leadership */
 
-int dispatch_lead(struct core *core)
+int dispatch_lead(struct dispatch *dispatch)
 {
-    int r = sessions_begin(&core->dispatch.sessions, core->txn, core->now_ms);
+    int r = sessions_begin(&dispatch->sessions, dispatch->turn->txn, dispatch->turn->now_ms);
 
-    core->dispatch.awaited = core->dispatch.connected =
-        sessions_connected(&core->dispatch.sessions);
-    worker_timeouts_begin(core);
-    return err_up(r < 0 ? r : leases_lead(core));
+    dispatch->awaited = dispatch->connected = sessions_connected(&dispatch->sessions);
+    worker_timeouts_begin(dispatch);
+    return err_up(r < 0 ? r : leases_lead(dispatch));
 }
 
-void dispatch_lose(struct core *core)
+void dispatch_lose(struct dispatch *dispatch)
 {
-    for (size_t i = 0; i < core->dispatch.sessions.count; i++)
-        if (core->dispatch.sessions.items[i])
-            pulls_end(core, core->dispatch.sessions.items[i], WORKER__OUTCOME__NOT_LEADER);
-    list_init(&core->dispatch.pulls.sessions);
-    sessions_clear(&core->dispatch.sessions);
-    leases_lose(core);
+    for (size_t i = 0; i < dispatch->sessions.count; i++)
+        if (dispatch->sessions.items[i])
+            pulls_end(dispatch, dispatch->sessions.items[i], WORKER__OUTCOME__NOT_LEADER);
+    list_init(&dispatch->pulls.sessions);
+    sessions_clear(&dispatch->sessions);
+    leases_lose(dispatch);
 }

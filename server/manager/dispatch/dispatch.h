@@ -4,11 +4,11 @@
  */
 #pragma once
 
+#include "server/manager/consensus/core/turn.h"
 #include "server/manager/dispatch/leases.h"
 #include "server/manager/dispatch/sessions.h"
 
 struct change;
-struct core;
 
 struct worker_timeouts {
     uint64_t started_ms, checked_ms;
@@ -36,6 +36,10 @@ struct pull_queue {
 };
 
 struct dispatch {
+    struct core *core;
+    const struct core_config *config;
+    const struct turn *turn;
+
     struct sessions sessions;
     size_t connected; /* Number of connected workers, as last counted. */
     size_t awaited;   /* How many of those have not reconnected to this leader yet. */
@@ -44,7 +48,9 @@ struct dispatch {
     struct leases leases;
 };
 
-void dispatch_init(struct dispatch *dispatch);
+/* Borrows its arguments for the lifetime of `dispatch`. */
+void dispatch_init(struct dispatch *dispatch, struct core *core, const struct core_config *config,
+                   const struct turn *turn);
 /* Return how many connected workers have not reconnected to this leader yet. */
 size_t dispatch_awaited(const struct dispatch *dispatch);
 /* Return whether more workers are connected than can reconnect at once. */
@@ -54,13 +60,13 @@ bool dispatch_has_crowd(const struct dispatch *dispatch);
 void dispatch_register_again(struct dispatch *dispatch);
 
 /* Handle the calls in `arrived`, a list of struct rpc. Takes ownership of them. */
-int dispatch_accept(struct core *core, struct list *arrived);
+int dispatch_accept(struct dispatch *dispatch, struct list *arrived);
 /* Notify the worker, if any, that is affected by a change of the command at `index`. */
-void dispatch_changed(struct core *core, uint64_t index, const struct change *change);
-int dispatch_turn(struct core *core);
-uint64_t dispatch_deadline(const struct core *core);
+void dispatch_changed(struct dispatch *dispatch, uint64_t index, const struct change *change);
+int dispatch_turn(struct dispatch *dispatch);
+uint64_t dispatch_deadline(const struct dispatch *dispatch);
 
 /* Call when this manager has become a ready leader. */
-int dispatch_lead(struct core *core);
+int dispatch_lead(struct dispatch *dispatch);
 /* Call when this manager has lost leadership, or stops. */
-void dispatch_lose(struct core *core);
+void dispatch_lose(struct dispatch *dispatch);

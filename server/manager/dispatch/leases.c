@@ -7,6 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "server/api/ecs/task/leased.h"
+#include "server/api/state/apply.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/manager/dispatch/worker_timeouts.h"
 
@@ -39,14 +40,14 @@ static bool is_unclaimed(const struct lease *lease)
 /* ---- following the tables */
 
 struct loading {
-    struct core *core;
+    struct dispatch *dispatch;
     bool is_inherited;
 };
 
 static int load_lease(void *context, struct txn *txn, uint64_t seq)
 {
     const struct loading *loading = context;
-    struct leases *leases = &loading->core->dispatch.leases;
+    struct leases *leases = &loading->dispatch->leases;
     State__Task *task;
     struct lease *lease;
     int r = table_task(txn, seq, &task);
@@ -57,7 +58,7 @@ static int load_lease(void *context, struct txn *txn, uint64_t seq)
     *lease = (struct lease){.task_seq = seq,
                             .worker_seq = task->worker_seq,
                             .length_ms = task->lease_ms,
-                            .expires_ms = loading->core->now_ms + task->lease_ms,
+                            .expires_ms = loading->dispatch->turn->now_ms + task->lease_ms,
                             .is_inherited = loading->is_inherited};
     state__task__free_unpacked(task, NULL);
     seqmap_add(&leases->by_task, seq, lease);
@@ -66,13 +67,14 @@ static int load_lease(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-static int load_newer(struct core *core, bool is_inherited)
+static int load_newer(struct dispatch *dispatch, bool is_inherited)
 {
-    struct leases *leases = &core->dispatch.leases;
-    struct loading loading = {core, is_inherited};
+    struct leases *leases = &dispatch->leases;
+    struct loading loading = {dispatch, is_inherited};
 
     leases->has_new_tasks = false;
-    return err_up(table_leased_tasks(core->txn, leases->newest_seq, load_lease, &loading));
+    return err_up(
+        table_leased_tasks(dispatch->turn->txn, leases->newest_seq, load_lease, &loading));
 }
 
 void leases_changed(struct leases *leases, const struct change *change)
@@ -89,12 +91,12 @@ void leases_changed(struct leases *leases, const struct change *change)
 }
 
 /* Find the lease of a task of this worker. *out is NULL if there is none. */
-static int find_lease(struct core *core, uint64_t worker_seq, const char *task_id,
+static int find_lease(struct dispatch *dispatch, uint64_t worker_seq, const char *task_id,
                       struct lease **out)
 {
     uint64_t seq;
-    int r = table_task_seq(core->txn, task_id, &seq);
-    struct lease *lease = r == 0 ? seqmap_get(&core->dispatch.leases.by_task, seq) : NULL;
+    int r = table_task_seq(dispatch->turn->txn, task_id, &seq);
+    struct lease *lease = r == 0 ? seqmap_get(&dispatch->leases.by_task, seq) : NULL;
 
     *out = lease && lease->worker_seq == worker_seq ? lease : NULL;
     return r < 0 ? err_up(r) : 0;
@@ -102,17 +104,17 @@ static int find_lease(struct core *core, uint64_t worker_seq, const char *task_i
 
 /* ---- grants */
 
-int leases_accept(struct core *core, uint64_t worker_seq, struct rpc *rpc)
+int leases_accept(struct dispatch *dispatch, uint64_t worker_seq, struct rpc *rpc)
 {
     const Lease__RenewRequest *request = (const Lease__RenewRequest *)rpc->request;
 
     rpc->worker_seq = worker_seq;
-    rpc->received_ms = core->now_ms;
+    rpc->received_ms = dispatch->turn->now_ms;
     rpc->round = 0;
-    list_append(&core->dispatch.leases.calls, &rpc->link);
+    list_append(&dispatch->leases.calls, &rpc->link);
     for (size_t i = 0; i < request->n_claims; i++) {
         struct lease *lease;
-        int r = find_lease(core, worker_seq, request->claims[i]->task_id, &lease);
+        int r = find_lease(dispatch, worker_seq, request->claims[i]->task_id, &lease);
 
         if (r < 0)
             return err_up(r);
@@ -123,29 +125,30 @@ int leases_accept(struct core *core, uint64_t worker_seq, struct rpc *rpc)
 }
 
 /* Return whether a task may start, because no task that the tables lack can still be running. */
-static bool may_start(const struct core *core, const struct lease *lease)
+static bool may_start(const struct dispatch *dispatch, const struct lease *lease)
 {
-    const struct leases *leases = &core->dispatch.leases;
+    const struct leases *leases = &dispatch->leases;
 
-    return !leases->is_recovered || core->now_ms >= leases->led_since_ms + lease->length_ms;
+    return !leases->is_recovered ||
+           dispatch->turn->now_ms >= leases->led_since_ms + lease->length_ms;
 }
 
-static void decide(struct core *core, struct lease *lease, uint64_t session,
+static void decide(struct dispatch *dispatch, struct lease *lease, uint64_t session,
                    const Lease__Claim *claim, Lease__RenewResponse *response)
 {
     if (!lease || lease->is_revoked || lease->holder != session) {
         response->refused[response->n_refused++] = mem_string(claim->task_id);
         return;
     }
-    lease->expires_ms = core->now_ms + lease->length_ms;
-    if (claim->is_held || may_start(core, lease))
+    lease->expires_ms = dispatch->turn->now_ms + lease->length_ms;
+    if (claim->is_held || may_start(dispatch, lease))
         response->granted[response->n_granted++] = mem_string(claim->task_id);
 }
 
-static int answer(struct core *core, struct rpc *rpc)
+static int answer(struct dispatch *dispatch, struct rpc *rpc)
 {
     const Lease__RenewRequest *request = (const Lease__RenewRequest *)rpc->request;
-    Lease__RenewResponse *response = dispatch_renew_response(core, WORKER__OUTCOME__OK);
+    Lease__RenewResponse *response = dispatch_renew_response(dispatch, WORKER__OUTCOME__OK);
     int r = 0;
 
     response->granted = mem_new_array(char *, request->n_claims);
@@ -153,23 +156,23 @@ static int answer(struct core *core, struct rpc *rpc)
     for (size_t i = 0; i < request->n_claims && r == 0; i++) {
         struct lease *lease;
 
-        r = find_lease(core, rpc->worker_seq, request->claims[i]->task_id, &lease);
+        r = find_lease(dispatch, rpc->worker_seq, request->claims[i]->task_id, &lease);
         if (r == 0)
-            decide(core, lease, request->session, request->claims[i], response);
+            decide(dispatch, lease, request->session, request->claims[i], response);
     }
     list_remove(&rpc->link);
-    core_answer_rpc(core, rpc, &response->base);
+    core_answer_rpc(dispatch->core, rpc, &response->base);
     return err_up(r);
 }
 
 /* Ask the other voters whether this manager still leads, once for all of this turn's calls. */
-static int start_round(struct core *core)
+static int start_round(struct dispatch *dispatch)
 {
     uint64_t round = 0, index;
 
-    list_each (link, &core->dispatch.leases.calls) {
+    list_each (link, &dispatch->leases.calls) {
         struct rpc *rpc = list_entry(link, struct rpc, link);
-        int r = rpc->round || round ? 0 : raft_node_read(core->raft, &round, &index);
+        int r = rpc->round || round ? 0 : raft_node_read(dispatch->turn->raft, &round, &index);
 
         if (r != 0)
             return r < 0 ? err_up(r) : 0;
@@ -179,24 +182,24 @@ static int start_round(struct core *core)
     return 0;
 }
 
-static bool is_confirmed(const struct core *core, const struct rpc *rpc)
+static bool is_confirmed(const struct dispatch *dispatch, const struct rpc *rpc)
 {
-    return rpc->round != 0 && raft_node_read_confirmed(core->raft, rpc->round);
+    return rpc->round != 0 && raft_node_read_confirmed(dispatch->turn->raft, rpc->round);
 }
 
 /* A call is answered in a later turn than it was received in. A turn's time is read before its
  * calls are taken, so if the manager stalls in between, that time is before they were sent. */
-static int answer_confirmed(struct core *core)
+static int answer_confirmed(struct dispatch *dispatch)
 {
-    list_each (link, &core->dispatch.leases.calls) {
+    list_each (link, &dispatch->leases.calls) {
         struct rpc *rpc = list_entry(link, struct rpc, link);
         int r = 0;
 
-        if (core->now_ms >= rpc->deadline_ms) {
+        if (dispatch->turn->now_ms >= rpc->deadline_ms) {
             list_remove(link);
-            dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__NOT_LEADER);
-        } else if (core->now_ms > rpc->received_ms && is_confirmed(core, rpc)) {
-            r = answer(core, rpc);
+            dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__NOT_LEADER);
+        } else if (dispatch->turn->now_ms > rpc->received_ms && is_confirmed(dispatch, rpc)) {
+            r = answer(dispatch, rpc);
         }
         if (r < 0)
             return err_up(r);
@@ -214,20 +217,20 @@ static bool accept_stop(struct lease *lease, uint64_t session)
     return lease->holder == session || is_unclaimed(lease);
 }
 
-int leases_filter_reports(struct core *core, uint64_t worker_seq, struct rpc *rpc)
+int leases_filter_reports(struct dispatch *dispatch, uint64_t worker_seq, struct rpc *rpc)
 {
     Worker__ReportRequest *request = (Worker__ReportRequest *)rpc->request;
     size_t kept = 0;
     int r = 0;
 
-    if (core->dispatch.leases.by_task.count == 0)
+    if (dispatch->leases.by_task.count == 0)
         return 0;
     for (size_t i = 0; i < request->n_reports; i++) {
         Command__TaskReport *report = request->reports[i];
         struct lease *lease = NULL;
 
         if (r == 0 && report->state == STATE__TASK_STATE__TASK_STOPPED)
-            r = find_lease(core, worker_seq, report->task_id, &lease);
+            r = find_lease(dispatch, worker_seq, report->task_id, &lease);
         if (r == 0 && (!lease || accept_stop(lease, request->session)))
             request->reports[kept++] = report;
         else
@@ -240,24 +243,24 @@ int leases_filter_reports(struct core *core, uint64_t worker_seq, struct rpc *rp
 /* ---- expiry */
 
 /* A lease that was never granted need not run out once its worker is lost. */
-static bool is_over(const struct core *core, const struct lease *lease)
+static bool is_over(const struct dispatch *dispatch, const struct lease *lease)
 {
-    const struct session *session = sessions_find(&core->dispatch.sessions, lease->worker_seq);
+    const struct session *session = sessions_find(&dispatch->sessions, lease->worker_seq);
 
-    return core->now_ms >= lease->expires_ms ||
+    return dispatch->turn->now_ms >= lease->expires_ms ||
            (is_unclaimed(lease) && !lease->is_revoked && session && !session->connected);
 }
 
 /* A lease that is still there after EXPIRE_AGAIN_MS is proposed again, whatever the reason. */
-static void expiry_applied(struct core *core, struct proposal *proposal,
+static void expiry_applied(void *context, struct proposal *proposal,
                            const Command__CommandResult *result)
 {
-    (void)core, (void)proposal, (void)result;
+    (void)context, (void)proposal, (void)result;
 }
 
-static void propose_expiry(struct core *core, const uint64_t *seqs, size_t count)
+static void propose_expiry(struct dispatch *dispatch, const uint64_t *seqs, size_t count)
 {
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(dispatch->core);
     Command__ExpireLeases *body = mem_new(Command__ExpireLeases);
 
     command__expire_leases__init(body);
@@ -265,71 +268,72 @@ static void propose_expiry(struct core *core, const uint64_t *seqs, size_t count
     body->n_task_seqs = count;
     command->body_case = COMMAND__COMMAND__BODY_EXPIRE_LEASES;
     command->expire_leases = body;
-    propose_set_weight(core, propose(core, command, expiry_applied), count);
+    propose_set_weight(dispatch->core, propose(dispatch->core, command, expiry_applied, dispatch),
+                       count);
 }
 
-static void expire(struct core *core)
+static void expire(struct dispatch *dispatch)
 {
-    struct leases *leases = &core->dispatch.leases;
+    struct leases *leases = &dispatch->leases;
     uint64_t seqs[EXPIRE_BATCH];
     size_t count = 0, at = 0;
 
     leases->check_at_ms = UINT64_MAX;
     for (struct lease *lease; (lease = seqmap_next(&leases->by_task, &at));) {
-        if (count < EXPIRE_BATCH && is_over(core, lease)) {
+        if (count < EXPIRE_BATCH && is_over(dispatch, lease)) {
             lease->is_revoked = true;
-            lease->expires_ms = core->now_ms + EXPIRE_AGAIN_MS;
+            lease->expires_ms = dispatch->turn->now_ms + EXPIRE_AGAIN_MS;
             seqs[count++] = lease->task_seq;
         }
         leases->check_at_ms = MIN(leases->check_at_ms, lease->expires_ms);
     }
     if (count > 0)
-        propose_expiry(core, seqs, count);
+        propose_expiry(dispatch, seqs, count);
 }
 
 /* ---- the turn */
 
-int leases_turn(struct core *core)
+int leases_turn(struct dispatch *dispatch)
 {
-    struct leases *leases = &core->dispatch.leases;
-    int r = leases->has_new_tasks ? load_newer(core, false) : 0;
+    struct leases *leases = &dispatch->leases;
+    int r = leases->has_new_tasks ? load_newer(dispatch, false) : 0;
 
     if (r == 0)
-        r = start_round(core);
+        r = start_round(dispatch);
     if (r == 0)
-        r = answer_confirmed(core);
-    if (r == 0 && core->now_ms >= leases->check_at_ms)
-        expire(core);
+        r = answer_confirmed(dispatch);
+    if (r == 0 && dispatch->turn->now_ms >= leases->check_at_ms)
+        expire(dispatch);
     return err_up(r);
 }
 
-uint64_t leases_deadline(const struct core *core)
+uint64_t leases_deadline(const struct dispatch *dispatch)
 {
-    const struct leases *leases = &core->dispatch.leases;
+    const struct leases *leases = &dispatch->leases;
 
     if (!list_is_empty(&leases->calls) &&
-        is_confirmed(core, list_entry(leases->calls.next, struct rpc, link)))
-        return core->now_ms + 1;
-    return MAX(leases->check_at_ms, core->now_ms);
+        is_confirmed(dispatch, list_entry(leases->calls.next, struct rpc, link)))
+        return dispatch->turn->now_ms + 1;
+    return MAX(leases->check_at_ms, dispatch->turn->now_ms);
 }
 
 /* ---- leadership */
 
-int leases_lead(struct core *core)
+int leases_lead(struct dispatch *dispatch)
 {
-    core->dispatch.leases.led_since_ms = core->now_ms;
-    core->dispatch.leases.is_recovered = worker_timeouts_left_ms(core) > 0;
-    return err_up(load_newer(core, true));
+    dispatch->leases.led_since_ms = dispatch->turn->now_ms;
+    dispatch->leases.is_recovered = worker_timeouts_left_ms(dispatch) > 0;
+    return err_up(load_newer(dispatch, true));
 }
 
-void leases_lose(struct core *core)
+void leases_lose(struct dispatch *dispatch)
 {
-    struct leases *leases = &core->dispatch.leases;
+    struct leases *leases = &dispatch->leases;
     size_t at = 0;
 
     list_each (link, &leases->calls) {
         list_remove(link);
-        dispatch_answer_outcome(core, list_entry(link, struct rpc, link),
+        dispatch_answer_outcome(dispatch, list_entry(link, struct rpc, link),
                                 WORKER__OUTCOME__NOT_LEADER);
     }
     for (struct lease *lease; (lease = seqmap_next(&leases->by_task, &at));)

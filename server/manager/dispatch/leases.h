@@ -11,7 +11,7 @@
 #include "scheduler/view/seqmap.h"
 
 struct change;
-struct core;
+struct dispatch;
 struct rpc;
 
 struct leases {
@@ -27,16 +27,16 @@ struct leases {
 void leases_init(struct leases *leases);
 
 /* Call when this manager has become a ready leader, and when it has lost leadership or stops. */
-int leases_lead(struct core *core);
-void leases_lose(struct core *core);
+int leases_lead(struct dispatch *dispatch);
+void leases_lose(struct dispatch *dispatch);
 
 /* Handle a Renew from the current session of this worker. Takes ownership of `rpc`. */
-int leases_accept(struct core *core, uint64_t worker_seq, struct rpc *rpc);
+int leases_accept(struct dispatch *dispatch, uint64_t worker_seq, struct rpc *rpc);
 
 /* Remove from a Report, which is from the current session of this worker, the STOPPED reports that
  * do not prove that an exclusive task has ended. Those tasks' leases expire instead. */
-int leases_filter_reports(struct core *core, uint64_t worker_seq, struct rpc *rpc);
+int leases_filter_reports(struct dispatch *dispatch, uint64_t worker_seq, struct rpc *rpc);
 
 void leases_changed(struct leases *leases, const struct change *change);
-int leases_turn(struct core *core);
-uint64_t leases_deadline(const struct core *core);
+int leases_turn(struct dispatch *dispatch);
+uint64_t leases_deadline(const struct dispatch *dispatch);

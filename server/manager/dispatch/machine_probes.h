@@ -4,11 +4,15 @@
  */
 #pragma once
 
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/dispatch/dispatch.h"
 
 /* On the leader: start suspicions, and send the probes that are due. Completes `rules` for the
  * verdicts of this check. */
-int machine_probes_check(struct core *core, struct liveness_rules *rules);
+int machine_probes_check(struct dispatch *dispatch, struct liveness_rules *rules);
 
 /* Handle a ProbeMachine or MachineProbed frame. Return false for any other. */
-bool machine_probes_receive(struct core *core, const Peer__PeerFrame *frame);
+bool machine_probes_receive(struct dispatch *dispatch, const Peer__PeerFrame *frame);
+
+/* As core_probe_answered(). */
+bool machine_probes_answered(struct dispatch *dispatch, const struct machine_probe *probe,
+                             uint64_t now_ms);

@@ -29,14 +29,14 @@ static void add_image(Prefetch__Order *order, const Ecs__ContainerDefinition *co
 }
 
 /* The worker runs no task of the definition yet, so it gets none of its other secrets. */
-static int add_logins(struct core *core, const Ecs__RegisterTaskDefinitionRequest *spec,
+static int add_logins(struct dispatch *dispatch, const Ecs__RegisterTaskDefinitionRequest *spec,
                       Prefetch__Order *order)
 {
     Ecs__RegisterTaskDefinitionRequest bare = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     Ecs__ContainerDefinition containers[LIMIT_CONTAINERS], *pointers[LIMIT_CONTAINERS];
     Worker__PullResponse found = WORKER__PULL_RESPONSE__INIT;
     scope(settings_record_free) State__Settings *settings = NULL;
-    int r = table_settings(core->txn, &settings);
+    int r = table_settings(dispatch->turn->txn, &settings);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
@@ -50,32 +50,35 @@ static int add_logins(struct core *core, const Ecs__RegisterTaskDefinitionReques
             spec->container_definitions[i]->repository_credentials;
     }
     r = dispatch_add_external_values(
-        core, settings, &(struct secrets_wanted){&bare, spec->execution_role_arn}, &found);
+        dispatch, settings, &(struct secrets_wanted){&bare, spec->execution_role_arn}, &found);
     MOVE_LIST(order, secrets, &found, secrets);
     return err_up(r);
 }
 
 /* It has no images if the definition no longer exists. */
-static int fill_order(struct core *core, const struct fit_candidate *candidate,
+static int fill_order(struct dispatch *dispatch, const struct fit_candidate *candidate,
                       Prefetch__Order *order)
 {
     scope(deployment_record_free) State__Deployment *deployment = NULL;
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     State__ServiceRevision *revision = NULL;
     const Ecs__RegisterTaskDefinitionRequest *spec;
-    int r = table_deployment(core->txn, candidate->service_seq, order->deployment, &deployment);
+    int r = table_deployment(dispatch->turn->txn, candidate->service_seq, order->deployment,
+                             &deployment);
 
     if (r == 0)
-        r = table_task_definition(core->txn, deployment->family, deployment->revision, &definition);
+        r = table_task_definition(dispatch->turn->txn, deployment->family, deployment->revision,
+                                  &definition);
     if (r != 0 || !definition->spec)
         return r < 0 ? err_up(r) : 0;
     spec = definition->spec;
-    r = table_service_revision(core->txn, candidate->service_seq, order->deployment, &revision);
+    r = table_service_revision(dispatch->turn->txn, candidate->service_seq, order->deployment,
+                               &revision);
     for (size_t i = 0; i < spec->n_container_definitions && i < LIMIT_CONTAINERS; i++)
         add_image(order, spec->container_definitions[i], revision);
     message_free((ProtobufCMessage *)revision);
     order->execution_role = mem_string(spec->execution_role_arn ? spec->execution_role_arn : "");
-    return err_up(r < 0 ? r : add_logins(core, spec, order));
+    return err_up(r < 0 ? r : add_logins(dispatch, spec, order));
 }
 
 /* ---- the response */
@@ -100,7 +103,7 @@ static void add_candidate(void *context, const struct fit_candidate *candidate)
         listing->next = *candidate;
 }
 
-int prefetch_calls_answer(struct core *core, uint64_t worker_seq, struct rpc *rpc)
+int prefetch_calls_answer(struct dispatch *dispatch, uint64_t worker_seq, struct rpc *rpc)
 {
     const Prefetch__PrefetchRequest *request = (const Prefetch__PrefetchRequest *)rpc->request;
     scope(message_free) ProtobufCMessage *message =
@@ -112,7 +115,7 @@ int prefetch_calls_answer(struct core *core, uint64_t worker_seq, struct rpc *rp
     for (size_t i = 0; i < request->n_handled; i++)
         if (request->handled[i] != 0 && !seqmap_get(&listing.handled, request->handled[i]))
             seqmap_add(&listing.handled, request->handled[i], &listing);
-    fit_candidates(core->view, worker_seq, add_candidate, &listing);
+    fit_candidates(dispatch->turn->view, worker_seq, add_candidate, &listing);
     seqmap_fini(&listing.handled);
     if (listing.next.deployment_seq) {
         Prefetch__Order *order = (Prefetch__Order *)message_new(&prefetch__order__descriptor);
@@ -120,10 +123,10 @@ int prefetch_calls_answer(struct core *core, uint64_t worker_seq, struct rpc *rp
         listing.response->order = order;
         order->deployment = listing.next.deployment_seq;
         order->service = mem_string(listing.next.service);
-        r = fill_order(core, &listing.next, order);
+        r = fill_order(dispatch, &listing.next, order);
     }
     if (r < 0)
         return err_up(r);
-    core_answer_rpc(core, rpc, steal(message));
+    core_answer_rpc(dispatch->core, rpc, steal(message));
     return 0;
 }

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/dispatch/dispatch.h"
 
 /* Respond to the call, unless this fails. Reads at most one task definition. */
-int prefetch_calls_answer(struct core *core, uint64_t worker_seq, struct rpc *rpc);
+int prefetch_calls_answer(struct dispatch *dispatch, uint64_t worker_seq, struct rpc *rpc);

@@ -32,13 +32,14 @@ static char *instance_arn(struct txn *txn, uint64_t worker_seq)
 }
 
 /* The applied changes are in the open transaction if there is one, and otherwise committed. */
-static char *registered_arn(struct core *core, uint64_t worker_seq)
+static char *registered_arn(struct dispatch *dispatch, uint64_t worker_seq)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
-    if (core->txn)
-        return instance_arn(core->txn, worker_seq);
-    return read_stale(core->config.env, &txn) == 0 ? instance_arn(txn, worker_seq) : mem_string("");
+    if (dispatch->turn->txn)
+        return instance_arn(dispatch->turn->txn, worker_seq);
+    return read_stale(dispatch->config->env, &txn) == 0 ? instance_arn(txn, worker_seq)
+                                                        : mem_string("");
 }
 
 /* ---- two workers at one address: each tracks its fixed ports separately, so both may assign the
@@ -49,15 +50,15 @@ static char *registered_arn(struct core *core, uint64_t worker_seq)
 
 /* Return a worker other than `except` (which may be NULL) that is certainly alive at this address,
  * or NULL. */
-static const struct session *find_neighbour(const struct core *core, const struct session *except,
-                                            const char *address)
+static const struct session *find_neighbour(const struct dispatch *dispatch,
+                                            const struct session *except, const char *address)
 {
-    for (size_t i = 0; i < core->dispatch.sessions.count; i++) {
-        const struct session *other = core->dispatch.sessions.items[i];
+    for (size_t i = 0; i < dispatch->sessions.count; i++) {
+        const struct session *other = dispatch->sessions.items[i];
 
         if (other && other != except && other->connected && other->address &&
             strcmp(other->address, address) == 0 &&
-            core->now_ms < other->last_seen_ms + core->config.worker_lost_ms)
+            dispatch->turn->now_ms < other->last_seen_ms + dispatch->config->worker_lost_ms)
             return other;
     }
     return NULL;
@@ -65,10 +66,10 @@ static const struct session *find_neighbour(const struct core *core, const struc
 
 /* Record the worker's address. Registered workers that share an address may continue. Returns a
  * warning, or "". The caller frees the result. */
-static char *warn_of_address(struct session *session, const struct core *core,
+static char *warn_of_address(struct session *session, const struct dispatch *dispatch,
                              const Worker__RegisterRequest *request)
 {
-    const struct session *other = find_neighbour(core, session, request->address);
+    const struct session *other = find_neighbour(dispatch, session, request->address);
 
     free(session->address);
     free(session->name);
@@ -81,12 +82,12 @@ static char *warn_of_address(struct session *session, const struct core *core,
 
 /* If a new worker may not join at its address, set *out_problem to a message that the caller
  * frees. */
-static int check_address(const struct core *core, const Worker__RegisterRequest *request,
+static int check_address(const struct dispatch *dispatch, const Worker__RegisterRequest *request,
                          char **out_problem)
 {
-    const struct session *other = find_neighbour(core, NULL, request->address);
+    const struct session *other = find_neighbour(dispatch, NULL, request->address);
     uint64_t seq;
-    int r = other ? table_worker_seq(core->txn, request->worker_id, &seq) : 0;
+    int r = other ? table_worker_seq(dispatch->turn->txn, request->worker_id, &seq) : 0;
 
     if (r == TABLE_ABSENT)
         *out_problem = mem_format("the worker %s runs with --address %s: " SHARED_ADDRESS_ADVICE,
@@ -95,43 +96,45 @@ static int check_address(const struct core *core, const Worker__RegisterRequest 
 }
 
 /* Respond that the worker is registered; it is in the tables. */
-static void confirm_registration(struct core *core, struct rpc *rpc, uint64_t worker_seq)
+static void confirm_registration(struct dispatch *dispatch, struct rpc *rpc, uint64_t worker_seq)
 {
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
-    Worker__RegisterResponse *response = dispatch_register_response(core, WORKER__OUTCOME__OK);
-    struct session *session = sessions_get(&core->dispatch.sessions, worker_seq);
+    Worker__RegisterResponse *response = dispatch_register_response(dispatch, WORKER__OUTCOME__OK);
+    struct session *session = sessions_get(&dispatch->sessions, worker_seq);
 
     if (!session->connected || session->number != request->session)
         session->liveness = (struct liveness){0};
-    liveness_agent_called(&session->liveness, core->now_ms);
+    liveness_agent_called(&session->liveness, dispatch->turn->now_ms);
     free(session->probe_address);
     session->probe_address = mem_string(request->address);
     session->number = request->session;
-    session->last_seen_ms = core->now_ms;
+    session->last_seen_ms = dispatch->turn->now_ms;
     session->losing = session->is_outdated = false;
     session->connected = true;
     session->is_back = true;
     session->is_rejoining = true;
-    session->members = dispatch_managers_index(core);
+    session->members = dispatch_managers_index(dispatch);
     free(response->message);
-    response->message = warn_of_address(session, core, request);
+    response->message = warn_of_address(session, dispatch, request);
     free(response->container_instance_arn);
-    response->container_instance_arn = registered_arn(core, worker_seq);
-    core_answer_rpc(core, rpc, &response->base);
+    response->container_instance_arn = registered_arn(dispatch, worker_seq);
+    core_answer_rpc(dispatch->core, rpc, &response->base);
 }
 
-static void refuse(struct core *core, struct rpc *rpc, char *message)
+static void refuse(struct dispatch *dispatch, struct rpc *rpc, char *message)
 {
-    Worker__RegisterResponse *response = dispatch_register_response(core, WORKER__OUTCOME__REFUSED);
+    Worker__RegisterResponse *response =
+        dispatch_register_response(dispatch, WORKER__OUTCOME__REFUSED);
 
     free(response->message);
     response->message = message;
-    core_answer_rpc(core, rpc, &response->base);
+    core_answer_rpc(dispatch->core, rpc, &response->base);
 }
 
-static void register_applied(struct core *core, struct proposal *proposal,
+static void register_applied(void *context, struct proposal *proposal,
                              const Command__CommandResult *result)
 {
+    struct dispatch *dispatch = context;
     struct rpc *rpc;
 
     if (list_is_empty(&proposal->rpcs))
@@ -139,14 +142,14 @@ static void register_applied(struct core *core, struct proposal *proposal,
     rpc = list_entry(proposal->rpcs.next, struct rpc, link);
     list_remove(&rpc->link);
     if (!result) {
-        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__NOT_LEADER);
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__NOT_LEADER);
         return;
     }
     if (result->problem) {
-        refuse(core, rpc, mem_string(result->problem->text));
+        refuse(dispatch, rpc, mem_string(result->problem->text));
         return;
     }
-    confirm_registration(core, rpc, result->seq);
+    confirm_registration(dispatch, rpc, result->seq);
 }
 
 /* ---- environment files: a worker without its own can fetch them if this manager has an object
@@ -162,19 +165,20 @@ static bool names_files(Ecs__Attribute *const *attributes, size_t count)
     return false;
 }
 
-static bool gets_files(const struct core *core, const Worker__RegisterRequest *request)
+static bool gets_files(const struct dispatch *dispatch, const Worker__RegisterRequest *request)
 {
-    return core->config.has_store && request->fetches_files &&
+    return dispatch->config->has_store && request->fetches_files &&
            request->n_attributes < LIMIT_ATTRIBUTES &&
            !names_files(request->attributes, request->n_attributes);
 }
 
 /* Operators may have added or removed the store since the worker registered. */
-static bool is_up_to_date(const struct core *core, const Worker__RegisterRequest *request,
+static bool is_up_to_date(const struct dispatch *dispatch, const Worker__RegisterRequest *request,
                           const State__Worker *worker)
 {
     return names_files(worker->attributes, worker->n_attributes) ==
-           (names_files(request->attributes, request->n_attributes) || gets_files(core, request));
+           (names_files(request->attributes, request->n_attributes) ||
+            gets_files(dispatch, request));
 }
 
 static Ecs__Attribute *make_attribute(const char *name, const char *value)
@@ -192,31 +196,31 @@ static Ecs__Attribute *make_attribute(const char *name, const char *value)
 /* Find this exact registration in the tables by its session number, which the agent chooses at
  * random on each start. *out_seq is 0 if it is not there, or if the worker is being declared
  * lost. */
-static int find_registered(struct core *core, const struct rpc *rpc, uint64_t *out_seq)
+static int find_registered(struct dispatch *dispatch, const struct rpc *rpc, uint64_t *out_seq)
 {
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
     State__Worker *worker = NULL;
     struct session *session;
-    int r = sessions_identify(&core->dispatch.sessions, core->txn, request->worker_id,
+    int r = sessions_identify(&dispatch->sessions, dispatch->turn->txn, request->worker_id,
                               request->session, &session);
 
     *out_seq = 0;
     if (r < 0 || !session || session->losing)
         return err_up(r);
-    r = table_worker(core->txn, session->worker_seq, &worker);
+    r = table_worker(dispatch->turn->txn, session->worker_seq, &worker);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     if (strcmp(worker->key, rpc->key) == 0 && worker->removed_ms == 0 &&
-        is_up_to_date(core, request, worker))
+        is_up_to_date(dispatch, request, worker))
         *out_seq = worker->seq;
     state__worker__free_unpacked(worker, NULL);
     return 0;
 }
 
-static void propose_worker(struct core *core, struct rpc *rpc)
+static void propose_worker(struct dispatch *dispatch, struct rpc *rpc)
 {
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(dispatch->core);
     Command__RegisterWorker *body = mem_new(Command__RegisterWorker);
 
     command__register_worker__init(body);
@@ -235,25 +239,25 @@ static void propose_worker(struct core *core, struct rpc *rpc)
     for (size_t i = 0; i < request->n_attributes; i++)
         body->attributes[body->n_attributes++] =
             make_attribute(request->attributes[i]->name, request->attributes[i]->value);
-    if (gets_files(core, request))
+    if (gets_files(dispatch, request))
         body->attributes[body->n_attributes++] = make_attribute(env_files_attribute, "");
     body->n_resources = request->n_resources;
     body->resources = quantities_copy(request->resources, request->n_resources);
     command->body_case = COMMAND__COMMAND__BODY_REGISTER_WORKER;
     command->register_worker = body;
-    list_append(&propose(core, command, register_applied)->rpcs, &rpc->link);
+    list_append(&propose(dispatch->core, command, register_applied, dispatch)->rpcs, &rpc->link);
 }
 
 /* Check whether the cluster exists for a worker to join; "default" is created for its first worker.
  * A worker without a cluster retries constantly, so this is checked without a log entry. */
-static int has_cluster(struct core *core, const char *name, bool *out)
+static int has_cluster(struct dispatch *dispatch, const char *name, bool *out)
 {
     State__Cluster *cluster = NULL;
     int r = 0;
 
     *out = !*name || strcmp(name, "default") == 0;
     if (!*out)
-        r = table_cluster_by_name(core->txn, name, &cluster);
+        r = table_cluster_by_name(dispatch->turn->txn, name, &cluster);
     if (cluster) {
         *out = cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE;
         state__cluster__free_unpacked(cluster, NULL);
@@ -262,14 +266,14 @@ static int has_cluster(struct core *core, const char *name, bool *out)
 }
 
 /* If this worker may not register, set *out_problem to a message that the caller frees. */
-static int check_registration(struct core *core, const Worker__RegisterRequest *request,
+static int check_registration(struct dispatch *dispatch, const Worker__RegisterRequest *request,
                               char **out_problem)
 {
     bool exists = false;
-    int r = has_cluster(core, request->cluster, &exists);
+    int r = has_cluster(dispatch, request->cluster, &exists);
 
     if (r == 0 && exists)
-        return err_up(check_address(core, request, out_problem));
+        return err_up(check_address(dispatch, request, out_problem));
     if (r == 0)
         *out_problem = mem_format("there is no cluster \"%.255s\": create it, or start this worker "
                                   "with another --cluster",
@@ -277,21 +281,21 @@ static int check_registration(struct core *core, const Worker__RegisterRequest *
     return err_up(r);
 }
 
-int dispatch_register(struct core *core, struct rpc *rpc)
+int dispatch_register(struct dispatch *dispatch, struct rpc *rpc)
 {
     char *problem = NULL;
     uint64_t seq;
-    int r = find_registered(core, rpc, &seq);
+    int r = find_registered(dispatch, rpc, &seq);
 
     if (r == 0 && seq == 0)
-        r = check_registration(core, (const Worker__RegisterRequest *)rpc->request, &problem);
+        r = check_registration(dispatch, (const Worker__RegisterRequest *)rpc->request, &problem);
     if (r < 0)
         return err_up(r);
     if (seq != 0)
-        confirm_registration(core, rpc, seq);
+        confirm_registration(dispatch, rpc, seq);
     else if (problem)
-        refuse(core, rpc, problem);
+        refuse(dispatch, rpc, problem);
     else
-        propose_worker(core, rpc);
+        propose_worker(dispatch, rpc);
     return 0;
 }

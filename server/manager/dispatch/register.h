@@ -4,8 +4,11 @@
  */
 #pragma once
 
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/dispatch/dispatch.h"
 
 /* Answer this Register, immediately or once its command is applied. Call within a turn. Takes
  * ownership of `rpc`. */
-int dispatch_register(struct core *core, struct rpc *rpc);
+int dispatch_register(struct dispatch *dispatch, struct rpc *rpc);
+
+/* Answer this Certify, which comes before a worker's first Register (worker_certificates.c). */
+int dispatch_certify(struct dispatch *dispatch, struct rpc *rpc);

@@ -5,6 +5,7 @@
 #include "proto/limits/rpc.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
+#include "server/manager/consensus/core/core_level.h"
 #include "server/manager/dispatch/assignments.h"
 
 enum {
@@ -20,9 +21,11 @@ static bool is_refused(const Command__CommandResult *result, uint64_t worker_seq
     return false;
 }
 
-static void reports_applied(struct core *core, struct proposal *proposal,
+static void reports_applied(void *context, struct proposal *proposal,
                             const Command__CommandResult *result)
 {
+    struct dispatch *dispatch = context;
+
     list_each (link, &proposal->rpcs) {
         struct rpc *rpc = list_entry(link, struct rpc, link);
         Worker__Outcome outcome = WORKER__OUTCOME__OK;
@@ -32,19 +35,19 @@ static void reports_applied(struct core *core, struct proposal *proposal,
             outcome = WORKER__OUTCOME__NOT_LEADER;
         else if (result->problem || is_refused(result, rpc->worker_seq))
             outcome = WORKER__OUTCOME__REGISTER;
-        dispatch_answer_outcome(core, rpc, outcome);
+        dispatch_answer_outcome(dispatch, rpc, outcome);
     }
 }
 
 /* Find out whether applying the report would change anything. */
-static int changes_anything(struct core *core, Command__TaskReport *report, bool *out)
+static int changes_anything(struct dispatch *dispatch, Command__TaskReport *report, bool *out)
 {
     State__TaskStatus *status = NULL;
     uint64_t seq;
-    int r = table_task_seq(core->txn, report->task_id, &seq);
+    int r = table_task_seq(dispatch->turn->txn, report->task_id, &seq);
 
     if (r == 0)
-        r = table_task_status(core->txn, seq, &status);
+        r = table_task_status(dispatch->turn->txn, seq, &status);
     if (r < 0)
         return err_up(r);
     *out = r == 0 && report_changes_task(status, report);
@@ -55,7 +58,7 @@ static int changes_anything(struct core *core, Command__TaskReport *report, bool
 
 /* A reconnecting worker reports all its tasks. Drop the reports with nothing new: they are in the
  * tables, so a majority has them. */
-static int drop_known(struct core *core, struct rpc *rpc)
+static int drop_known(struct dispatch *dispatch, struct rpc *rpc)
 {
     Worker__ReportRequest *request = (Worker__ReportRequest *)rpc->request;
     size_t kept = 0;
@@ -66,7 +69,7 @@ static int drop_known(struct core *core, struct rpc *rpc)
         bool is_new = true;
 
         if (r == 0)
-            r = changes_anything(core, report, &is_new);
+            r = changes_anything(dispatch, report, &is_new);
         if (is_new)
             request->reports[kept++] = report;
         else
@@ -76,22 +79,22 @@ static int drop_known(struct core *core, struct rpc *rpc)
     return err_up(r);
 }
 
-int dispatch_report_add(struct core *core, const struct session *session, struct rpc *rpc,
+int dispatch_report_add(struct dispatch *dispatch, const struct session *session, struct rpc *rpc,
                         struct list *reports)
 {
     const Worker__ReportRequest *request = (const Worker__ReportRequest *)rpc->request;
     int r;
 
     if (request->n_reports > LIMIT_REPORTS) {
-        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__REFUSED);
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__REFUSED);
         return 0;
     }
     rpc->worker_seq = session->worker_seq;
-    r = session->is_rejoining ? drop_known(core, rpc) : 0;
+    r = session->is_rejoining ? drop_known(dispatch, rpc) : 0;
     if (r < 0 || request->n_reports > 0)
         list_append(reports, &rpc->link);
     else
-        dispatch_answer_outcome(core, rpc, WORKER__OUTCOME__OK);
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__OK);
     return err_up(r);
 }
 
@@ -99,13 +102,14 @@ int dispatch_report_add(struct core *core, const struct session *session, struct
 
 /* Move the reports out of the request, dropping fields from newer workers that the log may not
  * contain. */
-static Command__ReportTasks *take_body(const struct core *core, struct rpc *rpc)
+static Command__ReportTasks *take_body(const struct dispatch *dispatch, struct rpc *rpc)
 {
     Worker__ReportRequest *request = (Worker__ReportRequest *)rpc->request;
     Command__ReportTasks *body = mem_new(Command__ReportTasks);
 
     for (size_t i = 0; i < request->n_reports; i++)
-        level_trim(&core->config.levels, core->level.now, &request->reports[i]->base);
+        level_trim(&dispatch->config->levels, core_level_now(dispatch->core),
+                   &request->reports[i]->base);
     command__report_tasks__init(body);
     body->worker_seq = rpc->worker_seq;
     body->session = request->session;
@@ -133,20 +137,20 @@ static size_t batch_size(const struct list *reports)
     return count;
 }
 
-static void propose_one(struct core *core, struct list *reports)
+static void propose_one(struct dispatch *dispatch, struct list *reports)
 {
     struct rpc *rpc = list_entry(reports->next, struct rpc, link);
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(dispatch->core);
 
     command->body_case = COMMAND__COMMAND__BODY_REPORT_TASKS;
-    command->report_tasks = take_body(core, rpc);
+    command->report_tasks = take_body(dispatch, rpc);
     list_remove(&rpc->link);
-    list_append(&propose(core, command, reports_applied)->rpcs, &rpc->link);
+    list_append(&propose(dispatch->core, command, reports_applied, dispatch)->rpcs, &rpc->link);
 }
 
-static void propose_batch(struct core *core, struct list *reports, size_t count)
+static void propose_batch(struct dispatch *dispatch, struct list *reports, size_t count)
 {
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(dispatch->core);
     Command__ReportWorkers *body = mem_new(Command__ReportWorkers);
     struct list rpcs;
 
@@ -156,23 +160,23 @@ static void propose_batch(struct core *core, struct list *reports, size_t count)
     while (body->n_workers < count) {
         struct list *link = reports->next;
 
-        body->workers[body->n_workers++] = take_body(core, list_entry(link, struct rpc, link));
+        body->workers[body->n_workers++] = take_body(dispatch, list_entry(link, struct rpc, link));
         list_remove(link);
         list_append(&rpcs, link);
     }
     command->body_case = COMMAND__COMMAND__BODY_REPORT_WORKERS;
     command->report_workers = body;
-    list_splice(&propose(core, command, reports_applied)->rpcs, &rpcs);
+    list_splice(&propose(dispatch->core, command, reports_applied, dispatch)->rpcs, &rpcs);
 }
 
-void dispatch_report(struct core *core, struct list *reports)
+void dispatch_report(struct dispatch *dispatch, struct list *reports)
 {
     while (!list_is_empty(reports)) {
         size_t count = batch_size(reports);
 
         if (count == 1)
-            propose_one(core, reports);
+            propose_one(dispatch, reports);
         else
-            propose_batch(core, reports, count);
+            propose_batch(dispatch, reports, count);
     }
 }

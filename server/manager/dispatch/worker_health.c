@@ -18,10 +18,10 @@ static bool has_changed(const struct session *session, const char *impairment)
 }
 
 /* If the command was not applied, the worker's next Pull proposes it again. */
-static void applied(struct core *core, struct proposal *proposal,
-                    const Command__CommandResult *result)
+static void applied(void *context, struct proposal *proposal, const Command__CommandResult *result)
 {
-    struct session *session = sessions_find(&core->dispatch.sessions, proposal->worker_seqs[0]);
+    struct dispatch *dispatch = context;
+    struct session *session = sessions_find(&dispatch->sessions, proposal->worker_seqs[0]);
 
     if (!session || (result && !result->problem))
         return;
@@ -29,9 +29,9 @@ static void applied(struct core *core, struct proposal *proposal,
     session->impairment = NULL;
 }
 
-static void report(struct core *core, const struct session *session)
+static void report(struct dispatch *dispatch, const struct session *session)
 {
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(dispatch->core);
     Command__ReportHealth *body = mem_new(Command__ReportHealth);
     struct proposal *proposal;
 
@@ -41,27 +41,27 @@ static void report(struct core *core, const struct session *session)
     body->impairment = mem_string(session->impairment);
     command->body_case = COMMAND__COMMAND__BODY_REPORT_HEALTH;
     command->report_health = body;
-    proposal = propose(core, command, applied);
+    proposal = propose(dispatch->core, command, applied, dispatch);
     proposal->worker_seqs = mem_copy(&session->worker_seq, sizeof session->worker_seq);
     proposal->worker_count = 1;
 }
 
-void health_record(struct core *core, struct session *session, const char *impairment)
+void health_record(struct dispatch *dispatch, struct session *session, const char *impairment)
 {
-    if (!has_changed(session, impairment) || core->now_ms < session->health_due_ms)
+    if (!has_changed(session, impairment) || dispatch->turn->now_ms < session->health_due_ms)
         return;
     free(session->impairment);
     session->impairment = mem_string(impairment);
-    session->health_due_ms = core->now_ms + REPORT_INTERVAL_MS;
-    report(core, session);
+    session->health_due_ms = dispatch->turn->now_ms + REPORT_INTERVAL_MS;
+    report(dispatch, session);
 }
 
-void health_record_agent_silent(struct core *core, struct session *session)
+void health_record_agent_silent(struct dispatch *dispatch, struct session *session)
 {
     free(session->impairment);
     session->impairment = mem_string(agent_silent);
     session->health_due_ms = 0;
-    report(core, session);
+    report(dispatch, session);
 }
 
 bool health_is_agent_silent(const struct session *session)

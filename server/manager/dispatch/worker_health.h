@@ -4,13 +4,13 @@
  */
 #pragma once
 
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/dispatch/dispatch.h"
 
 /* Record what prevents this worker from starting tasks, or "" if nothing does. Proposed at most
  * once every few seconds per worker. */
-void health_record(struct core *core, struct session *session, const char *impairment);
+void health_record(struct dispatch *dispatch, struct session *session, const char *impairment);
 
 /* Mark the worker as impaired, because its machine answers and its agent does not. Operators then
  * see that, and new tasks avoid it. The agent's next Pull replaces the mark. */
-void health_record_agent_silent(struct core *core, struct session *session);
+void health_record_agent_silent(struct dispatch *dispatch, struct session *session);
 bool health_is_agent_silent(const struct session *session);

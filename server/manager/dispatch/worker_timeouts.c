@@ -27,12 +27,14 @@ enum {
 };
 
 /* Workers that the command did not declare lost may be proposed again. */
-static void lose_applied(struct core *core, struct proposal *proposal,
+static void lose_applied(void *context, struct proposal *proposal,
                          const Command__CommandResult *result)
 {
+    struct dispatch *dispatch = context;
+
     (void)result;
     for (size_t i = 0; i < proposal->worker_count; i++) {
-        struct session *session = sessions_find(&core->dispatch.sessions, proposal->worker_seqs[i]);
+        struct session *session = sessions_find(&dispatch->sessions, proposal->worker_seqs[i]);
 
         if (session)
             session->losing = false;
@@ -46,24 +48,24 @@ struct silent {
     size_t tasks; /* Total tasks of these workers. */
 };
 
-static bool is_adaptive(const struct core *core)
+static bool is_adaptive(const struct dispatch *dispatch)
 {
-    return core->config.worker_lost_max_ms != 0;
+    return dispatch->config->worker_lost_max_ms != 0;
 }
 
 /* Return for how long all of these workers have been silent. */
-static unsigned silence_of(const struct core *core, const struct silent *silent)
+static unsigned silence_of(const struct dispatch *dispatch, const struct silent *silent)
 {
     uint64_t since_ms = 0;
 
-    if (!is_adaptive(core))
-        return core->config.worker_lost_ms;
+    if (!is_adaptive(dispatch))
+        return dispatch->config->worker_lost_ms;
     for (size_t i = 0; i < silent->count; i++) {
         since_ms = MAX(since_ms, silent->sessions[i]->last_seen_ms);
         if (silent->verdict == LIVENESS_UNREACHABLE)
             since_ms = MAX(since_ms, silent->sessions[i]->liveness.answered_ms);
     }
-    return (unsigned)(core->now_ms - since_ms);
+    return (unsigned)(dispatch->turn->now_ms - since_ms);
 }
 
 static const char *const reasons[LIVENESS_LOSSES] = {
@@ -72,10 +74,10 @@ static const char *const reasons[LIVENESS_LOSSES] = {
     [LIVENESS_AGENT_GONE] = "its machine answers, but its agent has been silent",
 };
 
-static void lose(struct core *core, const struct silent *silent)
+static void lose(struct dispatch *dispatch, const struct silent *silent)
 {
     size_t count = silent->count;
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(dispatch->core);
     Command__LoseWorkers *body = mem_new(Command__LoseWorkers);
     struct proposal *proposal;
     uint64_t *seqs;
@@ -91,34 +93,34 @@ static void lose(struct core *core, const struct silent *silent)
         body->sessions[body->n_sessions++] = session->number;
         session->losing = true;
     }
-    body->silent_ms = silence_of(core, silent);
+    body->silent_ms = silence_of(dispatch, silent);
     body->reason = mem_format("%s for %u ms", reasons[silent->verdict], (unsigned)body->silent_ms);
     command->body_case = COMMAND__COMMAND__BODY_LOSE_WORKERS;
     command->lose_workers = body;
     seqs = mem_copy(body->worker_seqs, count * sizeof *seqs);
-    proposal = propose(core, command, lose_applied);
+    proposal = propose(dispatch->core, command, lose_applied, dispatch);
     proposal->worker_seqs = seqs;
     proposal->worker_count = count;
-    propose_set_weight(core, proposal, silent->tasks);
+    propose_set_weight(dispatch->core, proposal, silent->tasks);
 }
 
-static int add_silent(struct core *core, struct session *session, struct silent *silent)
+static int add_silent(struct dispatch *dispatch, struct session *session, struct silent *silent)
 {
     State__WorkerUsage *usage = NULL;
     int r;
 
-    if (propose_should_wait(core)) {
-        core->dispatch.timeouts.more = true;
+    if (propose_should_wait(dispatch->core)) {
+        dispatch->timeouts.more = true;
         return 0;
     }
-    r = table_worker_usage(core->txn, session->worker_seq, &usage);
+    r = table_worker_usage(dispatch->turn->txn, session->worker_seq, &usage);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     silent->sessions[silent->count++] = session;
     silent->tasks += (size_t)usage->running_tasks + usage->pending_tasks;
     state__worker_usage__free_unpacked(usage, NULL);
     if (silent->count == LOSE_BATCH || silent->tasks >= LOSE_TASKS) {
-        lose(core, silent);
+        lose(dispatch, silent);
         *silent = (struct silent){.verdict = silent->verdict};
     }
     return 0;
@@ -126,23 +128,23 @@ static int add_silent(struct core *core, struct session *session, struct silent 
 
 /* With spread reconnects (assignments.c), a worker is back within two thirds of the interval. A
  * later one shows that the mass reconnect is delayed, so silence means nothing yet. */
-static void note_stragglers(struct core *core, uint64_t late)
+static void note_stragglers(struct dispatch *dispatch, uint64_t late)
 {
-    uint64_t led_ms = core->now_ms - core->dispatch.timeouts.started_ms;
-    uint64_t interval_ms = core->config.worker_lost_ms;
-    bool is_overdue = core->dispatch.connected > SESSIONS_CROWD && 3 * led_ms > 2 * interval_ms &&
+    uint64_t led_ms = dispatch->turn->now_ms - dispatch->timeouts.started_ms;
+    uint64_t interval_ms = dispatch->config->worker_lost_ms;
+    bool is_overdue = dispatch->connected > SESSIONS_CROWD && 3 * led_ms > 2 * interval_ms &&
                       led_ms < STRAGGLE_MS;
-    uint64_t *straggled_ms = &core->dispatch.timeouts.straggled_ms;
+    uint64_t *straggled_ms = &dispatch->timeouts.straggled_ms;
 
     if (late > STALLED_MS && *straggled_ms > 0)
-        *straggled_ms = MIN(*straggled_ms + late, core->now_ms);
-    for (size_t seq = 0; seq < core->dispatch.sessions.count; seq++) {
-        struct session *session = core->dispatch.sessions.items[seq];
+        *straggled_ms = MIN(*straggled_ms + late, dispatch->turn->now_ms);
+    for (size_t seq = 0; seq < dispatch->sessions.count; seq++) {
+        struct session *session = dispatch->sessions.items[seq];
 
         if (!session || !session->is_inherited)
             continue;
         if (session->is_back && is_overdue)
-            *straggled_ms = core->now_ms;
+            *straggled_ms = dispatch->turn->now_ms;
         session->is_inherited = session->connected && !session->is_back;
     }
 }
@@ -156,18 +158,18 @@ struct check {
     struct silent lost[LIVENESS_LOSSES]; /* By verdict. */
 };
 
-static enum liveness_verdict judge(const struct core *core, const struct session *session,
+static enum liveness_verdict judge(const struct dispatch *dispatch, const struct session *session,
                                    const struct liveness_rules *rules)
 {
     uint64_t silent_ms =
-        core->now_ms - MAX(session->last_seen_ms, core->dispatch.timeouts.straggled_ms);
+        dispatch->turn->now_ms - MAX(session->last_seen_ms, dispatch->timeouts.straggled_ms);
     enum liveness_verdict verdict;
 
     if (session->losing ||
-        (!session->is_back && core->now_ms < core->dispatch.timeouts.return_until_ms))
+        (!session->is_back && dispatch->turn->now_ms < dispatch->timeouts.return_until_ms))
         return LIVENESS_ALIVE;
-    if (!is_adaptive(core))
-        return silent_ms < core->config.worker_lost_ms ? LIVENESS_ALIVE : LIVENESS_TIMED_OUT;
+    if (!is_adaptive(dispatch))
+        return silent_ms < dispatch->config->worker_lost_ms ? LIVENESS_ALIVE : LIVENESS_TIMED_OUT;
     verdict = liveness_judge(&session->liveness, rules, silent_ms);
     /* An agent that has not found this leader yet cannot refute a suspicion. */
     return verdict == LIVENESS_UNREACHABLE && !session->is_back ? LIVENESS_ALIVE : verdict;
@@ -175,65 +177,69 @@ static enum liveness_verdict judge(const struct core *core, const struct session
 
 /* Report that only the agent is silent, unless an experiment simulates a power loss there: then the
  * kernel answers, but the tasks are dead. */
-static int handle_silent_agent(struct core *core, struct session *session, struct check *check)
+static int handle_silent_agent(struct dispatch *dispatch, struct session *session,
+                               struct check *check)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
     bool is_off = false;
-    int r = table_worker(core->txn, session->worker_seq, &worker);
+    int r = table_worker(dispatch->turn->txn, session->worker_seq, &worker);
 
     if (r == 0)
-        r = injections_cut_power(core->txn, worker->id, &is_off);
+        r = injections_cut_power(dispatch->turn->txn, worker->id, &is_off);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     if (is_off)
-        return err_up(add_silent(core, session, &check->lost[LIVENESS_TIMED_OUT]));
+        return err_up(add_silent(dispatch, session, &check->lost[LIVENESS_TIMED_OUT]));
     log_warning("worker.agent_silent worker=\"%s\" lost_after_ms=%u", worker->name,
-                core->config.worker_lost_max_ms);
-    health_record_agent_silent(core, session);
+                dispatch->config->worker_lost_max_ms);
+    health_record_agent_silent(dispatch, session);
     return 0;
 }
 
-static int check_session(struct core *core, struct session *session, struct check *check)
+static int check_session(struct dispatch *dispatch, struct session *session, struct check *check)
 {
     enum liveness_verdict verdict;
-    int r = pulls_heartbeat(core, session);
+    int r = pulls_heartbeat(dispatch, session);
 
     if (r < 0)
         return err_up(r);
     if (check->stalled_ms > 0) {
-        session->last_seen_ms = MIN(session->last_seen_ms + check->stalled_ms, core->now_ms);
-        liveness_excuse(&session->liveness, core->now_ms, check->stalled_ms);
+        session->last_seen_ms =
+            MIN(session->last_seen_ms + check->stalled_ms, dispatch->turn->now_ms);
+        liveness_excuse(&session->liveness, dispatch->turn->now_ms, check->stalled_ms);
     }
-    verdict = judge(core, session, &check->rules);
+    verdict = judge(dispatch, session, &check->rules);
     if (verdict == LIVENESS_ALIVE)
         return 0;
     if (verdict != LIVENESS_AGENT_SILENT)
-        return err_up(add_silent(core, session, &check->lost[verdict]));
-    if (health_is_agent_silent(session) || propose_should_wait(core))
+        return err_up(add_silent(dispatch, session, &check->lost[verdict]));
+    if (health_is_agent_silent(session) || propose_should_wait(dispatch->core))
         return 0;
-    return err_up(handle_silent_agent(core, session, check));
+    return err_up(handle_silent_agent(dispatch, session, check));
 }
 
-static void check_init(struct check *check, struct core *core)
+static void check_init(struct check *check, struct dispatch *dispatch)
 {
-    struct worker_timeouts *timeouts = &core->dispatch.timeouts;
-    uint64_t since_ms = core->now_ms - timeouts->checked_ms;
-    uint64_t late_ms = core->now_ms - MIN(worker_timeouts_deadline(core), core->now_ms);
+    struct worker_timeouts *timeouts = &dispatch->timeouts;
+    uint64_t since_ms = dispatch->turn->now_ms - timeouts->checked_ms;
+    uint64_t late_ms =
+        dispatch->turn->now_ms - MIN(worker_timeouts_deadline(dispatch), dispatch->turn->now_ms);
     /* Workers stay with a deposed leader until its election timeout has passed. */
-    uint64_t election_ms = raft_node_election_ms(core->raft) - core->config.election_ms;
+    uint64_t election_ms =
+        raft_node_election_ms(dispatch->turn->raft) - dispatch->config->election_ms;
 
-    peak_add(&timeouts->late, core->now_ms, MIN(late_ms, STALLED_MS));
+    peak_add(&timeouts->late, dispatch->turn->now_ms, MIN(late_ms, STALLED_MS));
     *check = (struct check){
-        .rules = {.now_ms = core->now_ms,
-                  .min_ms = core->config.worker_lost_min_ms,
-                  .max_ms = core->config.worker_lost_max_ms,
-                  .timeout_ms = core->config.worker_lost_ms + election_ms,
-                  .heartbeat_ms = core->config.worker_heartbeat_ms,
-                  .late_ms = peak_ms(&timeouts->late, core->now_ms)},
+        .rules = {.now_ms = dispatch->turn->now_ms,
+                  .min_ms = dispatch->config->worker_lost_min_ms,
+                  .max_ms = dispatch->config->worker_lost_max_ms,
+                  .timeout_ms = dispatch->config->worker_lost_ms + election_ms,
+                  .heartbeat_ms = dispatch->config->worker_heartbeat_ms,
+                  .late_ms = peak_ms(&timeouts->late, dispatch->turn->now_ms)},
     };
     if (since_ms > STALLED_MS)
         check->stalled_ms = since_ms;
-    else if (is_adaptive(core) && late_ms >= LATE_MS)
+    else if (is_adaptive(dispatch) && late_ms >= LATE_MS)
         check->stalled_ms = late_ms;
     for (int verdict = 0; verdict < LIVENESS_LOSSES; verdict++)
         check->lost[verdict].verdict = (enum liveness_verdict)verdict;
@@ -241,90 +247,92 @@ static void check_init(struct check *check, struct core *core)
 
 /* ---- the grace period for reconnecting */
 
-static int set_grace_period(struct core *core, struct txn *txn, uint64_t until_ms)
+static int set_grace_period(struct dispatch *dispatch, struct txn *txn, uint64_t until_ms)
 {
     bool is_active = until_ms != 0;
 
-    core->dispatch.timeouts.return_until_ms = until_ms;
-    if (is_active == core->dispatch.timeouts.is_stored)
+    dispatch->timeouts.return_until_ms = until_ms;
+    if (is_active == dispatch->timeouts.is_stored)
         return 0;
-    core->dispatch.timeouts.is_stored = is_active;
+    dispatch->timeouts.is_stored = is_active;
     return err_up(log_alone_put(txn, is_active));
 }
 
-int worker_timeouts_load(struct core *core, struct txn *txn)
+int worker_timeouts_load(struct dispatch *dispatch, struct txn *txn)
 {
-    int r = log_alone_get(txn, &core->dispatch.timeouts.is_stored);
+    int r = log_alone_get(txn, &dispatch->timeouts.is_stored);
 
-    core->dispatch.timeouts.return_until_ms =
-        core->dispatch.timeouts.is_stored ? core->now_ms + RETURN_MS : 0;
+    dispatch->timeouts.return_until_ms =
+        dispatch->timeouts.is_stored ? dispatch->turn->now_ms + RETURN_MS : 0;
     return err_up(r);
 }
 
-uint32_t worker_timeouts_left_ms(const struct core *core)
+uint32_t worker_timeouts_left_ms(const struct dispatch *dispatch)
 {
-    uint64_t until_ms = core->dispatch.timeouts.return_until_ms;
+    uint64_t until_ms = dispatch->timeouts.return_until_ms;
 
-    return until_ms > core->now_ms ? (uint32_t)(until_ms - core->now_ms) : 0;
+    return until_ms > dispatch->turn->now_ms ? (uint32_t)(until_ms - dispatch->turn->now_ms) : 0;
 }
 
-int worker_timeouts_adopt(struct core *core, uint32_t left_ms)
+int worker_timeouts_adopt(struct dispatch *dispatch, uint32_t left_ms)
 {
-    return err_up(set_grace_period(core, core->txn, left_ms ? core->now_ms + left_ms : 0));
+    return err_up(set_grace_period(dispatch, dispatch->turn->txn,
+                                   left_ms ? dispatch->turn->now_ms + left_ms : 0));
 }
 
 /* ---- the leader's part */
 
-int worker_timeouts_check(struct core *core)
+int worker_timeouts_check(struct dispatch *dispatch)
 {
-    uint64_t late = core->now_ms - core->dispatch.timeouts.checked_ms;
+    uint64_t late = dispatch->turn->now_ms - dispatch->timeouts.checked_ms;
     struct check check;
-    int r = worker_timeouts_left_ms(core) ? 0 : set_grace_period(core, core->txn, 0);
+    int r =
+        worker_timeouts_left_ms(dispatch) ? 0 : set_grace_period(dispatch, dispatch->turn->txn, 0);
 
-    check_init(&check, core);
-    core->dispatch.timeouts.checked_ms = core->now_ms;
-    core->dispatch.timeouts.more = false;
-    core->dispatch.connected = sessions_connected(&core->dispatch.sessions);
-    core->dispatch.awaited = sessions_awaited(&core->dispatch.sessions);
-    note_stragglers(core, late);
-    if (r == 0 && is_adaptive(core) && core->config.probe)
-        r = machine_probes_check(core, &check.rules);
-    for (size_t seq = 0; seq < core->dispatch.sessions.count && r == 0; seq++) {
-        struct session *session = core->dispatch.sessions.items[seq];
+    check_init(&check, dispatch);
+    dispatch->timeouts.checked_ms = dispatch->turn->now_ms;
+    dispatch->timeouts.more = false;
+    dispatch->connected = sessions_connected(&dispatch->sessions);
+    dispatch->awaited = sessions_awaited(&dispatch->sessions);
+    note_stragglers(dispatch, late);
+    if (r == 0 && is_adaptive(dispatch) && dispatch->config->probe)
+        r = machine_probes_check(dispatch, &check.rules);
+    for (size_t seq = 0; seq < dispatch->sessions.count && r == 0; seq++) {
+        struct session *session = dispatch->sessions.items[seq];
 
         if (!session || !session->connected)
             continue;
-        r = check_session(core, session, &check);
+        r = check_session(dispatch, session, &check);
     }
     for (size_t i = 0; i < LIVENESS_LOSSES; i++)
         if (check.lost[i].count > 0)
-            lose(core, &check.lost[i]);
-    if (!core->dispatch.timeouts.more)
-        core->dispatch.timeouts.since_ms = core->now_ms;
+            lose(dispatch, &check.lost[i]);
+    if (!dispatch->timeouts.more)
+        dispatch->timeouts.since_ms = dispatch->turn->now_ms;
     return err_up(r);
 }
 
-void worker_timeouts_begin(struct core *core)
+void worker_timeouts_begin(struct dispatch *dispatch)
 {
-    core->dispatch.timeouts.started_ms = core->dispatch.timeouts.checked_ms = core->now_ms;
-    core->dispatch.timeouts.straggled_ms = 0;
-    core->dispatch.timeouts.more = false;
+    dispatch->timeouts.started_ms = dispatch->timeouts.checked_ms = dispatch->turn->now_ms;
+    dispatch->timeouts.straggled_ms = 0;
+    dispatch->timeouts.more = false;
 }
 
-bool worker_timeouts_are_due(const struct core *core)
+bool worker_timeouts_are_due(const struct dispatch *dispatch)
 {
-    return core->now_ms >= worker_timeouts_deadline(core) ||
-           (core->dispatch.timeouts.more && !propose_should_wait(core));
+    return dispatch->turn->now_ms >= worker_timeouts_deadline(dispatch) ||
+           (dispatch->timeouts.more && !propose_should_wait(dispatch->core));
 }
 
-uint64_t worker_timeouts_deadline(const struct core *core)
+uint64_t worker_timeouts_deadline(const struct dispatch *dispatch)
 {
-    return core->dispatch.timeouts.checked_ms +
-           (core->dispatch.timeouts.is_rapid ? LIVENESS_RAPID_MS : CHECK_INTERVAL_MS);
+    return dispatch->timeouts.checked_ms +
+           (dispatch->timeouts.is_rapid ? LIVENESS_RAPID_MS : CHECK_INTERVAL_MS);
 }
 
-bool zone_loss_suspected(const struct core *core)
+bool zone_loss_suspected(const struct dispatch *dispatch)
 {
-    return core->dispatch.timeouts.more &&
-           core->now_ms < core->dispatch.timeouts.since_ms + LOSE_FIRST_MS;
+    return dispatch->timeouts.more &&
+           dispatch->turn->now_ms < dispatch->timeouts.since_ms + LOSE_FIRST_MS;
 }

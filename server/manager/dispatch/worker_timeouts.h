@@ -11,26 +11,26 @@
  */
 #pragma once
 
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/dispatch/dispatch.h"
 
 /* On opening, read from disk whether workers have that long grace period to reconnect. */
-int worker_timeouts_load(struct core *core, struct txn *txn);
+int worker_timeouts_load(struct dispatch *dispatch, struct txn *txn);
 
 /* Return the rest of the grace period; and, within a turn, adopt the value that the leader
  * reports. */
-uint32_t worker_timeouts_left_ms(const struct core *core);
-int worker_timeouts_adopt(struct core *core, uint32_t left_ms);
+uint32_t worker_timeouts_left_ms(const struct dispatch *dispatch);
+int worker_timeouts_adopt(struct dispatch *dispatch, uint32_t left_ms);
 
 /* Restart the timeouts, because this manager has become leader. */
-void worker_timeouts_begin(struct core *core);
+void worker_timeouts_begin(struct dispatch *dispatch);
 
 /* Return whether worker_timeouts_check() is due. */
-bool worker_timeouts_are_due(const struct core *core);
-uint64_t worker_timeouts_deadline(const struct core *core);
+bool worker_timeouts_are_due(const struct dispatch *dispatch);
+uint64_t worker_timeouts_deadline(const struct dispatch *dispatch);
 
 /* Propose to declare silent workers lost, and answer Pulls that have reached their deadline. */
-int worker_timeouts_check(struct core *core);
+int worker_timeouts_check(struct dispatch *dispatch);
 
 /* Return whether a zone seems to be lost and its workers are still being declared lost. Task
  * replacement then waits briefly, because replacing a few at a time would take longer. */
-bool zone_loss_suspected(const struct core *core);
+bool zone_loss_suspected(const struct dispatch *dispatch);

@@ -7,8 +7,8 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "scheduler/schedule.h"
-#include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/dispatch/worker_timeouts.h"
+#include "server/manager/planning/planning.h"
 
 enum {
     SCHEDULE_BUDGET = 2048,
@@ -19,26 +19,26 @@ enum {
 /* A task id starts with its creation time in 48 bits, so the newest tasks are adjacent in the
  * tables, and a thousand of them touch a few pages instead of a thousand. The other 80 bits are
  * random. */
-static char *new_task_id(struct core *core)
+static char *new_task_id(struct planning *planning)
 {
     char id[33], time[13];
 
-    rng_id(&core->rng, id);
+    rng_id(planning->rng, id);
     snprintf(time, sizeof time, "%012llx",
-             (unsigned long long)(core->wall_ms & UINT64_C(0xffffffffffff)));
+             (unsigned long long)(planning->turn->wall_ms & UINT64_C(0xffffffffffff)));
     memcpy(id, time, sizeof time - 1);
     return mem_string(id);
 }
 
-static char *new_uuid(struct core *core)
+static char *new_uuid(struct planning *planning)
 {
     char uuid[37];
 
-    rng_uuid(&core->rng, uuid);
+    rng_uuid(planning->rng, uuid);
     return mem_string(uuid);
 }
 
-Command__Placement **planning_placements(struct core *core, const uint64_t *worker_seqs,
+Command__Placement **planning_placements(struct planning *planning, const uint64_t *worker_seqs,
                                          size_t count)
 {
     Command__Placement **placements = mem_new_array(Command__Placement *, count);
@@ -46,7 +46,7 @@ Command__Placement **planning_placements(struct core *core, const uint64_t *work
     for (size_t i = 0; i < count; i++) {
         placements[i] = mem_new(Command__Placement);
         command__placement__init(placements[i]);
-        placements[i]->task_id = new_task_id(core);
+        placements[i]->task_id = new_task_id(planning);
         placements[i]->worker_seq = worker_seqs[i];
     }
     return placements;
@@ -80,26 +80,26 @@ static State__Waits *waits_of(const struct waits *from)
     return waits;
 }
 
-static Command__Command *start_command(struct core *core, const struct plan_item *item)
+static Command__Command *start_command(struct planning *planning, const struct plan_item *item)
 {
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(planning->core);
     Command__PlaceTasks *body = mem_new(Command__PlaceTasks);
 
     command__place_tasks__init(body);
     body->service_seq = item->service_seq;
     body->deployment_seq = item->deployment_seq;
     body->n_placements = item->count;
-    body->placements = planning_placements(core, item->seqs, item->count);
+    body->placements = planning_placements(planning, item->seqs, item->count);
     body->placements[0]->member = member_of(item->member);
-    body->event_id = new_uuid(core);
+    body->event_id = new_uuid(planning);
     command->body_case = COMMAND__COMMAND__BODY_PLACE_TASKS;
     command->place_tasks = body;
     return command;
 }
 
-static Command__Command *stop_command(struct core *core, const struct plan_item *item)
+static Command__Command *stop_command(struct planning *planning, const struct plan_item *item)
 {
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(planning->core);
     Command__StopTasks *body = mem_new(Command__StopTasks);
 
     command__stop_tasks__init(body);
@@ -107,7 +107,7 @@ static Command__Command *stop_command(struct core *core, const struct plan_item 
     body->n_task_seqs = item->count;
     body->task_seqs = mem_copy(item->seqs, item->count * sizeof *item->seqs);
     body->reason = mem_string(item->reason);
-    body->event_id = new_uuid(core);
+    body->event_id = new_uuid(planning);
     body->needs_all_members = item->needs_all_members;
     command->body_case = COMMAND__COMMAND__BODY_STOP_TASKS;
     command->stop_tasks = body;
@@ -136,9 +136,9 @@ static Command__ShiftStep *shift_step(const struct plan_item *item)
     return step;
 }
 
-static Command__Command *move_command(struct core *core, const struct plan_item *item)
+static Command__Command *move_command(struct planning *planning, const struct plan_item *item)
 {
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(planning->core);
     Command__MoveTasks *body = mem_new(Command__MoveTasks);
 
     command__move_tasks__init(body);
@@ -146,15 +146,16 @@ static Command__Command *move_command(struct core *core, const struct plan_item 
     body->n_task_seqs = item->count;
     body->task_seqs = mem_copy(item->seqs, item->count * sizeof *item->seqs);
     body->reason = mem_string(item->reason);
-    body->event_id = new_uuid(core);
+    body->event_id = new_uuid(planning);
     command->body_case = COMMAND__COMMAND__BODY_MOVE_TASKS;
     command->move_tasks = body;
     return command;
 }
 
-static Command__Command *lose_workers_command(struct core *core, const struct plan_item *item)
+static Command__Command *lose_workers_command(struct planning *planning,
+                                              const struct plan_item *item)
 {
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(planning->core);
     Command__LoseWorkers *body = mem_new(Command__LoseWorkers);
 
     command__lose_workers__init(body);
@@ -166,9 +167,9 @@ static Command__Command *lose_workers_command(struct core *core, const struct pl
     return command;
 }
 
-static Command__Command *note_command(struct core *core, const struct plan_item *item)
+static Command__Command *note_command(struct planning *planning, const struct plan_item *item)
 {
-    Command__Command *command = command_new(core);
+    Command__Command *command = command_new(planning->core);
     Command__NoteService *body = mem_new(Command__NoteService);
 
     command__note_service__init(body);
@@ -178,7 +179,7 @@ static Command__Command *note_command(struct core *core, const struct plan_item 
     for (size_t i = 0; i < item->event_count; i++) {
         body->events[i] = mem_new(State__ServiceEvent);
         state__service_event__init(body->events[i]);
-        body->events[i]->id = new_uuid(core);
+        body->events[i]->id = new_uuid(planning);
         body->events[i]->message = mem_string(item->events[i]);
     }
     body->completed_deployment_seq = item->deployment_seq;
@@ -198,71 +199,75 @@ static Command__Command *note_command(struct core *core, const struct plan_item 
 }
 
 /* If the command was refused, lost, or only partly applied, plan again after a delay. */
-static void plan_applied(struct core *core, struct proposal *proposal,
+static void plan_applied(void *context, struct proposal *proposal,
                          const Command__CommandResult *result)
 {
+    struct planning *planning = context;
     bool whole = result && !result->problem && result->n_task_ids >= proposal->task_count;
 
-    view_release(core->view, proposal->token, whole ? 0 : core->wall_ms + RETRY_REFUSED_MS);
-    core->planning.view_changed = true;
+    view_release(planning->turn->view, proposal->token,
+                 whole ? 0 : planning->turn->wall_ms + RETRY_REFUSED_MS);
+    planning->view_changed = true;
 }
 
-static void propose_item(struct core *core, const struct plan_item *item)
+static void propose_item(struct planning *planning, const struct plan_item *item)
 {
     struct proposal *proposal;
 
     switch (item->kind) {
     case PLAN_START:
-        proposal = propose(core, start_command(core, item), plan_applied);
+        proposal = propose(planning->core, start_command(planning, item), plan_applied, planning);
         proposal->task_count = item->count;
-        propose_set_weight(core, proposal, item->count);
+        propose_set_weight(planning->core, proposal, item->count);
         break;
     case PLAN_STOP:
-        proposal = propose(core, stop_command(core, item), plan_applied);
-        propose_set_weight(core, proposal, item->count);
+        proposal = propose(planning->core, stop_command(planning, item), plan_applied, planning);
+        propose_set_weight(planning->core, proposal, item->count);
         break;
     case PLAN_MOVE:
-        proposal = propose(core, move_command(core, item), plan_applied);
+        proposal = propose(planning->core, move_command(planning, item), plan_applied, planning);
         break;
     case PLAN_LOSE:
-        proposal = propose(core, lose_workers_command(core, item), plan_applied);
+        proposal =
+            propose(planning->core, lose_workers_command(planning, item), plan_applied, planning);
         break;
     case PLAN_NOTE:
     default:
-        proposal = propose(core, note_command(core, item), plan_applied);
+        proposal = propose(planning->core, note_command(planning, item), plan_applied, planning);
         break;
     }
     proposal->token = item->token;
 }
 
-static bool may_plan(const struct core *core)
+static bool may_plan(const struct planning *planning)
 {
-    return !propose_should_wait(core) && !zone_loss_suspected(core);
+    return !propose_should_wait(planning->core) && !zone_loss_suspected(planning->dispatch);
 }
 
-void planning_turn(struct core *core)
+void planning_turn(struct planning *planning)
 {
     scope(plan_fini) struct plan plan = {0};
 
-    if (!may_plan(core) ||
-        (!core->planning.view_changed && core->wall_ms < core->planning.schedule_at_ms))
+    if (!may_plan(planning) ||
+        (!planning->view_changed && planning->turn->wall_ms < planning->schedule_at_ms))
         return;
-    core->planning.view_changed = false;
-    schedule(core->view, core->wall_ms, SCHEDULE_BUDGET, &plan);
+    planning->view_changed = false;
+    schedule(planning->turn->view, planning->turn->wall_ms, SCHEDULE_BUDGET, &plan);
     for (size_t i = 0; i < plan.count; i++)
-        propose_item(core, &plan.items[i]);
-    core->planning.schedule_at_ms = plan.next_wakeup_ms;
+        propose_item(planning, &plan.items[i]);
+    planning->schedule_at_ms = plan.next_wakeup_ms;
 }
 
-uint64_t planning_deadline(const struct core *core)
+uint64_t planning_deadline(const struct planning *planning)
 {
-    uint64_t at_ms = core->planning.schedule_at_ms;
+    uint64_t at_ms = planning->schedule_at_ms;
 
-    if (!may_plan(core))
+    if (!may_plan(planning))
         return UINT64_MAX; /* The next applied entry triggers a turn. */
-    if (core->planning.view_changed || at_ms <= core->wall_ms)
-        return core->now_ms;
-    return at_ms == PLAN_NEVER ? UINT64_MAX : core->now_ms + (at_ms - core->wall_ms);
+    if (planning->view_changed || at_ms <= planning->turn->wall_ms)
+        return planning->turn->now_ms;
+    return at_ms == PLAN_NEVER ? UINT64_MAX
+                               : planning->turn->now_ms + (at_ms - planning->turn->wall_ms);
 }
 
 void planning_view_changed(struct planning *planning)
@@ -270,14 +275,23 @@ void planning_view_changed(struct planning *planning)
     planning->view_changed = true;
 }
 
-void planning_on_leadership_lost(struct core *core)
+void planning_on_leadership_lost(struct planning *planning)
 {
-    view_release_all(core->view);
-    reservations_forget(core);
-    core->planning.view_changed = true;
+    view_release_all(planning->turn->view);
+    reservations_forget(planning);
+    planning->view_changed = true;
+}
+
+void planning_init(struct planning *planning, struct core *core, const struct core_config *config,
+                   const struct turn *turn, struct rng *rng, const struct dispatch *dispatch)
+{
+    *planning = (struct planning){
+        .core = core, .config = config, .turn = turn, .rng = rng, .dispatch = dispatch};
+    pthread_mutex_init(&planning->pools_lock, NULL);
 }
 
 void planning_fini(struct planning *planning)
 {
+    pthread_mutex_destroy(&planning->pools_lock);
     free(planning->pools);
 }

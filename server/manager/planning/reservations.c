@@ -9,12 +9,12 @@
 #include "proto/task/provider.h"
 #include "server/api/asg/tables.h"
 #include "server/api/ecs/tables.h"
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/planning/planning.h"
 
 enum { EVERY_MS = 15 * 1000 };
 
 struct pool_list {
-    struct core *core;
+    struct planning *planning;
     struct managed_pool *pools;
     size_t count;
 };
@@ -57,8 +57,8 @@ static int add_managed(struct pool_list *pool_list, const State__Cluster *cluste
     const Ecs__AutoScalingGroupProvider *group = provider->spec->auto_scaling_group_provider;
     struct managed_pool *pool;
     scope(asg_free) Fleet__Group *record = NULL;
-    int r = table_get(pool_list->core->txn, &asg_table, key_text(provider_pool(provider->spec)),
-                      &record);
+    int r = table_get(pool_list->planning->turn->txn, &asg_table,
+                      key_text(provider_pool(provider->spec)), &record);
 
     pool_list->pools = mem_resize(pool_list->pools, pool_list->count + 1, sizeof *pool_list->pools);
     pool = &pool_list->pools[pool_list->count++];
@@ -70,7 +70,7 @@ static int add_managed(struct pool_list *pool_list, const State__Cluster *cluste
     pool->manages_protection = group->has_managed_termination_protection &&
                                group->managed_termination_protection ==
                                    ECS__MANAGED_TERMINATION_PROTECTION__VALUE__ENABLED;
-    reservation_of(pool_list->core->view, cluster->seq, pool->name, &pool->reservation);
+    reservation_of(pool_list->planning->turn->view, cluster->seq, pool->name, &pool->reservation);
     pool->has_group = r == 0 || provider->had_group;
     pool->resized_ms = record ? record->resized_ms : 0;
     return r < 0 ? err_up(r) : 0;
@@ -79,7 +79,8 @@ static int add_managed(struct pool_list *pool_list, const State__Cluster *cluste
 static int add(struct pool_list *pool_list, const State__Cluster *cluster, const char *name)
 {
     State__CapacityProvider *provider;
-    int r = table_get(pool_list->core->txn, &capacity_provider_table, key_text(name), &provider);
+    int r = table_get(pool_list->planning->turn->txn, &capacity_provider_table, key_text(name),
+                      &provider);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r); /* Fargate's providers have no record. */
@@ -103,68 +104,70 @@ static int each_cluster(void *context, const State__Cluster *cluster)
 /* Clusters are read only if some provider has managed scaling. */
 static int find_pools(struct pool_list *pool_list)
 {
-    scope(scan_fini) struct scan scan = scan_all(pool_list->core->txn, &capacity_provider_table);
+    scope(scan_fini) struct scan scan =
+        scan_all(pool_list->planning->turn->txn, &capacity_provider_table);
     State__CapacityProvider *provider;
 
     while (scan_next(&scan, &provider))
         if (is_managed(provider))
-            return err_up(table_clusters(pool_list->core->txn, 0, each_cluster, pool_list));
+            return err_up(
+                table_clusters(pool_list->planning->turn->txn, 0, each_cluster, pool_list));
     return err_up(scan.error);
 }
 
 /* Takes ownership of `pools`. */
-static void publish(struct core *core, struct managed_pool *pools, size_t count)
+static void publish(struct planning *planning, struct managed_pool *pools, size_t count)
 {
-    struct managed_pool *old = core->planning.pools;
+    struct managed_pool *old = planning->pools;
 
-    pthread_mutex_lock(&core->status_lock);
-    core->planning.pools = pools;
-    core->planning.pool_count = count;
-    pthread_mutex_unlock(&core->status_lock);
+    pthread_mutex_lock(&planning->pools_lock);
+    planning->pools = pools;
+    planning->pool_count = count;
+    pthread_mutex_unlock(&planning->pools_lock);
     free(old);
 }
 
-int reservations_turn(struct core *core)
+int reservations_turn(struct planning *planning)
 {
-    struct pool_list pool_list = {.core = core};
-    unsigned every_ms = core->config.reservations_ms;
+    struct pool_list pool_list = {.planning = planning};
+    unsigned every_ms = planning->config->reservations_ms;
     int r;
 
-    if (core->now_ms < core->planning.reservations_at_ms)
+    if (planning->turn->now_ms < planning->reservations_at_ms)
         return 0;
-    core->planning.reservations_at_ms = core->now_ms + (every_ms ? every_ms : EVERY_MS);
+    planning->reservations_at_ms = planning->turn->now_ms + (every_ms ? every_ms : EVERY_MS);
     r = find_pools(&pool_list);
-    publish(core, pool_list.pools, pool_list.count);
+    publish(planning, pool_list.pools, pool_list.count);
     return err_up(r);
 }
 
-void reservations_forget(struct core *core)
+void reservations_forget(struct planning *planning)
 {
-    core->planning.reservations_at_ms = 0;
-    publish(core, NULL, 0);
+    planning->reservations_at_ms = 0;
+    publish(planning, NULL, 0);
 }
 
-bool core_managed_pool(struct core *core, size_t index, struct managed_pool *out)
+bool reservations_get(struct planning *planning, size_t index, struct managed_pool *out)
 {
     bool exists;
 
-    pthread_mutex_lock(&core->status_lock);
-    exists = index < core->planning.pool_count;
+    pthread_mutex_lock(&planning->pools_lock);
+    exists = index < planning->pool_count;
     if (exists)
-        *out = core->planning.pools[index];
-    pthread_mutex_unlock(&core->status_lock);
+        *out = planning->pools[index];
+    pthread_mutex_unlock(&planning->pools_lock);
     return exists;
 }
 
-void core_reservations(struct core *core, struct buffer *out)
+void reservations_print(struct planning *planning, struct buffer *out)
 {
-    pthread_mutex_lock(&core->status_lock);
-    for (size_t i = 0; i < core->planning.pool_count; i++) {
-        const struct managed_pool *pool = &core->planning.pools[i];
+    pthread_mutex_lock(&planning->pools_lock);
+    for (size_t i = 0; i < planning->pool_count; i++) {
+        const struct managed_pool *pool = &planning->pools[i];
 
         buffer_append_format(
             out, "cais_capacity_provider_reservation{cluster=\"%s\",capacity_provider=\"%s\"} %g\n",
             pool->cluster, pool->provider, reservation_percent(&pool->reservation));
     }
-    pthread_mutex_unlock(&core->status_lock);
+    pthread_mutex_unlock(&planning->pools_lock);
 }

@@ -15,12 +15,12 @@
 #include "server/api/command_build.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/policy.h"
-#include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/planning/capacity.h"
+#include "server/manager/planning/planning.h"
 #include "server/manager/planning/task_needs.h"
 
 /* Find the revision that a RunTask names. *out stays NULL if there is none; apply reports that. */
-static int find_definition(struct core *core, const char *text, State__TaskDefinition **out)
+static int find_definition(struct planning *planning, const char *text, State__TaskDefinition **out)
 {
     char *family = NULL;
     uint32_t revision = 0;
@@ -28,29 +28,29 @@ static int find_definition(struct core *core, const char *text, State__TaskDefin
 
     if (!text || arn_parse_task_definition(text, &family, &revision) != 0)
         return 0;
-    r = revision ? table_task_definition(core->txn, family, revision, out)
-                 : table_task_definition_newest(core->txn, family, out);
+    r = revision ? table_task_definition(planning->turn->txn, family, revision, out)
+                 : table_task_definition_newest(planning->turn->txn, family, out);
     free(family);
     return r == TABLE_ABSENT ? 0 : err_up(r);
 }
 
-static int find_cluster(struct core *core, const char *text, State__Cluster **out)
+static int find_cluster(struct planning *planning, const char *text, State__Cluster **out)
 {
     char *name = NULL;
     int r;
 
     if (arn_parse_cluster(text, &name) != 0)
         return 0;
-    r = table_cluster_by_name(core->txn, name, out);
+    r = table_cluster_by_name(planning->turn->txn, name, out);
     free(name);
     return r == TABLE_ABSENT ? 0 : err_up(r);
 }
 
-static int add_failures(struct core *core, const State__Cluster *cluster,
+static int add_failures(struct planning *planning, const State__Cluster *cluster,
                         const struct place_result *placed, Command__RunTask *body)
 {
     State__Settings *settings = NULL;
-    int r = placed->unplaced > 0 ? table_settings(core->txn, &settings) : TABLE_ABSENT;
+    int r = placed->unplaced > 0 ? table_settings(planning->turn->txn, &settings) : TABLE_ABSENT;
 
     if (r < 0)
         return err_up(r);
@@ -84,13 +84,14 @@ static int run_capacity(struct txn *txn, const Ecs__RunTaskRequest *request,
 
 /* Check whether a RunTask with this client token was already answered. If so, apply repeats the
  * response, regardless of the current capacity. */
-static int is_answered(struct core *core, const Ecs__RunTaskRequest *request,
+static int is_answered(struct planning *planning, const Ecs__RunTaskRequest *request,
                        const State__Cluster *cluster, bool *out)
 {
     const char *token = request->client_token;
     State__ClientToken *known = NULL;
-    int r = token && *token ? table_token(core->txn, cluster->seq, TOKEN_RUN_TASK, token, &known)
-                            : TABLE_ABSENT;
+    int r = token && *token
+                ? table_token(planning->turn->txn, cluster->seq, TOKEN_RUN_TASK, token, &known)
+                : TABLE_ABSENT;
 
     *out = r == 0;
     if (known)
@@ -98,7 +99,7 @@ static int is_answered(struct core *core, const Ecs__RunTaskRequest *request,
     return r < 0 ? err_up(r) : 0;
 }
 
-static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
+static int place_run_task(struct planning *planning, const Ecs__RunTaskRequest *request,
                           const State__Cluster *cluster, const State__TaskDefinition *definition,
                           Command__RunTask *body, uint64_t *out_token,
                           Command__Problem **out_problem)
@@ -117,16 +118,17 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
     struct task_needs needs;
     struct mounted mounted;
     bool is_shared = false, answered = false;
-    int r = run_capacity(core->txn, request, cluster, &capacity);
+    int r = run_capacity(planning->turn->txn, request, cluster, &capacity);
 
     if (r == 0 && capacity.count > 0) /* A strategy's pools are all Fargate's, or none is. */
-        r = capacity_is_shared(core->txn, capacity.shares[0].pool, &is_shared);
+        r = capacity_is_shared(planning->turn->txn, capacity.shares[0].pool, &is_shared);
     if (r == 0 && request->network_configuration)
-        r = vpc_choice_read(core->txn, vpc_names_of(request->network_configuration), &network);
+        r = vpc_choice_read(planning->turn->txn, vpc_names_of(request->network_configuration),
+                            &network);
     mounted_of(definition, &mounted);
     task_needs_init(&needs, definition, &requested);
     if (r == 0)
-        place(core->view,
+        place(planning->turn->view,
               &(struct place_request){
                   .cluster_seq = cluster->seq,
                   .shared = is_shared,
@@ -141,7 +143,7 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
                   .shares = capacity.shares,
                   .share_count = capacity.count,
                   .group = group,
-                  .seed = rng_next(&core->rng),
+                  .seed = rng_next(planning->rng),
                   .count = request->has_count ? (size_t)request->count : 1,
               },
               &placed);
@@ -149,7 +151,7 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
     capacity_fini(&capacity);
     free(group);
     if (r == 0 && placed.reason == PLACE_NO_WORKERS)
-        r = is_answered(core, request, cluster, &answered);
+        r = is_answered(planning, request, cluster, &answered);
     if (r < 0)
         return err_up(r);
     *out_token = placed.token;
@@ -163,11 +165,11 @@ static int place_run_task(struct core *core, const Ecs__RunTaskRequest *request,
     body->family = mem_string(definition->family);
     body->revision = definition->revision;
     body->n_placements = placed.placed;
-    body->placements = planning_placements(core, placed.workers, placed.placed);
-    return err_up(add_failures(core, cluster, &placed, body));
+    body->placements = planning_placements(planning, placed.workers, placed.placed);
+    return err_up(add_failures(planning, cluster, &placed, body));
 }
 
-int planning_run_task(struct core *core, const Ecs__RunTaskRequest *request,
+int planning_run_task(struct planning *planning, const Ecs__RunTaskRequest *request,
                       Command__Command *command, uint64_t *out_token,
                       Command__Problem **out_problem)
 {
@@ -181,14 +183,14 @@ int planning_run_task(struct core *core, const Ecs__RunTaskRequest *request,
     command->run_task = body;
     body->request = (Ecs__RunTaskRequest *)message_copy(&request->base);
     command_digest(&request->base, &body->digest);
-    r = find_cluster(core, request->cluster, &cluster);
+    r = find_cluster(planning, request->cluster, &cluster);
     if (r == 0)
-        r = find_definition(core, request->task_definition, &definition);
+        r = find_definition(planning, request->task_definition, &definition);
     /* Apply reports an invalid size. */
     if (r == 0 && cluster && definition && definition->active &&
         task_override_sizes(definition, request->overrides) == 0 &&
         cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)
-        r = place_run_task(core, request, cluster, definition, body, out_token, out_problem);
+        r = place_run_task(planning, request, cluster, definition, body, out_token, out_problem);
     if (definition)
         state__task_definition__free_unpacked(definition, NULL);
     if (cluster)

@@ -5,7 +5,7 @@
 #include "scheduler/placement/fit.h"
 #include "server/api/render.h"
 #include "server/api/volumes/job_draft.h"
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/planning/planning.h"
 
 static char *reason_text(const struct fit_result *fit)
 {
@@ -56,20 +56,20 @@ bool planning_chooses_target(const ProtobufCMessage *request)
            request->descriptor == &operator__restore_volume_request__descriptor;
 }
 
-int planning_volume_target(struct core *core, Command__ChangeVolume *body,
+int planning_volume_target(struct planning *planning, Command__ChangeVolume *body,
                            Command__Problem **out_problem)
 {
     scope(job_draft_fini) struct job_draft draft = {0};
-    const struct job_fit fit = {fit_obstacle, core->view};
+    const struct job_fit fit = {fit_obstacle, planning->turn->view};
     bool is_move = body->request_case == COMMAND__CHANGE_VOLUME__REQUEST_MOVE_VOLUME;
-    int r = is_move ? job_draft_move(core->txn, body->move_volume, &fit, &draft)
-                    : job_draft_restore(core->txn, body->restore_volume, &fit, &draft);
+    int r = is_move ? job_draft_move(planning->turn->txn, body->move_volume, &fit, &draft)
+                    : job_draft_restore(planning->turn->txn, body->restore_volume, &fit, &draft);
 
     if (r < 0)
         return err_up(r);
     *out_problem = steal(draft.problem);
     if (*out_problem)
         return 0;
-    return err_up(pin_target(core->txn, draft.job->target_seq,
+    return err_up(pin_target(planning->turn->txn, draft.job->target_seq,
                              is_move ? &body->move_volume->worker : &body->restore_volume->worker));
 }

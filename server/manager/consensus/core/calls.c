@@ -36,7 +36,7 @@ void call_refuse(struct core *core, struct call *call, Command__Problem *problem
 
 static void refuse(struct core *core, struct call *call, Command__Problem *problem)
 {
-    call->index = core->raft ? raft_node_applied_index(core->raft) : core->visible_index;
+    call->index = core->turn.raft ? raft_node_applied_index(core->turn.raft) : core->visible_index;
     call_refuse(core, call, problem);
 }
 
@@ -50,7 +50,7 @@ static void refuse_full(struct core *core, struct call *call, bool submitted)
 /* A core without a Raft node is waiting for disk space. */
 static void expire_call(struct core *core, struct call *call, bool may_be_done)
 {
-    if (!core->raft && call->write && !may_be_done)
+    if (!core->turn.raft && call->write && !may_be_done)
         refuse_full(core, call, false);
     else
         call_finish(core, call, may_be_done && call->write ? CALL_UNKNOWN : CALL_NO_LEADER);
@@ -73,11 +73,11 @@ void calls_complete(struct core *core)
 
 static void read_locally(struct core *core, struct call *call)
 {
-    if (core->stopped || !core->raft) {
+    if (core->stopped || !core->turn.raft) {
         call_finish(core, call, CALL_NO_LEADER);
         return;
     }
-    call->index = raft_node_applied_index(core->raft);
+    call->index = raft_node_applied_index(core->turn.raft);
     reads_finish(core, call);
 }
 
@@ -105,13 +105,13 @@ static void shed(struct core *core, uint64_t wait_ms)
     struct list calls;
 
     list_init(&calls);
-    fair_queue_shed(&core->calls.waiting, core->now_ms, wait_ms, CALLS_WAITING_BYTES, &calls);
+    fair_queue_shed(&core->calls.waiting, core->turn.now_ms, wait_ms, CALLS_WAITING_BYTES, &calls);
     list_each (link, &calls) {
         struct call *call = list_entry(link, struct call, share.link);
 
         if (core->stopped)
             call_finish(core, call, CALL_NO_LEADER);
-        else if (core->raft && raft_node_leader(core->raft) != 0)
+        else if (core->turn.raft && raft_node_leader(core->turn.raft) != 0)
             call_finish(core, call, CALL_THROTTLED);
         else
             expire_call(core, call, false);
@@ -122,14 +122,15 @@ void calls_add(struct core *core, struct call *call)
 {
     call->original_request = NULL;
     call->weight = 0;
-    if (call->wall_ms > core->wall_ms) /* A resource's timestamp must not precede its request. */
-        core->wall_ms = call->wall_ms;
+    if (call->wall_ms >
+        core->turn.wall_ms) /* A resource's timestamp must not precede its request. */
+        core->turn.wall_ms = call->wall_ms;
     if (polls_handles(call)) {
         polls_add(core, call);
         return;
     }
     core->calls.count++;
-    call->deadline_ms = core->now_ms + (call->timeout_ms ?: LIMIT_API_TIMEOUT_MS);
+    call->deadline_ms = core->turn.now_ms + (call->timeout_ms ?: LIMIT_API_TIMEOUT_MS);
     if (call->stale)
         call_finish(core, call, CALL_STALE);
     else if (call->local)
@@ -137,7 +138,7 @@ void calls_add(struct core *core, struct call *call)
     else if (core->stopped || core->calls.count > LIMIT_API_CALLS)
         call_finish(core, call, CALL_NO_LEADER);
     else if (call->write && call->share.caller)
-        fair_queue_add(&core->calls.waiting, &call->share, core->now_ms);
+        fair_queue_add(&core->calls.waiting, &call->share, core->turn.now_ms);
     else
         list_append(&core->calls.parked, &call->link);
     admit(&core->calls);
@@ -155,13 +156,14 @@ void calls_accept(struct core *core, struct list *arrived)
 
 /* ---- leading */
 
-static void call_applied(struct core *core, struct proposal *proposal,
+static void call_applied(void *context, struct proposal *proposal,
                          const Command__CommandResult *result)
 {
+    struct core *core = context;
     struct call *call = proposal->call;
 
     (void)result;
-    view_release(core->view, proposal->token, 0);
+    view_release(core->turn.view, proposal->token, 0);
     planning_view_changed(&core->planning);
     if (!call)
         return; /* The call timed out and was already answered. */
@@ -181,7 +183,7 @@ static void call_applied(struct core *core, struct proposal *proposal,
 void call_collect(struct core *core, struct call *call, const Command__CommandResult *result)
 {
     if (call->collect && result && !result->problem)
-        call->collect(call, result, core->txn);
+        call->collect(call, result, core->turn.txn);
 }
 
 static int propose_run_task(struct core *core, struct call *call)
@@ -190,8 +192,8 @@ static int propose_run_task(struct core *core, struct call *call)
     Command__Problem *problem = NULL;
     struct proposal *proposal;
     uint64_t token = 0;
-    int r = planning_run_task(core, (const Ecs__RunTaskRequest *)call->request, command, &token,
-                              &problem);
+    int r = planning_run_task(&core->planning, (const Ecs__RunTaskRequest *)call->request, command,
+                              &token, &problem);
 
     if (r < 0 || problem) {
         command__command__free_unpacked(command, NULL);
@@ -199,7 +201,7 @@ static int propose_run_task(struct core *core, struct call *call)
             refuse(core, call, problem);
         return err_up(r);
     }
-    proposal = propose(core, command, call_applied);
+    proposal = propose(core, command, call_applied, core);
     proposal->call = call;
     proposal->token = token;
     return 0;
@@ -212,9 +214,9 @@ static int propose_volume_job(struct core *core, struct call *call)
     int r;
 
     command_wrap_request(command, call->request, &core->rng);
-    r = planning_volume_target(core, command->change_volume, &problem);
+    r = planning_volume_target(&core->planning, command->change_volume, &problem);
     if (r == 0 && !problem) {
-        propose(core, command, call_applied)->call = call;
+        propose(core, command, call_applied, core)->call = call;
         return 0;
     }
     command__command__free_unpacked(command, NULL);
@@ -226,7 +228,7 @@ static int propose_volume_job(struct core *core, struct call *call)
 static int propose_call(struct core *core, struct call *call)
 {
     const struct operation *operation = call->operation;
-    struct stamp stamp = {.time_ms = core->wall_ms, .rng = &core->rng};
+    struct stamp stamp = {.time_ms = core->turn.wall_ms, .rng = &core->rng};
     Command__Command *command;
     const char *full;
 
@@ -239,23 +241,23 @@ static int propose_call(struct core *core, struct call *call)
     if (planning_chooses_target(call->request))
         return err_up(propose_volume_job(core, call));
     if (operation->kind == OPERATION_MANAGES)
-        return err_up(manage_begin(core, call));
+        return err_up(manage_begin(&core->membership, call));
     command = command_build(operation, call->request, &stamp);
-    propose_copy(core, command, call_applied)->call = call;
+    propose_copy(core, command, call_applied, core)->call = call;
     command_release(command, call->request);
     return 0;
 }
 
 void calls_leadership(struct core *core)
 {
-    uint64_t leader = raft_node_leader(core->raft);
+    uint64_t leader = raft_node_leader(core->turn.raft);
 
     if (leader != core->calls.known_leader && core->calls.known_leader != 0)
         forward_leader_changed(core, core->calls.known_leader);
     if (leader != 0)
         forward_leader_known(core, leader);
     core->calls.known_leader = leader;
-    if (!core->ready)
+    if (!core->turn.ready)
         reads_requeue(core);
 }
 
@@ -263,17 +265,18 @@ void calls_leadership(struct core *core)
 
 static int route(struct core *core)
 {
-    uint64_t leader = raft_node_leader(core->raft);
-    bool may_forward = leader != 0 && leader != core->config.id && !raft_node_leads(core->raft) &&
-                       core->now_ms >= core->forwarding.after_ms;
+    uint64_t leader = raft_node_leader(core->turn.raft);
+    bool may_forward = leader != 0 && leader != core->config.id &&
+                       !raft_node_leads(core->turn.raft) &&
+                       core->turn.now_ms >= core->forwarding.after_ms;
 
     list_each (link, &core->calls.parked) {
         struct call *call = list_entry(link, struct call, link);
         int r = 0;
 
-        if (!core->ready && !may_forward)
+        if (!core->turn.ready && !may_forward)
             continue;
-        if (call->write && raft_node_transferring(core->raft))
+        if (call->write && raft_node_transferring(core->turn.raft))
             continue; /* The next leader will propose it. */
         list_remove(link);
         if (call->write && !core_level_accepts(core, call)) {
@@ -294,7 +297,7 @@ static int route(struct core *core)
 
 static void check_applying(struct core *core)
 {
-    uint64_t applied = raft_node_applied_index(core->raft);
+    uint64_t applied = raft_node_applied_index(core->turn.raft);
 
     list_each (link, &core->calls.applying) {
         struct call *call = list_entry(link, struct call, link);
@@ -316,7 +319,7 @@ static void expire_list(struct core *core, struct list *head, bool may_be_done)
     list_each (link, head) {
         struct call *call = list_entry(link, struct call, link);
 
-        if (core->now_ms < call->deadline_ms)
+        if (core->turn.now_ms < call->deadline_ms)
             continue;
         list_remove(link);
         if (call->result)
@@ -330,7 +333,7 @@ static void expire_proposed(struct core *core)
     list_each (link, &core->proposals.proposed) {
         struct proposal *proposal = list_entry(link, struct proposal, link);
 
-        if (!proposal->call || core->now_ms < proposal->call->deadline_ms)
+        if (!proposal->call || core->turn.now_ms < proposal->call->deadline_ms)
             continue;
         call_finish(core, steal(proposal->call), CALL_UNKNOWN);
     }
@@ -338,9 +341,9 @@ static void expire_proposed(struct core *core)
 
 static void expire(struct core *core)
 {
-    if (core->now_ms < core->calls.checked_ms + CHECK_INTERVAL_MS)
+    if (core->turn.now_ms < core->calls.checked_ms + CHECK_INTERVAL_MS)
         return;
-    core->calls.checked_ms = core->now_ms;
+    core->calls.checked_ms = core->turn.now_ms;
     expire_list(core, &core->calls.parked, false);
     expire_list(core, &core->calls.reading, false);
     list_each (link, &core->calls.rounds)
@@ -361,7 +364,7 @@ int calls_turn(struct core *core)
     if (r < 0)
         return err_up(r);
     check_applying(core);
-    manage_turn(core);
+    manage_turn(&core->membership);
     expire(core);
     return 0;
 }
@@ -371,8 +374,8 @@ uint64_t calls_deadline(const struct core *core)
     if (core->calls.count == 0)
         return UINT64_MAX;
     if (can_admit(&core->calls))
-        return core->now_ms;
-    if (!list_is_empty(&core->calls.parked) && core->forwarding.after_ms > core->now_ms)
+        return core->turn.now_ms;
+    if (!list_is_empty(&core->calls.parked) && core->forwarding.after_ms > core->turn.now_ms)
         return core->forwarding.after_ms;
     return core->calls.checked_ms + CHECK_INTERVAL_MS;
 }

@@ -15,6 +15,7 @@
 #include "proto/base/must.h"
 #include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/consensus/raft/snapshot_fetch.h"
+#include "server/manager/dispatch/machine_probes.h"
 #include "storage/log.h"
 
 enum {
@@ -49,6 +50,16 @@ void core_rpc(struct core *core, struct rpc *rpc)
         rpc->done(rpc); /* No response: the connection ends with the process. */
 }
 
+void core_join(struct core *core, uint64_t guest, Peer__PeerFrame *frame)
+{
+    admission_add(&core->membership, guest, frame);
+}
+
+bool core_probe_answered(struct core *core, const struct machine_probe *probe, uint64_t now_ms)
+{
+    return machine_probes_answered(&core->dispatch, probe, now_ms);
+}
+
 static int drain_inbox(struct core *core)
 {
     struct list calls, rpcs;
@@ -57,7 +68,7 @@ static int drain_inbox(struct core *core)
     list_init(&rpcs);
     inbox_take(&core->inbox, &calls, &rpcs);
     calls_accept(core, &calls);
-    return err_up(dispatch_accept(core, &rpcs));
+    return err_up(dispatch_accept(&core->dispatch, &rpcs));
 }
 
 /* ---- apply */
@@ -65,10 +76,10 @@ static int drain_inbox(struct core *core)
 static int follow_changes(struct core *core, uint64_t index)
 {
     const struct feed_time time = core_feed_time(core);
-    int r = view_feed(core->view, core->txn, &time, &core->changes);
+    int r = view_feed(core->turn.view, core->turn.txn, &time, &core->changes);
 
     for (size_t i = 0; r == 0 && i < core->changes.count; i++) {
-        dispatch_changed(core, index, &core->changes.items[i]);
+        dispatch_changed(&core->dispatch, index, &core->changes.items[i]);
         if (core->changes.items[i].kind == CHANGE_LEVEL)
             r = core_set_level(core, core->changes.items[i].seq);
         if (core->changes.items[i].kind == CHANGE_DIFFERS)
@@ -95,7 +106,7 @@ static int apply_entry(struct core *core, uint64_t index, const struct log_entry
     int r = report_applying(core, index, entry->term);
 
     if (r == 0)
-        r = apply(core->txn, index, entry->data, &core->changes, &result);
+        r = apply(core->turn.txn, index, entry->data, &core->changes, &result);
     if (r < 0)
         return err_up(r);
     core->uncommitted_changes += core->changes.count;
@@ -106,9 +117,9 @@ static int apply_entry(struct core *core, uint64_t index, const struct log_entry
 
 static int skip_entry(struct core *core, uint64_t index, const struct log_entry *entry)
 {
-    int r = apply_passed(core->txn, index, entry->term, entry->data);
+    int r = apply_passed(core->turn.txn, index, entry->term, entry->data);
 
-    return r < 0 ? err_up(r) : err_up(core_quarantine_load(core, core->txn));
+    return r < 0 ? err_up(r) : err_up(core_quarantine_load(core, core->turn.txn));
 }
 
 static int apply_committed(struct core *core)
@@ -119,7 +130,7 @@ static int apply_committed(struct core *core)
     int r;
 
     core->behind = false;
-    while ((r = raft_node_next(core->raft, &index, &entry)) == 0) {
+    while ((r = raft_node_next(core->turn.raft, &index, &entry)) == 0) {
         size_t before = core->uncommitted_changes;
 
         bytes += entry.data.len;
@@ -141,29 +152,29 @@ static int apply_committed(struct core *core)
 
 static int notice_leadership(struct core *core)
 {
-    uint64_t term = raft_node_term(core->raft);
-    bool leads = raft_node_leads(core->raft);
-    bool ready = raft_node_ready(core->raft);
-    bool lost = core->leads && (!leads || term != core->term);
-    bool gained = ready && (!core->ready || term != core->term);
+    uint64_t term = raft_node_term(core->turn.raft);
+    bool leads = raft_node_leads(core->turn.raft);
+    bool ready = raft_node_ready(core->turn.raft);
+    bool lost = core->leads && (!leads || term != core->turn.term);
+    bool gained = ready && (!core->turn.ready || term != core->turn.term);
 
-    core->term = term;
+    core->turn.term = term;
     core->leads = leads;
-    core->ready = ready;
+    core->turn.ready = ready;
     if (lost) {
         proposals_abandon(core);
-        dispatch_lose(core);
+        dispatch_lose(&core->dispatch);
         lead_on_leadership_lost(core);
     }
     calls_leadership(core);
-    return gained ? err_up(dispatch_lead(core)) : 0;
+    return gained ? err_up(dispatch_lead(&core->dispatch)) : 0;
 }
 
 /* ---- the turn */
 
 static int read_input(struct core *core)
 {
-    int r = raft_node_begin(core->raft, core->txn, core->now_ms);
+    int r = raft_node_begin(core->turn.raft, core->turn.txn, core->turn.now_ms);
 
     if (r < 0)
         return err_up(r);
@@ -171,7 +182,7 @@ static int read_input(struct core *core)
     if (r < 0)
         return err_up(r);
     core_handle_lost_peers(core);
-    r = raft_node_tick(core->raft);
+    r = raft_node_tick(core->turn.raft);
     if (r < 0)
         return err_up(r);
     r = notice_leadership(core);
@@ -198,7 +209,7 @@ static int decide(struct core *core)
     r = calls_turn(core);
     if (r < 0)
         return err_up(r);
-    r = dispatch_turn(core);
+    r = dispatch_turn(&core->dispatch);
     if (r < 0)
         return err_up(r);
     r = lead_turn(core);
@@ -210,7 +221,7 @@ static int decide(struct core *core)
     r = lead_space_turn(core);
     if (r < 0)
         return err_up(r);
-    r = admission_turn(core);
+    r = admission_turn(&core->membership);
     if (r < 0)
         return err_up(r);
     r = snapshot_fetch_turn(core);
@@ -222,7 +233,7 @@ static int decide(struct core *core)
     r = proposals_submit(core);
     if (r < 0)
         return err_up(r);
-    return err_up(raft_node_end(core->raft));
+    return err_up(raft_node_end(core->turn.raft));
 }
 
 /* The API's threads then print these responses, and read the next requests, during the sync. */
@@ -244,7 +255,7 @@ static int turn_once(struct core *core)
     if (r == 0)
         r = decide(core);
     if (r < 0) {
-        txn_abort(steal(core->txn));
+        txn_abort(steal(core->turn.txn));
         return err_up(r);
     }
     if (core_must_flush(core)) {
@@ -262,7 +273,7 @@ static int turn_once(struct core *core)
     proposals_finish(core);
     calls_complete(core);
     core_complete_rpcs(core);
-    admission_finish(core);
+    admission_finish(&core->membership);
     certify_finish(core);
     core_send_held(core); /* Responses to calls from other managers. */
     return 0;
@@ -271,11 +282,11 @@ static int turn_once(struct core *core)
 /* A fetched snapshot replaces the whole state, so nothing may be uncommitted. */
 static int adopt_snapshot(struct core *core)
 {
-    int r = core->txn ? core_commit(core) : 0;
+    int r = core->turn.txn ? core_commit(core) : 0;
 
     if (r == 0)
         r = snapshot_fetch_adopt(core);
-    if (r < 0 || !core->raft)
+    if (r < 0 || !core->turn.raft)
         return err_up(r);
     core_publish_members(core);
     core_publish_status(core);
@@ -286,27 +297,28 @@ static int adopt_snapshot(struct core *core)
 int core_turn(struct core *core, uint64_t now_ms, uint64_t wall_ms)
 {
     must(!core->stopped);
-    if (now_ms > core->now_ms)
-        core->now_ms = now_ms;
-    core->wall_ms = wall_ms;
+    if (now_ms > core->turn.now_ms)
+        core->turn.now_ms = now_ms;
+    core->turn.wall_ms = wall_ms;
     do {
-        int r = core->raft ? core_handle_result(core, turn_once(core)) : core_turn_while_full(core);
+        int r = core->turn.raft ? core_handle_result(core, turn_once(core))
+                                : core_turn_while_full(core);
 
         if (r < 0)
             return err_up(r);
-    } while (core->raft && raft_node_has_pending(core->raft));
-    if (core->raft && snapshot_fetch_is_due(core))
+    } while (core->turn.raft && raft_node_has_pending(core->turn.raft));
+    if (core->turn.raft && snapshot_fetch_is_due(core))
         return err_up(core_handle_result(core, adopt_snapshot(core)));
-    if (!core->raft)
+    if (!core->turn.raft)
         core_publish_status(core);
     core_check_space(core);
-    return core->raft ? err_up(core_handle_result(core, core_grow_map(core))) : 0;
+    return core->turn.raft ? err_up(core_handle_result(core, core_grow_map(core))) : 0;
 }
 
 void core_poll_done(struct core *core, uint64_t now_ms)
 {
-    if (core->raft)
-        raft_node_turn_ended(core->raft, now_ms);
+    if (core->turn.raft)
+        raft_node_turn_ended(core->turn.raft, now_ms);
 }
 
 static uint64_t sooner(uint64_t a, uint64_t b)
@@ -318,15 +330,15 @@ uint64_t core_deadline(const struct core *core)
 {
     uint64_t at;
 
-    if (!core->raft)
+    if (!core->turn.raft)
         return sooner(core->reload_at_ms, sooner(calls_deadline(core), polls_deadline(core)));
-    at = sooner(raft_node_deadline(core->raft), core_commit_deadline(core));
+    at = sooner(raft_node_deadline(core->turn.raft), core_commit_deadline(core));
     if (core->behind)
-        return core->now_ms;
+        return core->turn.now_ms;
     at = sooner(at, calls_deadline(core));
     at = sooner(at, polls_deadline(core));
     at = sooner(at, queue_clock_deadline(core));
-    at = sooner(at, dispatch_deadline(core));
+    at = sooner(at, dispatch_deadline(&core->dispatch));
     at = sooner(at, snapshot_fetch_deadline(core));
     at = sooner(at, core_fatal_deadline(core));
     return sooner(at, lead_deadline(core));
@@ -354,8 +366,8 @@ int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_m
     int r;
 
     core->config = *config;
-    core->now_ms = now_ms;
-    core->wall_ms = wall_ms;
+    core->turn.now_ms = now_ms;
+    core->turn.wall_ms = wall_ms;
     rng_seed(&core->rng, config->seed);
     core->forwarding.number = rng_next(&core->rng);
     inbox_init(&core->inbox);
@@ -364,8 +376,10 @@ int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_m
     init_lists(core);
     fair_queue_init(&core->calls.waiting);
     polls_init(&core->polls);
-    dispatch_init(&core->dispatch);
-    membership_init(&core->membership);
+    dispatch_init(&core->dispatch, core, &core->config, &core->turn);
+    planning_init(&core->planning, core, &core->config, &core->turn, &core->rng, &core->dispatch);
+    membership_init(&core->membership, core, &core->config, &core->turn, &core->rng,
+                    &core->calls.managing);
     core->snapshot_fetch = snapshot_fetch_new();
     core->fatal.entry = config->fatal;
     r = core_try_load(core);
@@ -373,7 +387,7 @@ int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_m
         core_free(core);
         return err_up(r);
     }
-    if (core->raft)
+    if (core->turn.raft)
         core_publish_members(core);
     else
         core_log_full(core);
@@ -408,7 +422,7 @@ void core_stop(struct core *core)
     proposals_finish(core);
     polls_stop(core);
     calls_stop(core);
-    dispatch_lose(core);
+    dispatch_lose(&core->dispatch);
     calls_complete(core);
     core_complete_rpcs(core);
     core_final_commit(core);
@@ -422,13 +436,13 @@ void core_free(struct core *core)
         core_stop(core);
     core_drop_frames(core);
     outbox_drop(&core->outbox);
-    admission_stop(core);
+    admission_stop(&core->membership);
     snapshot_fetch_free(core->snapshot_fetch);
     snapshot_serve_fini(&core->serving);
     certify_fini(core);
     core_quarantine_fini(core);
-    raft_node_free(core->raft);
-    view_free(core->view);
+    raft_node_free(core->turn.raft);
+    view_free(core->turn.view);
     changes_fini(&core->changes);
     inbox_fini(&core->inbox);
     pthread_mutex_destroy(&core->status_lock);

@@ -32,12 +32,12 @@ enum {
 
 int core_begin(struct core *core)
 {
-    return core->txn ? 0 : err_up(env_write(core->config.env, &core->txn));
+    return core->turn.txn ? 0 : err_up(env_write(core->config.env, &core->turn.txn));
 }
 
 static uint64_t keep_until_ms(const struct core *core)
 {
-    uint64_t entries = raft_node_applied_index(core->raft) - core->visible_index;
+    uint64_t entries = raft_node_applied_index(core->turn.raft) - core->visible_index;
     uint64_t more_ms = (core->uncommitted_changes + entries) / KEEP_CHANGES;
 
     return core->uncommitted_since_ms + core->config.commit_delay_ms +
@@ -47,17 +47,17 @@ static uint64_t keep_until_ms(const struct core *core)
 /* Return whether the transaction has been open long enough, by entries or by time. */
 static bool is_open_too_long(const struct core *core)
 {
-    if (!txn_changed(core->txn))
+    if (!txn_changed(core->turn.txn))
         return false;
     return core->config.commit_delay_ms == 0 ||
-           raft_node_applied_index(core->raft) >= core->visible_index + KEEP_ENTRIES ||
-           (core->uncommitted_since_ms != 0 && core->now_ms >= keep_until_ms(core));
+           raft_node_applied_index(core->turn.raft) >= core->visible_index + KEEP_ENTRIES ||
+           (core->uncommitted_since_ms != 0 && core->turn.now_ms >= keep_until_ms(core));
 }
 
 static bool commit_is_needed(const struct core *core)
 {
-    return raft_node_must_publish(core->raft) || core->commit_wanted || core->reader_waits ||
-           tables_need_commit(core->txn);
+    return raft_node_must_publish(core->turn.raft) || core->commit_wanted || core->reader_waits ||
+           tables_need_commit(core->turn.txn);
 }
 
 static bool commit_is_due(const struct core *core)
@@ -69,18 +69,18 @@ static bool commit_is_due(const struct core *core)
  * responses wait for it. */
 bool core_may_answer_early(const struct core *core)
 {
-    return raft_node_may_send_early(core->raft) && core->config.commit_delay_ms != 0 &&
+    return raft_node_may_send_early(core->turn.raft) && core->config.commit_delay_ms != 0 &&
            !commit_is_needed(core) && list_is_empty(&core->answered);
 }
 
 bool core_must_flush(const struct core *core)
 {
-    return raft_node_must_secure(core->raft) || commit_is_due(core);
+    return raft_node_must_secure(core->turn.raft) || commit_is_due(core);
 }
 
 int core_flush(struct core *core)
 {
-    int r = commit_is_due(core) ? ENV_JOURNAL_FULL : txn_sync_journal(core->txn);
+    int r = commit_is_due(core) ? ENV_JOURNAL_FULL : txn_sync_journal(core->turn.txn);
 
     if (r == ENV_JOURNAL_FULL)
         return err_up(core_commit(core));
@@ -91,12 +91,12 @@ int core_flush(struct core *core)
 
 int core_commit(struct core *core)
 {
-    bool changed = txn_changed(core->txn);
-    int r = txn_commit(steal(core->txn));
+    bool changed = txn_changed(core->turn.txn);
+    int r = txn_commit(steal(core->turn.txn));
 
     if (r < 0)
         return err_up(r);
-    core->visible_index = raft_node_applied_index(core->raft);
+    core->visible_index = raft_node_applied_index(core->turn.raft);
     if (changed)
         core->reload_ms = 0;
     core->uncommitted_since_ms = 0;
@@ -107,38 +107,38 @@ int core_commit(struct core *core)
 
 void core_keep_open(struct core *core)
 {
-    if (!txn_changed(core->txn))
-        txn_abort(steal(core->txn));
+    if (!txn_changed(core->turn.txn))
+        txn_abort(steal(core->turn.txn));
     else if (core->uncommitted_since_ms == 0)
-        core->uncommitted_since_ms = core->now_ms;
+        core->uncommitted_since_ms = core->turn.now_ms;
 }
 
 uint64_t core_commit_deadline(const struct core *core)
 {
-    return core->txn ? keep_until_ms(core) : UINT64_MAX;
+    return core->turn.txn ? keep_until_ms(core) : UINT64_MAX;
 }
 
 int core_grow_map(struct core *core)
 {
     int r;
 
-    if (!core->config.map_grows || core->now_ms < core->map_check_at_ms)
+    if (!core->config.map_grows || core->turn.now_ms < core->map_check_at_ms)
         return 0;
-    core->map_check_at_ms = core->now_ms + MAP_SIZE_CHECK_MS;
+    core->map_check_at_ms = core->turn.now_ms + MAP_SIZE_CHECK_MS;
     if (!env_map_is_nearly_full(core->config.env))
         return 0;
-    r = core->txn ? core_commit(core) : 0;
+    r = core->turn.txn ? core_commit(core) : 0;
     if (r == 0)
         r = env_grow_if_needed(core->config.env);
     if (r != -EBUSY)
         return err_up(r);
-    core->map_check_at_ms = core->now_ms + MAP_BUSY_MS;
+    core->map_check_at_ms = core->turn.now_ms + MAP_BUSY_MS;
     return 0;
 }
 
 void core_final_commit(struct core *core)
 {
-    int r = core->txn ? core_commit(core) : 0;
+    int r = core->turn.txn ? core_commit(core) : 0;
 
     if (r < 0) /* Nothing is lost, because the log has it all. */
         log_warning("core.left_uncommitted error=\"%s\"", strerror(-r));

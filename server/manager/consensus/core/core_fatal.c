@@ -63,7 +63,7 @@ void core_note_progress(struct core *core, const Peer__PeerFrame *frame)
         report.fatal.index = frame->append_result->fatal_index;
         report.fatal.term = frame->append_result->fatal_term;
     }
-    if (report.term == 0 || report.term != raft_node_term(core->raft))
+    if (report.term == 0 || report.term != raft_node_term(core->turn.raft))
         return;
     slot = slot_of(core, report.id, report.term);
     if (slot)
@@ -75,7 +75,7 @@ static const struct progress *progress_of(const struct core *core, uint64_t id)
 {
     for (size_t i = 0; i < LIMIT_MANAGERS; i++)
         if (core->fatal.progress[i].id == id &&
-            core->fatal.progress[i].term == raft_node_term(core->raft))
+            core->fatal.progress[i].term == raft_node_term(core->turn.raft))
             return &core->fatal.progress[i];
     return NULL;
 }
@@ -89,7 +89,7 @@ static int log_verdict(struct core *core, bool passed)
     const struct fatal_entry *fatal = &core->fatal.entry;
     struct log_entry entry;
     struct outline outline;
-    int r = raft_node_command(core->raft, fatal->index, &entry);
+    int r = raft_node_command(core->turn.raft, fatal->index, &entry);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
@@ -105,12 +105,12 @@ static int log_verdict(struct core *core, bool passed)
 
 void core_fatal_load(struct core *core)
 {
-    if (core->fatal.entry.index <= raft_node_applied_index(core->raft))
+    if (core->fatal.entry.index <= raft_node_applied_index(core->turn.raft))
         core->fatal.entry = (struct fatal_entry){0};
     core->fatal.verdict = FATAL_WAITS;
     core->fatal.searched = core->fatal.entry.index;
-    core->fatal.retry_at_ms = core->now_ms + RETRY_MS;
-    raft_node_stop_before(core->raft, core->fatal.entry.index);
+    core->fatal.retry_at_ms = core->turn.now_ms + RETRY_MS;
+    raft_node_stop_before(core->turn.raft, core->fatal.entry.index);
 }
 
 /* Only one entry is remembered. If the next one also crashes this manager, it must not apply this
@@ -141,7 +141,7 @@ bool core_is_fatal(const struct core *core, uint64_t index)
 static int resume(struct core *core, bool passed)
 {
     core->fatal.verdict = passed ? FATAL_PASSED : FATAL_RETRIED;
-    raft_node_stop_before(core->raft, 0);
+    raft_node_stop_before(core->turn.raft, 0);
     return err_up(log_verdict(core, passed));
 }
 
@@ -164,12 +164,12 @@ static bool passes_over(const struct fatal_entry *fatal, struct bytes bytes)
 /* Find out whether a PassOver is among the committed entries after the fatal one. */
 static int find_agreement(struct core *core, bool *out)
 {
-    uint64_t committed = raft_node_commit_index(core->raft);
+    uint64_t committed = raft_node_commit_index(core->turn.raft);
     struct log_entry entry;
 
     *out = false;
     while (!*out && core->fatal.searched < committed) {
-        int r = raft_node_command(core->raft, core->fatal.searched + 1, &entry);
+        int r = raft_node_command(core->turn.raft, core->fatal.searched + 1, &entry);
 
         if (r < 0)
             return err_up(r);
@@ -205,7 +205,7 @@ static struct votes count_votes(const struct core *core)
 {
     struct votes votes = {0};
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
 
     for (size_t i = 0; i < count; i++)
         if (members[i].role == MEMBER_VOTER)
@@ -213,10 +213,10 @@ static struct votes count_votes(const struct core *core)
     return votes;
 }
 
-static void on_proposed(struct core *core, struct proposal *proposal,
+static void on_proposed(void *context, struct proposal *proposal,
                         const Command__CommandResult *result)
 {
-    (void)core, (void)proposal, (void)result;
+    (void)context, (void)proposal, (void)result;
 }
 
 static void propose_pass_over(struct core *core)
@@ -228,28 +228,28 @@ static void propose_pass_over(struct core *core)
     command__pass_over__init(command->pass_over);
     command->pass_over->index = core->fatal.entry.index;
     command->pass_over->term = core->fatal.entry.term;
-    propose(core, command, on_proposed);
+    propose(core, command, on_proposed, core);
     core->fatal.is_proposed = true;
 }
 
 static int lead_agreement(struct core *core)
 {
-    uint64_t term = raft_node_term(core->raft);
+    uint64_t term = raft_node_term(core->turn.raft);
     struct votes votes = count_votes(core);
 
     if (core->fatal.led_term != term) {
         core->fatal.led_term = term;
-        core->fatal.led_ms = core->now_ms;
+        core->fatal.led_ms = core->turn.now_ms;
         core->fatal.is_proposed = false;
     }
-    if (core->fatal.is_proposed || raft_node_transferring(core->raft))
+    if (core->fatal.is_proposed || raft_node_transferring(core->turn.raft))
         return 0;
     if (votes.applied_by != 0) {
-        int r = raft_node_transfer(core->raft, votes.applied_by);
+        int r = raft_node_transfer(core->turn.raft, votes.applied_by);
 
         return r < 0 ? err_up(r) : 0;
     }
-    if (votes.silent > 0 && core->now_ms < core->fatal.led_ms + REPORT_WAIT_MS)
+    if (votes.silent > 0 && core->turn.now_ms < core->fatal.led_ms + REPORT_WAIT_MS)
         return 0;
     if (2 * votes.crashed > votes.voters && core->fatal.entry.term != 0)
         propose_pass_over(core);
@@ -261,7 +261,7 @@ static int lead_agreement(struct core *core)
 bool core_fatal_wants_state(const struct core *core, uint64_t *out_leader, uint64_t *out_index)
 {
     const struct fatal_entry *entry = &core->fatal.entry;
-    const struct progress *leader = progress_of(core, raft_node_leader(core->raft));
+    const struct progress *leader = progress_of(core, raft_node_leader(core->turn.raft));
 
     if (entry->index == 0 || core->fatal.verdict != FATAL_WAITS || entry->crashes < CRASHES_MAX ||
         !leader || leader->applied < entry->index)
@@ -274,12 +274,12 @@ bool core_fatal_wants_state(const struct core *core, uint64_t *out_leader, uint6
 /* A leader that supports only level 1 does not report how far it has applied. */
 static bool may_try_again(const struct core *core)
 {
-    const struct progress *leader = progress_of(core, raft_node_leader(core->raft));
+    const struct progress *leader = progress_of(core, raft_node_leader(core->turn.raft));
 
     if (!leader || (leader->applied > 0 && leader->applied < core->fatal.entry.index))
         return false;
     return core->fatal.entry.crashes < CRASHES_MAX ||
-           (leader->applied == 0 && core->now_ms >= core->fatal.retry_at_ms);
+           (leader->applied == 0 && core->turn.now_ms >= core->fatal.retry_at_ms);
 }
 
 int core_fatal_turn(struct core *core)
@@ -288,14 +288,14 @@ int core_fatal_turn(struct core *core)
     int r;
 
     if (core->fatal.entry.index == 0 || core->fatal.verdict != FATAL_WAITS ||
-        raft_node_commit_index(core->raft) < core->fatal.entry.index)
+        raft_node_commit_index(core->turn.raft) < core->fatal.entry.index)
         return 0;
     r = find_agreement(core, &is_agreed);
     if (r < 0)
         return err_up(r);
     if (is_agreed)
         return err_up(resume(core, true));
-    if (raft_node_leads(core->raft))
+    if (raft_node_leads(core->turn.raft))
         return err_up(lead_agreement(core));
     if (may_try_again(core))
         return err_up(resume(core, false));
@@ -306,5 +306,5 @@ uint64_t core_fatal_deadline(const struct core *core)
 {
     bool waits = core->fatal.entry.index != 0 && core->fatal.verdict == FATAL_WAITS;
 
-    return waits ? core->now_ms + RECHECK_MS : UINT64_MAX;
+    return waits ? core->turn.now_ms + RECHECK_MS : UINT64_MAX;
 }

@@ -38,7 +38,7 @@ void core_peer_lost(struct core *core, uint64_t peer)
 /* Logged once per peer and term, because a peer that sends such frames keeps sending them. */
 static void log_refused(struct core *core, const Peer__PeerFrame *frame)
 {
-    uint64_t term = raft_node_term(core->raft);
+    uint64_t term = raft_node_term(core->turn.raft);
 
     if (core->refused_from == frame->from && core->refused_term == term)
         return;
@@ -50,19 +50,19 @@ static void log_refused(struct core *core, const Peer__PeerFrame *frame)
 
 static int receive_frame(struct core *core, const Peer__PeerFrame *frame)
 {
-    int r = raft_node_receive(core->raft, frame);
+    int r = raft_node_receive(core->turn.raft, frame);
 
     if (r == 0 && frame->body_case == PEER__PEER_FRAME__BODY_APPEND_RESULT)
         core_note_space(core, frame->from, frame->append_result->short_of_space);
     if (r == 0)
         core_note_progress(core, frame);
     if (r == 0 && frame->body_case == PEER__PEER_FRAME__BODY_APPEND &&
-        frame->append->term == raft_node_term(core->raft))
-        return err_up(worker_timeouts_adopt(core, frame->append->return_ms));
+        frame->append->term == raft_node_term(core->turn.raft))
+        return err_up(worker_timeouts_adopt(&core->dispatch, frame->append->return_ms));
     if (r == RAFT_NODE_REFUSED)
         log_refused(core, frame);
     else if (r == 0 && !snapshot_fetch_receive(core, frame) && !certify_receive(core, frame) &&
-             !machine_probes_receive(core, frame))
+             !machine_probes_receive(&core->dispatch, frame))
         forward_receive(core, frame);
     return r < 0 ? err_up(r) : 0;
 }
@@ -97,7 +97,7 @@ int core_handle_frames(struct core *core)
 void core_handle_lost_peers(struct core *core)
 {
     for (size_t i = 0; i < core->lost_count; i++) {
-        raft_node_peer_lost(core->raft, core->lost_peers[i]);
+        raft_node_peer_lost(core->turn.raft, core->lost_peers[i]);
         forward_peer_lost(core, core->lost_peers[i]);
     }
     core->lost_count = 0;

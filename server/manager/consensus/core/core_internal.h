@@ -1,7 +1,6 @@
 /*
  * struct core, and the functions by which the files of this directory call each other. Dispatch,
- * planning and members run within the turn too, and each keeps its state in a struct of its own.
- * All other code uses core.h.
+ * planning and members run within the turn too, but see only turn.h. All other code uses core.h.
  */
 #pragma once
 
@@ -23,6 +22,7 @@
 #include "server/manager/consensus/core/inbox.h"
 #include "server/manager/consensus/core/outbox.h"
 #include "server/manager/consensus/core/proposals.h"
+#include "server/manager/consensus/core/turn.h"
 #include "server/manager/consensus/members/membership.h"
 #include "server/manager/consensus/raft/raft_node.h"
 #include "server/manager/consensus/raft/snapshot_serve.h"
@@ -38,8 +38,6 @@ struct core {
     struct core_config config;
     struct snapshot_fetch *snapshot_fetch; /* State for fetching a snapshot from another manager. */
     struct snapshot_serve serving;         /* State for serving snapshots to other managers. */
-    struct raft_node *raft;
-    struct view *view;
     struct rng rng;
     bool stopped;
 
@@ -54,7 +52,7 @@ struct core {
     uint64_t refused_from, refused_term;
 
     /* The turn. */
-    struct txn *txn; /* Between turns: the applied but uncommitted changes, or NULL. */
+    struct turn turn;
     /* Last index that is applied and committed, and so visible to read transactions. */
     uint64_t visible_index;
     uint64_t uncommitted_since_ms; /* Since when `txn` has had uncommitted changes. */
@@ -62,8 +60,6 @@ struct core {
     uint64_t map_check_at_ms;      /* When to next check how full the map is. */
     bool commit_wanted; /* What was applied must be durable before anything more is applied. */
     bool reader_waits;  /* Other threads must see the contents of `txn` when this turn responds. */
-    uint64_t now_ms;
-    uint64_t wall_ms;
     struct list answered; /* Calls to complete after the commit. */
     struct list answered_rpcs;
     struct changes changes;
@@ -89,12 +85,8 @@ struct core {
     struct membership membership;
     struct certify certify;
 
-    /* Leadership as of the last turn, to detect changes. */
-    uint64_t term;
-    bool leads;
-    bool ready;
-
     /* Leader state. */
+    bool leads; /* As of the last turn, to detect changes. */
     bool settings_proposed;
     uint64_t expire_at_ms;
     /* The last worker that Expire scanned; 0 to start with the first. */
@@ -110,16 +102,12 @@ struct core {
 };
 
 /* ---- core_send.c: output that is held until the commit */
-/* Hold a frame until the turn's commit. Copies `frame`. */
-void core_hold(struct core *core, uint64_t to, const Peer__PeerFrame *frame);
 /* core_hold() for the Raft node (raft_node_config.send). Adds the core's own fields to Appends and
  * their results. */
 void core_hold_for_raft(void *context, uint64_t to, const Peer__PeerFrame *frame);
 /* Send the AppendEntries that may leave before the local sync (Raft 10.2.1). */
 void core_send_appends(struct core *core);
 void core_send_held(struct core *core);
-/* Respond to a worker's call after the commit. Takes ownership of `response`. */
-void core_answer_rpc(struct core *core, struct rpc *rpc, ProtobufCMessage *response);
 /* After the commit, call `done` for each answered worker call. */
 void core_complete_rpcs(struct core *core);
 
@@ -163,9 +151,6 @@ int core_handle_result(struct core *core, int r);
 /* Run a turn of a shut core, reopening it when that is due. */
 int core_turn_while_full(struct core *core);
 
-/* ---- worker_certificates.c: worker certificates; needs a ready leader */
-int enrol_handle(struct core *core, struct rpc *rpc);
-
 /* ---- lead.c: work that only a ready leader does */
 int lead_turn(struct core *core);
 void lead_on_leadership_lost(struct core *core);
@@ -178,5 +163,5 @@ int lead_bootstrap(struct core *core);
 
 static inline struct feed_time core_feed_time(const struct core *core)
 {
-    return (struct feed_time){core->wall_ms, core->config.healthy_after_ms};
+    return (struct feed_time){core->turn.wall_ms, core->config.healthy_after_ms};
 }

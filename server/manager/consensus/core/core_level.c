@@ -57,7 +57,7 @@ int core_set_level(struct core *core, uint64_t level)
      * log's old entries. */
     if (core->level.is_known) {
         log_info("level.raised from=%u to=%llu", core->level.now, (unsigned long long)level);
-        raft_node_require_snapshots(core->raft);
+        raft_node_require_snapshots(core->turn.raft);
     }
     core->level.now = (uint32_t)level;
     core->level.is_known = true;
@@ -89,6 +89,11 @@ void core_peer_hello(struct core *core, uint64_t peer, const Peer__Hello *hello)
     snprintf(level->release, sizeof level->release, "%s", hello->release);
 }
 
+uint32_t core_level_now(const struct core *core)
+{
+    return core->level.now;
+}
+
 struct manager_level core_level_of(const struct core *core, uint64_t id)
 {
     const struct manager_level *reported = find((struct core *)core, id);
@@ -105,7 +110,7 @@ static size_t members_below(const struct core *core, uint32_t level,
                             struct member out[LIMIT_MANAGERS])
 {
     size_t count, found = 0;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
 
     for (size_t i = 0; i < count; i++)
         if (core_level_of(core, members[i].id).highest < level)
@@ -203,9 +208,11 @@ Command__Problem *core_level_problem(const struct core *core, const struct call 
 
 /* ---- the leader's part */
 
-static void on_level_raised(struct core *core, struct proposal *proposal,
+static void on_level_raised(void *context, struct proposal *proposal,
                             const Command__CommandResult *result)
 {
+    struct core *core = context;
+
     (void)proposal, (void)result;
     core->level.proposed = 0;
 }
@@ -233,7 +240,7 @@ void lead_level_turn(struct core *core)
     command__raise_level__init(command->raise_level);
     command->raise_level->level = level;
     core->level.proposed = level;
-    propose(core, command, on_level_raised);
+    propose(core, command, on_level_raised, core);
 }
 
 char *core_level_check_join(const struct core *core, const Peer__Join *join)

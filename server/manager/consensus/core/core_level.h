@@ -37,6 +37,8 @@ int core_find_level(const struct core *core, struct txn *txn, uint32_t *out);
 int core_load_level(struct core *core, struct txn *txn);
 /* Handle an applied entry that sets the level. Returns -ENOPKG as above. */
 int core_set_level(struct core *core, uint64_t level);
+/* Return the level according to the applied entries. */
+uint32_t core_level_now(const struct core *core);
 /* Return the level that a manager supports; the result's id is 0 if it has not reported one. */
 struct manager_level core_level_of(const struct core *core, uint64_t id);
 /* Return whether the log may contain this message. */

@@ -65,7 +65,7 @@ int core_quarantine_load(struct core *core, struct txn *txn)
  * nothing should wait for it to catch up. */
 static bool is_within(const struct core *core, const struct quarantined *item, uint64_t ms)
 {
-    return core->wall_ms < item->since_ms + ms && item->since_ms < core->wall_ms + ms;
+    return core->turn.wall_ms < item->since_ms + ms && item->since_ms < core->turn.wall_ms + ms;
 }
 
 static bool is_same(const struct buffer *request, const struct bytes *other)

@@ -49,10 +49,10 @@ static int load(struct core *core)
     bool fed;
     int r;
 
-    core->view = snapshot_fetch_take_view(core);
-    fed = core->view != NULL;
+    core->turn.view = snapshot_fetch_take_view(core);
+    fed = core->turn.view != NULL;
     if (!fed)
-        core->view = view_new();
+        core->turn.view = view_new();
     planning_view_changed(&core->planning);
     r = ensure_journal(core);
     if (r == 0)
@@ -70,16 +70,16 @@ static int load(struct core *core)
         r = log_self_put(
             txn, &(struct log_self){core->config.id, core->config.cluster, core->config.record});
     if (r == 0)
-        r = raft_node_open(&raft, txn, core->now_ms, &core->raft);
+        r = raft_node_open(&raft, txn, core->turn.now_ms, &core->turn.raft);
     if (r == 0 && !fed)
-        r = view_feed_all(core->view, txn, &time);
+        r = view_feed_all(core->turn.view, txn, &time);
     if (r == 0)
         r = core_quarantine_load(core, txn);
     if (r == 0)
-        r = worker_timeouts_load(core, txn);
+        r = worker_timeouts_load(&core->dispatch, txn);
     if (r < 0)
         return err_up(r);
-    core->visible_index = raft_node_applied_index(core->raft);
+    core->visible_index = raft_node_applied_index(core->turn.raft);
     polls_wake_all(core);
     core_fatal_load(core);
     snapshot_serve_hold_log(core);
@@ -90,7 +90,7 @@ static int load(struct core *core)
 static void save_name(struct core *core)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
     const struct member *self = member_find(members, count, core->config.id);
 
     snprintf(core->full_name, sizeof core->full_name, "%s", self ? self->name : "");
@@ -100,29 +100,29 @@ static void save_name(struct core *core)
  * the reason if `full`; reads keep waiting. */
 static void shut(struct core *core, bool full)
 {
-    txn_abort(steal(core->txn));
+    txn_abort(steal(core->turn.txn));
     outbox_drop(&core->outbox); /* They may promise what was not stored. */
     calls_requeue_reads(core);
     if (full)
         save_name(core);
     core->shutting = full;
     proposals_abandon(core);
-    dispatch_lose(core);
+    dispatch_lose(&core->dispatch);
     proposals_finish(core);
     core->shutting = false;
-    admission_stop(core);
+    admission_stop(&core->membership);
     calls_complete(core);
     core_complete_rpcs(core);
     core_send_held(core); /* Responses to calls from other managers. */
     core_drop_frames(core);
-    raft_node_free(steal(core->raft));
-    view_free(steal(core->view));
+    raft_node_free(steal(core->turn.raft));
+    view_free(steal(core->turn.view));
     core->changes.count = 0;
     core->lost_count = 0;
     core->behind = core->reader_waits = core->commit_wanted = false;
     core->uncommitted_since_ms = 0;
     core->calls.known_leader = 0;
-    core->leads = core->ready = core->settings_proposed = false;
+    core->leads = core->turn.ready = core->settings_proposed = false;
 }
 
 static void schedule_reload(struct core *core)
@@ -130,7 +130,7 @@ static void schedule_reload(struct core *core)
     core->reload_ms = core->reload_ms ? 2 * core->reload_ms : RELOAD_FIRST_MS;
     if (core->reload_ms > RELOAD_MAX_MS)
         core->reload_ms = RELOAD_MAX_MS;
-    core->reload_at_ms = core->now_ms + core->reload_ms;
+    core->reload_at_ms = core->turn.now_ms + core->reload_ms;
 }
 
 int core_handle_result(struct core *core, int r)
@@ -141,7 +141,7 @@ int core_handle_result(struct core *core, int r)
         return r < 0 ? err_up(r) : 0;
     schedule_reload(core);
     if (core_spend_reserve(core))
-        core->reload_at_ms = core->now_ms;
+        core->reload_at_ms = core->turn.now_ms;
     core_log_full(core);
     shut(core, true);
     return 0;
@@ -153,8 +153,8 @@ int core_try_load(struct core *core)
 
     if (r == 0)
         return 0;
-    raft_node_free(steal(core->raft));
-    view_free(steal(core->view));
+    raft_node_free(steal(core->turn.raft));
+    view_free(steal(core->turn.view));
     if (r != -ENOSPC)
         return err_up(r);
     schedule_reload(core);
@@ -172,7 +172,7 @@ int core_turn_while_full(struct core *core)
     core_drop_frames(core);
     core->lost_count = 0;
     calls_shut_turn(core);
-    if (core->now_ms < core->reload_at_ms)
+    if (core->turn.now_ms < core->reload_at_ms)
         return 0;
     return err_up(core_try_load(core));
 }

@@ -12,14 +12,14 @@ void core_hold(struct core *core, uint64_t to, const Peer__PeerFrame *frame)
 /* The Raft node may send frames while it is still being opened. */
 static uint64_t applied_index(const struct core *core)
 {
-    return core->raft ? raft_node_applied_index(core->raft) : core->visible_index;
+    return core->turn.raft ? raft_node_applied_index(core->turn.raft) : core->visible_index;
 }
 
 /* An election makes all workers reconnect. With a crowd, that costs more than a shorter timeout
  * saves. */
 static unsigned election_advice_ms(const struct core *core)
 {
-    unsigned ms = core->raft ? raft_node_advice_ms(core->raft) : 0;
+    unsigned ms = core->turn.raft ? raft_node_advice_ms(core->turn.raft) : 0;
 
     return ms < core->config.election_ms && dispatch_has_crowd(&core->dispatch) ? 0 : ms;
 }
@@ -41,7 +41,7 @@ void core_hold_for_raft(void *context, uint64_t to, const Peer__PeerFrame *frame
     } else if (frame->body_case == PEER__PEER_FRAME__BODY_APPEND) {
         append = *frame->append;
         append.applied = applied_index(core);
-        append.return_ms = worker_timeouts_left_ms(core);
+        append.return_ms = worker_timeouts_left_ms(&core->dispatch);
         append.election_ms = election_advice_ms(core);
         copy.append = &append;
     }
@@ -68,7 +68,7 @@ void core_send_appends(struct core *core)
 {
     const struct outbox_sender sender = {core->config.send, core->config.context};
 
-    if (!raft_node_may_send_early(core->raft))
+    if (!raft_node_may_send_early(core->turn.raft))
         return;
     outbox_send_appends(&core->outbox, &sender);
     core->config.push(core->config.context);

@@ -35,9 +35,9 @@ void core_check_space(struct core *core)
 {
     bool was_short = core->space.is_short;
 
-    if (core->config.reserve_bytes == 0 || core->now_ms < core->space.check_at_ms)
+    if (core->config.reserve_bytes == 0 || core->turn.now_ms < core->space.check_at_ms)
         return;
-    core->space.check_at_ms = core->now_ms + CHECK_INTERVAL_MS;
+    core->space.check_at_ms = core->turn.now_ms + CHECK_INTERVAL_MS;
     core->space.is_short = !has_reserve(core);
     if (!core->space.is_short)
         core->space.spent = false;
@@ -88,7 +88,7 @@ void core_note_space(struct core *core, uint64_t peer, bool is_short)
             slot->is_short = is_short;
             return;
         }
-        if (!free_slot && (slot->id == 0 || raft_node_last_seen_ms(core->raft, slot->id) == 0))
+        if (!free_slot && (slot->id == 0 || raft_node_last_seen_ms(core->turn.raft, slot->id) == 0))
             free_slot = slot;
     }
     if (free_slot)
@@ -108,7 +108,7 @@ bool core_is_short_of_space(const struct core *core, uint64_t id)
 bool core_lacks_space(const struct core *core, const char **out_name)
 {
     size_t count, voters = 0, with_space = 0;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
 
     for (size_t i = 0; i < count; i++) {
         if (members[i].role != MEMBER_VOTER)
@@ -128,10 +128,10 @@ static uint64_t best_voter_with_space(const struct core *core)
 {
     uint64_t best = 0, best_match = 0;
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
 
     for (size_t i = 0; i < count; i++) {
-        uint64_t match = raft_node_match(core->raft, members[i].id);
+        uint64_t match = raft_node_match(core->turn.raft, members[i].id);
 
         if (members[i].role == MEMBER_VOTER && !core_is_short_of_space(core, members[i].id) &&
             match > best_match)
@@ -145,14 +145,14 @@ int lead_space_turn(struct core *core)
     uint64_t to;
     int r;
 
-    if (!core->ready || !core->space.is_short || core->now_ms < core->space.transfer_at_ms ||
-        raft_node_transferring(core->raft))
+    if (!core->turn.ready || !core->space.is_short ||
+        core->turn.now_ms < core->space.transfer_at_ms || raft_node_transferring(core->turn.raft))
         return 0;
-    core->space.transfer_at_ms = core->now_ms + TRANSFER_INTERVAL_MS;
+    core->space.transfer_at_ms = core->turn.now_ms + TRANSFER_INTERVAL_MS;
     to = best_voter_with_space(core);
     if (to == 0)
         return 0;
-    r = raft_node_transfer(core->raft, to);
+    r = raft_node_transfer(core->turn.raft, to);
     if (r == 0)
         log_info("core.hands_on to=%llu reason=\"the disk is nearly full\"",
                  (unsigned long long)to);

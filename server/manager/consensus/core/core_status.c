@@ -5,19 +5,20 @@
 #include <string.h>
 
 #include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/planning/reservations.h"
 
 /* Call with the status lock held. */
 static void update_reachable(struct core *core)
 {
     for (size_t i = 0; i < core->published_count; i++)
         core->published_reachable[i] =
-            core->raft && manage_is_reachable(core, &core->published_members[i]);
+            core->turn.raft && manage_is_reachable(&core->membership, &core->published_members[i]);
 }
 
 void core_publish_members(struct core *core)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
 
     if (count == core->published_count &&
         memcmp(members, core->published_members, count * sizeof *members) == 0)
@@ -37,10 +38,10 @@ bool core_has_removed(const struct core *core, uint64_t id)
     uint64_t index;
     size_t count;
 
-    if (!core->raft)
+    if (!core->turn.raft)
         return false;
-    members = raft_node_members(core->raft, &count, &index);
-    return raft_node_ready(core->raft) && index <= raft_node_commit_index(core->raft) &&
+    members = raft_node_members(core->turn.raft, &count, &index);
+    return raft_node_ready(core->turn.raft) && index <= raft_node_commit_index(core->turn.raft) &&
            !member_find(members, count, id);
 }
 
@@ -61,14 +62,14 @@ static void count_member(const struct core *core, const struct member *member,
         member->role == MEMBER_VOTER ? &status->voters : &status->standbys;
 
     count->members++;
-    if (status->leader == status->id && manage_is_reachable(core, member))
+    if (status->leader == status->id && manage_is_reachable(&core->membership, member))
         count->reachable++;
 }
 
 static void add_members(const struct core *core, struct core_status *status)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
     const struct member *self = member_find(members, count, status->id);
     const struct member *leader = member_find(members, count, status->leader);
 
@@ -87,13 +88,13 @@ void core_publish_status(struct core *core)
                                  .applied_index = core->visible_index,
                                  .certificate_ends_s = core->certify.ends_s};
 
-    if (core->raft) {
-        status.leader = raft_node_leader(core->raft);
-        status.term = raft_node_term(core->raft);
-        status.last_index = raft_node_last_index(core->raft);
-        status.commit_index = raft_node_commit_index(core->raft);
-        status.ready = raft_node_ready(core->raft);
-        status.failed_over = raft_node_failed_over(core->raft);
+    if (core->turn.raft) {
+        status.leader = raft_node_leader(core->turn.raft);
+        status.term = raft_node_term(core->turn.raft);
+        status.last_index = raft_node_last_index(core->turn.raft);
+        status.commit_index = raft_node_commit_index(core->turn.raft);
+        status.ready = raft_node_ready(core->turn.raft);
+        status.failed_over = raft_node_failed_over(core->turn.raft);
         status.workers_awaited = status.ready ? dispatch_awaited(&core->dispatch) : 0;
         add_members(core, &status);
     }
@@ -108,4 +109,14 @@ void core_status(struct core *core, struct core_status *out)
     pthread_mutex_lock(&core->status_lock);
     *out = core->status;
     pthread_mutex_unlock(&core->status_lock);
+}
+
+bool core_managed_pool(struct core *core, size_t index, struct managed_pool *out)
+{
+    return reservations_get(&core->planning, index, out);
+}
+
+void core_reservations(struct core *core, struct buffer *out)
+{
+    reservations_print(&core->planning, out);
 }

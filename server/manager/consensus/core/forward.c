@@ -64,7 +64,7 @@ static void receive_forwarded(struct core *core, uint64_t from, Peer__Forwarded 
         return;
     list_remove(&call->link);
     if (body->not_leader) {
-        core->forwarding.after_ms = core->now_ms + PAUSE_MS;
+        core->forwarding.after_ms = core->turn.now_ms + PAUSE_MS;
         list_append(&core->calls.parked, &call->link);
     } else if (body->unknown || (call->write && !body->result)) {
         call_finish(core, call, CALL_UNKNOWN);
@@ -79,7 +79,8 @@ void forward_leader_changed(struct core *core, uint64_t to)
 {
     /* Only a timeout that follows the leader's delays shows that it is more than slow. */
     if (core->config.election_max_ms != 0 &&
-        core->now_ms >= raft_node_last_seen_ms(core->raft, to) + raft_node_election_ms(core->raft))
+        core->turn.now_ms >=
+            raft_node_last_seen_ms(core->turn.raft, to) + raft_node_election_ms(core->turn.raft))
         core->forwarding.silent_leader = to;
     list_each (link, &core->forwarding.calls) {
         struct call *call = list_entry(link, struct call, link);
@@ -89,8 +90,8 @@ void forward_leader_changed(struct core *core, uint64_t to)
         if (!call->write) {
             list_remove(link);
             list_append(&core->calls.parked, &call->link);
-        } else if (call->deadline_ms > core->now_ms + FORMER_LEADER_WAIT_MS) {
-            call->deadline_ms = core->now_ms + FORMER_LEADER_WAIT_MS;
+        } else if (call->deadline_ms > core->turn.now_ms + FORMER_LEADER_WAIT_MS) {
+            call->deadline_ms = core->turn.now_ms + FORMER_LEADER_WAIT_MS;
         }
     }
 }
@@ -215,12 +216,12 @@ static void receive_forward(struct core *core, uint64_t from, const Peer__Forwar
     remote->call.done = remote_call_done;
     remote->call.share = (struct fair_item){.caller = from, .bytes = body->request.len};
     list_init(&remote->call.link);
-    if (raft_node_leads(core->raft) && unpack_forward(body, remote)) {
+    if (raft_node_leads(core->turn.raft) && unpack_forward(body, remote)) {
         calls_add(core, &remote->call);
         return;
     }
     core->calls.count++;
-    if (raft_node_leads(core->raft) && !write_named(body->action))
+    if (raft_node_leads(core->turn.raft) && !write_named(body->action))
         call_refuse(
             core, &remote->call,
             problem_new(
@@ -239,7 +240,7 @@ bool forward_is_remote(const struct call *call)
 void forward_notify_commit(struct core *core, const struct call *call, uint64_t index)
 {
     if (forward_is_remote(call))
-        raft_node_notify_commit(core->raft, list_entry(call, struct remote_call, call)->from,
+        raft_node_notify_commit(core->turn.raft, list_entry(call, struct remote_call, call)->from,
                                 index);
 }
 

@@ -14,9 +14,11 @@ enum {
     GUARDED_LEVEL = 2, /* The first level at which security groups filter traffic. */
 };
 
-static void token_applied(struct core *core, struct proposal *proposal,
+static void token_applied(void *context, struct proposal *proposal,
                           const Command__CommandResult *result)
 {
+    struct core *core = context;
+
     (void)proposal;
     if (!result || result->problem)
         return; /* The operator can create another. */
@@ -25,9 +27,7 @@ static void token_applied(struct core *core, struct proposal *proposal,
 }
 
 static void propose_token(struct core *core, State__TokenRole role, uint32_t id,
-                          const uint8_t digest[32],
-                          void (*applied)(struct core *core, struct proposal *proposal,
-                                          const Command__CommandResult *result))
+                          const uint8_t digest[32], proposal_applied *applied)
 {
     Command__Command *command = command_new(core);
     Command__CreateToken *body = mem_new(Command__CreateToken);
@@ -40,14 +40,14 @@ static void propose_token(struct core *core, State__TokenRole role, uint32_t id,
     body->ttl_ms = FIRST_TOKEN_MS;
     command->body_case = COMMAND__COMMAND__BODY_CREATE_TOKEN;
     command->create_token = body;
-    propose(core, command, applied);
+    propose(core, command, applied, core);
 }
 
-static void worker_token_applied(struct core *core, struct proposal *proposal,
+static void worker_token_applied(void *context, struct proposal *proposal,
                                  const Command__CommandResult *result)
 {
     /* token_applied() reports for both tokens, because the manager token is applied next. */
-    (void)core, (void)proposal, (void)result;
+    (void)context, (void)proposal, (void)result;
 }
 
 static void propose_tokens(struct core *core)
@@ -62,9 +62,11 @@ static void propose_tokens(struct core *core)
                       config->token_digest, token_applied);
 }
 
-static void settings_applied(struct core *core, struct proposal *proposal,
+static void settings_applied(void *context, struct proposal *proposal,
                              const Command__CommandResult *result)
 {
+    struct core *core = context;
+
     (void)proposal;
     if (!result)
         core->settings_proposed = false;
@@ -93,7 +95,7 @@ static void propose_settings(struct core *core)
     put_bytes(&settings->ca_certificate, core->config.authority);
     put_bytes(&settings->ca_key, core->config.authority_key);
     command->bootstrap->settings = settings;
-    propose(core, command, settings_applied);
+    propose(core, command, settings_applied, core);
 }
 
 /* Return whether the cluster was restored from a backup with a new certificate authority. */
@@ -116,7 +118,7 @@ static void propose_authority(struct core *core)
     put_bytes(&body->ca_key, core->config.authority_key);
     command->body_case = COMMAND__COMMAND__BODY_REPLACE_AUTHORITY;
     command->replace_authority = body;
-    propose(core, command, settings_applied);
+    propose(core, command, settings_applied, core);
 }
 
 /* A new cluster gets settings and tokens. One restored from a backup gets tokens, and a new
@@ -129,7 +131,7 @@ int lead_bootstrap(struct core *core)
     if (core->settings_proposed)
         return 0;
     core->settings_proposed = true;
-    r = table_settings(core->txn, &settings);
+    r = table_settings(core->turn.txn, &settings);
     if (r < 0)
         return err_up(r);
     if (r > 0)

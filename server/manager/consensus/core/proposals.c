@@ -18,12 +18,12 @@ Command__Command *command_new(const struct core *core)
     Command__Command *command = mem_new(Command__Command);
 
     command__command__init(command);
-    command->time_ms = core->wall_ms;
+    command->time_ms = core->turn.wall_ms;
     return command;
 }
 
 struct proposal *propose_copy(struct core *core, const Command__Command *command,
-                              proposal_applied *applied)
+                              proposal_applied *applied, void *context)
 {
     struct proposal *proposal = mem_new(struct proposal);
     Command__Command *trimmed = core_level_trimmed(core, command);
@@ -35,14 +35,16 @@ struct proposal *propose_copy(struct core *core, const Command__Command *command
     command__command__free_unpacked(trimmed, NULL);
     proposal->max_bytes = command_max_bytes(command);
     proposal->applied = applied;
+    proposal->context = context;
     list_init(&proposal->rpcs);
     list_append(has_body ? &core->proposals.proposing : &core->proposals.finished, &proposal->link);
     return proposal;
 }
 
-struct proposal *propose(struct core *core, Command__Command *command, proposal_applied *applied)
+struct proposal *propose(struct core *core, Command__Command *command, proposal_applied *applied,
+                         void *context)
 {
-    struct proposal *proposal = propose_copy(core, command, applied);
+    struct proposal *proposal = propose_copy(core, command, applied, context);
 
     command__command__free_unpacked(command, NULL);
     return proposal;
@@ -72,7 +74,7 @@ static void proposal_free(struct proposal *proposal)
  * size limit would not fit in a frame, so no follower could ever receive it. */
 static size_t choose(struct core *core, struct list *fitting)
 {
-    size_t capacity = raft_node_capacity(core->raft), count = 0;
+    size_t capacity = raft_node_capacity(core->turn.raft), count = 0;
 
     list_each (link, &core->proposals.proposing) {
         struct proposal *proposal = list_entry(link, struct proposal, link);
@@ -98,7 +100,7 @@ static int submit(struct core *core, struct list *fitting, size_t count)
 
         commands[i++] = (struct bytes){proposal->command.base, proposal->command.len};
     }
-    r = raft_node_submit(core->raft, commands, count, &first);
+    r = raft_node_submit(core->turn.raft, commands, count, &first);
     free(commands);
     if (r != 0) { /* No longer the leader, so nothing was submitted. */
         list_splice(&core->proposals.finished, fitting);
@@ -149,6 +151,20 @@ void proposals_applied(struct core *core, uint64_t index, Command__CommandResult
         command__command_result__free_unpacked(result, NULL);
 }
 
+void proposals_take_overdue_rpcs(struct core *core, struct list *out)
+{
+    list_each (link, &core->proposals.proposed) {
+        struct proposal *proposal = list_entry(link, struct proposal, link);
+
+        list_each (waiting, &proposal->rpcs) {
+            if (core->turn.now_ms < list_entry(waiting, struct rpc, link)->deadline_ms)
+                continue;
+            list_remove(waiting);
+            list_append(out, waiting);
+        }
+    }
+}
+
 void proposals_abandon(struct core *core)
 {
     list_splice(&core->proposals.finished, &core->proposals.proposed);
@@ -159,7 +175,7 @@ static void finish(struct core *core, struct proposal *proposal)
 {
     list_remove(&proposal->link);
     core->proposals.ahead -= proposal->weight;
-    proposal->applied(core, proposal,
+    proposal->applied(proposal->context, proposal,
                       core->shutting && !list_is_empty(&proposal->rpcs) ? NULL : proposal->result);
     proposal_free(proposal);
 }

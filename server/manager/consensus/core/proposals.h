@@ -18,7 +18,7 @@ struct proposal;
 
 /* Called at the end of the turn with the borrowed result. The result is NULL if leadership was lost
  * or the log did not accept the command; if it was `submitted`, it may still be applied. */
-typedef void proposal_applied(struct core *core, struct proposal *proposal,
+typedef void proposal_applied(void *context, struct proposal *proposal,
                               const Command__CommandResult *result);
 
 /* A command on its way into the log, and whoever waits for its result. */
@@ -28,6 +28,7 @@ struct proposal {
     uint64_t index; /* 0 until submitted. */
     struct buffer command;
     proposal_applied *applied;
+    void *context;
     bool submitted;
     size_t max_bytes; /* Size limit for a command of this kind. */
     /* This and the following fields are for the callback; NULL, 0 or empty if unused. */
@@ -51,10 +52,11 @@ struct proposals {
 
 /* Queue a command for this turn's submission. Takes ownership of `command`. The core owns the
  * returned proposal; the caller sets who waits for it. */
-struct proposal *propose(struct core *core, Command__Command *command, proposal_applied *applied);
+struct proposal *propose(struct core *core, Command__Command *command, proposal_applied *applied,
+                         void *context);
 /* Like propose(), but the caller keeps `command`. */
 struct proposal *propose_copy(struct core *core, const Command__Command *command,
-                              proposal_applied *applied);
+                              proposal_applied *applied, void *context);
 /* Create a command with the current time. The caller frees the result. */
 Command__Command *command_new(const struct core *core);
 /* Return whether the leader's own commands should wait, because those in flight already change
@@ -66,6 +68,8 @@ void propose_set_weight(struct core *core, struct proposal *proposal, size_t tas
 int proposals_submit(struct core *core);
 /* Store the result of an applied entry for its proposer. Takes ownership of `result`. */
 void proposals_applied(struct core *core, uint64_t index, Command__CommandResult *result);
+/* Move the workers' calls that still wait for their entry at their deadline to `out`. */
+void proposals_take_overdue_rpcs(struct core *core, struct list *out);
 /* Finish all proposals without results, because leadership was lost. */
 void proposals_abandon(struct core *core);
 /* After the commit, call `applied` for each finished proposal. */

@@ -19,13 +19,13 @@ static int begin_round(struct core *core)
 
     if (list_is_empty(&core->calls.reading))
         return 0;
-    r = raft_node_read(core->raft, &number, &index);
+    r = raft_node_read(core->turn.raft, &number, &index);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     round = mem_new(struct read_round);
     round->round = number;
     round->index = index;
-    round->term = core->term;
+    round->term = core->turn.term;
     list_init(&round->calls);
     list_splice(&round->calls, &core->calls.reading);
     list_append(&core->calls.rounds, &round->link);
@@ -59,8 +59,8 @@ static void check_rounds(struct core *core)
     list_each (link, &core->calls.rounds) {
         struct read_round *round = list_entry(link, struct read_round, link);
 
-        if (!raft_node_read_confirmed(core->raft, round->round) ||
-            raft_node_applied_index(core->raft) < round->index)
+        if (!raft_node_read_confirmed(core->turn.raft, round->round) ||
+            raft_node_applied_index(core->turn.raft) < round->index)
             return;
         finish_round(core, round);
     }

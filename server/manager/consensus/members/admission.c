@@ -12,7 +12,9 @@
 #include "server/api/operator/tokens.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/certificates/manager_certificates.h"
+#include "server/manager/consensus/core/core_level.h"
+#include "server/manager/consensus/members/membership.h"
 #include "server/manager/consensus/members/peers.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
@@ -27,29 +29,33 @@ struct joiner {
     Peer__PeerFrame *response; /* NULL until decided. */
 };
 
-void membership_init(struct membership *membership)
+void membership_init(struct membership *membership, struct core *core,
+                     const struct core_config *config, const struct turn *turn, struct rng *rng,
+                     struct list *calls)
 {
+    *membership = (struct membership){
+        .core = core, .config = config, .turn = turn, .rng = rng, .calls = calls};
     list_init(&membership->joining);
     list_init(&membership->admitted);
 }
 
-void core_join(struct core *core, uint64_t guest, Peer__PeerFrame *frame)
+void admission_add(struct membership *membership, uint64_t guest, Peer__PeerFrame *frame)
 {
     struct joiner *joiner = mem_new(struct joiner);
 
     joiner->guest = guest;
     joiner->request = frame;
-    list_append(&core->membership.joining, &joiner->link);
+    list_append(&membership->joining, &joiner->link);
 }
 
 /* ---- responses */
 
-static Peer__Joined *new_response(struct core *core, struct joiner *joiner)
+static Peer__Joined *new_response(struct membership *membership, struct joiner *joiner)
 {
     Peer__PeerFrame *frame = mem_new(Peer__PeerFrame);
 
     peer__peer_frame__init(frame);
-    frame->from = core->config.id;
+    frame->from = membership->config->id;
     frame->body_case = PEER__PEER_FRAME__BODY_JOINED;
     frame->joined = mem_new(Peer__Joined);
     peer__joined__init(frame->joined);
@@ -58,24 +64,25 @@ static Peer__Joined *new_response(struct core *core, struct joiner *joiner)
 }
 
 /* Takes ownership of `problem`. Always returns 0. */
-static int refuse(struct core *core, struct joiner *joiner, char *problem)
+static int refuse(struct membership *membership, struct joiner *joiner, char *problem)
 {
-    Peer__Joined *joined = new_response(core, joiner);
+    Peer__Joined *joined = new_response(membership, joiner);
 
     joined->problem = problem;
     joined->is_final = true;
     return 0;
 }
 
-static void redirect_to_leader(struct core *core, struct joiner *joiner)
+static void redirect_to_leader(struct membership *membership, struct joiner *joiner)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
-    const struct member *leader = member_find(members, count, raft_node_leader(core->raft));
-    Peer__Joined *joined = new_response(core, joiner);
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
+    const struct member *leader =
+        member_find(members, count, raft_node_leader(membership->turn->raft));
+    Peer__Joined *joined = new_response(membership, joiner);
     char text[MEMBER_ADDRESS];
 
-    if (leader && leader->id != core->config.id)
+    if (leader && leader->id != membership->config->id)
         joined->leader = mem_string(member_address(leader, leader->peer_port, text));
     else
         joined->problem = mem_string("there is no leader now");
@@ -95,29 +102,30 @@ static void put_buffer(ProtobufCBinaryData *out, struct buffer *buffer)
 }
 
 /* Sign a new member's certificate. Its request has already been checked. */
-static int sign(struct core *core, const struct joiner *joiner, uint64_t id, struct buffer *out)
+static int sign(struct membership *membership, const struct joiner *joiner, uint64_t id,
+                struct buffer *out)
 {
     const struct certify_params request = {.id = id,
                                            .request = bytes_of(&joiner->request->join->request)};
     const char *problem;
 
-    return err_up(certify_sign(core, &request, out, &problem));
+    return err_up(certify_sign(membership->core, &request, out, &problem));
 }
 
-static int welcome(struct core *core, struct joiner *joiner, uint64_t id)
+static int welcome(struct membership *membership, struct joiner *joiner, uint64_t id)
 {
     State__Settings *settings = NULL;
     struct buffer certificate = {0};
     Peer__Joined *joined;
-    int r = table_settings(core->txn, &settings);
+    int r = table_settings(membership->turn->txn, &settings);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0; /* No settings yet: retry in a later turn. */
     if (settings->ca_certificate.len > 0)
-        r = sign(core, joiner, id, &certificate);
-    joined = new_response(core, joiner);
+        r = sign(membership, joiner, id, &certificate);
+    joined = new_response(membership, joiner);
     joined->id = id;
-    joined->cluster = mem_string(core->config.cluster);
+    joined->cluster = mem_string(membership->config->cluster);
     if (settings->ca_certificate.len > 0) {
         joined->ca.len = settings->ca_certificate.len;
         joined->ca.data = mem_copy(settings->ca_certificate.data, settings->ca_certificate.len);
@@ -148,10 +156,10 @@ static const struct member *find_key(const struct member *members, size_t count,
 
 /* Return NULL, or an error message that says why this manager cannot join. The caller frees the
  * result. */
-static char *find_conflict(const struct core *core, const struct member *wanted)
+static char *find_conflict(const struct membership *membership, const struct member *wanted)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
     char text[MEMBER_ADDRESS];
 
     for (size_t i = 0; i < count; i++) {
@@ -168,25 +176,25 @@ static char *find_conflict(const struct core *core, const struct member *wanted)
     return NULL;
 }
 
-static int add(struct core *core, struct joiner *joiner, struct member *wanted)
+static int add(struct membership *membership, struct joiner *joiner, struct member *wanted)
 {
-    char *problem = find_conflict(core, wanted);
+    char *problem = find_conflict(membership, wanted);
     uint64_t index;
     int r;
 
     if (problem)
-        return refuse(core, joiner, problem);
+        return refuse(membership, joiner, problem);
     do
-        wanted->id = rng_next(&core->rng) & INT64_MAX;
+        wanted->id = rng_next(membership->rng) & INT64_MAX;
     while (!member_id_is_valid(wanted->id));
-    r = raft_node_add(core->raft, wanted, &index);
+    r = raft_node_add(membership->turn->raft, wanted, &index);
     if (r == 0)
         log_info("member.added id=%llu name=%s zone=%s host=%s", (unsigned long long)wanted->id,
                  wanted->name, wanted->zone, wanted->host);
     return r < 0 ? err_up(r) : 0; /* If Raft is busy, retry in a later turn. */
 }
 
-static int check_token(struct core *core, const char *text, const char **out_problem)
+static int check_token(struct membership *membership, const char *text, const char **out_problem)
 {
     struct token token;
     int r;
@@ -194,15 +202,16 @@ static int check_token(struct core *core, const char *text, const char **out_pro
     *out_problem = "this is not a manager's token";
     if (token_parse(text, &token) != 0 || token.role != TOKEN_MANAGER)
         return 0;
-    r = tokens_check(core->txn, token.id, (struct bytes){token.secret, sizeof token.secret},
-                     STATE__TOKEN_ROLE__TOKEN_MANAGER, core->wall_ms);
+    r = tokens_check(membership->turn->txn, token.id,
+                     (struct bytes){token.secret, sizeof token.secret},
+                     STATE__TOKEN_ROLE__TOKEN_MANAGER, membership->turn->wall_ms);
     if (r < 0)
         return err_up(r);
     *out_problem = r > 0 ? tokens_reason(r) : NULL;
     return 0;
 }
 
-static int decide(struct core *core, struct joiner *joiner)
+static int decide(struct membership *membership, struct joiner *joiner)
 {
     const Peer__Join *join = joiner->request->join;
     struct member wanted = {.role = MEMBER_STANDBY};
@@ -214,50 +223,50 @@ static int decide(struct core *core, struct joiner *joiner)
     int r;
 
     if (!peers_version_supported(join->oldest_version, join->version))
-        return refuse(core, joiner, mem_string("its protocol version is incompatible"));
-    level_error = core_level_check_join(core, join);
+        return refuse(membership, joiner, mem_string("its protocol version is incompatible"));
+    level_error = core_level_check_join(membership->core, join);
     if (level_error)
-        return refuse(core, joiner, level_error);
+        return refuse(membership, joiner, level_error);
     if (member_parse(join->record, &wanted) != 0 || !*wanted.key)
-        return refuse(core, joiner, mem_string("its record cannot be read"));
+        return refuse(membership, joiner, mem_string("its record cannot be read"));
     if (!csr_matches_key(join, &wanted))
-        return refuse(core, joiner, mem_string("it does not prove that it owns its key"));
-    r = check_token(core, join->token, &problem);
+        return refuse(membership, joiner, mem_string("it does not prove that it owns its key"));
+    r = check_token(membership, join->token, &problem);
     if (r < 0)
         return err_up(r);
     if (problem)
-        return refuse(core, joiner, mem_string(problem));
-    members = raft_node_members(core->raft, &count, &index);
+        return refuse(membership, joiner, mem_string(problem));
+    members = raft_node_members(membership->turn->raft, &count, &index);
     known = find_key(members, count, wanted.key);
     if (!known)
-        return err_up(add(core, joiner, &wanted));
-    if (index <= raft_node_commit_index(core->raft))
-        return err_up(welcome(core, joiner, known->id));
+        return err_up(add(membership, joiner, &wanted));
+    if (index <= raft_node_commit_index(membership->turn->raft))
+        return err_up(welcome(membership, joiner, known->id));
     return 0;
 }
 
-int admission_turn(struct core *core)
+int admission_turn(struct membership *membership)
 {
     size_t waiting = 0;
 
-    list_each (link, &core->membership.joining) {
+    list_each (link, &membership->joining) {
         struct joiner *joiner = list_entry(link, struct joiner, link);
         int r = 0;
 
-        if (!raft_node_leads(core->raft))
-            redirect_to_leader(core, joiner);
+        if (!raft_node_leads(membership->turn->raft))
+            redirect_to_leader(membership, joiner);
         else if (waiting == JOINERS_MAX)
-            new_response(core, joiner)->problem =
+            new_response(membership, joiner)->problem =
                 mem_string("too many managers are joining at once");
-        else if (core->ready)
-            r = decide(core, joiner);
+        else if (membership->turn->ready)
+            r = decide(membership, joiner);
         if (r < 0)
             return err_up(r);
         waiting += joiner->response == NULL;
         if (!joiner->response)
             continue;
         list_remove(link);
-        list_append(&core->membership.admitted, link);
+        list_append(&membership->admitted, link);
     }
     return 0;
 }
@@ -272,30 +281,31 @@ static void joiner_free(struct joiner *joiner)
     free(joiner);
 }
 
-static void send_response(struct core *core, const struct joiner *joiner)
+static void send_response(struct membership *membership, const struct joiner *joiner)
 {
     size_t len = peer__peer_frame__get_packed_size(joiner->response);
     uint8_t *packed = mem_new_array(uint8_t, len);
 
     peer__peer_frame__pack(joiner->response, packed);
-    core->config.answer(core->config.context, joiner->guest, (struct bytes){packed, len});
+    membership->config->answer(membership->config->context, joiner->guest,
+                               (struct bytes){packed, len});
     free(packed);
 }
 
-void admission_finish(struct core *core)
+void admission_finish(struct membership *membership)
 {
-    list_each (link, &core->membership.admitted) {
+    list_each (link, &membership->admitted) {
         struct joiner *joiner = list_entry(link, struct joiner, link);
 
         list_remove(link);
-        send_response(core, joiner);
+        send_response(membership, joiner);
         joiner_free(joiner);
     }
 }
 
-void admission_stop(struct core *core)
+void admission_stop(struct membership *membership)
 {
-    struct list *lists[] = {&core->membership.joining, &core->membership.admitted};
+    struct list *lists[] = {&membership->joining, &membership->admitted};
 
     for (size_t i = 0; i < 2; i++) {
         list_each (link, lists[i]) {

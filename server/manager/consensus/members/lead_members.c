@@ -3,69 +3,71 @@
  * logs the reason.
  */
 #include "proto/base/err.h"
+#include "proto/limits/consensus.h"
 #include "server/base/log.h"
-#include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/consensus/members/members.h"
+#include "server/manager/consensus/members/membership.h"
 
 enum { CHECK_EVERY_MS = 20 };
 
-static uint64_t silence(const struct core *core, uint64_t id)
+static uint64_t silence(const struct membership *membership, uint64_t id)
 {
-    uint64_t heard_ms = raft_node_last_seen_ms(core->raft, id);
+    uint64_t heard_ms = raft_node_last_seen_ms(membership->turn->raft, id);
 
-    if (id == core->config.id || core->now_ms < heard_ms)
+    if (id == membership->config->id || membership->turn->now_ms < heard_ms)
         return 0;
-    return core->now_ms - heard_ms;
+    return membership->turn->now_ms - heard_ms;
 }
 
-static size_t collect_states(const struct core *core, struct members_state out[LIMIT_MANAGERS])
+static size_t collect_states(const struct membership *membership,
+                             struct members_state out[LIMIT_MANAGERS])
 {
-    uint64_t last = raft_node_last_index(core->raft);
+    uint64_t last = raft_node_last_index(membership->turn->raft);
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
 
     for (size_t i = 0; i < count; i++) {
-        uint64_t match = raft_node_match(core->raft, members[i].id);
+        uint64_t match = raft_node_match(membership->turn->raft, members[i].id);
 
         out[i] = (struct members_state){
             .member = &members[i],
-            .silent_ms = silence(core, members[i].id),
+            .silent_ms = silence(membership, members[i].id),
             .match_lag = match < last ? last - match : 0,
-            .is_leader = members[i].id == core->config.id,
+            .is_leader = members[i].id == membership->config->id,
         };
     }
     return count;
 }
 
-static const char *reason_of(const struct core *core, enum members_change change,
+static const char *reason_of(const struct membership *membership, enum members_change change,
                              const struct members_state *states, size_t count, uint64_t id)
 {
     size_t voters = 0;
     bool lost = false;
 
     for (size_t i = 0; i < count; i++) {
-        bool is_lost = states[i].silent_ms > core->config.manager_lost_ms;
+        bool is_lost = states[i].silent_ms > membership->config->manager_lost_ms;
 
         if (states[i].member->id == id && change == MEMBERS_DEMOTE)
             return is_lost ? "it is silent" : "other voters give a better spread over the zones";
         voters += states[i].member->role == MEMBER_VOTER;
         lost = lost || (is_lost && states[i].member->role == MEMBER_VOTER);
     }
-    if (voters < core->config.voters)
+    if (voters < membership->config->voters)
         return "it has caught up, and there are too few voters";
     return lost ? "a voter is silent" : "it spreads the voters over the zones";
 }
 
-static int execute(struct core *core, struct members_advice advice,
+static int execute(struct membership *membership, struct members_advice advice,
                    const struct members_state *states, size_t count)
 {
-    const struct member *members = raft_node_members(core->raft, &(size_t){0}, NULL);
+    const struct member *members = raft_node_members(membership->turn->raft, &(size_t){0}, NULL);
     const struct member member = *member_find(members, count, advice.id);
-    const char *reason = reason_of(core, advice.change, states, count, advice.id);
+    const char *reason = reason_of(membership, advice.change, states, count, advice.id);
     bool promotes = advice.change == MEMBERS_PROMOTE;
     uint64_t index;
-    int r =
-        raft_node_assign(core->raft, advice.id, promotes ? MEMBER_VOTER : MEMBER_STANDBY, &index);
+    int r = raft_node_assign(membership->turn->raft, advice.id,
+                             promotes ? MEMBER_VOTER : MEMBER_STANDBY, &index);
 
     if (r < 0)
         return err_up(r);
@@ -80,17 +82,19 @@ static int execute(struct core *core, struct members_advice advice,
     return 0;
 }
 
-int lead_members_turn(struct core *core)
+int lead_members_turn(struct membership *membership)
 {
     struct members_state states[LIMIT_MANAGERS] = {0};
-    struct members_policy policy = {core->config.voters, core->config.manager_lost_ms};
+    struct members_policy policy = {membership->config->voters,
+                                    membership->config->manager_lost_ms};
     struct members_advice advice;
     size_t count;
 
-    if (core->config.voters == 0 || core->now_ms < core->membership.check_at_ms)
+    if (membership->config->voters == 0 || membership->turn->now_ms < membership->check_at_ms)
         return 0;
-    core->membership.check_at_ms = core->now_ms + CHECK_EVERY_MS;
-    count = collect_states(core, states);
+    membership->check_at_ms = membership->turn->now_ms + CHECK_EVERY_MS;
+    count = collect_states(membership, states);
     advice = members_advise(states, count, &policy);
-    return advice.change == MEMBERS_NOTHING ? 0 : err_up(execute(core, advice, states, count));
+    return advice.change == MEMBERS_NOTHING ? 0
+                                            : err_up(execute(membership, advice, states, count));
 }

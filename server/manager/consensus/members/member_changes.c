@@ -10,7 +10,11 @@
 #include "proto/codec/problem.h"
 #include "server/api/operator/settings/api.h"
 #include "server/base/log.h"
-#include "server/manager/consensus/core/core_internal.h"
+#include "server/manager/certificates/manager_certificates.h"
+#include "server/manager/consensus/core/calls.h"
+#include "server/manager/consensus/core/core_level.h"
+#include "server/manager/consensus/core/core_space.h"
+#include "server/manager/consensus/members/membership.h"
 
 enum {
     REACHABLE_WITHIN_MS = 2000, /* A member heard from within this time is reachable. */
@@ -83,14 +87,15 @@ char *manage_check_leader_change(const struct manage_view *view, size_t target,
 
 /* A voter that is missing the state, or much of the log, would count toward commits that it cannot
  * acknowledge. */
-static bool has_caught_up(const struct core *core, uint64_t id)
+static bool has_caught_up(const struct membership *membership, uint64_t id)
 {
-    uint64_t match = raft_node_match(core->raft, id);
+    uint64_t match = raft_node_match(membership->turn->raft, id);
 
-    return match > 0 && match + PROMOTE_LAG_ENTRIES >= raft_node_last_index(core->raft);
+    return match > 0 && match + PROMOTE_LAG_ENTRIES >= raft_node_last_index(membership->turn->raft);
 }
 
-static void finish(struct core *core, struct call *call, const ProtobufCMessage *response)
+static void finish(struct membership *membership, struct call *call,
+                   const ProtobufCMessage *response)
 {
     call->result = mem_new(Command__CommandResult);
     command__command_result__init(call->result);
@@ -99,22 +104,22 @@ static void finish(struct core *core, struct call *call, const ProtobufCMessage 
         call->result->answer.data = mem_zeroed(1, call->result->answer.len + 1);
         protobuf_c_message_pack(response, call->result->answer.data);
     }
-    call_collect(core, call, call->result);
-    call_finish(core, call, CALL_DONE);
+    call_collect(membership->core, call, call->result);
+    call_finish(membership->core, call, CALL_DONE);
 }
 
-static uint64_t silent_ms(const struct core *core, const struct member *member)
+static uint64_t silent_ms(const struct membership *membership, const struct member *member)
 {
-    uint64_t heard_ms = raft_node_last_seen_ms(core->raft, member->id);
+    uint64_t heard_ms = raft_node_last_seen_ms(membership->turn->raft, member->id);
 
-    if (member->id == raft_node_id(core->raft))
+    if (member->id == raft_node_id(membership->turn->raft))
         return 0;
-    return core->now_ms > heard_ms ? core->now_ms - heard_ms : 0;
+    return membership->turn->now_ms > heard_ms ? membership->turn->now_ms - heard_ms : 0;
 }
 
-bool manage_is_reachable(const struct core *core, const struct member *member)
+bool manage_is_reachable(const struct membership *membership, const struct member *member)
 {
-    return silent_ms(core, member) < REACHABLE_WITHIN_MS;
+    return silent_ms(membership, member) < REACHABLE_WITHIN_MS;
 }
 
 static size_t find(const struct member *members, size_t count, const char *name)
@@ -126,13 +131,13 @@ static size_t find(const struct member *members, size_t count, const char *name)
     return i;
 }
 
-static void refuse_unknown(struct core *core, struct call *call, const char *name)
+static void refuse_unknown(struct membership *membership, struct call *call, const char *name)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
     char *names = manage_names(members, count);
 
-    call_refuse(core, call,
+    call_refuse(membership->core, call,
                 problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                             "there is no manager \"%s\": there %s %s", name,
                             count == 1 ? "is" : "are", names));
@@ -141,16 +146,16 @@ static void refuse_unknown(struct core *core, struct call *call, const char *nam
 
 /* ---- ListManagers */
 
-static Operator__Manager *describe(const struct core *core, const struct member *member)
+static Operator__Manager *describe(const struct membership *membership, const struct member *member)
 {
     Operator__Manager *out = mem_new(Operator__Manager);
-    uint64_t last = raft_node_last_index(core->raft);
-    uint64_t match = raft_node_match(core->raft, member->id);
-    const struct manager_level level = core_level_of(core, member->id);
+    uint64_t last = raft_node_last_index(membership->turn->raft);
+    uint64_t match = raft_node_match(membership->turn->raft, member->id);
+    const struct manager_level level = core_level_of(membership->core, member->id);
     char address[MEMBER_ADDRESS];
 
     operator__manager__init(out);
-    out->leader = member->id == raft_node_id(core->raft);
+    out->leader = member->id == raft_node_id(membership->turn->raft);
     if (out->leader)
         match = last;
     out->name = mem_string(member->name);
@@ -161,16 +166,16 @@ static Operator__Manager *describe(const struct core *core, const struct member 
     out->has_held = true;
     out->held = member->held;
     out->has_leader = out->has_silent_ms = out->has_match_index = out->has_lag = true;
-    out->silent_ms = (int64_t)silent_ms(core, member);
+    out->silent_ms = (int64_t)silent_ms(membership, member);
     out->match_index = (int64_t)match;
     out->lag = last > match ? (int64_t)(last - match) : 0;
     out->has_disk_full = true;
-    out->disk_full = core_is_short_of_space(core, member->id);
+    out->disk_full = core_is_short_of_space(membership->core, member->id);
     out->release = level.id ? mem_string(level.release) : NULL;
     out->has_highest_level = level.id != 0;
     out->highest_level = (int32_t)level.highest;
-    out->has_certificate_ends_at = certify_ends_s(core, member->id) != 0;
-    out->certificate_ends_at = certify_ends_s(core, member->id) * 1000;
+    out->has_certificate_ends_at = certify_ends_s(membership->core, member->id) != 0;
+    out->certificate_ends_at = certify_ends_s(membership->core, member->id) * 1000;
     return out;
 }
 
@@ -183,32 +188,32 @@ static void add_differing_settings(const Operator__StoredSettings *stored, Opera
     message_free(&found->base);
 }
 
-static int list_managers(struct core *core, struct call *call)
+static int list_managers(struct membership *membership, struct call *call)
 {
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
     Operator__ListManagersResponse response = OPERATOR__LIST_MANAGERS_RESPONSE__INIT;
     Operator__Manager *managers[LIMIT_MANAGERS];
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
-    int r = stored_settings_get(core->txn, &stored);
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
+    int r = stored_settings_get(membership->turn->txn, &stored);
 
     if (r < 0)
         return err_up(r);
     response.has_term = response.has_last_index = response.has_applied_index = true;
-    response.term = (int64_t)core->term;
+    response.term = (int64_t)membership->turn->term;
     response.has_level = true;
-    response.level = (int32_t)core->level.now;
-    response.last_index = (int64_t)raft_node_last_index(core->raft);
-    response.applied_index = (int64_t)raft_node_applied_index(core->raft);
+    response.level = (int32_t)core_level_now(membership->core);
+    response.last_index = (int64_t)raft_node_last_index(membership->turn->raft);
+    response.applied_index = (int64_t)raft_node_applied_index(membership->turn->raft);
     for (size_t i = 0; i < count && i < LIMIT_MANAGERS; i++) {
-        managers[i] = describe(core, &members[i]);
+        managers[i] = describe(membership, &members[i]);
         add_differing_settings(stored, managers[i]);
         if (managers[i]->leader)
             response.leader = managers[i]->name;
         response.n_managers++;
     }
     response.managers = managers;
-    finish(core, call, &response.base);
+    finish(membership, call, &response.base);
     for (size_t i = 0; i < response.n_managers; i++)
         operator__manager__free_unpacked(managers[i], NULL);
     return 0;
@@ -217,30 +222,31 @@ static int list_managers(struct core *core, struct call *call)
 /* ---- membership changes */
 
 /* Handle the result of starting a membership change. On success the call waits for the commit. */
-static int handle_start_result(struct core *core, struct call *call, int r)
+static int handle_start_result(struct membership *membership, struct call *call, int r)
 {
     switch (r) {
     case 0:
-        call->term = core->term;
-        list_append(&core->calls.managing, &call->link);
+        call->term = membership->turn->term;
+        list_append(membership->calls, &call->link);
         return 0;
     case RAFT_NODE_EXISTS:
-        finish(core, call, NULL);
+        finish(membership, call, NULL);
         return 0;
     case RAFT_NODE_BUSY:
-        call_refuse(core, call,
+        call_refuse(membership->core, call,
                     problem_new(COMMAND__ERROR_CODE__ERROR_CONFLICT,
                                 "another membership change is in progress: try again"));
         return 0;
     case RAFT_NODE_LAST_VOTER:
-        call_refuse(core, call, problem_new(REFUSED, "it is the last voter"));
+        call_refuse(membership->core, call, problem_new(REFUSED, "it is the last voter"));
         return 0;
     case RAFT_NODE_NOT_LEADER:
-        call_finish(core, call, CALL_NO_LEADER);
+        call_finish(membership->core, call, CALL_NO_LEADER);
         return 0;
     default:
         if (r > 0)
-            call_refuse(core, call, problem_new(REFUSED, "the members have changed: try again"));
+            call_refuse(membership->core, call,
+                        problem_new(REFUSED, "the members have changed: try again"));
         return r < 0 ? err_up(r) : 0;
     }
 }
@@ -261,59 +267,59 @@ static void log_change(const struct member *member, enum manage_change change)
                  member->zone, reason);
 }
 
-static int execute(struct core *core, struct call *call, struct member member,
+static int execute(struct membership *membership, struct call *call, struct member member,
                    enum manage_change change)
 {
     int r;
 
     if (change == MANAGE_REMOVE)
-        r = raft_node_remove(core->raft, member.id, &call->index);
+        r = raft_node_remove(membership->turn->raft, member.id, &call->index);
     else if (change == MANAGE_PROMOTE)
-        r = raft_node_assign(core->raft, member.id, MEMBER_VOTER, &call->index);
+        r = raft_node_assign(membership->turn->raft, member.id, MEMBER_VOTER, &call->index);
     else
-        r = raft_node_hold_as_standby(core->raft, member.id, &call->index);
+        r = raft_node_hold_as_standby(membership->turn->raft, member.id, &call->index);
     if (r == 0)
         log_change(&member, change);
-    return err_up(handle_start_result(core, call, r));
+    return err_up(handle_start_result(membership, call, r));
 }
 
-static int change_members(struct core *core, struct call *call, const char *name, bool force,
-                          enum manage_change change)
+static int change_members(struct membership *membership, struct call *call, const char *name,
+                          bool force, enum manage_change change)
 {
     bool reachable[LIMIT_MANAGERS] = {0};
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
     struct manage_view view = {members, reachable, count};
     size_t target = find(members, count, name);
     uint64_t id;
     char *error;
 
     if (target == count) {
-        refuse_unknown(core, call, name);
+        refuse_unknown(membership, call, name);
         return 0;
     }
     for (size_t i = 0; i < count && i < LIMIT_MANAGERS; i++)
-        reachable[i] = manage_is_reachable(core, &members[i]);
+        reachable[i] = manage_is_reachable(membership, &members[i]);
     id = members[target].id;
     error = force ? NULL : manage_check_majority(&view, target, change);
-    if (!error && id == raft_node_id(core->raft))
+    if (!error && id == raft_node_id(membership->turn->raft))
         error = manage_check_leader_change(&view, target, change);
     if (!error && change == MANAGE_PROMOTE && members[target].role != MEMBER_VOTER &&
-        !has_caught_up(core, id))
+        !has_caught_up(membership, id))
         error = mem_format("%s has not caught up yet: try again", name);
     if (error) {
-        call_refuse(core, call, problem_new(REFUSED, "%s", error));
+        call_refuse(membership->core, call, problem_new(REFUSED, "%s", error));
         free(error);
         return 0;
     }
-    return err_up(execute(core, call, members[target], change));
+    return err_up(execute(membership, call, members[target], change));
 }
 
 /* ---- TransferLeadership */
 
-static char *check_can_lead(const struct core *core, const struct member *member)
+static char *check_can_lead(const struct membership *membership, const struct member *member)
 {
-    uint64_t silent = silent_ms(core, member);
+    uint64_t silent = silent_ms(membership, member);
 
     if (member->role != MEMBER_VOTER)
         return mem_format("%s is a standby: it must be promoted before it can lead", member->name);
@@ -323,78 +329,79 @@ static char *check_can_lead(const struct core *core, const struct member *member
     return NULL;
 }
 
-static void answer_leader(struct core *core, struct call *call, const char *name)
+static void answer_leader(struct membership *membership, struct call *call, const char *name)
 {
     Operator__TransferLeadershipResponse response = OPERATOR__TRANSFER_LEADERSHIP_RESPONSE__INIT;
 
     response.leader = (char *)name;
-    finish(core, call, &response.base);
+    finish(membership, call, &response.base);
 }
 
-static int begin_transfer(struct core *core, struct call *call, uint64_t to)
+static int begin_transfer(struct membership *membership, struct call *call, uint64_t to)
 {
     /* Submit waiting commands first: Raft accepts none during a transfer. */
-    int r = proposals_submit(core);
+    int r = proposals_submit(membership->core);
 
     if (r == 0)
-        r = raft_node_transfer(core->raft, to);
+        r = raft_node_transfer(membership->turn->raft, to);
     if (r == RAFT_NODE_ABSENT) {
-        call_refuse(core, call, problem_new(REFUSED, "there is no other voter that could lead"));
+        call_refuse(membership->core, call,
+                    problem_new(REFUSED, "there is no other voter that could lead"));
         return 0;
     }
     call->transfers = r == 0;
-    return err_up(handle_start_result(core, call, r));
+    return err_up(handle_start_result(membership, call, r));
 }
 
-static int transfer(struct core *core, struct call *call,
+static int transfer(struct membership *membership, struct call *call,
                     const Operator__TransferLeadershipRequest *request)
 {
     size_t count, target;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
     char *error;
 
     if (!request->name)
-        return err_up(begin_transfer(core, call, 0));
+        return err_up(begin_transfer(membership, call, 0));
     target = find(members, count, request->name);
     if (target == count) {
-        refuse_unknown(core, call, request->name);
+        refuse_unknown(membership, call, request->name);
         return 0;
     }
-    if (members[target].id == raft_node_id(core->raft)) {
-        answer_leader(core, call, request->name); /* It is already the leader. */
+    if (members[target].id == raft_node_id(membership->turn->raft)) {
+        answer_leader(membership, call, request->name); /* It is already the leader. */
         return 0;
     }
-    error = check_can_lead(core, &members[target]);
+    error = check_can_lead(membership, &members[target]);
     if (!error)
-        return err_up(begin_transfer(core, call, members[target].id));
-    call_refuse(core, call, problem_new(REFUSED, "%s", error));
+        return err_up(begin_transfer(membership, call, members[target].id));
+    call_refuse(membership->core, call, problem_new(REFUSED, "%s", error));
     free(error);
     return 0;
 }
 
 /* The transfer counts as done once any other manager leads, even if it is not the one that was
  * named. */
-static void check_transfer(struct core *core, struct call *call)
+static void check_transfer(struct membership *membership, struct call *call)
 {
-    uint64_t leader = raft_node_leader(core->raft);
+    uint64_t leader = raft_node_leader(membership->turn->raft);
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
     const struct member *member = member_find(members, count, leader);
 
-    if (member && leader != raft_node_id(core->raft)) {
+    if (member && leader != raft_node_id(membership->turn->raft)) {
         list_remove(&call->link);
-        answer_leader(core, call, member->name);
-    } else if (core->ready && !raft_node_transferring(core->raft)) {
+        answer_leader(membership, call, member->name);
+    } else if (membership->turn->ready && !raft_node_transferring(membership->turn->raft)) {
         list_remove(&call->link);
         call_refuse(
-            core, call,
+            membership->core, call,
             problem_new(REFUSED, "no manager took over in time: this manager remains the leader"));
     }
 }
 
 /* ---- the actions */
 
-int manage_begin(struct core *core, struct call *call)
+int manage_begin(struct membership *membership, struct call *call)
 {
     const ProtobufCMessageDescriptor *type = call->request->descriptor;
 
@@ -403,48 +410,51 @@ int manage_begin(struct core *core, struct call *call)
         const Operator__RemoveManagerRequest *request =
             (const Operator__RemoveManagerRequest *)call->request;
 
-        return err_up(change_members(core, call, request->name, request->force, MANAGE_REMOVE));
+        return err_up(
+            change_members(membership, call, request->name, request->force, MANAGE_REMOVE));
     }
     if (type == &operator__promote_manager_request__descriptor) {
         const Operator__PromoteManagerRequest *request =
             (const Operator__PromoteManagerRequest *)call->request;
 
-        return err_up(change_members(core, call, request->name, false, MANAGE_PROMOTE));
+        return err_up(change_members(membership, call, request->name, false, MANAGE_PROMOTE));
     }
     if (type == &operator__demote_manager_request__descriptor) {
         const Operator__DemoteManagerRequest *request =
             (const Operator__DemoteManagerRequest *)call->request;
 
-        return err_up(change_members(core, call, request->name, request->force, MANAGE_DEMOTE));
+        return err_up(
+            change_members(membership, call, request->name, request->force, MANAGE_DEMOTE));
     }
     if (type == &operator__transfer_leadership_request__descriptor)
         return err_up(
-            transfer(core, call, (const Operator__TransferLeadershipRequest *)call->request));
-    return err_up(list_managers(core, call));
+            transfer(membership, call, (const Operator__TransferLeadershipRequest *)call->request));
+    return err_up(list_managers(membership, call));
 }
 
 /* A leader that removes itself steps down when the change is committed, possibly a turn before it
  * is applied. So only a new term makes the outcome unknown. */
-static void check_change(struct core *core, struct call *call)
+static void check_change(struct membership *membership, struct call *call)
 {
-    if (raft_node_applied_index(core->raft) >= call->index && core->term == call->term) {
+    if (raft_node_applied_index(membership->turn->raft) >= call->index &&
+        membership->turn->term == call->term) {
         list_remove(&call->link);
         call->index = 0;
-        finish(core, call, NULL);
-    } else if (core->term != call->term) {
+        finish(membership, call, NULL);
+    } else if (membership->turn->term != call->term) {
         list_remove(&call->link);
-        call_finish(core, call, CALL_UNKNOWN);
+        call_finish(membership->core, call, CALL_UNKNOWN);
     }
 }
 
-void manage_turn(struct core *core)
+void manage_turn(struct membership *membership)
 {
-    list_each (link, &core->calls.managing) {
+    list_each (link, membership->calls) {
         struct call *call = list_entry(link, struct call, link);
 
         if (call->transfers)
-            check_transfer(core, call);
+            check_transfer(membership, call);
         else
-            check_change(core, call);
+            check_change(membership, call);
     }
 }

@@ -5,34 +5,46 @@
 #pragma once
 
 #include "proto/base/list.h"
+#include "proto/base/rng.h"
+#include "server/manager/consensus/core/turn.h"
 #include "server/manager/consensus/members/member.h"
 
 struct call;
-struct core;
 
 struct membership {
+    struct core *core;
+    const struct core_config *config;
+    const struct turn *turn;
+    struct rng *rng;
+    struct list *calls; /* Calls that wait for a change. The core times them out. */
+
     struct list joining;  /* Managers that have requested to join. */
     struct list admitted; /* Joining managers to respond to after the commit. */
     uint64_t check_at_ms; /* When the leader next checks who votes. */
 };
 
-void membership_init(struct membership *membership);
+/* Borrows its arguments for the lifetime of `membership`. */
+void membership_init(struct membership *membership, struct core *core,
+                     const struct core_config *config, const struct turn *turn, struct rng *rng,
+                     struct list *calls);
 
 /* ---- admission.c: joining managers */
 
-int admission_turn(struct core *core);
+/* As core_join(). */
+void admission_add(struct membership *membership, uint64_t guest, Peer__PeerFrame *frame);
+int admission_turn(struct membership *membership);
 /* Send the responses, after the commit. */
-void admission_finish(struct core *core);
-void admission_stop(struct core *core);
+void admission_finish(struct membership *membership);
+void admission_stop(struct membership *membership);
 
 /* ---- member_changes.c: the operator's calls about managers */
 
 /* Needs a ready leader. */
-int manage_begin(struct core *core, struct call *call);
-void manage_turn(struct core *core);
+int manage_begin(struct membership *membership, struct call *call);
+void manage_turn(struct membership *membership);
 /* Return whether this manager, as leader, has recently received anything from the member. */
-bool manage_is_reachable(const struct core *core, const struct member *member);
+bool manage_is_reachable(const struct membership *membership, const struct member *member);
 
 /* ---- lead_members.c: choosing the voters; needs a ready leader */
 
-int lead_members_turn(struct core *core);
+int lead_members_turn(struct membership *membership);

@@ -87,7 +87,7 @@ static void give_up(struct core *core, const char *reason)
                 (unsigned long long)core->snapshot_fetch->fetch.bytes, reason);
     core->snapshot_fetch->fetch.due = false;
     core->snapshot_fetch->fetch.attempts = 0;
-    core->snapshot_fetch->begin_at_ms = core->now_ms + RESTART_MS;
+    core->snapshot_fetch->begin_at_ms = core->turn.now_ms + RESTART_MS;
     discard(core);
 }
 
@@ -102,7 +102,7 @@ static void request_chunk(struct core *core)
     frame.from = core->config.id;
     frame.body_case = PEER__PEER_FRAME__BODY_IMAGE_GET;
     frame.image_get = &get;
-    fetch->requested_ms = core->now_ms;
+    fetch->requested_ms = core->turn.now_ms;
     fetch->attempts++;
     core_hold(core, fetch->from, &frame);
 }
@@ -113,7 +113,7 @@ static void begin_fetch(struct core *core, uint64_t from, uint64_t index)
     struct snapshot_work *work = &core->snapshot_fetch->work;
 
     fetch->from = from;
-    fetch->began_ms = core->now_ms;
+    fetch->began_ms = core->turn.now_ms;
     work->dir = core->config.incoming;
     work->map_bytes = env_mapped(core->config.env);
     work->map_grows = core->config.map_grows;
@@ -199,7 +199,7 @@ static void handle_chunk(struct core *core, uint64_t from, const Peer__ImageChun
 
         give_up(core, "the leader no longer has it");
         if (began) /* A leader that refused the first chunk would refuse it again. */
-            core->snapshot_fetch->begin_at_ms = core->now_ms;
+            core->snapshot_fetch->begin_at_ms = core->turn.now_ms;
         return;
     }
     if (fetch->snapshot_id == 0)
@@ -230,7 +230,7 @@ bool snapshot_fetch_receive(struct core *core, const Peer__PeerFrame *frame)
 static bool is_wanted(const struct core *core, uint64_t *out_leader, uint64_t *out_index)
 {
     return core_fatal_wants_state(core, out_leader, out_index) ||
-           raft_node_snapshot_wanted(core->raft, out_leader, out_index);
+           raft_node_snapshot_wanted(core->turn.raft, out_leader, out_index);
 }
 
 /* Decide whether to adopt the complete snapshot. Do not if the local log has its entry or more is
@@ -250,7 +250,7 @@ static int evaluate(struct core *core)
     if (r >= 0)
         r = log_applied_get(txn, &applied);
     if (r == 0)
-        r = raft_node_may_install(core->raft, applied.index, applied.term, &installs);
+        r = raft_node_may_install(core->turn.raft, applied.index, applied.term, &installs);
     if (r < 0)
         return err_up(r);
     txn_abort(steal(txn));
@@ -275,16 +275,16 @@ int snapshot_fetch_turn(struct core *core)
         step_ended(core);
     wanted = is_wanted(core, &leader, &index);
     if (!snapshot_fetch->is_stepping && snapshot_fetch->work.complete)
-        return core->now_ms < snapshot_fetch->begin_at_ms ? 0 : err_up(evaluate(core));
+        return core->turn.now_ms < snapshot_fetch->begin_at_ms ? 0 : err_up(evaluate(core));
     if (fetch->from != 0 && !fetch->is_discarded && (!wanted || leader != fetch->from))
         give_up(core, "the leader has changed, or sends entries again");
-    if (fetch->attempts > 0 && core->now_ms >= fetch->requested_ms + RETRY_MS) {
+    if (fetch->attempts > 0 && core->turn.now_ms >= fetch->requested_ms + RETRY_MS) {
         if (fetch->attempts == ATTEMPTS_MAX)
             give_up(core, "no answer");
         else
             request_chunk(core);
     }
-    if (wanted && fetch->from == 0 && core->now_ms >= snapshot_fetch->begin_at_ms)
+    if (wanted && fetch->from == 0 && core->turn.now_ms >= snapshot_fetch->begin_at_ms)
         begin_fetch(core, leader, index);
     return 0;
 }
@@ -350,7 +350,7 @@ static int add_local_state(struct core *core, struct env *snapshot)
 int snapshot_fetch_adopt(struct core *core)
 {
     struct fetch *fetch = &core->snapshot_fetch->fetch;
-    uint64_t took_ms = core->now_ms - fetch->began_ms;
+    uint64_t took_ms = core->turn.now_ms - fetch->began_ms;
     struct snapshot_work *work = &core->snapshot_fetch->work;
     int r = add_local_state(core, work->complete);
 
@@ -359,7 +359,7 @@ int snapshot_fetch_adopt(struct core *core)
         r = env_swap(core->config.env, work->complete);
     if (r == -EBUSY) {
         core->snapshot_fetch->begin_at_ms =
-            core->now_ms + RESTART_MS; /* Waiting would block the core. */
+            core->turn.now_ms + RESTART_MS; /* Waiting would block the core. */
         return 0;
     }
     if (r < 0)

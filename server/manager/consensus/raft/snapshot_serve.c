@@ -22,7 +22,7 @@ void snapshot_serve_hold_log(struct core *core)
         if (other->peer != 0 && snapshot_reader_index(other->reader) < oldest)
             oldest = snapshot_reader_index(other->reader);
     }
-    raft_node_retain_after(core->raft, oldest);
+    raft_node_retain_after(core->turn.raft, oldest);
 }
 
 static void stop_serving(struct core *core, struct served_snapshot *served)
@@ -45,7 +45,7 @@ static struct served_snapshot *served_to(struct core *core, uint64_t peer)
 static struct served_snapshot *find_free_slot(struct core *core)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
 
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
         struct served_snapshot *served = &core->serving.to[i];
@@ -76,7 +76,7 @@ static struct served_snapshot *serve(struct core *core, uint64_t peer)
         log_warning("image.refused peer=%llu error=\"%s\"", (unsigned long long)peer, strerror(-r));
         return NULL;
     }
-    *served = (struct served_snapshot){peer, rng_next(&core->rng) | 1, reader, core->now_ms};
+    *served = (struct served_snapshot){peer, rng_next(&core->rng) | 1, reader, core->turn.now_ms};
     log_info("image.sending peer=%llu index=%llu", (unsigned long long)peer,
              (unsigned long long)snapshot_reader_index(reader));
     snapshot_serve_hold_log(core);
@@ -127,7 +127,7 @@ void snapshot_serve_answer(struct core *core, uint64_t from, const Peer__ImageGe
         send_gone(core, from);
         return;
     }
-    served->used_ms = core->now_ms;
+    served->used_ms = core->turn.now_ms;
     chunk.image = served->snapshot_id;
     chunk.position = get->position;
     chunk.next = (ProtobufCBinaryData){next.len, next.at};
@@ -142,7 +142,7 @@ void snapshot_serve_end_idle(struct core *core)
     for (size_t i = 0; i < LIMIT_MANAGERS; i++) {
         struct served_snapshot *served = &core->serving.to[i];
 
-        if (served->peer != 0 && core->now_ms >= served->used_ms + IDLE_MS)
+        if (served->peer != 0 && core->turn.now_ms >= served->used_ms + IDLE_MS)
             stop_serving(core, served);
     }
 }

@@ -125,8 +125,8 @@ static struct call *hand_over(struct poll *poll)
     struct call *call = poll_free(poll);
 
     core->calls.count++;
-    call->index = core->raft ? raft_node_applied_index(core->raft) : 0;
-    if (core->raft)
+    call->index = core->turn.raft ? raft_node_applied_index(core->turn.raft) : 0;
+    if (core->turn.raft)
         forward_notify_commit(core, call, call->index);
     return call;
 }
@@ -153,7 +153,7 @@ static void answer_empty(struct poll *poll)
     struct queue_name name;
     struct call *call;
 
-    if (!core->raft || raft_node_leader(core->raft) == 0) {
+    if (!core->turn.raft || raft_node_leader(core->turn.raft) == 0) {
         fail(poll);
         return;
     }
@@ -176,7 +176,7 @@ static void step_collect(struct call *step, const Command__CommandResult *result
     struct poll *poll = list_entry(step, struct poll, step);
     struct call *call = poll->call;
 
-    forward_notify_commit(poll->core, call, raft_node_applied_index(poll->core->raft));
+    forward_notify_commit(poll->core, call, raft_node_applied_index(poll->core->turn.raft));
     if (result->answer.len == 0)
         return;
     step->owner = call->owner; /* Only now is it certain that the call completes with this step. */
@@ -266,7 +266,8 @@ static void start_timer(struct poll *poll, const State__Queue *queue)
         poll->wait_s =
             request->has_wait_time_seconds ? (unsigned)request->wait_time_seconds : queue->wait_s;
     must(poll->wait_s < POLL_WAITS);
-    poll->until_ms = core->now_ms + (poll->wait_s ? poll->wait_s * 1000 : LIMIT_API_TIMEOUT_MS);
+    poll->until_ms =
+        core->turn.now_ms + (poll->wait_s ? poll->wait_s * 1000 : LIMIT_API_TIMEOUT_MS);
     core->polls.count += poll->wait_s > 0;
     list_append(&core->polls.waits[poll->wait_s], &poll->timer);
 }
@@ -288,7 +289,7 @@ static int enqueue_or_throttle(struct poll *poll, const State__Queue *queue, boo
 {
     scope(queue_count_record_free) State__QueueCount *count = NULL;
     bool is_over_limit = is_new && poll->wait_s > 0 && poll->core->polls.count > LIMIT_API_POLLS;
-    int r = is_over_limit ? table_get_or_new(poll->core->txn, &queue_count_table,
+    int r = is_over_limit ? table_get_or_new(poll->core->turn.txn, &queue_count_table,
                                              key_number(queue->seq), &count)
                           : 0;
 
@@ -311,22 +312,22 @@ static int route_poll(struct poll *poll)
     scope(queue_record_free) State__Queue *queue = NULL;
     scope(queue_token_record_free) State__QueueToken *attempt = NULL;
     bool is_new = poll->until_ms == 0;
-    int r = table_queue_by_url(core->txn, request->queue_url, &queue);
+    int r = table_queue_by_url(core->turn.txn, request->queue_url, &queue);
 
     if (queue)
-        r = table_queue_attempt(core->txn, queue, request->receive_request_attempt_id,
-                                core->wall_ms, &attempt);
+        r = table_queue_attempt(core->turn.txn, queue, request->receive_request_attempt_id,
+                                core->turn.wall_ms, &attempt);
     if (r < 0)
         return err_up(r);
     if (queue && is_new)
         start_timer(poll, queue);
-    if (forward_is_remote(poll->call) && !core->ready)
+    if (forward_is_remote(poll->call) && !core->turn.ready)
         fail(poll);
     else if (!queue && poll->is_confirmed)
         refuse(poll, queue_absent_problem());
     else if (!queue)
         submit(poll, false);
-    else if (core->now_ms >= poll->until_ms)
+    else if (core->turn.now_ms >= poll->until_ms)
         answer_empty(poll);
     else if (attempt && !poll->lost_race)
         submit(poll, true);
@@ -383,10 +384,10 @@ static int check_wait_list(struct core *core, struct wait_list *wait_list)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
     scope(queue_count_record_free) State__QueueCount *count = NULL;
-    int r = table_get(core->txn, &queue_table, key_text(wait_list->name.text), &queue);
+    int r = table_get(core->turn.txn, &queue_table, key_text(wait_list->name.text), &queue);
 
     if (r == 0 && queue->id == wait_list->queue_id)
-        r = table_get_or_new(core->txn, &queue_count_table, key_number(queue->seq), &count);
+        r = table_get_or_new(core->turn.txn, &queue_count_table, key_number(queue->seq), &count);
     if (r < 0)
         return err_up(r);
     list_remove(&wait_list->dirty_link);
@@ -431,10 +432,10 @@ void polls_wake_all(struct core *core)
 static void notify_followers(struct core *core)
 {
     size_t count;
-    const struct member *members = raft_node_members(core->raft, &count, NULL);
+    const struct member *members = raft_node_members(core->turn.raft, &count, NULL);
 
     for (size_t i = 0; i < count; i++)
-        raft_node_notify_commit(core->raft, members[i].id, core->polls.notify_index);
+        raft_node_notify_commit(core->turn.raft, members[i].id, core->polls.notify_index);
     core->polls.notify_index = 0;
 }
 
@@ -446,7 +447,7 @@ static void expire(struct core *core)
             struct poll *poll = list_entry(link, struct poll, timer);
             struct wait_list *wait_list = poll->wait_list;
 
-            if (poll->until_ms > core->now_ms)
+            if (poll->until_ms > core->turn.now_ms)
                 break;
             list_remove(link);
             if (list_is_empty(&poll->link))
@@ -491,8 +492,8 @@ uint64_t polls_deadline(const struct core *core)
     const struct polls *polls = &core->polls;
     uint64_t at = UINT64_MAX;
 
-    if (!list_is_empty(&polls->arrived) || (core->raft && !list_is_empty(&polls->dirty)))
-        return core->now_ms;
+    if (!list_is_empty(&polls->arrived) || (core->turn.raft && !list_is_empty(&polls->dirty)))
+        return core->turn.now_ms;
     for (size_t i = 0; i < POLL_WAITS; i++) {
         const struct list *waits = &polls->waits[i];
 

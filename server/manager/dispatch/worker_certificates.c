@@ -13,23 +13,23 @@
 #include "proto/base/mem.h"
 #include "server/api/operator/tokens.h"
 #include "server/api/state/tables.h"
-#include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/dispatch/assignments.h"
+#include "server/manager/dispatch/register.h"
 #include "server/net/tls/join_token.h"
 
 /* Set *out to the worker, which the caller frees, or to NULL if it is unknown. */
-static int find_worker(struct core *core, const char *worker_id, State__Worker **out)
+static int find_worker(struct dispatch *dispatch, const char *worker_id, State__Worker **out)
 {
     uint64_t seq;
-    int r = table_worker_seq(core->txn, worker_id, &seq);
+    int r = table_worker_seq(dispatch->turn->txn, worker_id, &seq);
 
     *out = NULL;
     if (r == 0)
-        r = table_worker(core->txn, seq, out);
+        r = table_worker(dispatch->turn->txn, seq, out);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int check_token(struct core *core, const char *text, const char **out_problem)
+static int check_token(struct dispatch *dispatch, const char *text, const char **out_problem)
 {
     struct token token;
     int r;
@@ -37,8 +37,9 @@ static int check_token(struct core *core, const char *text, const char **out_pro
     *out_problem = *text ? "this is not a worker's token" : "a worker's token is needed";
     if (token_parse(text, &token) != 0 || token.role != TOKEN_WORKER)
         return 0;
-    r = tokens_check(core->txn, token.id, (struct bytes){token.secret, sizeof token.secret},
-                     STATE__TOKEN_ROLE__TOKEN_WORKER, core->wall_ms);
+    r = tokens_check(dispatch->turn->txn, token.id,
+                     (struct bytes){token.secret, sizeof token.secret},
+                     STATE__TOKEN_ROLE__TOKEN_WORKER, dispatch->turn->wall_ms);
     if (r < 0)
         return err_up(r);
     *out_problem = r > 0 ? tokens_reason(r) : NULL;
@@ -46,11 +47,11 @@ static int check_token(struct core *core, const char *text, const char **out_pro
 }
 
 /* Sets *out_problem to the reason for a refusal, or to NULL. */
-static int decide(struct core *core, const struct rpc *rpc, const char **out_problem)
+static int decide(struct dispatch *dispatch, const struct rpc *rpc, const char **out_problem)
 {
     const Worker__CertifyRequest *request = (const Worker__CertifyRequest *)rpc->request;
     State__Worker *worker;
-    int r = find_worker(core, request->worker_id, &worker);
+    int r = find_worker(dispatch, request->worker_id, &worker);
     bool has_key = worker && *worker->key; /* Otherwise the worker joined without TLS. */
 
     if (r < 0)
@@ -62,7 +63,7 @@ static int decide(struct core *core, const struct rpc *rpc, const char **out_pro
         *out_problem = "a worker with this id is registered with another key: give this one an "
                        "empty directory";
     else if (!has_key && !rpc->is_certified)
-        r = check_token(core, request->token, out_problem);
+        r = check_token(dispatch, request->token, out_problem);
     if (worker)
         state__worker__free_unpacked(worker, NULL);
     return err_up(r);
@@ -77,20 +78,20 @@ static char *refusal(const char *problem)
                           : "");
 }
 
-int enrol_handle(struct core *core, struct rpc *rpc)
+int dispatch_certify(struct dispatch *dispatch, struct rpc *rpc)
 {
     const char *problem = NULL;
-    int r = decide(core, rpc, &problem);
+    int r = decide(dispatch, rpc, &problem);
 
     if (r == 0 && !problem)
-        r = table_settings(core->txn, &rpc->settings);
+        r = table_settings(dispatch->turn->txn, &rpc->settings);
     if (r < 0)
         return err_up(r);
     if (r > 0)
         problem = "the cluster has not started yet";
     if (problem)
-        dispatch_answer_certify(core, rpc, WORKER__OUTCOME__REFUSED, refusal(problem));
+        dispatch_answer_certify(dispatch, rpc, WORKER__OUTCOME__REFUSED, refusal(problem));
     else
-        dispatch_answer_certify(core, rpc, WORKER__OUTCOME__OK, NULL);
+        dispatch_answer_certify(dispatch, rpc, WORKER__OUTCOME__OK, NULL);
     return 0;
 }
