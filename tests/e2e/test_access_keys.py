@@ -1,4 +1,4 @@
-"""Clients of the API sign with keys that the operator makes: managers that let nobody else in."""
+"""API clients sign with access keys that the operator creates, and managers refuse all other requests."""
 import datetime
 import json
 import os
@@ -33,7 +33,7 @@ def cluster(tmp_path_factory):
 
 
 def make(cluster, name, *more):
-    """A key by its operator's verb, as a client takes it."""
+    """Create an access key with the CLI, and return it in the form that a client needs."""
     said = json.loads(cluster.verb("m1", "keys", "create", name, "--json", *more))
     return {"aws_access_key_id": said["key"]["id"], "aws_secret_access_key": said["secret"]}
 

@@ -1,5 +1,7 @@
-"""Load on a service, its metric, an alarm, a web hook and more tasks, and back: by three generations of clients, and with the
-leader killed at each step."""
+"""Load on a service raises an alarm, which calls a webhook and scales the service out; later it scales in.
+
+The test uses three generations of clients, and kills the leader at each step.
+"""
 import concurrent.futures
 import datetime
 import functools
@@ -20,7 +22,7 @@ from harness import HANG_S, exposed, wait_until
 LAB = ("--workers", "2")
 SECRET = "a-value-that-is-found-at-once"
 JSON_SINCE = (1, 42, 7)  # This boto3 speaks JSON with CloudWatch. Debian's CLI speaks the query protocol, and Terraform CBOR.
-# A tenth of a core while a file is there: three times what the task reserves.
+# Uses a tenth of a core while a file exists: three times what the task reserves.
 BURNS = """
 import os, select, sys, time
 while True:
@@ -39,7 +41,7 @@ def points_each_second():
 
 
 class Hook(http.server.BaseHTTPRequestHandler):
-    """Confirms its subscriptions, and keeps what alarms say, unless it is deaf."""
+    """A webhook that confirms its subscriptions and records alarm notifications, unless it is set to be deaf."""
 
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -65,7 +67,7 @@ def hook():
     server.shutdown()
 
 
-# ---- each client sets up the service of its name
+# ---- each client sets up the service that is named after it
 
 @functools.cache
 def new_python():
@@ -112,7 +114,7 @@ def create_services(lab, names, load):
 
 
 def watch_own_metrics(lab):
-    """`waiting` scales the service `queue` to zero and back. One sample keeps `once` going for ten minutes."""
+    """The alarm `waiting` scales the service `queue` to zero and back. One sample keeps `once` in ALARM for ten minutes."""
     call = watched.by_boto3(lab.endpoint)
     more, fewer = watched.scale(call, "queue", 2, 0)
     alarm = {"Namespace": "Shop", "Statistic": "Minimum", "Period": 10, "Threshold": 1, "ComparisonOperator": "GreaterThanThreshold"}
@@ -122,10 +124,10 @@ def watch_own_metrics(lab):
          TreatMissingData="notBreaching", **alarm)
 
 
-# ---- the story
+# ---- the scenario
 
 def kill_leader(lab, dead=None):
-    """The one that was killed before is started first."""
+    """Restart the manager that was killed before, then kill the leader."""
     if dead:
         lab.cais("start", dead)
         wait_until(f"{dead} follows", lambda: lab.client(lab.managers()[dead]["api"]).list_clusters())
@@ -136,7 +138,7 @@ def kill_leader(lab, dead=None):
 
 @pytest.fixture(scope="module")
 def story(lab, hook, tmp_path_factory):
-    """Runs it, and gives a client of CloudWatch to look at what it has left."""
+    """Run the scenario, and provide a CloudWatch client to check its results."""
     work = tmp_path_factory.mktemp("alarms")
     names = [name for name, (_, mark) in CLIENTS.items() if not mark.args[0]]
     cloudwatch = lab.client(service="cloudwatch")
@@ -146,7 +148,7 @@ def story(lab, hook, tmp_path_factory):
         cloudwatch.put_metric_data(Namespace="Shop", MetricData=[{"MetricName": name, "Value": value, "StorageResolution": 1}])
 
     def until(what, condition):
-        """Meanwhile an application says how much waits."""
+        """Wait, while publishing the backlog metric as an application would."""
         wait_until(what, lambda: put("Waiting", 7 if (work / "load").exists() else 0) or condition(), every=0.5)
 
     def have_tasks(count, in_queue):
@@ -170,11 +172,11 @@ def story(lab, hook, tmp_path_factory):
     away = kill_leader(lab)  # Before the load is measured.
     put("Once", 7)
     until("all alarms go off", lambda: len(cloudwatch.describe_alarms(StateValue="ALARM")["MetricAlarms"]) == len(names) + 2)
-    dead = kill_leader(lab, away)  # Before the hook has heard.
+    dead = kill_leader(lab, away)  # Before the webhook is notified.
     hook.is_deaf = False
     until("the hook has heard, and there are more tasks", lambda: have_said_last("ALARM") and have_tasks(2, 2))
     (work / "load").unlink()
-    lab.cais("start", kill_leader(lab, dead))  # Before it is measured that the load has gone.
+    lab.cais("start", kill_leader(lab, dead))  # Before the drop in load is measured.
     wait_until(f"{away} leads", lambda: lab.verb("managers", "transfer", "--dir", lab.directory, away).returncode == 0)
     until("the hook has heard, and there are fewer tasks", lambda: have_said_last("OK") and have_tasks(1, 0))
     return cloudwatch

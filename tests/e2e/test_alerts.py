@@ -1,4 +1,4 @@
-"""Debian's Prometheus scrapes three managers, and fires the rules that come with Cais, also when none leads."""
+"""Debian's Prometheus scrapes three managers and fires Cais's alert rules, even when there is no leader."""
 import json
 import re
 import shutil
@@ -27,7 +27,7 @@ def cluster(tmp_path):
 
 @pytest.fixture
 def firing(cluster, tmp_path):
-    """The summaries of the alerts that fire, by name. Configuration and rules are those of deploy/, but do not wait."""
+    """The summaries of the firing alerts, by name. Uses the configuration and rules in deploy/, without their delays."""
     at = f"127.0.0.1:{cluster.port + 9}"
     sample = (harness.ROOT / "deploy" / "prometheus" / "prometheus.yml").read_text()
     sample = re.sub(r"targets: .*", f"targets: {[cluster.api(name) for name in ('m1', 'm2', 'm3')]}", sample)
@@ -81,7 +81,7 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
     shows(cluster, "m3", {f"cais_service_tasks_desired{WEB}": 2, f"cais_service_tasks_running{WEB}": 2,
                           f"cais_service_tasks_pending{WEB}": 0, "cais_deployments_failed": 0})
 
-    # There is no room for another service, and its deployment is given up.
+    # There is no capacity for another service, so its deployment fails.
     ecs.create_service(serviceName="job", taskDefinition="job", desiredCount=1)
     (deployment,) = call(cluster, "ListServiceDeployments", service="job")["serviceDeployments"]
     call(cluster, "StopServiceDeployment", serviceDeploymentArn=deployment["serviceDeploymentArn"], stopType="ABORT")
@@ -93,7 +93,7 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
 
     leader = cluster.leader()
     shows(cluster, leader, {'cais_managers_reachable{role="voter"}': 3})
-    # The killed worker counts too for a while, if it has lived to its first report.
+    # The killed worker is also counted for a while, if it sent a report before it died.
     wait_until("a worker is measured", lambda: exposed(cluster.api(leader)).get("cais_workers_measured"))
     acm = cluster.client(leader, service="acm")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "9", "-subj",
@@ -106,7 +106,7 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
     assert set(re.findall(r"cais_(?!volume_|service_tasks_waiting)\w+", RULES)) <= there
     for name in cluster.children:
         done = subprocess.run(["promtool", "check", "metrics"], input=page(cluster, name), capture_output=True, text=True, timeout=harness.HANG_S)
-        # That one mirrors CloudWatch's DaysToExpiry. The same is there in seconds.
+        # That metric mirrors CloudWatch's DaysToExpiry. The value is also exported in seconds.
         assert done.returncode == 0 or done.stderr == 'cais_acm_certificate_days_to_expiry use base unit "seconds" instead of "days"\n', done.stderr
     figures = exposed(cluster.api("m1"))
     assert figures['cais_api_request_duration_seconds_bucket{action="CreateService",le="+Inf"}'] == 2

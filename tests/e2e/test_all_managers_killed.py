@@ -1,4 +1,4 @@
-"""The whole control plane killed at once: tasks run on, and it comes back as it was."""
+"""All managers are killed at once: tasks keep running, and the managers return with the same state."""
 import pytest
 
 from harness import wait_until
@@ -9,7 +9,7 @@ LAB = ("--workers", "6")
 
 
 def lasting(described):
-    """What DescribeServices says that the loss of every manager must not change."""
+    """Return the parts of DescribeServices that the loss of all managers must not change."""
     names = ("serviceArn", "status", "desiredCount", "runningCount", "pendingCount", "taskDefinition", "createdAt")
     return {name: described[name] for name in names} | {"deployments": [d["id"] for d in described["deployments"]]}
 
@@ -33,7 +33,7 @@ def test_all_managers_killed(lab):
     assert lab.term() > term
     clusters = wait_until("it answers", lambda: lab.client().list_clusters()["clusterArns"])
     assert any(arn.endswith("/kept") for arn in clusters)
-    # Workers get their time to return: nothing is declared lost, so nothing is replaced.
+    # Workers get time to reconnect: none is declared lost, so no task is replaced.
     wait_until("workers are back", lambda: all(
         i["agentConnected"] for i in instances(lab)) and len(instances(lab)) == 6)
     assert lasting(lab.service()) == service

@@ -1,4 +1,4 @@
-"""What operators ask of running tasks, through any manager, wherever they run."""
+"""Operators' requests to running tasks, such as logs and exec, work through any manager and on any worker."""
 import contextlib
 import json
 import os
@@ -18,7 +18,7 @@ TALKER = {"name": "talker", "image": "any", "memory": 32,
 
 
 def task_of(lab, family, *containers):
-    """A running task of these containers: its ARN."""
+    """Run a task with these containers, and return its ARN."""
     ecs = lab.client()
     ecs.create_cluster()
     ecs.register_task_definition(family=family, containerDefinitions=containers)
@@ -36,7 +36,7 @@ def test_logs_are_told_by_every_manager_also_after_the_end(lab):
     task = arn.rsplit("/", 1)[1]
     assert lab.verb("logs", "--stderr", task[:20], "--dir", lab.directory).stdout == "wrong\n"
     line = [CAIS, "logs", "-f", "--tail", "1", task, "--dir", lab.directory]
-    with open("/dev/full", "w") as full:  # It does not follow on when its output fails.
+    with open("/dev/full", "w") as full:  # It stops following when it cannot write its output.
         assert subprocess.run(line, stdout=full, timeout=HANG_S).returncode == 1
     with contextlib.closing(subprocess.Popen(line, stdout=subprocess.PIPE, text=True).stdout) as following:
         assert following.readline() == "second\n"
@@ -118,13 +118,13 @@ class Terminal:
 
     def resize(self, rows, columns):
         termios.tcsetwinsize(self.ours, (rows, columns))
-        self.process.send_signal(signal.SIGWINCH)  # It is not this program's own terminal, whose programs are told.
+        self.process.send_signal(signal.SIGWINCH)  # The kernel sends this only for a controlling terminal.
 
     def type(self, text):
         os.write(self.ours, text.encode())
 
     def until(self, text):
-        """Read on until it shows a text."""
+        """Read until the terminal shows this string."""
         deadline = time.monotonic() + HANG_S
         while text not in self.seen:
             ready, _, _ = select.select([self.ours], [], [], deadline - time.monotonic())
@@ -157,7 +157,7 @@ def test_commands_run_beside_a_container_at_a_terminal_or_not(lab):
     shell.until("/dev/pts/")
     shell.resize(44, 88)
     shell.type("until stty size | grep '44 88'; do sleep 0.1; done\n")
-    shell.until("44 88\r\n")  # What is typed has a quotation mark there.
+    shell.until("44 88\r\n")  # This cannot match the echoed command, which has a quote there.
     nap = f"sleep 1000.{os.getpid()}"
     shell.type(nap + "\n")
     wait_until("it sleeps", lambda: processes_naming(nap))

@@ -1,4 +1,4 @@
-"""Encryption at rest: on, changed and off again while a cluster serves, and no file has what is secret meanwhile."""
+"""Encryption at rest is enabled, rekeyed and disabled in a serving cluster. While it is on, no file has a plaintext secret."""
 import signal
 import subprocess
 import threading
@@ -39,7 +39,7 @@ def fill(cluster, name):
 
 
 def private_keys(cluster, name):
-    """A line of each private key that a plain manager has: its own, and the authority's."""
+    """Return a line of each private key of an unencrypted manager: its own and the CA's."""
     dump = subprocess.run([harness.CAIS, "storage", "check", cluster.path / name, "--dump"], check=True,
                           stdout=subprocess.PIPE).stdout
     assert b"caKey" in dump or b"ca_key" in dump
@@ -47,20 +47,20 @@ def private_keys(cluster, name):
 
 
 def found_in(path, texts):
-    """Which of the texts are in which files, looked for byte by byte."""
+    """Search the files' raw bytes, and return which strings are in which files."""
     files = {path: path.read_bytes()} if path.is_file() else harness.read_below(path)
     return {(str(each.relative_to(path)), text) for each, data in files.items() for text in texts if text.encode() in data}
 
 
 def restart(cluster, name, *more):
-    """One after the other: the others serve."""
+    """Restart the managers one at a time, so that the others keep serving."""
     cluster.stop(name)
     cluster.start(name, "--manager-lost-ms", 60000, *more)
     harness.wait_until(f"{name} is up again", lambda: cluster.quiet(name).get("serves"))
 
 
 class Caller(threading.Thread):
-    """Writes and reads all the time, at whichever manager answers; `longest` is how long nobody did."""
+    """Writes and reads continuously through any manager that responds. `longest` is the longest outage."""
 
     def __init__(self, cluster):
         super().__init__(daemon=True)
@@ -83,7 +83,7 @@ class Caller(threading.Thread):
             try:
                 client.create_cluster(clusterName=name)
                 return client.describe_clusters(clusters=[name])["clusters"]
-            except Exception:  # It is the one that is being restarted.
+            except Exception:  # This manager is being restarted.
                 continue
         return None
 
@@ -94,7 +94,7 @@ class Caller(threading.Thread):
 
 
 def refused(cluster, name, *more):
-    """What a manager says that does not start; it has changed no file."""
+    """Return the output of a manager that refuses to start, and check that it changed no file."""
     def files():
         return {each: each.stat().st_mtime_ns for each in (cluster.path / name).rglob("*") if each.name != "lock.mdb"}
     before = files()
@@ -106,7 +106,7 @@ def refused(cluster, name, *more):
 
 def test_on_changed_and_off_while_it_serves(cluster, keys, tmp_path):
     first, second = keys
-    cluster.more = ["--backup-schedule", "off"]  # One that fell due before the key is set would stay plain.
+    cluster.more = ["--backup-schedule", "off"]  # A backup taken before the key is set would stay unencrypted.
     cluster.three()
     fill(cluster, cluster.leader())
     texts = [SECRET, PARAMETER, VARIABLE, "PRIVATE KEY", *(line for name in THREE for line in private_keys(cluster, name))]
@@ -142,7 +142,7 @@ def test_on_changed_and_off_while_it_serves(cluster, keys, tmp_path):
 
 
 def change_now(cluster, key, backup):
-    """Another passphrase in the same file, and no restart. Backups go by it, too."""
+    """Change the passphrase in the same file, without a restart. Backups use the new one too."""
     key.write_text("a passphrase that comes later\n")
     for name in THREE:
         cluster.children[name].send_signal(signal.SIGHUP)

@@ -1,4 +1,4 @@
-"""What users say of container instances lasts, and lists are filtered by the cluster query language."""
+"""Custom attributes of container instances persist, and the cluster query language filters listings."""
 import pytest
 
 from harness import wait_until
@@ -7,7 +7,7 @@ LAB = ("--workers", "3")
 
 
 def listed(lab, expression):
-    """The EC2 ids, which are the workers' names, of the instances that satisfy it."""
+    """Return the EC2 ids (the workers' names) of the instances that match the filter."""
     ecs = lab.client()
     arns = ecs.list_container_instances(filter=expression)["containerInstanceArns"]
     found = ecs.describe_container_instances(containerInstances=arns)["containerInstances"] if arns else []

@@ -1,4 +1,4 @@
-"""Every call that changes something is recorded: who, from where, what, by which statement, with what result."""
+"""Every call that changes something is audited, with its caller, source, action, policy statement and result."""
 import json
 import subprocess
 
@@ -21,14 +21,14 @@ assert refusal(ecs.create_cluster, clusterName="by-task") == "AccessDeniedExcept
 
 
 def lookup(client, **attributes):
-    """The records that fit, newest first."""
+    """Return the matching records, newest first."""
     asked = [{"AttributeKey": key, "AttributeValue": value} for key, value in attributes.items()]
     pages = client.get_paginator("lookup_events").paginate(LookupAttributes=asked)
     return [json.loads(event["CloudTrailEvent"]) for page in pages for event in page["Events"]]
 
 
 def audit(lab, *words, where=""):
-    """`cais audit` at a manager: its records, and what it complained of."""
+    """Run `cais audit` at a manager. Return its records and its error output."""
     done = lab.verb("audit", "--json", "--dir", f"{lab.directory}/{where}".rstrip("/"), *words)
     assert done.returncode == 0, done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()], done.stderr
@@ -152,7 +152,7 @@ def test_the_trail_keeps_to_its_size(one):
     for number in range(120):
         tags = [{"key": f"{key:02}", "value": f"{number:04}" * 60} for key in range(45)]
         ecs.tag_resource(resourceArn=arn, tags=tags)
-        if number % 5 == 4:  # A look waits for the writer, whose queue holds ten such records.
+        if number % 5 == 4:  # A lookup waits for the writer, whose queue holds ten such records.
             newest, = trail.lookup_events(MaxResults=1)["Events"]
     assert newest["EventName"] == "TagResource" and "01190119" in newest["CloudTrailEvent"]
     files = files_of(one.path)

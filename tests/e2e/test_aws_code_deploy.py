@@ -1,6 +1,6 @@
-"""The unmodified Terraform makes CodeDeploy's application and deployment group for a service, and finds them as they were made.
+"""Unmodified Terraform creates a CodeDeploy application and deployment group for a service, and sees no drift.
 
-In a file of its own, since the provider takes its time.
+This is a separate file because the provider is slow.
 """
 from harness import wait_until
 from terraform import needed, terraform  # noqa: F401
@@ -9,7 +9,7 @@ from test_shifted_traffic import PORT, Shop
 
 pytestmark = needed
 
-# As published files have it: what CodeDeploy changes is left to it.
+# As in published configurations, Terraform ignores what CodeDeploy changes.
 FILE = """
 variable "endpoint" {}
 variable "listener" {}
@@ -117,6 +117,6 @@ def test_a_deployment_group_is_found_as_it_was_made(lab, terraform, tmp_path):
             "revisionType": "AppSpecContent", "appSpecContent": {"content": APP_SPEC.replace("<TASK_DEFINITION>", "web:2")}})
     wait_until("the new tasks have all traffic", lambda: lab.service("api")["taskDefinition"].endswith("web:2"))
     said = terraform("apply", "-auto-approve", "-var=steps=ECSCanary10Percent15Minutes", *given)
-    assert "0 added, 1 changed, 0 destroyed" in said, said  # The group: the service is as it was to Terraform.
+    assert "0 added, 1 changed, 0 destroyed" in said, said  # Only the group changes: Terraform sees no change in the service.
     terraform("destroy", "-auto-approve", *given)
     assert code.list_applications()["applications"] == []

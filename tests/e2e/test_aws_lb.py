@@ -1,6 +1,6 @@
-"""The unmodified Terraform makes a load balancer with all that belongs to one, and finds it as it was made.
+"""Unmodified Terraform creates a load balancer with all its related resources, and sees no drift.
 
-In a file of its own, whose name comes early: the provider waits for a minute after each change of an aws_lb.
+This is a separate file whose name sorts early, because the provider waits a minute after each change of an aws_lb.
 """
 import subprocess
 
@@ -11,7 +11,7 @@ from terraform import needed, terraform  # noqa: F401
 
 pytestmark = needed
 
-# Beside the sample, as files for AWS have it, with what the provider reads back: all parts of actions, a certificate.
+# Additions to the sample that are usual on AWS and that the provider reads back: all fields of actions, and a certificate.
 BALANCER = """
 resource "aws_lb_target_group" "api" {
   count                = 2
@@ -126,7 +126,7 @@ def test_a_load_balancer_is_found_as_it_was_made(lab, terraform, tmp_path):
     assert harness.fetch((node.partition("-")[0], 8080)) == "hello"
     assert "No changes." in terraform("plan")
     said = terraform("apply", "-auto-approve", "-var=greeting=again")
-    assert "Resources: 1 added, 4 changed, 1 destroyed." in said, said[-6000:]  # The task definition is another one.
+    assert "Resources: 1 added, 4 changed, 1 destroyed." in said, said[-6000:]  # The task definition is replaced.
     assert harness.fetch((node.partition("-")[0], 8080)) == "again"
     terraform("destroy", "-auto-approve", "-var=greeting=again")
     client = lab.client(service="elbv2")

@@ -1,4 +1,4 @@
-"""A backup beside a running cluster, the loss of all managers, and a cluster that goes on from the backup."""
+"""A running cluster is backed up, loses all its managers, and continues from the backup."""
 import json
 import stat
 import subprocess
@@ -69,7 +69,7 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     writer = threading.Thread(target=write)
     writer.start()
     harness.wait_until("it is busy", lambda: len(acknowledged) >= 10)
-    before = set(acknowledged)  # All that was acknowledged before is in it, whichever manager is asked.
+    before = set(acknowledged)  # The backup has every write acknowledged so far, whichever manager takes it.
     said = backup(cluster, "m3", file)
     stop.set()
     writer.join()
@@ -95,7 +95,7 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     cluster.join("m5", "b", at="m4", token=["--token-file", cluster.path / "m4" / "manager.token"])
     harness.wait_until("it votes", lambda: cluster.quiet("m5").get("member") in ("standby", "voter"))
     client(cluster, "m5").create_cluster(clusterName="new")
-    cluster.kill("m4")  # Restarted, it is like any other.
+    cluster.kill("m4")  # After a restart it behaves like any other manager.
     cluster.again("m4")
     assert clusters(cluster, cluster.leader()) == kept | {"new"}
     assert cais("storage", "check", cluster.path / "m4").endswith("intact\n")
@@ -150,11 +150,11 @@ def test_a_restored_cluster_may_trust_nobody_who_could_read_the_backup(cluster, 
     harness.wait_until("its token is there", (cluster.path / "m4" / "manager.token").exists)
     new = (cluster.path / "m4" / "manager.token").read_text().strip()
     assert new.split("-")[2] != old.split("-")[2]
-    cluster.join("m5", "b", at="m4", token=["--token", old])  # Of the old authority.
+    cluster.join("m5", "b", at="m4", token=["--token", old])  # A token for the old CA.
     assert cluster.wait_end("m5") != 0
     cluster.join("m5", "b", at="m4", token=["--token", "-".join(new.split("-")[:3] + old.split("-")[3:])])
     assert cluster.wait_end("m5") != 0
-    assert "this token was revoked" in cluster.log("m5")  # Its secret, under the new authority.
+    assert "this token was revoked" in cluster.log("m5")  # The old token's secret with the new CA.
     cluster.join("m5", "b", at="m4", token=["--token", new])
     cluster.wait_roles({"m4": "voter", "m5": "voter"})
     for name in ("m4", "m5"):
@@ -207,7 +207,7 @@ def test_a_damaged_log_entry_is_named_at_the_start(cluster):
     cluster.leader()
     client(cluster, "m1").create_cluster(clusterName="to-be-damaged")
     path = cluster.path / "m1" / "state" / "data.mdb"
-    cluster.stop("m1")  # By then it is committed: what is in the journal alone would be written anew.
+    cluster.stop("m1")  # This commits the record. If it were only in the journal, it would be written again.
     path.write_bytes(path.read_bytes().replace(b"to-be-damaged", b"to-be-dXmaged"))
     cluster.again("m1")
     assert cluster.wait_end("m1") != 0

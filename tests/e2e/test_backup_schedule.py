@@ -1,4 +1,4 @@
-"""Managers make backups by themselves and copy them over SSH; a cluster goes on from one, and from its copy."""
+"""Managers take scheduled backups and copy them over SSH. A cluster is restored from a backup, and from its copy."""
 import contextlib
 import hashlib
 import json
@@ -27,7 +27,7 @@ def cluster(tmp_path):
 
 @pytest.fixture
 def server(tmp_path):
-    """A server of SFTP with the files of tmp_path/far, which is the remote `far` of tmp_path/rclone.conf."""
+    """An SFTP server for tmp_path/far, which is the remote `far` in tmp_path/rclone.conf."""
     port = harness.free_port() + 9
     for key in ("host", "client"):
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / key], check=True)
@@ -62,7 +62,7 @@ def files(directory):
 
 
 def restored(cluster, file, name, *key):
-    """The clusters of a manager that begins with this backup."""
+    """Return the clusters of a manager that is restored from this backup."""
     done = harness.Lab.verb("restore", file, cluster.path / name, *key)
     assert done.returncode == 0, done.stderr
     cluster.more = ["--backup-schedule", "off", *key]
@@ -90,19 +90,19 @@ def test_one_backup_for_each_due_time_whoever_leads(cluster, tmp_path):
     cluster.three()
     cluster.client("m1").create_cluster(clusterName="kept")
 
-    # The target is not mounted. Backups are made all the same, and every manager tells.
+    # The target is not mounted. Backups are still taken, and every manager reports the problem.
     wait_until("a copy has failed", lambda: exposed(cluster.api("m3"))["cais_backup_copy_failing"])
     assert "The last copy failed on m1" in cluster.verb("m2", "backups")
     assert exposed(cluster.api("m2"))["cais_backup_last_success_timestamp_seconds"] > 0
     assert "backup.copies_plain" in cluster.log("m3") and "backup.copies_plain" not in cluster.log("m1")
 
-    # The manager that has the file copies it, though it leads no more.
+    # The manager that has the file copies it, though it is no longer the leader.
     lead(cluster, "m2")
     far.mkdir()
     (far / "monday.backup").write_text("somebody else's")
     wait_until("the newest is copied", lambda: "copy" in listed(cluster, "m2").get("backups", [{}])[0])
 
-    # A leader is held up in the midst of a backup, by a key that comes through a pipe. The next one is faster.
+    # The leader blocks during a backup, while reading its key from a pipe. The next leader finishes first.
     os.mkfifo(tmp_path / "pipe", 0o600)
     (tmp_path / "pipe").rename(key)
     lead(cluster, "m1")
@@ -123,7 +123,7 @@ def test_one_backup_for_each_due_time_whoever_leads(cluster, tmp_path):
     for name in ("m3", "m2", "m1"):
         cluster.kill(name)
 
-    # Beside the two there may be one that was being copied, and one that was made at the end.
+    # Besides these two, there may be one backup that was being copied and one that was taken at the end.
     for directory in (tmp_path / "m3" / "backups", far):
         ours = sorted(directory.glob("cais-*.backup"))
         assert 2 <= len(ours) <= 4 and {stat.S_IMODE(file.stat().st_mode) for file in ours} == {0o600}
@@ -176,7 +176,7 @@ def test_what_cannot_work_is_told(cluster, tmp_path):
     failure = wait_until("it is told", lambda: listed(cluster, "m1").get("failure"))
     assert str(tmp_path / "taken") in failure["reason"] and exposed(cluster.api("m1"))["cais_backup_failing"] == 1
     cluster.stop("m1")
-    cluster.more = ["--backup-schedule", "off"]  # No attempt would ever end the alert.
+    cluster.more = ["--backup-schedule", "off"]  # No further attempt would clear the alert.
     cluster.again("m1")
     cluster.leader()
     assert "cais_backup_failing" not in exposed(cluster.api("m1"))

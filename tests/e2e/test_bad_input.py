@@ -1,4 +1,4 @@
-"""Input that makes no sense gets ECS's error and changes nothing."""
+"""Invalid input gets ECS's error and changes nothing."""
 import json
 
 import pytest
@@ -12,11 +12,11 @@ CONTAINER = DEFINITION["containerDefinitions"][0]
 
 
 def definition(**changes):
-    """The definition with other members of its container, or of itself in capitals."""
+    """Return the task definition with these members of its container changed."""
     return {**DEFINITION, "containerDefinitions": [{**CONTAINER, **changes}]}
 
 
-# What, operation, body, status, code, part of the message (None: any).
+# Description, operation, body, status, code, part of the message (None matches any).
 PROTOCOL = (
     ("malformed JSON", TARGET + "ListClusters", b'{"maxResults": ', 400, "SerializationException", None),
     ("not JSON at all", TARGET + "ListClusters", b"\x00\xff\xfe", 400, "SerializationException", None),
@@ -73,7 +73,7 @@ OPERATIONS = (
 
 @pytest.fixture(scope="module", autouse=True)
 def furnished(lab):
-    """A cluster, a definition and a service of no tasks, to be left alone."""
+    """A cluster, a task definition and a service without tasks, none of which may change."""
     ecs = lab.client()
     ecs.create_cluster()
     ecs.register_task_definition(**json.loads(SAMPLE.read_text()))
@@ -94,7 +94,7 @@ def state(lab):
 
 
 def alive(lab):
-    """Every process of the lab is the one it was."""
+    """Return each node's name, pid and state, to detect restarts."""
     status = lab.status()
     return [(each["name"], each["pid"], each["state"]) for each in status["managers"] + status["workers"]]
 
@@ -134,7 +134,7 @@ def test_a_body_too_large(lab):
         status, _ = lab.post(b'{"clusterName": "' + b"x" * (4 << 20) + b'"}', TARGET + "CreateCluster")
         assert 400 <= status < 500
     except (BrokenPipeError, ConnectionResetError):
-        pass  # It stopped reading before all was sent, which says the same.
+        pass  # The server stopped reading early, which is also a refusal.
     assert alive(lab) == before
 
 

@@ -1,4 +1,4 @@
-"""Among workers: those that fail a service's tasks get no more of them, and one that returns gets its share."""
+"""A worker on which a service's tasks fail gets no more of them, and a worker that returns gets its share."""
 import json
 from collections import Counter
 

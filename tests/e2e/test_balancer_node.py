@@ -1,4 +1,4 @@
-"""A node of load balancers, from CreateService to a request: nobody notices that tasks come and go, or that programs die."""
+"""A load balancer node, from CreateService to a request: clients do not notice when tasks change or processes die."""
 import http.client
 import json
 import os
@@ -57,7 +57,7 @@ def ask(cluster, path="/"):
 
 
 class Clients:
-    """Ask without a pause, and note every answer but 200."""
+    """Send requests continuously, and record every response other than 200."""
 
     def __init__(self, cluster):
         self.cluster, self.wrong, self.count, self.goes_on = cluster, [], 0, True

@@ -16,12 +16,12 @@ from traffic import Traffic
 
 @pytest.fixture(scope="module")
 def address(lab):
-    """Where the service is reached: host and port."""
+    """Return the service's host and port."""
     return served(lab)
 
 
 def answering(address, count=30):
-    """The tasks that answer at the address."""
+    """Return the tasks that respond at the address."""
     return {(harness.fetch(address) or "none none").split()[1] for _ in range(count)}
 
 
@@ -49,7 +49,7 @@ def test_a_first_version_that_does_not_start_leaves_nothing(fresh_lab):
 
 
 def test_an_argument_that_json_cannot_hold_is_refused(lab, address):
-    refused = serve(lab, program=("/bin/echo", "caf\udce9"), check=False)  # As Latin-1 has it.
+    refused = serve(lab, program=("/bin/echo", "caf\udce9"), check=False)  # Encoded in Latin-1.
     assert refused.returncode == 1 and "arguments and variables must be UTF-8" in refused.stderr
 
 
@@ -62,14 +62,14 @@ def test_each_port_leads_to_one_service(lab, address):
     assert answering((address[0], address[1] + 1)) == {task.id for task in lab.tasks()}
     assert answering(address) == {task.id for task in lab.tasks(service="hello")}
     with socket.socket() as holder:
-        holder.bind((address[0], address[1] + 2))  # Somebody has the port, and nobody listens.
+        holder.bind((address[0], address[1] + 2))  # The port is bound, but nothing listens.
         deaf = lab.cais("open", "web", "--port", address[1] + 2, check=False)
     assert deaf.returncode == 1 and f"port {address[1] + 2} is already used by another program" in deaf.stderr
     lab.client().delete_service(service="web", force=True)
 
 
 def test_a_rehearsal_asks_as_clients_do(lab, address, tmp_path):
-    """Its tasks answer all the time. What their load balancer says is what counts."""
+    """The tasks always respond, but a scenario judges by the load balancer's responses."""
     (tmp_path / "calm.lab").write_text(harness.without_deadlines("service hello count 3\nwait until hello running 3\nwait 2s\n"))
     elb = lab.client(service="elbv2")
     balancer = elb.describe_load_balancers(Names=["hello"])["LoadBalancers"][0]["LoadBalancerArn"]

@@ -1,4 +1,4 @@
-"""Elastic Load Balancing's API with Debian's aws and with boto3: what people type, and what their scripts wait for."""
+"""The Elastic Load Balancing API through Debian's aws CLI and boto3: common commands and waiters."""
 import json
 
 import pytest
@@ -8,7 +8,7 @@ FIXED = {"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "404", 
 
 
 def test_a_walk_with_the_aws_cli(lab):
-    """From a load balancer to its removal, as a tutorial has it."""
+    """From creating a load balancer to deleting it, as in a tutorial."""
     def elbv2(*words):
         return lab.aws(*words, service="elbv2")
 

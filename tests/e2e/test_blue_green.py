@@ -17,14 +17,14 @@ def call(lab, action, **request):
 
 
 def newest(lab, service="web"):
-    """The newest service deployment, whole."""
+    """Return the full description of the newest service deployment."""
     briefs = call(lab, "ListServiceDeployments", service=service)["serviceDeployments"]
     arns = [briefs[0]["serviceDeploymentArn"]]
     return call(lab, "DescribeServiceDeployments", serviceDeploymentArns=arns)["serviceDeployments"][0]
 
 
 def wait_paused(lab, stage, service="web"):
-    """Until it stands at this stage, and awaits somebody."""
+    """Wait until the deployment is paused at this stage."""
     def paused():
         now = newest(lab, service)
         waits = [h for h in now.get("lifecycleHookDetails", []) if h["status"] == "AWAITING_ACTION"]
@@ -42,7 +42,7 @@ def go_on(lab, paused):
 
 
 def traffic(deployment):
-    """Percent of production, and of test traffic: of the new revision, and of the old one."""
+    """Return the percentages of production and test traffic, for the new revision and the old one."""
     of = [deployment["targetServiceRevision"], *deployment["sourceServiceRevisions"]]
     return [(r["requestedProductionTrafficWeight"], r["requestedTestTrafficWeight"]) for r in of]
 
@@ -52,7 +52,7 @@ def pause_at(*stages):
 
 
 def definitions(lab, count):
-    """Of each revision, how many tasks run and answer."""
+    """Return how many tasks of each revision run and respond."""
     found = [task.definition for task in lab.wait_serving(count)]
     return {name: found.count(name) for name in found}
 
@@ -69,7 +69,7 @@ def test_all_at_once_step_by_step_and_back(lab):
     assert first["lifecycleStage"] == "CLEAN_UP" and traffic(first) == [(100.0, 100.0)]
     assert definitions(lab, 3) == {"web:1": 3}
 
-    # Blue and green side by side; whoever leads from here on knows where it stood.
+    # Blue and green run side by side. Any later leader knows the deployment's stage.
     call(lab, "UpdateService", service="web", taskDefinition="web:2",
          deploymentConfiguration=all_at_once | {"lifecycleHooks": pause_at("POST_TEST_TRAFFIC_SHIFT")})
     paused = wait_paused(lab, "POST_TEST_TRAFFIC_SHIFT")
@@ -84,7 +84,7 @@ def test_all_at_once_step_by_step_and_back(lab):
     assert definitions(lab, 3) == {"web:2": 3}
     lab.cais("start", leader)
 
-    # Step by step, and back at once.
+    # Shift traffic in steps, then roll back at once.
     call(lab, "UpdateService", service="web", taskDefinition="web:3", deploymentConfiguration={
         "strategy": "LINEAR", "bakeTimeInMinutes": 0, "lifecycleHooks": pause_at("PRE_PRODUCTION_TRAFFIC_SHIFT"),
         "linearConfiguration": {"stepPercent": 40, "stepBakeTimeInMinutes": 0}})

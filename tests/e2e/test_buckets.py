@@ -1,4 +1,4 @@
-"""A lab starts its own S3 store on first use, and the settings of buckets act."""
+"""A lab starts its own S3 store on first use, and bucket settings take effect."""
 import concurrent.futures
 import http.client
 import io

@@ -1,4 +1,4 @@
-"""Tasks go where the capacity provider strategy says: Fargate's hidden machines, spot, or a pool of one's own."""
+"""Tasks follow the capacity provider strategy: to Fargate's hidden machines, to spot machines, or to the user's pool."""
 import json
 import urllib.request
 
@@ -48,7 +48,7 @@ def test_capacity_providers(lab):
     answer = lab.aws("run-task", "--task-definition", definition["family"], "--capacity-provider-strategy",
                      "capacityProvider=none,weight=1")
     assert [failure["reason"] for failure in answer["failures"]] == ["EMPTY CAPACITY PROVIDER"]
-    answer = lab.aws("run-task", "--task-definition", definition["family"])  # By the cluster's default.
+    answer = lab.aws("run-task", "--task-definition", definition["family"])  # Uses the cluster's default strategy.
     assert answer["tasks"][0]["capacityProviderName"] == "own"
     wait_until("one of its three machines is in use", lambda: reservation(lab, "own") == 33.3333)
     answer = lab.aws("run-task", "--task-definition", definition["family"], "--launch-type", "FARGATE")
@@ -78,5 +78,5 @@ def test_a_spot_machine_is_reclaimed(lab):
     assert stopped["stoppedReason"] == "Your Spot Task was interrupted."
     assert (stopped["stoppingAt"] - stopped["startedAt"]).total_seconds() >= 1
     wait_until("the service is whole elsewhere", lambda: sum(providers(lab, "web").values()) == 3)
-    assert "SpotInterruption" in {task.raw["stopCode"] for task in lab.tasks(desired="STOPPED")}  # Its own, too.
+    assert "SpotInterruption" in {task.raw["stopCode"] for task in lab.tasks(desired="STOPPED")}  # The service's task was interrupted too.
     assert lab.verb("workers", "activate", machine, "--dir", manager).returncode == 0

@@ -1,4 +1,4 @@
-"""Certificates that live for seconds are renewed while the cluster serves, and nobody notices."""
+"""Short-lived certificates are renewed while the cluster serves, without disturbing clients."""
 import json
 import os
 import subprocess
@@ -12,7 +12,7 @@ import harness
 import managers
 
 LIFE_S = 6
-RENEWALS = 3  # Of each manager, under load.
+RENEWALS = 3  # Per manager, under load.
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ def cluster(tmp_path):
 
 
 class Clock:
-    """The time of day of all nodes. It stands still, so a certificate ends when the test says so, however slow the machine is."""
+    """The wall clock of all nodes. Only the test moves it, so expiry does not depend on the machine's speed."""
 
     def __init__(self, cluster):
         self.cluster, self.file, self.now = cluster, cluster.path / "clock", int(time.time())
@@ -70,7 +70,7 @@ def renewals(cluster, name):
 
 
 class Writer(threading.Thread):
-    """Creates clusters, one after the other, through each manager in turn, until it is told to end."""
+    """Creates clusters through each manager in turn, until it is stopped."""
 
     def __init__(self, cluster):
         super().__init__()
@@ -86,7 +86,7 @@ class Writer(threading.Thread):
             try:
                 self.clients[self.written % 3].create_cluster(clusterName=f"c{self.written}")
                 self.written += 1
-            except Exception as failure:  # Whatever it is, the test says so.
+            except Exception as failure:  # The test reports any exception.
                 self.failed.append(str(failure))
                 return
 
@@ -105,7 +105,7 @@ def managers_list(cluster, beside):
 
 
 def stop_m3_until_run_out(cluster, clock):
-    """Not killed, as the state that it has just been given must be there later: with it comes the authority."""
+    """Stop m3 until its certificate has expired. SIGKILL could lose the state that it just received, which holds the CA."""
     cluster.stop("m3")
     for _ in range(2):
         clock.renew("m1", "m2")
@@ -117,7 +117,7 @@ def start_worker(cluster, *more):
 
 
 def test_they_are_renewed_under_load_and_no_connection_breaks(cluster, clock):
-    start_three(cluster, more=("--election-timeout-ms", 1500))  # A busy machine is to cause no election.
+    start_three(cluster, more=("--election-timeout-ms", 1500))  # A busy machine must not cause an election.
     start_worker(cluster, "--token-file", cluster.path / "m1" / "worker.token")
     wait_connected(cluster)
     before = {name: (cluster.log(name), cluster.status(name)["term"]) for name in cluster.children}
@@ -135,7 +135,7 @@ def test_they_are_renewed_under_load_and_no_connection_breaks(cluster, clock):
             assert event not in new, new
     for event in ("worker.lost", "worker.untrusted", "certificate.unrenewed"):
         assert event not in cluster.log("w9")
-    for name in ("m2", "m3", "m1"):  # Who begins again dials, and is dialled, with the new ones.
+    for name in ("m2", "m3", "m1"):  # A restart forces new connections both ways, with the new certificates.
         cluster.kill(name)
         cluster.again(name)
         cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
@@ -166,7 +166,7 @@ def test_the_list_and_the_status_say_when_each_ends(cluster, clock):
     start_three(cluster, "10m")
     ends = {name: cluster.status(name)["certificate_ends"] for name in cluster.children}
     assert set(ends.values()) == {clock.now + 600}
-    for name in cluster.children:  # Whoever is asked: the leader knows.
+    for name in cluster.children:  # Every manager returns the leader's view.
         harness.wait_until("the leader was told", lambda: {m["name"]: int(m.get("certificateEndsAt", 0))
                                                            for m in managers_list(cluster, name)} == ends)
 
@@ -194,7 +194,7 @@ def test_one_that_was_off_for_longer_comes_back_too_unless_it_was_removed(cluste
     cluster.again("m3")
     harness.wait_until("it is heard and leads or follows", lambda: cluster.quiet("m3").get("leader", 0) != 0)
     assert "certificate.expired" in cluster.log("m3")
-    assert "certificate has expired" in "".join(map(cluster.log, cluster.children))  # Nobody took it until then.
+    assert "certificate has expired" in "".join(map(cluster.log, cluster.children))  # The certificate was refused until then.
     stop_m3_until_run_out(cluster, clock)
     leader = cluster.leader()
     subprocess.run([str(harness.CAIS), "managers", "remove", "m3", "--dir", str(cluster.path / leader)], check=True,

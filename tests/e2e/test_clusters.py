@@ -1,4 +1,4 @@
-"""Clusters are updated, and families of task definitions listed, as the aws CLI does it."""
+"""The aws CLI updates clusters and lists task definition families."""
 import json
 
 import pytest
@@ -16,7 +16,7 @@ def test_a_cluster_is_updated(lab):
                       "--settings", "name=containerInsights,value=disabled")["cluster"]
     assert updated["settings"] == [{"name": "containerInsights", "value": "disabled"}]
 
-    # What was not named is as before.
+    # Omitted members are unchanged.
     (shown,) = lab.client().describe_clusters(clusters=["blue"], include=["SETTINGS", "CONFIGURATIONS", "TAGS"])["clusters"]
     assert shown["configuration"] == {"executeCommandConfiguration": {"logging": "NONE"}}
     (namespace,) = lab.client(service="servicediscovery").list_namespaces()["Namespaces"]
@@ -34,7 +34,7 @@ def test_families_are_listed(lab):
         lab.aws("register-task-definition", "--cli-input-json", json.dumps({**definition, "family": family}))
     lab.aws("deregister-task-definition", "--task-definition", "web:1")
 
-    def families(*words):  # The CLI goes from page to page by itself.
+    def families(*words):  # The CLI paginates by itself.
         return lab.aws("list-task-definition-families", "--page-size", "1", *words)["families"]
     assert families() == ["jobs", "web", "web-admin"]
     assert families("--family-prefix", "web") == ["web", "web-admin"]

@@ -12,7 +12,7 @@ from test_blue_green import call
 from test_shifted_traffic import PORT, Shop
 from traffic import Traffic
 
-# As people save it: a comment, a placeholder, quotes where they like.
+# Written as users write it, with a comment, a placeholder and mixed quoting.
 APP_SPEC = """# Deploys the shop.
 version: 0.0
 Resources:
@@ -28,7 +28,7 @@ ROLE = "arn:aws:iam::000000000000:role/codedeploy"
 
 
 class Site(Shop):
-    """The shop's service, made anew for CodeDeploy, with an application and a deployment group."""
+    """The shop's service, recreated for CodeDeploy, with an application and a deployment group."""
 
     def __init__(self, lab):
         super().__init__(lab)
@@ -52,12 +52,12 @@ class Site(Shop):
                 "prodTrafficRoute": {"listenerArns": [self.listener]}}]}}), service="deploy")
 
     def definition(self, version, **changed):
-        """The task definition with which this version answers."""
+        """Return the task definition whose tasks respond with this version."""
         known = call(self.lab, "DescribeTaskDefinition", taskDefinition="web:1")["taskDefinition"]["containerDefinitions"][0]
         return {"family": "web", "containerDefinitions": [{**known, "environment": [{"name": "VERSION", "value": version}], **changed}]}
 
     def begin(self, version, config=None, **changed):
-        """CreateDeployment alone: the deployment's id."""
+        """Only call CreateDeployment, and return the deployment's id."""
         arn = self.lab.client().register_task_definition(**self.definition(version, **changed))["taskDefinition"]["taskDefinitionArn"]
         return self.code.create_deployment(
             applicationName="shop", deploymentGroupName="web", **({"deploymentConfigName": config} if config else {}),
@@ -82,7 +82,7 @@ def site(lab):
 
 
 def ecs_deploy(lab, folder, *words):
-    """`aws ecs deploy` asks CodeDeploy where AWS_ENDPOINT_URL says; versions before 2.13 only know the endpoints of their data."""
+    """`aws ecs deploy` calls CodeDeploy at AWS_ENDPOINT_URL. Versions before 2.13 use only the endpoints in their data files."""
     rules = folder / "codedeploy" / "2014-10-06"
     rules.mkdir(parents=True)
     (rules / "endpoint-rule-set-1.json").write_text(json.dumps({

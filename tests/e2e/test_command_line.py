@@ -1,4 +1,4 @@
-"""What `cais` says about a command line that it cannot carry out. No lab runs here."""
+"""The error messages of `cais` for invalid command lines. No lab runs here."""
 import pytest
 
 import harness
@@ -33,7 +33,7 @@ def test_help_takes_a_command(cais, words):
 
 @pytest.mark.parametrize("line", [
     "logs web", "logs web db", "top", "events", "workers list", "doctor", "run nginx", "status --dir {}", "lab status", "lab kill w1", "lab open web",
-    "exec web ls --contianer", "lab serve web -- app --prot", "logs web --container --folow",  # These are no typos of ours.
+    "exec web ls --contianer", "lab serve web -- app --prot", "logs web --container --folow",  # These are not misspelled cais options.
 ])
 def test_no_lab_is_reported_in_one_way(cais, tmp_path, line):
     done = cais(line.format(tmp_path))

@@ -1,4 +1,4 @@
-"""Every verb that prints a result has --json, and every verb that asks a cluster has --endpoint."""
+"""Every command that prints a result has --json, and every command that calls a cluster has --endpoint."""
 import json
 import re
 import shlex
@@ -8,17 +8,17 @@ import pytest
 import harness
 from harness import wait_until
 
-WITHOUT_RESULT = {"manager", "worker", "exec"}  # They print a log, or what the command does.
-# These change the machine, or need an image or a service that answers. Their flag is checked here, and no more.
+WITHOUT_RESULT = {"manager", "worker", "exec"}  # They print a log, or the remote command's output.
+# These change the machine, or need an image or a responding service. Only their flags are checked here.
 NOT_RUN = {"setup manager", "setup worker", "setup stop", "images pull", "lab open", "lab capacity"}
 NOT_RUN |= {f"volumes {verb}" for verb in "show move backup restore cancel remove".split()}  # See test_volume_commands.py.
 NOT_RUN |= {"lab explore"}  # See test_lab_explore.py.
 NOT_RUN |= {"doctor"}  # It finds risks in any lab. See test_doctor.py.
 NOT_RUN |= {"machines reboot", "machines replace"}  # See test_reboots.py.
 NOT_RUN |= {f"compose {verb}" for verb in ("up", "ps", "logs")}  # See test_compose_applications.py.
-LINES = {"logs", "events", "audit"}  # They print an object a line.
+LINES = {"logs", "events", "audit"}  # They print one object per line.
 
-# Each verb with its words, in an order in which all succeed. A new verb gets a line.
+# Each command with its arguments, in an order in which all succeed. Add a line for each new command.
 SCRIPT = """
 lab up: --api 127.0.0.1:{port} --workers 3 --runtime process
 lab status:
@@ -102,7 +102,7 @@ STEPS = [tuple(part.strip() for part in line.split(":", 1)) for line in SCRIPT.s
 
 
 def walk(*verb):
-    """The help of each verb below this one, by its words."""
+    """Return the help text of each command below this one, by its full name."""
     text = harness.Lab.verb(*verb, "--help").stdout
     if " COMMAND [OPTION...]" not in text.splitlines()[0]:
         return {" ".join(verb): text}
@@ -111,7 +111,7 @@ def walk(*verb):
 
 @pytest.fixture(scope="module")
 def pages():
-    return {**walk(), **walk("backup", "verify")}  # That one is in no table.
+    return {**walk(), **walk("backup", "verify")}  # No command list includes that one.
 
 
 def has(page, flag):

@@ -39,7 +39,7 @@ def usage_each_second():
 
 @pytest.fixture(scope="module")
 def browse():
-    """Plays a story of tests/console/stories.mjs, in a new profile of one browser. One that fails leaves a screenshot."""
+    """Run a test from tests/console/stories.mjs in a new profile of a shared browser. A failure leaves a screenshot."""
     words = ["node", harness.ROOT / "tests/console/stories.mjs", f"--host-resolver-rules=MAP manager.test {NET}1"]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                           env={**os.environ, "CAIS_BROWSER_TOOLS": str(TOOLS)}) as child:
@@ -216,7 +216,7 @@ def test_a_user_sees_the_buttons_that_her_policy_allows_and_is_refused_the_other
 
 
 def test_calls_that_are_checked_get_the_verdicts_of_calls_that_are_made(cluster):
-    """A call of IAM's that names no user is about the caller. A session is judged only when it is opened."""
+    """An IAM call that names no user refers to the caller. A session is authorized only when it is opened."""
     iam = cluster.client(service="iam")
     user = iam.create_user(UserName="eve")["User"]
     iam.put_user_policy(UserName="eve", PolicyName="own", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [

@@ -25,7 +25,7 @@ def cais(*words):
 
 
 def tell_worker(directory, *flags):
-    """Start a worker that finds no manager, and end it once it has noted what it was told about images."""
+    """Start a worker that finds no manager, and stop it once it has stored its image settings."""
     settings = directory / "images" / "settings"
     settings.unlink(missing_ok=True)
     worker = subprocess.Popen(
@@ -69,7 +69,7 @@ def test_a_registry_is_asked_each_time(directory, tmp_path):
 
 
 def sizes(directory):
-    """Of each image: all it has, and what no other has, in MB."""
+    """Return each image's total size and unshared size, in MB."""
     lines = cais("images", "list", "--dir", directory)[1].splitlines()
     return [tuple(float(word) for word in line.split()[1:3]) for line in lines[1:]]
 
@@ -90,7 +90,7 @@ def test_images_keep_what_they_have_in_common_once(directory, tmp_path):
 
 
 def test_a_layer_that_is_there_is_not_fetched_again(directory, tmp_path):
-    """Though what was fetched for it is gone, as it goes when space is short."""
+    """This holds even after the downloaded blob was deleted, as happens when space is short."""
     with Registry(tmp_path / "registry") as registry:
         names = [registry.push(make_image(tmp_path / str(number), layers=[layer({"srv/data": str(number)}, folders=["srv"])]), f"web:{number}")
                  for number in range(2)]

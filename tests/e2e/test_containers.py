@@ -1,4 +1,4 @@
-"""Real containers: what they may not do, how they end, and that nothing of them is left, whoever was killed."""
+"""Real containers: their restrictions, how they stop, and that nothing leaks whichever process is killed."""
 import io
 import json
 import os
@@ -52,7 +52,7 @@ class Tasks:
         return [self.place() for _ in range(count)]
 
     def place(self):
-        """One more task, once the worker is there to take it."""
+        """Run one more task, once the worker can accept it."""
         placed = wait_until("a place", lambda: self.ecs.run_task(taskDefinition="one")["tasks"])
         return placed[0]["taskArn"]
 
@@ -122,7 +122,7 @@ def test_containers_have_what_their_definition_says(lab, tmp_path):
 
 
 def test_the_layers_of_an_image_are_one_to_a_container(tasks, lab, tmp_path):
-    """Its user is of the passwd that is on top, and what an upper layer hides is in no volume either."""
+    """The user comes from the topmost passwd file, and files that an upper layer deletes are not copied to volumes."""
     layers = [container_images.layer({"etc/passwd": "app:x:7:8::/:/bin/sh\n", "srv/low": "", "srv/gone": ""}, {"volume": "srv"}, ["etc", "srv"]),
               container_images.layer({"srv/high": "", "srv/.wh.gone": ""}, folders=["srv"])]
     container = {"name": "main", "image": container_images.make_image(tmp_path / "image", layers=layers), "memory": 64, "user": "app",
@@ -134,7 +134,7 @@ def test_the_layers_of_an_image_are_one_to_a_container(tasks, lab, tmp_path):
 
 
 def test_volumes_of_an_image_are_the_tasks(tasks, lab, tmp_path):
-    """Made of what the image has there, writable where the rest is not, shared with those who ask, in whatever order they are defined."""
+    """They start with the image's files, are writable on a read-only root, and are shared by volumesFrom in any order."""
     layers = [container_images.layer({"data/seed": "of the image\n", "data/named/hidden": ""}, folders=["data", "data/named"])]
     image = container_images.make_image(tmp_path / "image", {"Volumes": {"/data/": {}, "/other": {}}}, layers)
     common = {"image": image, "memory": 32}
@@ -164,7 +164,7 @@ def test_containers_of_a_task_share_a_volume_in_memory(tasks, lab, image):
 
 
 def test_variables_are_as_docker_has_them(tasks, lab, tmp_path):
-    """What an image says of itself wins over what Cais offers."""
+    """The image's variables override Cais's defaults."""
     image = container_images.make_image(tmp_path / "image", {"Env": ["PATH=/bin", "PORT=3000", "MINE=image"]})
     arns = tasks.run("echo $HOST $PORT $PORT_9102 $MINE $HOSTNAME $HOME $TERM", image=image, user="1000", pseudoTerminal=True,
                      environment=[{"name": "MINE", "value": "definition"}], portMappings=[{"containerPort": 9102}, {"containerPort": 3000}])
@@ -215,7 +215,7 @@ def test_a_volume_that_cannot_be_mounted_is_named(lab, image, tmp_path):
 
 
 def test_a_deployment_runs_one_image(tasks, lab, tmp_path):
-    """Its tag is moved while the service runs. What starts later has the image that the first task had; another deployment asks anew."""
+    """The tag moves while the service runs. Later tasks use the first task's image; a new deployment resolves the tag again."""
     image = container_images.make_image(tmp_path / "live")
     before, ecs = container_images.digest_of(image), tasks.ecs
     ecs.register_task_definition(family="live", networkMode="host", containerDefinitions=[
@@ -247,7 +247,7 @@ def test_a_task_without_its_image_says_why(tasks):
 
 
 def test_who_looks_in_harms_no_files(tasks):
-    """A health check enters the container; what is the image's can be changed after that."""
+    """The image's files are still writable after a health check has entered the container."""
     script = "until test -e /tmp/checked; do sleep 0.02; done; echo >>/etc/passwd && rm /etc/group && exit 7"
     checked = tasks.run(script, healthCheck={"command": ["CMD", "touch", "/tmp/checked"]})
     assert tasks.wait(checked, "STOPPED")[0].raw["containers"][0]["exitCode"] == 7
@@ -307,7 +307,7 @@ def test_a_log_says_that_there_is_no_journal(tasks, lab):
     assert "this machine has no journal: the lines are only here]\nerr\n" in said.stdout + said.stderr
 
 
-# ---- whoever is killed
+# ---- cleanup after processes are killed
 
 def test_containers_outlive_their_agent(tasks, lab):
     arns = tasks.run("exec sleep 600")
@@ -320,7 +320,7 @@ def test_containers_outlive_their_agent(tasks, lab):
 
 
 def leftovers(lab, ids):
-    """What is still there of tasks that are over: processes, control groups, networks, mounts, files."""
+    """Return what stopped tasks have left behind: processes, control groups, networks, mounts, files."""
     live = harness.processes_of_tasks()
     found = [f"process {pid}" for task in ids for pid, _ in live.get(task, ())]
     found += [str(path) for path in pathlib.Path("/sys/fs/cgroup").glob("**/cais-*") if path.name[5:] in ids]
@@ -333,7 +333,7 @@ def leftovers(lab, ids):
 
 
 def supervisors(lab):
-    """Processes that look after tasks, or prepare them, or clear them away."""
+    """Return the processes that supervise, prepare or clean up tasks."""
     found = [line.split()[0] for line in harness.processes_naming(str(lab.directory / "w1" / "tasks"))]
     return [int(pid) for pid in found]
 
@@ -353,7 +353,7 @@ def kill_one(lab, rng):
 
 @pytest.mark.parametrize("shared", [{"mode": "host"}, {"mode": "bridge"}, {"mode": "bridge", "pidMode": "task"}])
 def test_nothing_is_left_whoever_is_killed(lab, image, shared):
-    """Tasks with the machine's users, with their own, and with a process in which their containers meet."""
+    """Covers tasks with and without a user namespace, and tasks with a process that holds their shared namespaces."""
     tasks = Tasks(lab, image, **shared)
     rng = random.Random(int(os.environ.get("CAIS_SEED", "7")))
     ids = set()

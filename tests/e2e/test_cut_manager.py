@@ -1,4 +1,4 @@
-"""A manager cut from the others answers with an error, and rejoins by itself."""
+"""A manager that is cut off from the others responds with an error, and rejoins by itself."""
 import botocore.exceptions
 import pytest
 
@@ -10,7 +10,7 @@ LAB = ("--workers", "0")
 
 
 def refused(lab, api, name):
-    """A write there is answered with an error, and does not hang: the error."""
+    """Check that a write to this manager fails instead of hanging, and return the error."""
     client = lab.client(api, attempts=1)
     with pytest.raises(botocore.exceptions.ClientError) as caught:
         client.create_cluster(clusterName=name)
@@ -36,7 +36,7 @@ def test_cut_manager(lab, role):
     lab.leader(among=rest)
     for attempt in range(3):
         assert refused(lab, api, f"lost-{role}-{attempt}")
-    # It still reads what it has, when asked to; and the others go on.
+    # It still serves stale reads on request, and the other managers keep working.
     mine = lab.client(api, stale=True)
     assert absent_clusters(mine, [f"before-{role}"]) == set()
     other = lab.client(lab.managers()[rest[0]]["api"])

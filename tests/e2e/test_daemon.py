@@ -1,4 +1,4 @@
-"""A DAEMON service has one task on each worker, whatever else is there and whoever comes or goes."""
+"""A DAEMON service has one task on each worker, whatever else runs there and as workers join and leave."""
 from harness import SAMPLE, wait_until
 
 LAB = ("--workers", "3")
@@ -44,7 +44,7 @@ def test_daemon(lab):
     leader = lab.leader()
     lab.cais("kill", leader)
     lab.leader(among=set(lab.managers()) - {leader})
-    lab.aws("run-task", "--task-definition", "web", "--count", "3")  # Room is held by the new leader, too.
+    lab.aws("run-task", "--task-definition", "web", "--count", "3")  # The new leader also reserves capacity for the daemon.
     assert {task.id for task in lab.tasks(service="agent")} == before
     lab.cais("start", leader)
     lab.aws("delete-service", "--service", "agent")

@@ -1,4 +1,4 @@
-"""A manager whose stored state is damaged: what it says, at start or later, and that what it says helps."""
+"""A manager reports damage to its stored state, at startup or later, and its advice fixes the problem."""
 import contextlib
 import shutil
 import subprocess
@@ -15,7 +15,7 @@ DAMAGED, CHANGED = b"kept-17", b"kept-1X"
 
 @pytest.fixture
 def managers(tmp_path):
-    """Three with something in them, of which m3 has been stopped."""
+    """Three managers with some data, of which m3 is stopped."""
     with contextlib.closing(Managers(tmp_path)) as each:
         each.three()
         ecs = each.client("m1")
@@ -44,7 +44,7 @@ def check(managers):
 
 
 def damage(managers, where):
-    """Change one of the places that DAMAGED is stored in, such that the check says `where`: what it says."""
+    """Corrupt the copy of DAMAGED for which the check reports `where`, and return the check's output."""
     path = data_of(managers)
     whole = path.read_bytes()
     at = whole.find(DAMAGED)
@@ -58,7 +58,7 @@ def damage(managers, where):
 
 
 def do_as_it_says(managers):
-    """Take the directory away, and join the others anew."""
+    """Remove the manager's directory, and join the cluster again."""
     leader = managers.leader()
     managers.verb(leader, "managers", "remove", "m3")
     shutil.rmtree(managers.path / "m3")
@@ -85,7 +85,7 @@ def test_a_damaged_entry_is_refused_by_name_and_joining_anew_helps(managers):
 
 @pytest.mark.parametrize("table", ["cluster", "cluster_name"])
 def test_a_damaged_record_is_never_served_and_found(managers, table):
-    """A cluster's record, and the key that leads to it: neither is read at start."""
+    """Damage a cluster's record and its key. Neither is read at startup."""
     damage(managers, f"database {table}:")
     managers.again("m3")
     harness.wait_until("m3 serves", lambda: managers.quiet("m3").get("member") == "voter")

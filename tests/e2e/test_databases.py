@@ -112,7 +112,7 @@ def cut_all_power(site, task, worker):
 
 
 def kill_leader(site, task, worker):
-    """In the middle of a deployment."""
+    """Kill the leader in the middle of a deployment."""
     leader = site.lab.leader()
     site.ecs.update_service(service="postgres", forceNewDeployment=True)
     site.lab.cais("kill", leader)
@@ -129,7 +129,7 @@ def never_two_tasks(site):
 
     def watch():
         while not ended.wait(0.2):
-            # A scan takes time, so it can meet a task and its successor. Two scans cannot both do so.
+            # A scan takes time, so it can see both a task and its successor. Two scans cannot both do so.
             if len(first := site.live_tasks()) > 1:
                 assert len(first & site.live_tasks()) <= 1, f"two databases run: {first}"
     with concurrent.futures.ThreadPoolExecutor() as pool:

@@ -1,7 +1,7 @@
-"""The disk under one of three managers dies: it ends and says why, the others go on, and it comes back on a good disk.
+"""The disk of one of three managers fails: it exits and logs why, the others continue, and it returns on a good disk.
 
-Twice over: by calls that fail (tests/crash/inject.c), at a chosen kind of call; and by a real file system that is shut
-down under it, which takes root.
+The failure is injected in two ways: by failing a chosen kind of call (tests/crash/inject.c), and by shutting down a real
+file system, which needs root.
 """
 import contextlib
 import errno
@@ -21,12 +21,12 @@ from managers import Managers
 
 INJECT = pathlib.Path(os.environ.get("CAIS", harness.CAIS)).parent / "tests" / "libcrash_inject.so"
 EXT4_IOC_SHUTDOWN = 0x8004587D
-NO_LOG_FLUSH = 2  # What was not synced is lost, as with the power.
+NO_LOG_FLUSH = 2  # Unsynced writes are lost, as in a power cut.
 DISK_MB = 48
 
 
 class Writes:
-    """One client for each manager, which creates clusters until told to stop; what was acknowledged."""
+    """One client per manager creates clusters until it is stopped. Records the acknowledged writes."""
 
     def __init__(self, managers):
         self.managers = managers
@@ -78,7 +78,7 @@ def assert_nothing_lost(managers, acknowledged):
 
 
 def put_on(managers, victim, role):
-    """Let the victim lead, or another."""
+    """Transfer leadership to the victim or to another manager, according to `role`."""
     leader = victim if role == "leader" else next(name for name in managers.children if name != victim)
     harness.wait_until("all are level", lambda: len({managers.status(name)["last_index"] for name in managers.children}) == 1)
 
@@ -92,7 +92,7 @@ def put_on(managers, victim, role):
 
 
 def live_through(managers, victim, role, die, mend):
-    """A life under load in which the victim's disk dies, and is mended: its exit status, and what it said last."""
+    """Fail and then repair the victim's disk under load. Return its exit status and its last output."""
     put_on(managers, victim, role)
     with Writes(managers) as writes:
         writes.wait_for(60)
@@ -128,7 +128,7 @@ def test_calls_that_fail(managers, tmp_path, role, kind):
 # ---- a real file system
 
 class Disk:
-    """An ext4 of its own, in a file, on a loop device."""
+    """A separate ext4 file system, in a file on a loop device."""
 
     def __init__(self, image):
         self.image = image
@@ -144,7 +144,7 @@ class Disk:
         self.where = where
 
     def put_under(self, path):
-        """In a directory's place, with what was in it."""
+        """Mount the disk over a directory, preserving the contents."""
         aside = path.with_name(f"{path.name}.aside")
         path.rename(aside)
         path.mkdir()
@@ -166,10 +166,10 @@ class Disk:
         self.where = None
 
     def mend(self):
-        """As after a power cut: what was synced is there.
+        """Remount the disk with only the synced data, as after a power cut.
 
-        A copy is mounted. A mount namespace that another test has made meanwhile keeps the dead file system alive, and
-        the same image would be given that one again.
+        A copy is mounted. Another test's mount namespace may keep the dead file system alive, and mounting the same image
+        would then reuse it.
         """
         where = self.where
         self.take_away()
@@ -205,7 +205,7 @@ def test_a_file_system_that_dies(managers, disk, tmp_path, role):
 
 @pytest.mark.parametrize("role", ["leader", "follower"])
 def test_pages_that_cannot_be_read(managers, tmp_path, role):
-    """No page is behind the map any more: a SIGBUS, as of a disk that does not give it. Joined anew, it is well."""
+    """Truncating the mapped file causes SIGBUS, as a read error would. The manager is healthy after it joins again."""
     victim = "m2"
     managers.three()
     put_on(managers, victim, role)

@@ -11,7 +11,7 @@ from harness import HANG_S, Writers, on_every_manager, resolve, wait_until, work
 
 @pytest.fixture(scope="module")
 def probed(lab):
-    """The lab without a fixed timeout. A silent agent gets an hour, so only evidence can lose a worker."""
+    """The lab without a fixed timeout. A silent agent gets an hour, so only probes can mark a worker as lost."""
     with pytest.MonkeyPatch.context() as patch:
         patch.delenv("CAIS_WORKER_LOST_MS")
         patch.setenv("CAIS_WORKER_LOST_MAX_MS", "3600000")

@@ -1,4 +1,4 @@
-"""A service is found by DNS, and HAProxy passes requests on to its tasks wherever they run: none is refused, whatever fails."""
+"""HAProxy finds a service's tasks by DNS and forwards requests to them. No request is refused, whatever fails."""
 import http.client
 import json
 import os
@@ -17,7 +17,7 @@ NAME = "_http._tcp.web"
 
 @pytest.fixture
 def registry(lab):
-    """Where the service's tasks are to be found: its ARN."""
+    """The ARN of the service's registry."""
     names = lab.client(service="servicediscovery")
     operation = names.get_operation(OperationId=names.create_private_dns_namespace(Name="internal", Vpc="any")["OperationId"])
     return names.create_service(Name=NAME, NamespaceId=operation["Operation"]["Targets"]["NAMESPACE"], DnsConfig={
@@ -26,7 +26,7 @@ def registry(lab):
 
 @pytest.fixture
 def proxy(lab, tmp_path):
-    """HAProxy with the sample's settings: where it listens."""
+    """Run HAProxy with the sample's settings, and provide its address."""
     port = harness.free_port()
     managers = [each["api"].split(":") for each in lab.managers().values()]
     names = {f"DNS{i + 1}": f"{host}:{int(api) + 3}" for i, (host, api) in enumerate(managers)}
@@ -39,7 +39,7 @@ def proxy(lab, tmp_path):
 
 
 class Visitors:
-    """Ask without pause. An answer that breaks off was on its way from a task that was killed; no proxy can help that."""
+    """Send requests continuously. A truncated response comes from a task that was killed, which no proxy can hide."""
 
     def __init__(self, address, count=4, request=("GET", "/")):
         self.address = address
@@ -89,13 +89,13 @@ def create(lab, registry, count):
 
 def discovery(lab):
     host, port = lab.endpoint.removeprefix("http://").split(":")
-    config = botocore.config.Config(inject_host_prefix=False)  # "data-127.0.0.1" is nobody.
+    config = botocore.config.Config(inject_host_prefix=False)  # "data-127.0.0.1" does not resolve.
     return harness.session().client(
         "servicediscovery", endpoint_url=f"http://{host}:{port}", config=config)
 
 
 def found(names):
-    """The service's healthy instances: of each task's id, its address."""
+    """Return the addresses of the service's healthy instances, by task id."""
     instances = names.discover_instances(NamespaceName="internal", ServiceName=NAME)["Instances"]
     return {each["InstanceId"]: (each["Attributes"]["AWS_INSTANCE_IPV4"], int(each["Attributes"]["AWS_INSTANCE_PORT"]))
             for each in instances}
@@ -120,7 +120,7 @@ def test_no_request_fails_while_a_zone_does_and_a_new_version_comes(lab, registr
 
 
 def test_who_was_found_serves_on_while_a_new_version_comes(lab):
-    """A proxy may not repeat a POST, and looks for the tasks once a second: until then those that it knows must be there."""
+    """A proxy may not retry a POST, and resolves the tasks once a second, so those that it knows must keep serving until then."""
     names = discovery(lab)
     now = time.monotonic()
     serving = found(names)
@@ -135,4 +135,4 @@ def test_who_was_found_serves_on_while_a_new_version_comes(lab):
             del serving[task]
             served_on.append(time.monotonic() - found_at[task])
     assert not serving, "these were not replaced"
-    assert min(served_on) >= 1.49, served_on  # Clocks of milliseconds.
+    assert min(served_on) >= 1.49, served_on  # The clocks have millisecond resolution.

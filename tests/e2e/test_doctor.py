@@ -34,7 +34,7 @@ class Cluster:
         self.balancer = None
 
     def doctor(self, *more):
-        """Run it on the router, which is no member."""
+        """Run `cais doctor` on the router, which is not a cluster member."""
         return machines.run("env", "AWS_ACCESS_KEY_ID=any", "AWS_SECRET_ACCESS_KEY=any", harness.CAIS, "doctor", "--endpoint",
                             f"http://{self.a.address}:{machines.API_PORT}", *more, check=False, timeout=harness.HANG_S)
 

@@ -1,4 +1,4 @@
-"""Workers are drained and taken away, by the aws CLI and the operator's verbs, and nothing is ever too few."""
+"""The aws CLI and `cais` drain and remove workers, and services never have too few tasks."""
 import json
 
 from harness import processes_of_tasks, wait_until, worker_of

@@ -16,12 +16,12 @@ from harness import wait_until
 
 pytestmark = pytest.mark.gate
 
-FIRST, SECOND = "::1", "::2"  # The machine has the first one alone.
+FIRST, SECOND = "::1", "::2"  # The machine has only the first one.
 PORT = 28080
 
 
 class Echo(http.server.BaseHTTPRequestHandler):
-    """Answers with the request's X-Forwarded-For."""
+    """Responds with the request's X-Forwarded-For."""
 
     def do_GET(self):
         body = self.headers.get("X-Forwarded-For", "none").encode()
@@ -68,7 +68,7 @@ def create(elb, name, protocol, target, **more):
 
 
 def get(host, path="/"):
-    """The body or the Location of the answer, and the client's port."""
+    """Return the response's body or Location, and the client's port."""
     with contextlib.closing(http.client.HTTPConnection(host, PORT, timeout=harness.HANG_S)) as connection:
         connection.request("GET", path)
         own_port = connection.sock.getsockname()[1]

@@ -1,4 +1,4 @@
-"""The network in EC2's words: what clients and Terraform make of it, and what holds for the tasks that name it."""
+"""EC2's network resources: how clients and Terraform manage them, and how they apply to the tasks that use them."""
 import json
 
 import boto3

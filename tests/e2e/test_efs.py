@@ -1,4 +1,4 @@
-"""File systems of the EFS API are directories of the workers' pool; access points, mount targets and policies act on tasks."""
+"""EFS file systems are directories in the workers' pool. Access points, mount targets and policies apply to tasks."""
 import json
 import subprocess
 import uuid

@@ -157,7 +157,7 @@ def test_the_lease_survives_a_new_leader_and_a_new_agent(site):
             wait_until("the lease is renewed", lambda before=before: lease.read_bytes() != before)
         assert writer.wait_running() == (task, worker)
 
-    # The new leader believes the new agent that the task has ended, and does not wait for the lease.
+    # The new leader trusts the new agent's report that the task has stopped, and does not wait for the lease.
     writer.ecs.stop_task(task=task)
     writer.wait_writing(other_than=task)
     writer.delete()

@@ -60,7 +60,7 @@ def plugin_line(lab, session):
 
 
 def printed(lab, session, given=b""):
-    """The plugin gives up at the end of its input, so that stays open."""
+    """The plugin exits at the end of its input, so the input stays open."""
     with subprocess.Popen(["timeout", str(HANG_S), *plugin_line(lab, session)], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as plugin:
         while given and plugin.stdout.readline() not in (b"ready\r\n", b""):
             pass

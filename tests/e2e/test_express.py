@@ -1,4 +1,4 @@
-"""ECS's Express services: one call makes all that a web service needs, and answers with its address."""
+"""ECS Express services: one call creates everything that a web service needs, and returns its address."""
 import json
 import re
 
@@ -35,7 +35,7 @@ def answers(where, version):
 
 
 def made(lab):
-    """Names of all that Express services are made of."""
+    """Return the names of all resources that Express services consist of."""
     elb, ecs = lab.client(service="elbv2"), lab.client()
     return ({b["LoadBalancerName"] for b in elb.describe_load_balancers()["LoadBalancers"]},
             {g["TargetGroupName"] for g in elb.describe_target_groups()["TargetGroups"]},

@@ -1,4 +1,4 @@
-"""A power cut in the leader's zone: the service comes back in the other two, the zone too, and balance with it."""
+"""A power cut in the leader's zone: the service recovers in the other two, and is rebalanced when the zone returns."""
 import pytest
 
 from harness import ZONES, Writers, on_every_manager, wait_until
@@ -10,7 +10,7 @@ LAB = ("--workers", "6")
 
 
 def zones_without(zone, count):
-    """The best balance of a count over the other zones."""
+    """Return the most even spread of a task count over the other zones."""
     others = len(ZONES) - 1
     return tuple(0 if z == zone else count // others for z in ZONES)
 
@@ -36,7 +36,7 @@ def test_fail_zone_of_the_leader(lab):
     states = ("running", "running", "running")
     wait_until("every manager runs", lambda: tuple(m["state"] for m in lab.managers().values()) == states)
     on_every_manager(lab, writers.acknowledged)
-    with Serving(lab, 6) as watched:  # Balance comes back by itself, and never are fewer there.
+    with Serving(lab, 6) as watched:  # The service rebalances by itself, and never has fewer tasks.
         after = lab.wait_serving(6, zones=(2, 2, 2))
     assert watched.looks > 0 and watched.short == []
     assert len({task.id for task in during} & {task.id for task in after}) == 4

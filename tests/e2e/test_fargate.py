@@ -1,4 +1,4 @@
-"""A lab without options runs what people bring from Fargate: in a cluster of their own, with AWS's subnets."""
+"""A lab with default options runs workloads written for Fargate, with their own cluster and AWS's subnets."""
 import subprocess
 import urllib.request
 
@@ -36,7 +36,7 @@ def test_fargate_serves_a_cluster_of_ones_own(lab):
     tasks = wait_until("all run", running)
     assert {task["availabilityZone"] for task in tasks} == {"us-east-1a", "us-east-1b", "us-east-1c"}
     addresses = {address_of(task) for task in tasks}
-    assert len(addresses) == 4  # So that two of one worker may have the same port.
+    assert len(addresses) == 4  # So two tasks on one worker can use the same port.
 
     def answers(address):
         try:

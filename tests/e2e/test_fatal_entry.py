@@ -1,6 +1,6 @@
-"""An entry of the log that ends every manager that applies it costs the request that it came of, and nothing else.
+"""A log entry that crashes every manager that applies it fails only its own request.
 
-The program is tests/next/faulty_apply.c: this one, with mistakes in what makes some clusters.
+The program is tests/next/faulty_apply.c: this version, with bugs in the creation of certain clusters.
 """
 import time
 
@@ -23,7 +23,7 @@ def cluster(tmp_path):
 
 
 def write(cluster, name):
-    """By whichever manager answers."""
+    """Write through any manager that responds."""
     def create():
         for each in NAMES:
             try:
@@ -35,7 +35,7 @@ def write(cluster, name):
 
 
 def ask_for_the_end(cluster, name):
-    """The manager that answers ends, so that nobody does."""
+    """Send the fatal request. The manager crashes, so there is no response."""
     with pytest.raises(harness.NOT_YET):
         cluster.client(cluster.leader()).create_cluster(clusterName=name)
 

@@ -1,4 +1,4 @@
-"""EFS volumes: work goes on in the next zone, a task gets its root directory alone, and a file system that is not there is a reason."""
+"""EFS volumes: work resumes in another zone, a task sees only its root directory, and a missing file system is reported."""
 import contextlib
 import ctypes
 import errno
@@ -42,7 +42,7 @@ def test_work_goes_on_in_the_next_zone(fresh_lab):
                        deploymentConfiguration={"minimumHealthyPercent": 0, "maximumPercent": 100})
 
     def start(number):
-        """Where that start was and from which step, and a later step that it has saved."""
+        """Return where and from which step the task started that time, and a later step that it has saved."""
         def history():
             lines = (state / "history").read_text().splitlines() if (state / "history").exists() else []
             return lines[number].split() if len(lines) > number else None
@@ -98,7 +98,7 @@ class Site:
         return self.end(self.start(script, efs, **more))
 
     def mounts(self):
-        """What any process has mounted of the directory `data`."""
+        """Return every process's mounts of the directory `data`."""
         found = []
         for table in pathlib.Path("/proc").glob("[0-9]*/mountinfo"):
             with contextlib.suppress(OSError):
@@ -180,7 +180,10 @@ def test_a_service_says_what_no_worker_has(site):
 
 @contextlib.contextmanager
 def hanging(path):
-    """A FUSE file system that takes requests and answers none but the first: no signal ends a wait for it. Yields an event for the second."""
+    """A FUSE file system that responds only to its first request, so later callers block uninterruptibly.
+
+    Yields an event that is set at the second request.
+    """
     libc, asked = ctypes.CDLL(None, use_errno=True), threading.Event()
     device = os.open("/dev/fuse", os.O_RDWR)
 
@@ -199,7 +202,7 @@ def hanging(path):
     try:
         yield asked
     finally:
-        libc.umount2(bytes(path), 3)  # MNT_FORCE and MNT_DETACH: all who wait get an error.
+        libc.umount2(bytes(path), 3)  # MNT_FORCE and MNT_DETACH: all blocked callers get an error.
         server.join()
         os.close(device)
 

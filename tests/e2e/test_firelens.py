@@ -63,7 +63,7 @@ class Task:
         return sum(map(int, notes))
 
     def received(self):
-        """What the router found at its start, and the messages that it has got."""
+        """Return what the router found at startup, and the messages that it has received."""
         found, *messages = [json.loads(line) for line in self.log("router.stdout").splitlines(keepends=True) if line.endswith("\n")]
         return found, messages
 

@@ -15,7 +15,7 @@ from test_policies import allow, trust
 
 LAB = ("--workers", "3", "--runtime", "process")
 ROLE = "arn:aws:iam::000000000000:role/chaos"
-LONG = "PT30M"  # No story waits for that: each stops its experiment.
+LONG = "PT30M"  # No test waits that long: each stops its experiment.
 
 
 def prepare(lab):

@@ -1,6 +1,6 @@
-"""A disk without space: writes are refused with a reason, reads go on, and everything goes on when there is space again.
+"""On a full disk, writes are refused with a reason and reads continue. Everything recovers when space is freed.
 
-Their directories are small file systems in memory. Mounting them takes root.
+The nodes' directories are small in-memory file systems. Mounting them needs root.
 """
 import contextlib
 import os
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting file systems
 
 
 def mount_small(path):
-    """Put a small file system in a directory's place, with what was in it."""
+    """Mount a small file system over a directory, preserving the contents."""
     aside = path.with_name(f"{path.name}.aside")
     path.rename(aside)
     path.mkdir()
@@ -34,7 +34,7 @@ def mount_small(path):
 
 @contextlib.contextmanager
 def small_disks(lab, names, *options):
-    """The lab, whose nodes of these names have SIZE each."""
+    """The lab, in which each named node has a disk of SIZE."""
     paths = [lab.directory / name for name in names]
     try:
         lab.up(*options)
@@ -61,7 +61,7 @@ def ballast(lab, name):
 
 
 def fill(lab, name):
-    """Take all the space there is."""
+    """Use up all free space."""
     with open(ballast(lab, name), "wb", buffering=0) as out:
         size = BLOCK
         while size:
@@ -77,13 +77,13 @@ def pids(lab):
 
 
 def large(number):
-    """A task definition that does not fit into pages that are free by chance."""
+    """A task definition that is too large for any pages that happen to be free."""
     return {"family": "large", "containerDefinitions": [{
         "name": "c", "image": "busybox", "memory": 16, "environment": [{"name": "N", "value": f"{number}" + "x" * 30000}]}]}
 
 
 def refusal(client):
-    """Write until it is refused: the refusal."""
+    """Write until a write is refused, and return the error."""
     for number in range(100):
         try:
             client.register_task_definition(**large(number))
@@ -93,7 +93,7 @@ def refusal(client):
 
 
 def check_refusal(error):
-    """What a writer may be told while disks fill up: which one it is, or that leadership is on its way from one to the other."""
+    """Check an error from while disks fill up: it names the full disk, or reports that leadership is moving."""
     assert error["Code"] == "ServerException", error
     assert any(text in error["Message"] for text in ("disk", "may or may not", "No leader is known")), error
 
@@ -107,7 +107,7 @@ def test_all_disks_full(small):
         fill(small, name)
     check_refusal(refusal(client))
     wait_until("the disks are known to be full", lambda: "reserve" in (refusal(client) or {"Message": ""})["Message"])
-    for _ in range(20):  # What keeps the cluster alive has space still: linearizable reads go on.
+    for _ in range(20):  # Space is reserved to keep the cluster alive, so linearizable reads still work.
         assert [c["clusterName"] for c in client.describe_clusters(clusters=["before"])["clusters"]] == ["before"]
     for name in MANAGERS:
         api = small.client(small.managers()[name]["api"], stale=True)
@@ -137,7 +137,7 @@ def test_the_leaders_disk_full(small):
 
 
 def test_a_workers_disk_full(fresh_lab, tmp_path):
-    """What runs there goes on, how it ends is told, and it can be stopped."""
+    """The worker's tasks keep running, their exits are reported, and they can be stopped."""
     with small_disks(fresh_lab, ["w1"], "--managers", "1", "--workers", "1") as lab:
         ecs = lab.client()
         for name, command in (("ends", f"until test -e {tmp_path}/end; do sleep 0.05; done; exit 7"), ("stays", "exec sleep 600")):

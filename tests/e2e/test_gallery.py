@@ -12,7 +12,7 @@ import pytest
 from harness import CAIS, HANG_S, ROOT, processes_naming, without_deadlines
 
 GALLERY = ROOT / "docs/samples/gallery"
-# The scenario that passes: its twin, the words in which they differ, and the program that they need.
+# For each passing scenario: its twin, the words in which they differ, and the program that they need.
 PAIRS = {
     "etcd": ("etcd-no-fsync", ("etcd.sh", "etcd.sh --unsafe-no-fsync"), "etcd"),
     "patroni": ("patroni-async", ("SYNCHRONOUS=true", "SYNCHRONOUS=false"), "patroni"),

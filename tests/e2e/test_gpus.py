@@ -1,4 +1,4 @@
-"""Tasks that ask for GPUs get them, each its own. Other devices stand in, described as a GPU's driver does."""
+"""Each task that requests GPUs gets its own. Other devices stand in for them, described as a GPU driver would."""
 import json
 import pathlib
 

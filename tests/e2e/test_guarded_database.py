@@ -1,6 +1,7 @@
-"""A database is reached by its own service's tasks alone, over three machines, whatever happens to the cluster.
+"""Only authorized tasks can reach a database, across three machines and whatever happens to the cluster.
 
-Two machines share a segment, and the third is reached through the overlay. Each has a manager and a worker."""
+Two machines share a segment, and the third is reached through the overlay. Each has a manager and a worker.
+"""
 import contextlib
 import errno
 import ipaddress
@@ -33,7 +34,7 @@ class Probes:
 
     def __init__(self, site):
         self.site = site
-        self.tasks = {}  # By service: those that ran when a manager was asked last.
+        self.tasks = {}  # By service: the running tasks at the last query.
         self.strangers = selectors.DefaultSelector()  # They keep trying while their sockets are open.
         self.tries = self.served = 0
         self.listening = set()  # A database is RUNNING a moment before it listens.
@@ -45,13 +46,13 @@ class Probes:
         self.tasks = {name: [task for task in tasks if task["group"] == f"service:{name}"] for name in (*SERVICES, "bridged")}
 
     def networks(self, *services):
-        """Tasks that have ended meanwhile have none."""
+        """Tasks that have stopped meanwhile have no network."""
         for task in (task for name in services for task in self.tasks[name]):
             with contextlib.suppress(FileNotFoundError):
                 yield task, self.site.find(task)[1]
 
     def coming_addresses(self):
-        """The next tasks get these: a database has to be guarded from its first moment."""
+        """Return the addresses that the next tasks will get. A database must be protected from its first moment."""
         for machine in self.site.machines.values():
             leases = [ipaddress.ip_address(lease.name) for lease in machine.file("/run/cais").glob("*/leases/10.*")]
             yield from (str(max(leases) + step) for step in (0, 1, 2) if leases)
@@ -62,7 +63,7 @@ class Probes:
         sources += [(f"machine {name}", machine.network()) for name, machine in self.site.machines.items()]
         for who, network in sources:
             for address in databases * 8 + list(self.coming_addresses()):
-                with contextlib.suppress(FileNotFoundError):  # Its task has just ended.
+                with contextlib.suppress(FileNotFoundError):  # Its task has just stopped.
                     connection, outcome = begin_connection(network, address)
                     self.tries += address in databases
                     if outcome in (0, errno.EINPROGRESS):
@@ -71,7 +72,7 @@ class Probes:
                         connection.close()
 
     def judge_strangers(self):
-        """They have tried for as long as all clients took."""
+        """Check the unauthorized connections, which have been trying for as long as all the clients took."""
         ended = {key.fileobj for key, _ in self.strangers.select(0)}
         for key in list(self.strangers.get_map().values()):
             with self.strangers.unregister(key.fileobj).fileobj as connection:
@@ -79,7 +80,7 @@ class Probes:
                 assert failed, "%s has reached the database at %s" % key.data
 
     def try_as_clients(self):
-        """Gives client, database and error of those that did not connect."""
+        """Return the client, database and error of each connection that failed."""
         waiting, failed, listened = selectors.DefaultSelector(), [], set(self.listening)
         for client, network in self.networks("app"):
             for database, _ in self.networks("db"):
@@ -123,7 +124,7 @@ class Probes:
         assert not refused, "clients were refused"
 
     def until(self, what, **counts):
-        """Try until the services have so many tasks, and all of them have been tried."""
+        """Probe until the services have this many tasks, and all of them have been probed."""
         def settled():
             self.round()
             return (all(len(self.tasks[name]) == len(list(self.networks(name))) == count for name, count in counts.items())
@@ -131,13 +132,13 @@ class Probes:
         harness.wait_until(what, settled, every=0.2)
 
     def replace(self, *services):
-        """Stop two tasks of each: their successors have other addresses."""
+        """Stop two tasks of each service. Their replacements get other addresses."""
         for name in services:
             for task in self.tasks[name][:2]:
                 self.site.client().stop_task(task=task["taskArn"])
 
     def alone(self, rounds=3):
-        """Try without asking a manager."""
+        """Probe without querying a manager."""
         before = self.served
         for _ in range(rounds):
             self.round(ask=False)
@@ -145,7 +146,7 @@ class Probes:
 
 
 def make_networks(ec2):
-    """Gives the awsvpcConfiguration of each service."""
+    """Return the awsvpcConfiguration of each service."""
     vpc = ec2.create_vpc(CidrBlock="10.0.0.0/16")["Vpc"]["VpcId"]
     subnets = [ec2.create_subnet(VpcId=vpc, CidrBlock=f"10.0.{number}.0/24", AvailabilityZone=zone)["Subnet"]["SubnetId"]
                for number, zone in enumerate(ZONES)]

@@ -1,4 +1,4 @@
-"""The guides for HTTPS, CI and Terraform, typed word for word, each through its failure."""
+"""The guides for HTTPS, CI and Terraform are run word for word, including the failure that each one demonstrates."""
 import os
 import pathlib
 import shutil

@@ -1,4 +1,4 @@
-"""A worker's settings say what tasks may have of its machine."""
+"""A worker's settings limit what tasks may access on its machine."""
 import pytest
 
 import container_images
@@ -25,7 +25,7 @@ class Site:
             "name": "main", "image": self.image, "memory": 32, "command": ["sh", "-ec", script], "mountPoints": points, **container}])
 
     def start(self):
-        """Past the scheduler. The exit code, or why there is none."""
+        """Start a task with StartTask, bypassing the scheduler. Return the exit code, or why there is none."""
         started = wait_until("a start", lambda: self.ecs.start_task(taskDefinition="job", containerInstances=self.worker)["tasks"])
 
         def stopped():
@@ -59,7 +59,7 @@ def test_allowed_paths_are_mounted(site):
     assert site.start() == 0
     assert (site.top / "data/new/deep/out").read_text() == "written\n"
     site.register('test "$(cat /v)" = config; ! echo more >/v', "config/file", read_only=True,
-                  systemControls=[{"namespace": "kernel.msgmax", "value": "9000"}])  # With the machine's users.
+                  systemControls=[{"namespace": "kernel.msgmax", "value": "9000"}])  # Without a user namespace.
     assert site.start() == 0
 
 

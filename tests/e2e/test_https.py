@@ -1,4 +1,4 @@
-"""The API over HTTPS, at the port that takes HTTP too: by the cluster's own certificate, and by one that the operator has."""
+"""The API serves HTTPS on its HTTP port, with the cluster's own certificate or with the operator's."""
 import os
 import socket
 import ssl
@@ -34,7 +34,7 @@ def client(endpoint, trust):
 
 
 def shown(cluster, trust):
-    """The certificate that a new client is shown, which is good for localhost too."""
+    """Return the serial number of the certificate that a new client receives, which is also valid for localhost."""
     context = ssl.create_default_context(cafile=trust)
     with socket.create_connection((cluster.host("m1"), cluster.port), harness.HANG_S) as plain:
         with context.wrap_socket(plain, server_hostname="localhost") as secure:
@@ -42,7 +42,7 @@ def shown(cluster, trust):
 
 
 def make_certificate(path, name):
-    """One of an authority of its own, as an operator has it."""
+    """Create a certificate from a separate CA, like one that an operator would supply."""
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-384", "-nodes", "-days", "2",
                     "-subj", f"/CN={name}", "-addext", "subjectAltName=DNS:localhost", "-keyout", path / f"{name}.key",
                     "-out", path / f"{name}.pem"], check=True, stderr=subprocess.DEVNULL, timeout=harness.HANG_S)
@@ -71,7 +71,7 @@ def test_the_certificate_is_renewed_and_nobody_is_disturbed(cluster):
     serials = set()
 
     def third():
-        ecs.list_clusters()  # Over its first connection, whose certificate has run out in the end.
+        ecs.list_clusters()  # Reuses its first connection, even after that certificate has expired.
         serials.add(shown(cluster, trust))
         return len(serials) == 3
     harness.wait_until("the third certificate is shown", third)

@@ -1,4 +1,4 @@
-"""Users, groups, roles and policies by the clients of IAM: the aws CLI, a typed SDK, and Terraform."""
+"""IAM users, groups, roles and policies, through the aws CLI, a typed SDK and Terraform."""
 import json
 
 import pytest
@@ -50,7 +50,7 @@ def test_a_typed_client_catches_what_is_refused(lab):
     client.delete_role(RoleName="web")
 
 
-# Beside the sample, which has a service with roles: the rest of IAM, with the data sources that files look things up by.
+# The sample has a service with roles. This adds the rest of IAM, and the common data sources.
 IDENTITY = """
 variable "greeting" {
   default = "hello"

@@ -1,4 +1,4 @@
-"""A worker that can start no containers: every manager says so, and new tasks go elsewhere until it is mended."""
+"""Every manager reports a worker that cannot start containers, and new tasks go elsewhere until it is fixed."""
 import json
 
 import pytest
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 
 
 def health(lab, manager):
-    """Worker's name -> its status and since when, as this manager has it."""
+    """Map each worker's name to its status and the time of the last change, according to this manager."""
     ecs = lab.client(lab.managers()[manager]["api"])
     arns = ecs.list_container_instances()["containerInstanceArns"]
     found = ecs.describe_container_instances(containerInstances=arns, include=["CONTAINER_INSTANCE_HEALTH"])
@@ -21,7 +21,7 @@ def health(lab, manager):
 
 
 def wait_health(lab, *wanted):
-    """Until every manager that runs says this of w1 and w2: what they say."""
+    """Wait until every running manager reports this for w1 and w2, and return what they report."""
     def agreed():
         said = [health(lab, name) for name, manager in lab.managers().items() if manager["state"] == "running"]
         return said[0] if all(one == said[0] for one in said) and (said[0]["w1"][0], said[0]["w2"][0]) == wanted else None
@@ -29,7 +29,7 @@ def wait_health(lab, *wanted):
 
 
 def wait_running(lab, count):
-    """The container instances of the service's tasks, once so many run."""
+    """Wait until this many of the service's tasks run, and return their container instances."""
     def there():
         tasks = lab.tasks()
         return tasks if [task.status for task in tasks] == ["RUNNING"] * count else None

@@ -1,4 +1,4 @@
-"""Certificates that people import: by the clients of AWS Certificate Manager, from files as openssl writes them."""
+"""AWS Certificate Manager's clients import certificates from files that openssl wrote."""
 import base64
 import subprocess
 
@@ -16,7 +16,7 @@ def openssl(*words):
 
 @pytest.fixture(scope="module")
 def files(tmp_path_factory):
-    """A private authority, and a certificate of it: root.pem, cert.pem, key.pem."""
+    """A private CA and a certificate that it signed: root.pem, cert.pem, key.pem."""
     path = tmp_path_factory.mktemp("files")
     new = ("-newkey", "rsa:2048", "-nodes")
     openssl("req", "-x509", *new, "-days", "30", "-subj", "/O=Example/CN=Root", "-keyout", path / "root.key", "-out", path / "root.pem")

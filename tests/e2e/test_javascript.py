@@ -1,4 +1,4 @@
-"""AWS's SDK for JavaScript signs with a user's key, and reads answers and errors in each protocol that it speaks."""
+"""The AWS SDK for JavaScript signs with a user's key, and parses responses and errors in each of its protocols."""
 import json
 import os
 import pathlib
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.skipif(not CALL.is_file(), reason="no SDK for JavaScrip
 
 @pytest.fixture(scope="module")
 def calls(lab):
-    """Makes calls, each (service, operation, input), as the user `node`; returns what came of each."""
+    """Runs calls, each (service, operation, input), as the user `node`, and returns their results."""
     iam = lab.client(service="iam")
     iam.create_user(UserName="node")
     iam.attach_user_policy(UserName="node", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess")

@@ -11,13 +11,13 @@ LAB = ("--workers", "6")
 
 
 def let_pass(seconds):
-    """What must not happen has time to."""
+    """Wait long enough for an unwanted event to occur."""
     began = time.monotonic()
     wait_until("time has passed", lambda: time.monotonic() - began >= seconds)
 
 
 def no_strays(lab, known):
-    """The processes of all tasks ever seen are those of the tasks that should run."""
+    """Of all tasks seen so far, exactly those that should run have processes."""
     wanted = {task.id for task in lab.tasks()}
     return set(processes_of_tasks()) & known == wanted & known and wanted <= set(processes_of_tasks())
 
@@ -34,7 +34,7 @@ def test_kill_worker(lab):
         tasks = lab.tasks()
         return len(tasks) == 6 and on_victim.isdisjoint(task.id for task in tasks)
     wait_until("its tasks are replaced", moved)
-    # The other worker of the same zone takes them: two in each zone is possible, so it is best.
+    # The zone's other worker gets the tasks, because that still leaves two in each zone.
     second = lab.wait_serving(6, zones=(2, 2, 2))
     assert first[0].worker not in {task.worker for task in second}
     assert lab.identities([task for task in second if task.id in untouched]) == untouched
@@ -70,7 +70,7 @@ def test_a_worker_that_stands_still_for_a_moment_keeps_its_tasks(lab, monkeypatc
     monkeypatch.setenv("CAIS_WORKER_LOST_MS", str(1000 * max(HANG_S, 30)))  # A pull is then held for 10 s, and is late after 11.
     lab.up(*LAB)
     lab.web(6)
-    tasks = lab.wait_serving(6, zones=(2, 2, 2)) # Otherwise some go on to a zone whose workers came late.
+    tasks = lab.wait_serving(6, zones=(2, 2, 2)) # Otherwise some tasks move later, to a zone whose workers joined late.
     before = lab.identities(tasks)
     victim, ecs = worker_of(lab, tasks[0]), lab.client()
 

@@ -1,4 +1,4 @@
-"""The lab's own verbs: what they refuse, they refuse clearly and leave nothing behind."""
+"""The `cais lab` commands refuse bad requests clearly, and leave nothing behind."""
 import json
 import os
 import signal
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.gate
 
 
 def refused(done, *words):
-    """It failed, and said why in one breath."""
+    """Check that the command failed with a short explanation."""
     assert done.returncode != 0
     for word in words:
         assert word in done.stderr, done.stderr
@@ -30,7 +30,7 @@ def test_a_second_up_beside_a_running_lab(lab):
 
 def test_status_as_json(lab):
     def settled():
-        """A manager that is slow to answer has no role for that time."""
+        """A manager has no role in the status while it is slow to respond."""
         status = lab.status()
         return status["leader"] and all(m["role"] in ("leader", "follower") for m in status["managers"]) and status
 
@@ -134,7 +134,7 @@ def test_a_lab_comes_up_as_its_operator_left_it(fresh_lab):
     drained = ecs.list_container_instances(filter="attribute:ecs.availability-zone == us-east-1a")["containerInstanceArns"]
     ecs.update_container_instances_state(containerInstances=drained, status="DRAINING")
     for order in ("zone fence us-east-1b", "workers remove w3", f"managers demote {held}", f"managers remove {removed}"):
-        # The leader refuses a change of members while it makes one of its own.
+        # The leader refuses a membership change while one of its own is in progress.
         wait_until(order, lambda: lab.verb(*order.split(), "--dir", lab.directory / leader).returncode == 0)
     lab.cais("down")
     lab.up()
@@ -143,7 +143,7 @@ def test_a_lab_comes_up_as_its_operator_left_it(fresh_lab):
 
 
 def test_up_returns_when_the_workers_are_back(fresh_lab):
-    """The stored state calls them connected before any has started. A spare worker nearby does not stand for one far away."""
+    """The stored state lists workers as connected before any has started. A nearby spare must not count for a distant worker."""
     fresh_lab.up("--managers", "1", "--zones", "2", "--workers", "2", "--spare-workers", "1", "--runtime", "hollow",
                  "--latencies", "a-b=100ms")
     ecs = fresh_lab.client()

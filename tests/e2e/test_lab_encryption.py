@@ -1,4 +1,4 @@
-"""What a lab reports as encrypted is not among the raw bytes of its directory. test_rds.py covers databases."""
+"""Data that a lab reports as encrypted is not in its directory as plaintext. test_rds.py covers databases."""
 import base64
 import pathlib
 

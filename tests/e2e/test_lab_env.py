@@ -1,4 +1,4 @@
-"""`cais lab env`, and what a lab says about other regions."""
+"""`cais lab env`, and how a lab responds to requests for other regions."""
 import json
 import os
 import subprocess

@@ -48,7 +48,7 @@ def ended(lab, task):
 
 
 def start(lab, name, image, **more):
-    """A service of one task, which has a child that has left its session: gives the task."""
+    """Start a service with one task, whose child process has left its session. Return the task."""
     ecs = lab.client()
     ecs.create_cluster()
     ecs.register_task_definition(family=name, containerDefinitions=[{
@@ -82,7 +82,7 @@ def image(request, lab, tmp_path_factory):
 
 @pytest.fixture
 def service(lab, image):
-    """The name of a service that the story makes."""
+    """The name of a service that the test creates."""
     name = "plain" if image == "busybox" else "boxed"
     yield name
     lab.client().delete_service(service=name, force=True)

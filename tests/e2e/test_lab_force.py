@@ -19,7 +19,7 @@ ROUNDS = int(os.environ.get("CAIS_KILL_ROUNDS", "1"))
 SEED = int(os.environ.get("CAIS_SEED", "7"))
 SMALL = ("--managers", "1", "--workers", "3", "--spare-workers", "0")
 
-# A fault of each kind, in an order in which none takes the target of a later one away.
+# One fault of each kind, ordered so that none removes the target of a later one.
 FAULTS = """
     delay all zone:a 20ms; loss boxed 5%; bandwidth plain 1mbit; latencies us-east; flap w2; cut tasks boxed plain; reset tasks boxed
     dns-down boxed; registry-down; time-server-down w1; clock-ahead w2 1s; clock-behind w3 1s; clock-jump w2 1s; slow-disk w1
@@ -97,7 +97,7 @@ def serve(lab, image):
 
 @pytest.fixture(scope="module")
 def neighbour(tmp_path_factory, image):
-    """Another lab, whose directory begins as the others' do, with a task that has to outlive all that happens to them."""
+    """Another lab, whose path has the same prefix as the others'. Its task must survive everything that happens to them."""
     lab = harness.Lab(tmp_path_factory.mktemp("labs") / "lab-2")
     try:
         lab.up("--managers", "1", "--workers", "1", "--zones", "1")
@@ -119,7 +119,7 @@ def victim(neighbour):
     finally:
         lab.traces.note()
         done = lab.cais("down", "--force", "--purge", check=False)
-        for command in lab.commands:  # One that was stopped while it held nothing is the user's own.
+        for command in lab.commands:  # A command that was suspended while it held nothing is left to the user.
             command.kill()
             command.wait()
     assert done.returncode == 0 and not done.stderr, done
@@ -196,7 +196,7 @@ def test_a_lab_whose_daemon_hung_comes_up_as_it_was(victim):
     victim.up(*SMALL)
     victim.client().create_cluster(clusterName="kept")
     os.kill(daemon_of(victim), signal.SIGSTOP)
-    with open(victim.directory / "lab.lock", "rb"):  # Reading it makes nobody a part of the lab.
+    with open(victim.directory / "lab.lock", "rb"):  # Opening the lock file does not make a process part of the lab.
         victim.cais("down", "--force")
     assert harness.processes_naming(f"{victim.directory}/") == []
     victim.up()

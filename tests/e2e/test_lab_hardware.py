@@ -1,4 +1,4 @@
-"""Faults of disks, clocks, descriptors and certificates: what managers, workers and tasks make of each, and that it heals."""
+"""Disk, clock, descriptor and certificate faults: their effects on managers, workers and tasks, and recovery from them."""
 import io
 import json
 import os
@@ -47,7 +47,7 @@ def serve(lab, name, count, command, image="none"):
     ecs.register_task_definition(family=name, containerDefinitions=[
         {"name": "main", "image": image, "memory": 64, "command": [str(word) for word in command]}])
     ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=count,
-                       tags=[{"key": "cais:lost-after", "value": "never"}])  # They outlast the stories that kill their workers.
+                       tags=[{"key": "cais:lost-after", "value": "never"}])  # The tasks outlast the tests that kill their workers.
 
     def running():
         tasks = [task for task in lab.tasks(service=name) if task.status == "RUNNING"]
@@ -104,7 +104,7 @@ def test_the_disk_of_one_task(lab, probes):
 def test_the_clocks_of_tasks(lab, probes):
     inject(lab, "clock-ahead probe 2h")
     assert [round(ahead_s(task) / 3600) for task in probes] == [2, 2]
-    assert float(ask(probes[0], "wait")) >= 0.19  # And not two hours.
+    assert float(ask(probes[0], "wait")) >= 0.19  # The clock offset does not extend the wait by two hours.
     inject(lab, f"clock-behind task:{probes[0]} 5h")
     assert [round(ahead_s(task) / 3600) for task in probes] == [-3, 2]
     assert float(ask(probes[0], "wait")) >= 0.19
@@ -173,7 +173,7 @@ def test_the_list_of_faults_says_what_this_lab_misses(lab, tmp_path):
     assert "Go programs" in described(lab, "slow-disk")["misses"] and "--relay" in described(lab, "loss")["misses"]
     assert "--preload-tasks" in described(lab, "slow-disk", "--dir", tmp_path)["misses"]
     assert "with a space" in described(lab, "slow-disk", "--dir", tmp_path / "my lab")["why_not"]
-    if not harness.no_containers():  # So it may mount.
+    if not harness.no_containers():  # Then the test is allowed to mount.
         asks = 'mount -t tmpfs -o noexec none "$1" && "$0" lab faults --dir "$1/no/lab"'
         assert "mounted with noexec" in subprocess.check_output(["unshare", "--mount", "sh", "-c", asks, harness.CAIS, tmp_path], text=True, timeout=harness.HANG_S)
 

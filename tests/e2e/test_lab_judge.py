@@ -1,4 +1,4 @@
-"""Scenarios with load, stores, the user's own services and chaos: what they count, and that each verdict can be no."""
+"""Scenarios with load, stores, the user's own services and chaos: what they count, and that each check can fail."""
 import json
 import os
 import re
@@ -13,7 +13,7 @@ LAB = ("--managers", "1", "--workers", "1", "--runtime", "hollow")
 
 needs_haproxy = pytest.mark.skipif(not shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin"), reason="needs HAProxy")
 
-# It answers in chunks, as Node's and Go's servers do.
+# Sends chunked responses, as Node's and Go's servers do.
 APP = """import http.server, os
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"

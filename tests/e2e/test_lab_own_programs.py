@@ -1,4 +1,4 @@
-"""An application of the user's in a lab: its parts find each other and their programs, and its mistakes are named."""
+"""A user's application in a lab: its parts find each other and their programs, and its errors are reported."""
 import json
 import os
 import re
@@ -11,7 +11,7 @@ from harness import CAIS, HANG_S, without_deadlines
 
 pytestmark = [pytest.mark.gate, pytest.mark.skipif(not shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin"), reason="needs HAProxy")]
 
-# It answers with what the services say whose addresses are in the variables that its arguments name.
+# Responds with the responses of other services. Its arguments name the variables that hold their addresses.
 APP = """#!/usr/bin/python3
 import http.server, os, sys, urllib.request
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -26,7 +26,7 @@ http.server.ThreadingHTTPServer((os.environ["HOST"], int(os.environ["PORT"])), H
 
 @pytest.fixture
 def shop(fresh_lab, tmp_path_factory, monkeypatch):
-    """A lab, and a program `shop-app` that only the user's PATH leads to, as in a virtual environment."""
+    """A lab, and a program `shop-app` that is only on the user's PATH, as in a virtual environment."""
     fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "process")
     fresh_lab.home = tmp_path_factory.mktemp("shop")
     (fresh_lab.home / "shop-app").write_text(APP)

@@ -1,4 +1,4 @@
-"""Faults of the traffic of containers, of their name servers and of their registry, each shown by its effect."""
+"""Faults in containers' traffic, name servers and registry, each checked by its effect."""
 import concurrent.futures
 import contextlib
 import ctypes
@@ -53,7 +53,7 @@ def hears_hello(line):
 
 
 def request_time(space, address):
-    """A request takes two round trips. Nothing but the connection is made to the outside."""
+    """Time two round trips: a connection and a request. For the outside address, only connect, and double the time."""
     began = time.monotonic()
     line = call(space, address)
     if address == OUTSIDE:
@@ -64,7 +64,7 @@ def request_time(space, address):
 
 
 def has_delay(space, address, delay):
-    """Each direction has this delay at least; and sooner or later it shows that it has not twice as much."""
+    """Check that each direction always has at least this delay, and that some attempt shows it is not applied twice."""
     def once():
         took = request_time(space, address)
         assert took is None or took >= 4 * delay, (address, took)
@@ -92,7 +92,7 @@ class Container:
                         (container["networkBindings"][0]["bindIP"], container["networkBindings"][0]["hostPort"]))
 
     def query(self):
-        """Ask its name server for a name that the cluster answers itself."""
+        """Query its name server for a name that the cluster resolves itself."""
         with open(self.space.replace("ns/net", "root/etc/resolv.conf")) as file:
             server = next(line.split()[1] for line in file if line.startswith("nameserver"))
         line = socket_in(self.space, socket.SOCK_DGRAM)
@@ -223,14 +223,14 @@ def follow_a_new_task(lab, far, store):
         ecs.stop_task(task=store.arn)
         store = running(ecs, serviceName="store")
         wait_until("it has rules", lambda: "cais-impair" in tables(store.space))
-        lab.cais("inject", "dns-down", "near")  # The answer comes when all rules are written.
+        lab.cais("inject", "dns-down", "near")  # The command returns once all rules are written.
         assert is_silent(store.query())
         has_delay(far.space, store.address, DELAY)
     assert store.query().recv(512)
 
 
 def lose_the_registry(lab, old, push_new):
-    """The worker goes on with the image that it has, though the tag means another by now."""
+    """The worker keeps using its cached image, though the tag now points to another."""
     def digest_of_a_new_task(name):
         lab.client().run_task(taskDefinition="bridge", startedBy=name, placementConstraints=in_zone("a"))
         return running(lab.client(), startedBy=name).digest

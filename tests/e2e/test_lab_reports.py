@@ -1,4 +1,4 @@
-"""Reports of scenarios, as CI makes them by the samples: several files, a verdict, recovery, and the last run."""
+"""Scenario reports, as the CI samples produce them: several files, a verdict, recovery, and the previous run."""
 import json
 import os
 import re

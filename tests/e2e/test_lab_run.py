@@ -1,4 +1,4 @@
-"""Scenarios: `cais lab run` does what a file says, and tells whether what it expects is so."""
+"""`cais lab run` executes a scenario file, and reports whether its expectations hold."""
 import os
 import re
 import signal
@@ -16,7 +16,7 @@ SVG = "{http://www.w3.org/2000/svg}"
 
 @pytest.fixture
 def run(tmp_path):
-    """Run a scenario, given as text, and see that nothing is left of its lab."""
+    """Run a scenario, given as text, and check that nothing is left of its lab."""
     def play(text, *words):
         (tmp_path / "story.lab").write_text(without_deadlines(text))
         line = [CAIS, "lab", "run", tmp_path / "story.lab", *words]

@@ -1,4 +1,4 @@
-"""The scenarios that are shipped: all can be read and are listed, and a few are played. tests/nightly plays all."""
+"""All shipped scenarios parse and are listed, and a few are run. tests/nightly runs them all."""
 import os
 import re
 import subprocess
@@ -27,7 +27,7 @@ def test_each_is_listed_with_its_first_sentence():
 
 
 def test_all_can_be_read(tmp_path):
-    """A run names every file with an error, and then plays none."""
+    """A run reports every file that has an error, and then runs none."""
     (tmp_path / "wrong.lab").write_text("nonsense\n")
     done = run(tmp_path, *ALL, tmp_path / "wrong.lab", ROOT / "tests" / "bench" / "chaos.lab")
     assert (done.returncode, done.stdout) == (2, "")
@@ -42,7 +42,7 @@ def test_it_holds(tmp_path, name):
 
 
 def test_an_unhealthy_task_is_stopped_though_its_replacement_is_unhealthy_too(tmp_path):
-    """The heart of cascading-restart.lab, without the check that must never fail, as it could on a busy machine."""
+    """The core of cascading-restart.lab, without the service whose health check must never fail, as it could on a busy machine."""
     (tmp_path / "story.lab").write_text(without_deadlines("""
         managers 1; zones 1; workers 1
         service back count 1
@@ -73,7 +73,7 @@ def test_a_sample_has_memory_for_many_calls_that_wait_also_without_control_group
 
 
 def test_the_workers_beyond_the_first_hundred_are_started_too(tmp_path):
-    """As thundering-herd.lab needs it."""
+    """thundering-herd.lab needs this."""
     (tmp_path / "story.lab").write_text("managers 1; workers 103; runtime hollow\nwait until every worker connected within 2min\n")
     done = run(tmp_path, tmp_path / "story.lab")
     assert "yes: 103 of 103 are connected" in done.stdout, done.stdout + done.stderr

@@ -1,4 +1,4 @@
-"""Processor time and memory are taken from tasks and machines of a lab, and given back."""
+"""Faults take CPU time and memory from a lab's tasks and machines, and healing returns them."""
 import os
 import pathlib
 import resource
@@ -25,7 +25,7 @@ def test_processes_stand_still_and_run_by_turns(lab):
     assert "from 1% to 99%" in lab.cais("inject", "steal-cpu", "web", "100%", check=False).stderr
     assert "for 80 ms of every 100" in lab.cais("inject", "steal-cpu", "web").stdout
     lab.cais("inject", "steal-cpu", "*", "50%")
-    lab.cais("heal", "steal-cpu", "web")  # The other one goes on.
+    lab.cais("heal", "steal-cpu", "web")  # The other fault stays active.
     for pid in (task.runtime_id, lab.managers()["m1"]["pid"]):
         for still in (True, False, True):
             wait_until(f"{pid} stands still: {still}", lambda: stands_still(pid) == still, every=0.007)
@@ -44,7 +44,7 @@ def test_what_somebody_else_has_stopped_stays_stopped(lab):
 
 
 def grow(lab, directory, *orders):
-    """The exit code of a task of 256 MiB that needs 64 more after these orders."""
+    """Return the exit code of a 256 MiB task that allocates 64 MiB more after these commands."""
     directory.mkdir()
     os.mkfifo(directory / "go")
     ecs = lab.client()
@@ -71,7 +71,7 @@ def test_a_task_lacks_memory_until_it_is_healed(lab, tmp_path):
 
 
 def test_swap_does_not_make_up_for_it(lab):
-    """tests/vm/faults runs the story above on a machine that has swap."""
+    """tests/vm/faults runs the test above on a machine that has swap."""
     task = lab.web(1)[0]
     limits = [path for path in paths_below("/sys/fs/cgroup")
               if path.parent.name == f"cais-{task.id}" and path.name in ("memory.swap.max", "memory.memsw.limit_in_bytes")]

@@ -20,7 +20,7 @@ import talker
 from harness import HANG_S, wait_until
 
 NOBODY = 65534
-SHORT_S = 0.15  # What does not come in this time is held.
+SHORT_S = 0.15  # Data that does not arrive within this time counts as blocked.
 
 
 class Talker:
@@ -48,7 +48,7 @@ class Talker:
         return self(f"echo({name!r}, 1, {SHORT_S})") == "TimeoutError"
 
     def is_quick(self, name, seconds, size=1):
-        """A fault that is in force would make every try slower, however busy the machine is."""
+        """An active fault would slow down every attempt, however busy the machine is."""
         return wait_until("a quick answer", lambda: self(f"echo({name!r}, {size})") < seconds)
 
 
@@ -58,7 +58,7 @@ def lab(request):
     made = harness.Lab(home / "lab")
     made.home = home
     shutil.copy(talker.__file__, home)
-    if os.geteuid() == 0:  # Who may not be able to enter the sources.
+    if os.geteuid() == 0:  # The user nobody may not have access to the source tree.
         for file in (harness.CAIS, *harness.CAIS.parent.glob("*.so")):
             shutil.copy(file, home)
         made.program = home / "as-nobody"
@@ -201,7 +201,7 @@ def test_a_load_balancer_s_calls_are_delayed(lab, app):
         urllib.request.urlopen("http://%s:%d/" % lab.balancer, timeout=HANG_S).close()
         return time.monotonic() - began
     lab.cais("delay", "balancer", "db", "50ms")
-    assert seconds() >= 0.2  # A round trip to connect, and one to ask.
+    assert seconds() >= 0.2  # One round trip to connect, and one for the request.
     lab.cais("heal")
     wait_until("a quick answer", lambda: seconds() < 0.2)
     app.dial("balancer", lab.balancer)
@@ -248,7 +248,7 @@ def test_a_task_that_is_ending_does_not_save_its_worker_s_memory(lab, app):
 
 
 def test_the_list_of_faults_says_where_no_relay_can_be_had(lab, app):
-    """Within a task of this lab, since the kernel gives a process only one tap."""
+    """Runs inside a task of this lab, because the kernel allows a process only one seccomp listener."""
     words = [str(lab.home / harness.CAIS.name if os.geteuid() == 0 else lab.program), "lab", "faults", "--dir", str(lab.home / "none")]
     assert "--relay\n    NOT HERE: seccomp" in app(f"__import__('subprocess').check_output({words}, text=True)")
     assert json.loads(lab.cais("faults", "--json", "--dir", lab.home / "none").stdout)["why_no_relay"] is None

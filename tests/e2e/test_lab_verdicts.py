@@ -1,4 +1,4 @@
-"""A scenario does not end with a plain pass while its application is broken, or was spared by the faults."""
+"""A scenario does not simply pass if its application is broken, or if the faults missed it."""
 import json
 import os
 import re

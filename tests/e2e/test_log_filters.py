@@ -1,4 +1,4 @@
-"""What tasks write is counted once and raises an alarm, and `cais logs` shows it when their worker has burned down."""
+"""Tasks' log lines are counted once and raise an alarm, and `cais logs` shows them after their worker is destroyed."""
 import datetime
 import os
 import subprocess
@@ -51,7 +51,7 @@ def events(lab, pattern):
 
 
 def counted(lab, path):
-    """How many samples there are of a path, and their sum."""
+    """Return the number of samples for a path, and their sum."""
     now = datetime.datetime.now(datetime.timezone.utc)
     points = lab.client(service="cloudwatch").get_metric_statistics(
         Namespace="shop", MetricName="ms", Dimensions=[{"Name": "Path", "Value": path}], Unit="Milliseconds", Period=60,
@@ -73,7 +73,7 @@ def test_batches_may_be_as_full_as_in_aws(lab):
 
 
 def test_a_pattern_that_takes_too_long_is_refused(lab):
-    """It would be answered as if nothing had been found, or not at all, and keep the managers busy for long after."""
+    """Otherwise the request would get an empty response or none, and keep the managers busy long afterwards."""
     logs = lab.client(service="logs", attempts=1)
     logs.create_log_group(logGroupName="slow")
     logs.create_log_stream(logGroupName="slow", logStreamName="one")

@@ -1,4 +1,4 @@
-"""Lines that tasks write, and that clients put, are at all managers: they outlive a worker, a zone and the leader."""
+"""Log lines from tasks and clients are stored on all managers, and survive the loss of a worker, a zone or the leader."""
 import re
 import time
 

@@ -1,4 +1,4 @@
-"""Workers come for a service on an empty capacity provider and go after it, though leaders die on the way."""
+"""Managed scaling adds workers to an empty capacity provider for a service, and removes them later, while leaders die."""
 import datetime
 import os
 import urllib.request
@@ -40,7 +40,7 @@ def test_workers_follow_a_service_from_zero_to_zero(fresh_lab, monkeypatch, tmp_
     monkeypatch.setenv("CAIS_METRICS_EVERY_MS", "1000")
     lab.up("--workers", "0", "--spare-workers", "4", "--runtime", "process")
     assert lab.verb("token", "rotate", "worker", "--dir", lab.directory / "m1").returncode == 0
-    os.utime(lab.directory / "m1" / "worker.token", (0, 0))  # As in an old lab, its first token is of no use.
+    os.utime(lab.directory / "m1" / "worker.token", (0, 0))  # As in an old lab, the first token is no longer usable.
     ecs = lab.client()
     ecs.create_capacity_provider(name="own", autoScalingGroupProvider={
         "autoScalingGroupArn": "machines", "managedScaling": {"status": "ENABLED", "instanceWarmupPeriod": 0}})

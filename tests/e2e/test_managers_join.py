@@ -1,4 +1,4 @@
-"""Managers come, stand by, vote in a lost one's place, and go on alone when the others are lost."""
+"""Managers join, stand by, replace a lost voter, and continue alone when the others are lost."""
 import socket
 
 import pytest
@@ -54,7 +54,7 @@ def test_a_restart_needs_the_directory_alone_and_takes_no_other_name(cluster):
     cluster.again("m2")
     cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
     cluster.kill("m1")
-    cluster.bootstrap()  # Passed over: it was there before.
+    cluster.bootstrap()  # The bootstrap is ignored, because the cluster already exists.
     cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
     harness.wait_until("all follow one", lambda: len({cluster.quiet(name).get("leader", 0)
                                                       for name in cluster.children} | {0}) == 2
@@ -77,7 +77,7 @@ def test_who_has_no_right_to_join_does_not(cluster):
 
 def test_who_cannot_reach_the_cluster_keeps_trying_and_says_so_once(cluster):
     cluster.bootstrap()
-    harness.wait_until("there is a token to join by", cluster.token_file().exists)  # Killed before, it would never be.
+    harness.wait_until("there is a token to join by", cluster.token_file().exists)  # If m1 were killed earlier, it would never write one.
     cluster.kill("m1")
     cluster.join("m2", "b")
     harness.wait_until("it has said so", lambda: "join.waits" in cluster.log("m2"))
@@ -104,7 +104,7 @@ def test_one_of_three_goes_on_alone_and_others_join_it(cluster):
     cluster.join("m4", "b")
     cluster.join("m5", "c")
     cluster.wait_roles({"m1": "voter", "m4": "voter", "m5": "voter"})
-    cluster.again("m2")  # Lost and started all the same: it is told.
+    cluster.again("m2")  # A lost manager that starts again learns that it was removed.
     assert cluster.wait_end("m2") != 0
     assert "manager.removed" in cluster.log("m2")
 

@@ -1,4 +1,4 @@
-"""The man pages, and the completions in bash, zsh and fish, say what --help says."""
+"""The man pages and the bash, zsh and fish completions agree with --help."""
 import contextlib
 import os
 import pty
@@ -28,7 +28,7 @@ def share(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def helps():
-    """Of each command, by its words, as a user gets it: no code is shared with deploy/manual."""
+    """Each command's help by its full name, as a user sees it. No code is shared with deploy/manual."""
     found = {}
 
     def visit(words):
@@ -69,11 +69,11 @@ def test_mandoc_finds_no_fault(share):
     assert (done.returncode, done.stdout) == (0, "")
 
 
-# ---- completions: each function gives, for each line, what its shell offers at the end of it
+# ---- completions: each function returns its shell's completions for the end of each line
 
 @contextlib.contextmanager
 def terminal(words, directory):
-    """An interactive shell. Yields a function that types keys, and gives what is shown up to a mark."""
+    """An interactive shell. Yields a function that types keys and returns the output up to a marker."""
     pid, fd = pty.fork()
     if pid == 0:
         os.chdir(directory)
@@ -95,7 +95,7 @@ def terminal(words, directory):
 
 
 def in_bash(share, directory, lines):
-    """Readline's insert-completions puts all into the line, and a key of ours prints that."""
+    """Readline's insert-completions inserts all completions into the line, and a custom key binding prints it."""
     (directory.parent / "rc").write_text(f"""
         source {share}/bash-completion/completions/cais
         bind -x '"\\C-t": printf "<%s>shown\\n" "$READLINE_LINE"; READLINE_LINE='
@@ -128,7 +128,7 @@ def in_fish(share, directory, lines):
 
 
 def bare(word):
-    """Shells differ in whether an offer holds the flag before its value, and an = or / after it."""
+    """Shells differ in whether a completion includes the flag before its value, and a trailing = or /."""
     return re.sub(r"^--[a-z-]+=(?=.)", "", word).rstrip("=/")
 
 

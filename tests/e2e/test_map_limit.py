@@ -25,7 +25,7 @@ def register(ecs, number):
 
 
 def fill(ecs):
-    """Write until it is refused: how many were taken, and the refusal."""
+    """Write until a write is refused. Return the number of accepted writes, and the error."""
     for number in range(WRITES_MAX):
         try:
             register(ecs, number)
@@ -60,7 +60,7 @@ def test_writes_beyond_the_limit_are_refused_and_a_larger_one_helps(managers):
     assert revisions(ecs) == 50
     taken, error = fill(ecs)
     assert_refused(error)
-    assert revisions(managers.client("m1", stale=True)) >= 50  # The last ones may be in the log alone.
+    assert revisions(managers.client("m1", stale=True)) >= 50  # The last ones may be only in the log.
     assert managers.children["m1"].poll() is None and managers.children["m1"].pid == pid
     assert "core.map_full" in managers.log("m1") and f"limit_mb={LIMIT_MB}" in managers.log("m1")
     restart(managers, "--map-mb", 4 * LIMIT_MB)

@@ -1,6 +1,7 @@
-"""cais:members: each task has a lasting name, number and volume, and is replaced in its turn.
+"""cais:members: each task has a stable name, number and volume, and tasks are replaced one at a time.
 
-The test has a network of its own, with an outside DNS server that records what it is asked."""
+The test has its own network, with an outside DNS server that records its queries.
+"""
 import contextlib
 import pathlib
 import shutil

@@ -1,4 +1,4 @@
-"""CloudWatch's metrics: what applications put, and what Cais measures itself, though the leader dies."""
+"""CloudWatch metrics, both from applications and from Cais itself, survive the leader's death."""
 import datetime
 import os
 import re
@@ -34,7 +34,7 @@ def statistics(client, metric, period=60, **asked):
 
 
 def test_what_an_application_puts_is_read(lab):
-    """By any manager, from any other, by old and new clients; the leader's death costs nothing."""
+    """Old and new clients write through one manager and read through another. The leader's death loses nothing."""
     metrics = lab.client(service="cloudwatch")
     before = datetime.datetime.now(datetime.timezone.utc).replace(second=0, microsecond=0) - 3 * MINUTE
     datum = {"MetricName": "latency", "Dimensions": LATENCY["Dimensions"], "Unit": "Milliseconds", "Timestamp": before}
@@ -65,7 +65,7 @@ def test_what_an_application_puts_is_read(lab):
 
 
 def test_services_and_load_balancers_are_measured(lab):
-    """Under AWS's names, though the leader dies."""
+    """The metrics have AWS's names, and survive the leader's death."""
     metrics = lab.client(service="cloudwatch")
     said = lab.cais("serve", "hello", "--count", 2, "--port", 8080, "--", *PROGRAM).stdout
     lab.client().update_cluster(cluster="default", settings=[{"name": "containerInsights", "value": "enabled"}])

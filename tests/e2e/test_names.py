@@ -1,6 +1,7 @@
-"""Containers resolve the cluster's names and those of the outside, also while their agent and all managers are gone.
+"""Containers resolve cluster names and outside names, even while their agent and all managers are down.
 
-The story has a network of its own, in which the machine's name server is one of the story's, at a loopback address."""
+The test has its own network, in which it runs the machine's name server at a loopback address.
+"""
 import contextlib
 import os
 import pathlib
@@ -24,13 +25,13 @@ from test_networks import address_of, running
 
 MANY = 300  # Records of the name `many.example.org`: more than a datagram holds.
 SERVE = "mkdir /tmp/www && echo served >/tmp/www/index.html && exec httpd -f -p 80 -h /tmp/www"
-# No second try: the first queries of a task are answered. The search domain leads the name `outside` outside.
+# No retries: a task's first queries must succeed. The search domain turns `outside` into an external name.
 CALL = "wget -qO- http://web.shop/ | grep served && nslookup -type=a outside | grep 192.0.2.1"
 FLOOD = """import os, socket, sys
 flooding = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 while True:
     flooding.sendto(b"\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\10" + os.urandom(4).hex().encode() + b"\\4shop\\0\\0\\1\\0\\1", (sys.argv[1], 53))"""
-# Two queries at once by TCP, after which the client closes its direction. Prints how many answers name the address.
+# Sends two queries at once over TCP, then half-closes. Prints how many responses contain the address.
 PIPELINE = """import socket, sys
 asking = socket.create_connection((sys.argv[1], 53), 120)
 asking.sendall(2 * (b"\\0\\41\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\3www\\7example\\3org\\0\\0\\1\\0\\1"))
@@ -40,7 +41,7 @@ AWSVPC = {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}}
 
 
 class Outside:
-    """A name server by UDP and TCP. Names in example.org have its `answer`, and no others exist."""
+    """A UDP and TCP name server. Names in example.org resolve to its `answer`, and no others exist."""
 
     def __init__(self, address, answer):
         self.answer, self.asked = answer, []
@@ -188,7 +189,7 @@ def worker_log(lab):
 
 
 def is_stale(inside, web):
-    """Whether web.shop has the TTL of old answers. In any case both kinds of names resolve."""
+    """Return whether web.shop has the TTL of stale answers. Both kinds of names must resolve in any case."""
     records = [line.split() for line in inside.dig("+noall", "+answer", "web.shop").splitlines()]
     assert {record[4] for record in records} == web
     assert inside.addresses("www.example.org") == ["192.0.2.1"]
@@ -208,7 +209,7 @@ def lose_the_agent(lab, inside, web):
 
 
 def upgrade(lab, inside, web):
-    """The program's file is another when the agent starts again."""
+    """Replace the executable, and restart the agent."""
     before = name_servers(lab)
     os.replace(shutil.copy(harness.CAIS, lab.program.with_name("next")), lab.program)
     lab.cais("kill", "w1")
@@ -256,7 +257,7 @@ def test_names_resolve_in_containers(tmp_path):
             assert not [name for name in outside.asked if name.lower().endswith((".shop", ".internal"))]
 
             Outside("127.0.0.54", "192.0.2.2")
-            resolv_conf.write_text("nameserver 127.0.0.55\nnameserver 127.0.0.54\n")  # Nobody listens at the first.
+            resolv_conf.write_text("nameserver 127.0.0.55\nnameserver 127.0.0.54\n")  # Nothing listens at the first.
             assert inside.addresses("www.example.org") == ["192.0.2.2"]
 
             lab.cais("kill", "--tasks", "w1")

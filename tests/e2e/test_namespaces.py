@@ -14,7 +14,7 @@ IDS_FIRST, IDS_COUNT = 0x70000000, 65536
 
 
 def cannot():
-    """Why containers have the machine's users here."""
+    """Return why containers cannot have a user namespace here."""
     if why_not():
         return why_not()
     said = subprocess.run([harness.CAIS, "worker", "--check"], stdout=subprocess.PIPE, text=True, check=False).stdout
@@ -31,7 +31,7 @@ def tasks(lab, image):  # noqa: F811
 
 
 def users_of(arn):
-    """On the machine, of the processes of a task."""
+    """Return the host user ids of a task's processes."""
     pids = [pid for pid, _ in harness.wait_until("its processes", lambda: harness.processes_of_tasks().get(arn.rsplit("/", 1)[1]))]
     lines = [line for pid in pids for line in open(f"/proc/{pid}/status", encoding="utf-8") if line.startswith("Uid:")]
     return {int(line.split()[1]) for line in lines}
@@ -76,7 +76,7 @@ def test_an_operator_may_switch_it_off(fresh_lab, image, monkeypatch):  # noqa: 
 
 
 def test_a_container_is_root_over_what_is_its_own(tasks, lab):
-    """Files of its image, names, low ports, its network, its output, whoever it becomes."""
+    """Covers its image's files, /etc/hosts, low ports, its network, and its output under any user."""
     script = """set -e; touch /new; chown 5:6 /new; stat -c %u:%g /new /etc/passwd /etc/hosts; echo 10.0.0.1 me >>/etc/hosts
                 nc -l -p 80 & sleep 0.1; ping -c 1 -q 127.0.0.1 | grep -c ' 0% packet loss'
                 ip link set lo down; ip addr show lo | grep -c UP || true
@@ -135,7 +135,7 @@ def test_a_terminal_is_usable(tasks, lab):
 
 
 def pair(tasks, first, second, main=None, other=None, **more):
-    """A task of two containers, main and other; main may end."""
+    """A task with two containers, main and other. main may exit."""
     common = {"image": tasks.image, "memory": 64}
     tasks.ecs.register_task_definition(family="one", **{**tasks.shared, **more}, containerDefinitions=[
         {**common, "name": "main", "command": ["sh", "-c", first], "essential": False, **(main or {})},
@@ -143,9 +143,9 @@ def pair(tasks, first, second, main=None, other=None, **more):
     return tasks.place()
 
 
-@pytest.mark.parametrize("mode", ["bridge", "host"])  # With users of their own, and with the machine's.
+@pytest.mark.parametrize("mode", ["bridge", "host"])  # With and without a user namespace.
 def test_containers_of_a_task_may_share_their_processes(lab, image, mode):  # noqa: F811
-    """One sees those of the other. What that leaves behind is reaped, what it had started ends with it, and the task goes on."""
+    """One container sees the other's processes. Orphans are reaped, children die with their container, and the task continues."""
     first = "(sleep 0.1 &); setsid sleep 54321 & exec sleep 12345"
     second = """until ps | grep -q '[s]leep 54321' && ps | grep -q '[s]leep 12345'; do sleep 0.05; done
                 while ps | grep -q '[s]leep 0.1'; do sleep 0.05; done

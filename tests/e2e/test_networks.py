@@ -1,6 +1,7 @@
-"""Tasks of two workers talk at addresses of their own, ports are published, and nothing is left on the machine.
+"""Tasks on two workers communicate at their own addresses, ports are published, and nothing is left on the machine.
 
-The story has a network and a /run of its own, and what happens in it cannot be seen from outside."""
+The test is isolated in its own network and its own /run.
+"""
 import json
 import pathlib
 import subprocess
@@ -30,7 +31,7 @@ def address_of(task):
 
 
 def ask(task, address):
-    """What the task hears from there."""
+    """Return the response that the task gets from that address."""
     (space,) = pathlib.Path("/run/cais").glob(f"*/{task['taskArn'].rsplit('/', 1)[1]}/namespaces/*")
     return subprocess.run(["nsenter", f"--net={space}", "curl", "-s", f"http://{address}/"],
                           stdout=subprocess.PIPE, text=True, timeout=harness.HANG_S).stdout.strip()
@@ -61,12 +62,12 @@ def talk(lab, image):
     binding = shared["containers"][0]["networkBindings"][0]
     name = shared["taskArn"].rsplit("/", 1)[1][:12]
     assert harness.fetch((binding["bindIP"], 8080)) == name
-    for asking in (one, other, shared):  # Also itself.
+    for asking in (one, other, shared):  # Including the task itself.
         assert ask(asking, f"{binding['bindIP']}:8080") == name
 
 
 def share_a_port(lab, image):
-    """Two containers of a bridge task both listen on port 80, and each is told of itself."""
+    """Two containers of a bridge task both listen on port 80, and each gets its own metadata."""
     ecs = lab.client()
     ecs.register_task_definition(family="twins", containerDefinitions=[
         {"name": name, "image": image, "memory": 64, "command": ["sh", "-c", SERVE_METADATA], "portMappings": [{"containerPort": 80}]}
@@ -128,7 +129,7 @@ def sample(name, image):
 
 
 def call_over_zones(lab, image):
-    """Each front asks the first back that answers; when that one's zone has no power, the next."""
+    """Each front task uses the first back task that responds, and moves to the next when that one's zone loses power."""
     ecs = lab.client()
     for name in ("back", "front"):
         ecs.register_task_definition(**sample(name, image))

@@ -1,4 +1,4 @@
-"""Topics: receivers that this file runs on loopback are subscribed, confirm, and hear of what is published."""
+"""SNS topics: receivers on loopback are subscribed, confirm, and receive what is published."""
 import base64
 import email
 import http.server
@@ -19,7 +19,7 @@ EACH_SECOND = json.dumps({"healthyRetryPolicy": {"minDelayTarget": 1, "maxDelayT
 
 
 class Relay(socketserver.ThreadingTCPServer):
-    """A mail server that keeps what it gets."""
+    """A mail server that stores what it receives."""
     daemon_threads = True
 
     def __init__(self):
@@ -64,7 +64,7 @@ class Hook(http.server.BaseHTTPRequestHandler):
 
 
 class Hooks(http.server.ThreadingHTTPServer):
-    """Web hooks by path; those in `broken` answer 503."""
+    """Webhooks by path. Those in `broken` respond with 503."""
     daemon_threads = True
 
     def __init__(self):
@@ -88,7 +88,7 @@ def serving(server):
 
 @pytest.fixture(scope="module", autouse=True)
 def relay():
-    """It is there before the lab, whose managers are told of it."""
+    """Starts before the lab, whose managers are configured to use it."""
     with serving(Relay()) as server:
         os.environ["CAIS_SMTP"] = f"smtp://127.0.0.1:{server.server_address[1]}"
         os.environ["CAIS_SMTP_FROM"] = "cais@example.com"
@@ -114,7 +114,7 @@ def text_of(mail):
 
 
 def is_signed(message, tmp_path):
-    """By the certificate that its link leads to, over the names and values that SNS's documentation lists."""
+    """Verify the signature with the linked certificate, over the names and values that SNS's documentation lists."""
     names = ("Message", "MessageId", "Subject", "Timestamp", "TopicArn", "Type")
     (tmp_path / "text").write_text("".join(f"{name}\n{message[name]}\n" for name in names if name in message))
     (tmp_path / "signature").write_bytes(base64.b64decode(message["Signature"]))
@@ -130,13 +130,13 @@ def test_subscribers_hear_of_what_is_published(lab, relay, hooks, tmp_path):
     topic = lab.aws("create-topic", "--name", "alerts", service="sns")["TopicArn"]
     sns = lab.client(service="sns")
 
-    # The owner of an endpoint agrees by the link that it is sent.
+    # An endpoint's owner confirms by following the link that was sent to it.
     lab.aws("subscribe", "--topic-arn", topic, "--protocol", "http", "--notification-endpoint", f"{hooks.url}/all", service="sns")
     asked = wait_until("a question", lambda: hooks.messages("/all", "SubscriptionConfirmation"))[0]
     sns.publish(TopicArn=topic, Message="too early")
     assert "SubscriptionArn" in follow(asked["SubscribeURL"])
 
-    # One that fails is tried again, holds up no other, and is remembered by the next leader.
+    # A failed delivery is retried, does not delay others, and survives a leader change.
     slow = sns.subscribe(TopicArn=topic, Protocol="http", Endpoint=f"{hooks.url}/slow", ReturnSubscriptionArn=True,
                          Attributes={"DeliveryPolicy": EACH_SECOND, "FilterPolicy": '{"size": [{"numeric": [">", 5]}]}'})
     asked = wait_until("a question", lambda: hooks.messages("/slow", "SubscriptionConfirmation"))[0]
@@ -155,7 +155,7 @@ def test_subscribers_hear_of_what_is_published(lab, relay, hooks, tmp_path):
     assert message["Subject"] == "Disk" and message["MessageAttributes"]["size"]["Type"] == "Number"
     assert is_signed(message, tmp_path)
 
-    # Who no longer wants them follows a link, too.
+    # Unsubscribing also works through a link.
     follow(hooks.messages("/slow")[0]["UnsubscribeURL"])
     listed = sns.list_subscriptions_by_topic(TopicArn=topic)["Subscriptions"]
     assert slow["SubscriptionArn"] not in [each["SubscriptionArn"] for each in listed]
@@ -173,7 +173,7 @@ def test_people_are_told_by_mail_and_in_chats(lab, relay, hooks):
         return [link[0] for link in found if link] if len(texts) == 2 else None
     for link in wait_until("both are asked", links):
         follow(link)
-    # The managers' own port is not called, whoever names it.
+    # The managers never call their own port, whoever subscribes it.
     sns.subscribe(TopicArn=topic, Protocol="http", Endpoint=f"{lab.endpoint}/")
     sns.publish(TopicArn=topic, Subject="Oven", Message="Das Brot ist fertig: 20 €\n.\nEnde")
     recipients, mail = wait_until("the mail", lambda: relay.mails[1:])[0]
@@ -188,7 +188,7 @@ def test_people_are_told_by_mail_and_in_chats(lab, relay, hooks):
 
 
 def test_a_topic_says_who_may_publish(lab):
-    """Its own policy counts beside those of users, who may do nothing without."""
+    """The topic's policy applies in addition to the users' policies. Without either, a user may do nothing."""
     iam, sns = lab.client(service="iam"), lab.client(service="sns")
     user = iam.create_user(UserName="ann")["User"]["Arn"]
     key = iam.create_access_key(UserName="ann")["AccessKey"]

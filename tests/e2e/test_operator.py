@@ -1,4 +1,4 @@
-"""The operator's verbs on a cluster of real processes: who leads, who votes, who may join."""
+"""The operator's commands for leadership, voting and joining, on a cluster of real processes."""
 import json
 import re
 import stat
@@ -8,7 +8,7 @@ from harness import CAIS, HANG_S, Lab, Writers, on_every_manager, wait_until
 
 
 def operate(lab, manager, *words, fails=False):
-    """Run `cais WORDS --dir …` beside a manager: what it printed, or its complaint."""
+    """Run `cais WORDS --dir …` on a manager's directory. Return its output or its error message."""
     done = lab.verb(*words, "--dir", lab.directory / manager)
     assert (done.returncode != 0) == fails, f"{words}: {done.stdout}{done.stderr}"
     return done.stderr if fails else done.stdout
@@ -94,14 +94,14 @@ def test_a_voter_steps_back_until_it_is_told_to_vote_whoever_leads(lab):
     leader = lab.leader()
     one, other = lab.followers()
     assert operate(lab, other, "managers", "demote", one) == f"{one} is a standby\n"
-    assert operate(lab, other, "managers", "demote", one) == f"{one} is a standby\n"  # As said before.
-    # Three voters are wanted, and it lacks nothing, but what the operator says counts: through another leader too.
+    assert operate(lab, other, "managers", "demote", one) == f"{one} is a standby\n"  # Repeating it gives the same result.
+    # The manager is healthy and three voters are wanted, but the operator's demotion holds, even under a new leader.
     assert "it must be promoted" in operate(lab, leader, "managers", "transfer", one, fails=True)
     assert operate(lab, one, "managers", "transfer", other) == f"{other} leads\n"
     lab.cais("kill", one)
     lab.cais("start", one)
     wait_until("it is back", lambda: listed(lab, other)[1][one]["silentMs"] < 1000)
-    with Writers(lab, prefix="held") as writers:  # Each write is many looks at who should vote.
+    with Writers(lab, prefix="held") as writers:  # Each write makes the leader reevaluate who should vote.
         writers.wait_for(100)
     found = listed(lab, one)[1][one]
     assert (found["role"], found["held"]) == ("standby", True)
@@ -120,13 +120,13 @@ def test_tokens_are_made_told_once_rotated_and_revoked(lab):
     secret = texts[0].split("-")[4]
     told = operate(lab, other, "token", "list", "--json")
     assert secret not in told
-    status = {t["id"]: t["status"] for t in json.loads(told)["tokens"]}  # The bootstrap's own among them.
+    status = {t["id"]: t["status"] for t in json.loads(told)["tokens"]}  # This includes the tokens from the bootstrap.
     assert [status[i] for i in ids] == ["ACTIVE", "ACTIVE"]
     assert operate(lab, other, "token", "revoke", ids[0]) == f"{ids[0]} is revoked\n"
     new = json.loads(operate(lab, other, "token", "rotate", "manager", "--ttl", "2h", "--json"))["description"]
     assert round(new["expiresAt"] - new["createdAt"]) == 7200
     tokens = {t["id"]: t["status"] for t in json.loads(operate(lab, one, "token", "list", "--json"))["tokens"]}
-    workers = {t["id"]: t["status"] for t in json.loads(told)["tokens"] if t["role"] == "worker"}  # Another role's stay.
+    workers = {t["id"]: t["status"] for t in json.loads(told)["tokens"] if t["role"] == "worker"}  # The other role's tokens are unaffected.
     assert tokens == {**dict.fromkeys(status, "REVOKED"), **workers, new["id"]: "ACTIVE"}
     for name in lab.managers():
         kept = b"".join(p.read_bytes() for p in (lab.directory / name).rglob("data.mdb"))

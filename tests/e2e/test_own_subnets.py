@@ -1,4 +1,4 @@
-"""Subnets and security groups that a user has made, in a lab of plain processes: zones hold, and nobody is told of a filter."""
+"""A user's subnets and security groups in a lab of plain processes: zones are respected, and Cais warns that nothing is filtered."""
 import botocore.exceptions
 import pytest
 

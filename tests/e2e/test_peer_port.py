@@ -1,4 +1,4 @@
-"""The peer port speaks to managers of its cluster alone, and to newcomers that know the cluster."""
+"""The peer port accepts only the cluster's own managers, and joining managers that know the cluster."""
 import re
 import socket
 import stat
@@ -24,7 +24,7 @@ def cluster(tmp_path):
 
 
 def s_client(cluster, *words):
-    """What comes of `openssl s_client`: its status and all it says."""
+    """Return all output of `openssl s_client`."""
     done = subprocess.run(
         ["openssl", "s_client", "-connect", f"{cluster.host('m1')}:{cluster.port + 2}", "-ign_eof", *map(str, words)],
         input=b"\0\0\0\2hi", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=harness.HANG_S)
@@ -53,7 +53,7 @@ def test_strangers_are_refused_at_the_handshake(cluster, tmp_path):
 
 
 def authority_of(cluster, path):
-    """The cluster's authority, as whoever may read a manager's state has it."""
+    """Return the cluster's CA, which is available to anybody who can read a manager's state."""
     state = (cluster.path / "m1" / "state" / "data.mdb").read_bytes()
     (path / "authority.pem").write_bytes(re.search(rb"-----BEGIN PRIVATE KEY-----.*?-----END PRIVATE KEY-----\n", state,
                                                    re.DOTALL)[0])
@@ -68,7 +68,7 @@ def signed(path, subject, authority):
 
 
 def test_the_authoritys_certificate_is_not_enough(cluster, tmp_path):
-    """Role and cluster are looked at in the handshake; who it is, against the list of members."""
+    """The handshake checks the role and the cluster. The identity is checked against the list of members."""
     name = re.search(r"cluster=(\w+)", cluster.log("m1"))[1]
     authority = authority_of(cluster, tmp_path)
     for subject, reason in ((f"/O={name}/OU=worker/CN={7:032x}", "the certificate has role worker, not manager"),
@@ -80,9 +80,9 @@ def test_the_authoritys_certificate_is_not_enough(cluster, tmp_path):
     before = cluster.log("m1")
     stranger = signed(tmp_path, f"/O={name}/OU=manager/CN={7:016x}", authority)
     said = s_client(cluster, "-alpn", "cais-peer/1", *stranger)
-    assert "alert" not in said and "peer.malformed" in cluster.log("m1")[len(before):]  # Past the handshake, not heard.
+    assert "alert" not in said and "peer.malformed" in cluster.log("m1")[len(before):]  # It passes the handshake, but is then rejected.
     worker = signed(tmp_path, f"/O={name}/OU=worker/CN={7:016x}", authority)
-    assert "alert" not in s_client(cluster, "-alpn", "cais-join/1", *worker)  # None is asked for: the token decides.
+    assert "alert" not in s_client(cluster, "-alpn", "cais-join/1", *worker)  # No certificate is requested: the token decides.
     assert cluster.roles() == {"m1": "voter", "m2": "voter"}
 
 

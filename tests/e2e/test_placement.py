@@ -1,4 +1,4 @@
-"""Where tasks go: constraints, strategies, and why there is no place, with the real aws CLI."""
+"""Task placement through the real aws CLI: constraints, strategies, and the reasons for failures."""
 import json
 from collections import Counter
 
@@ -47,7 +47,7 @@ def test_tasks_go_where_they_may(lab):
                      f"type=memberOf,expression={ZONE} == us-east-1b")
     assert answer["failures"] == [] and {zones[arn] for arn in where(answer)} == {"us-east-1b"}
 
-    # Of the definition and the call together; then each on an instance of its own.
+    # The constraints of the task definition and of the request combine, and each task gets its own instance.
     register(lab, "bound", constraints=[f"type=memberOf,expression={ZONE} != us-east-1b"])
     answer = lab.aws("run-task", "--task-definition", "bound", "--count", 5, "--placement-constraints",
                      json.dumps([member_of(f"{ZONE} in [us-east-1a, us-east-1b]"), {"type": "distinctInstance"}]))

@@ -27,7 +27,7 @@ def trust(principal, **more):
 
 
 def error_of(call, members):
-    """What a call is refused with; None if it is not."""
+    """Return the call's error, or None if it succeeds."""
     try:
         call(**members)
     except botocore.exceptions.ClientError as error:
@@ -36,14 +36,14 @@ def error_of(call, members):
 
 
 def refused(call, **members):
-    """The code and the message with which a call is refused. It is made once: the lab's endpoint leads to the leader."""
+    """Return the code and message of a refused call. One attempt is enough, because the lab's endpoint goes to the leader."""
     error = error_of(call, members)
     assert error, "it was not refused"
     return error
 
 
 def ended(call, **members):
-    """Credentials are of no use any more."""
+    """Check that the credentials no longer work."""
     assert refused(call, **members)[0] == "UnrecognizedClientException"
 
 
@@ -56,7 +56,7 @@ def allowed(call, **members):
 
 
 def answer_of(client, operation, members):
-    """The answer to an operation that Debian's client does not know, signed as its user."""
+    """Return the response to an operation that Debian's client does not know, signed as its user."""
     asked = botocore.awsrequest.AWSRequest("POST", client.meta.endpoint_url + "/", data=json.dumps(members), headers={
         "X-Amz-Target": f"AmazonEC2ContainerServiceV20141113.{operation}", "Content-Type": "application/x-amz-json-1.1"})
     botocore.auth.SigV4Auth(client._request_signer._credentials, "ecs", REGION).add_auth(asked)
@@ -64,7 +64,7 @@ def answer_of(client, operation, members):
 
 
 class As:
-    """Clients with somebody's key, at any manager."""
+    """Clients that sign with a given key, for any manager."""
 
     def __init__(self, endpoint, key, token=None):
         self.endpoint = endpoint
@@ -108,7 +108,7 @@ def test_a_user_may_do_what_his_policies_allow(lab):
     denied(reader.put_secret_value, SecretId="app/db", SecretString="mine")
     denied(ann.client("ecs").list_clusters)
     denied(ann.client("iam").put_user_policy, UserName="ann", PolicyName="own", PolicyDocument=allow("*"))
-    assert lab.client(service="ecs").list_clusters()["clusterArns"]  # Any other key does all in a laboratory.
+    assert lab.client(service="ecs").list_clusters()["clusterArns"]  # In a lab, any other key may do everything.
 
 
 def test_a_wrong_secret_is_refused_for_users_in_a_laboratory_too(lab):
@@ -185,7 +185,7 @@ def test_a_trust_policy_may_ask_for_an_external_id(lab):
         {"AWS": "*"}, Condition={"StringEquals": {"sts:ExternalId": "partner"}}))
     sts = As(lab.endpoint, user(lab, "fred", allow("sts:AssumeRole"))).client("sts")
     denied(sts.assume_role, RoleArn=role, RoleSessionName="a1")
-    denied(lab.client(service="sts").assume_role, RoleArn=role, RoleSessionName="a1")  # Trust is asked for of everybody.
+    denied(lab.client(service="sts").assume_role, RoleArn=role, RoleSessionName="a1")  # The trust policy applies to every caller.
     assert allowed(sts.assume_role, RoleArn=role, RoleSessionName="a1", ExternalId="partner")["Credentials"]
     code, message = refused(sts.assume_role, RoleArn=role, RoleSessionName="a1", ExternalId="partner", DurationSeconds=7200)
     assert code == "ValidationError" and "MaxSessionDuration" in message
@@ -256,13 +256,13 @@ def test_secrets_of_tasks_need_an_execution_role_or_the_caller_s_own_right(lab):
         return task["lastStatus"] == "STOPPED" and task["stoppedReason"]
     run = lab.client(service="ecs").run_task(taskDefinition="secret")["tasks"][0]["taskArn"]
     assert "secretsmanager:GetSecretValue" in wait_until("the task was refused its secret", reason)
-    iam.delete_role(RoleName="execution")  # A role that was never made restricts nothing; this one was.
+    iam.delete_role(RoleName="execution")  # A role that never existed restricts nothing, but this one did exist.
     run = lab.client(service="ecs").run_task(taskDefinition="secret")["tasks"][0]["taskArn"]
     assert "role/execution was deleted" in wait_until("the task was refused its secret again", reason)
 
 
 def test_no_spelling_gets_around_a_policy(lab):
-    """What a request names is found in several spellings; policies see one."""
+    """A request can name a resource in several ways. Policies see one canonical form."""
     iam, ssm, elb = (lab.client(service=name) for name in ("iam", "ssm", "elbv2"))
     iam.create_role(RoleName="admin", AssumeRolePolicyDocument=trust({"AWS": ACCOUNT}))
     ssm.put_parameter(Name="/prod/db", Value="x", Type="String")
@@ -297,7 +297,7 @@ def test_policies_see_clusters_tags_and_boundaries(lab):
     ecs = As(lab.endpoint, key).client("ecs")
     assert allowed(ecs.list_container_instances, cluster="red")["containerInstanceArns"] == []
     denied(ecs.list_container_instances, cluster="blue")
-    denied(ecs.describe_clusters, clusters=["red", "blue"])  # Each of several has to be allowed.
+    denied(ecs.describe_clusters, clusters=["red", "blue"])  # Every resource in the request must be allowed.
 
     known = {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}, "DateGreaterThan": {"aws:CurrentTime": "2026-01-01T00:00:00Z"},
              "ArnLike": {"ecs:cluster": "arn:aws:ecs:*:*:cluster/red"}, "Null": {"aws:TokenIssueTime": "true"}}

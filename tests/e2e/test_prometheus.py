@@ -1,4 +1,4 @@
-"""Metrics go to Debian's Prometheus by remote write: once, though it is away for a while and leaders die."""
+"""Remote write sends each sample to Debian's Prometheus once, though Prometheus is down for a while and leaders die."""
 import datetime
 import http.server
 import json
@@ -20,8 +20,10 @@ TOKEN = "a-token-for-the-front"
 
 
 class Front(http.server.BaseHTTPRequestHandler):
-    """What operators put before Prometheus: it speaks HTTPS and wants a token. It answers by `statuses` while there are some,
-    and for good by a 503 that is the last of them."""
+    """A reverse proxy for Prometheus that serves HTTPS and requires a token.
+
+    It responds with the entries of `statuses` while there are any. A final 503 is repeated forever.
+    """
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
@@ -60,7 +62,7 @@ def prometheus(tmp_path):
 
 @pytest.fixture
 def front(prometheus, tmp_path, monkeypatch):
-    """It is away at first. Managers that start from now on write to it."""
+    """The proxy, which is unavailable at first. Managers that start from now on write to it."""
     certificate, key, token = (tmp_path / name for name in ("front.pem", "front.key", "token"))
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=front",
                     "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate], check=True, capture_output=True)
@@ -84,7 +86,7 @@ def query(prometheus, text, at):
 
 
 def counts(lab, manager=None):
-    """What a manager, or the leader, says of remote writes."""
+    """Return the remote write counters of a manager, or of the leader."""
     found = exposed(lab.managers()[manager or lab.leader()]["api"])
     return {name.removeprefix("cais_remote_write_"): value for name, value in found.items()}
 
@@ -103,14 +105,14 @@ def test_each_minute_arrives_once(front, prometheus, fresh_lab):
     lab.cais("kill", dead)
     front.statuses[:] = [429, 400]  # The minute that is refused is an empty one.
     done = wait_until("the next leader has sent all", lambda: (found := counts(lab))["until_seconds"] >= first + 4 * 60 and found)
-    assert (done["samples_total"], done["samples_refused_total"]) == (4 * 8, 0)  # Three minutes, and that the series have ended.
+    assert (done["samples_total"], done["samples_refused_total"]) == (4 * 8, 0)  # Three minutes, and the markers that end the series.
     (series,) = query(prometheus, "shop_web_answer_time_average[10m]", first + 300)
     assert series == {"metric": {"__name__": "shop_web_answer_time_average", "host_name": "ä \"1\"", "job": "cais", "unit": "Seconds"},
                       "values": [[first + 60, "5"], [first + 120, "5.5"], [first + 180, "6"]]}
     assert query(prometheus, "shop_web_answer_time_p99", first + 200)[0]["value"][1] == "10"
     assert query(prometheus, "shop_web_answer_time_p99", first + 240) == []
 
-    # A manager that was away meanwhile goes on where the last leader has got to.
+    # A manager that was down meanwhile resumes where the last leader stopped.
     lab.cais("start", dead)
     wait_until("it leads again", lambda: lab.verb("managers", "transfer", "--dir", lab.directory, dead).returncode == 0)
     again = wait_until("it has taken over", lambda: (found := counts(lab, dead))["until_seconds"] >= done["until_seconds"] and found)

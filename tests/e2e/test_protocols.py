@@ -1,4 +1,4 @@
-"""AWS's clients speak several protocols, and read an answer or an error in their own."""
+"""AWS's clients use several protocols, and each gets responses and errors in its own."""
 import urllib.request
 
 import botocore.exceptions
@@ -10,7 +10,7 @@ pytestmark = pytest.mark.gate
 
 LAB = ("--managers=1", "--zones=1", "--workers=0")
 
-# Service, call, its parameters; the error's code and text, as the client has read them.
+# Service, call, parameters, and the error's code and message as the client parsed them.
 UNSERVED = [
     ("cloudformation", "list_stacks", {}, "InvalidAction", "Cais does not serve cloudformation:ListStacks."),
     ("ec2", "stop_instances", {"InstanceIds": ["i-1"]}, "InvalidAction", "Cais does not serve ec2:StopInstances."),

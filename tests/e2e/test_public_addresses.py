@@ -1,4 +1,4 @@
-"""Tasks on two machines are reached at public addresses, of a pool and of their worker, and reach each other by IPv6."""
+"""Tasks on two machines are reachable at public addresses, from a pool or their worker's own, and reach each other by IPv6."""
 import json
 import types
 
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.skipif(bool(machines.missing()), reason=str(machines.mi
 
 
 def make_subnet(ec2):
-    """Public, and with both families."""
+    """Create a public subnet with IPv4 and IPv6."""
     vpc = ec2.create_vpc(CidrBlock="10.0.0.0/16", AmazonProvidedIpv6CidrBlock=True)["Vpc"]
     block = vpc["Ipv6CidrBlockAssociationSet"][0]["Ipv6CidrBlock"].replace("/56", "/64")
     subnet = ec2.create_subnet(VpcId=vpc["VpcId"], CidrBlock="10.0.1.0/24", Ipv6CidrBlock=block, AvailabilityZone="us-east-1a")["Subnet"]
@@ -31,7 +31,7 @@ def make_subnet(ec2):
 
 
 def make_group(ec2, vpc_id, name):
-    """It lets in its own members, and the router."""
+    """Create a security group that admits its own members and the router."""
     group = ec2.create_security_group(GroupName=name, Description=name, VpcId=vpc_id)["GroupId"]
     ec2.authorize_security_group_ingress(GroupId=group, IpPermissions=[{
         "IpProtocol": "tcp", "FromPort": 80, "ToPort": 80,
@@ -40,7 +40,7 @@ def make_group(ec2, vpc_id, name):
 
 
 def run_on(site, provider, name, **request):
-    """Only Fargate's tasks may ask for public addresses, so the machines are told apart by their pools."""
+    """Only Fargate tasks may request public addresses, so the machine is selected by its pool."""
     answer = site.client().run_task(capacityProviderStrategy=[{"capacityProvider": provider, "weight": 1}], startedBy=name, **request)
     assert not answer["failures"]
     return site.running(1, startedBy=name)[0]
@@ -92,7 +92,7 @@ def ipv6_of(task):
 
 
 def await_answer(task, fetch):
-    """Gives the container's metadata, with which it answers."""
+    """Return the container's response, which is its metadata."""
     def answer():
         metadata = json.loads(fetch() or "{}")
         return metadata.get("Labels", {}).get("com.amazonaws.ecs.task-arn") == task["taskArn"] and metadata
@@ -120,7 +120,7 @@ def test_ipv6_leads_to_another_machine_as_far_as_groups_allow(world):
     metadata = await_answer(world.shared, lambda: world.site.fetch(world.pooled, address))
     assert metadata["Networks"][0]["IPv6Addresses"] == [address]
     assert world.site.fetch(world.late, address, timeout=0.5) is None
-    assert world.site.fetch(world.late, ipv6_of(world.pooled), timeout=0.5) is None  # At the same bridge.
+    assert world.site.fetch(world.late, ipv6_of(world.pooled), timeout=0.5) is None  # On the same bridge.
 
 
 def test_cloud_map_has_ipv6_addresses(world):

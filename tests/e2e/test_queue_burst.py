@@ -1,4 +1,4 @@
-"""Bursts of 10,000 messages take two services from no task to their maximum and back, through faults, and none is lost."""
+"""Bursts of 10,000 messages scale two services from zero to their maximum and back. No message is lost, despite faults."""
 import concurrent.futures
 import contextlib
 import datetime
@@ -17,7 +17,7 @@ from test_task_roles import make_role
 LAB = ("--workers", "3", "--runtime", "process")
 CHECK = harness.CAIS.parent / "tests" / "delivery_check"
 MESSAGES, SENDERS, MOST = 10_000, 8, 3
-QUEUES = {"tracked": "jobs", "stepped": "jobs.fifo"}  # By the service that takes their messages.
+QUEUES = {"tracked": "jobs", "stepped": "jobs.fifo"}  # By the service that consumes their messages.
 MAY = {"Version": "2012-10-17", "Statement": [
     {"Effect": "Allow", "Action": ["sqs:ReceiveMessage", "sqs:DeleteMessage", "ecs:UpdateTaskProtection"], "Resource": "*"}]}
 VISIBLE, IN_FLIGHT = "ApproximateNumberOfMessagesVisible", "ApproximateNumberOfMessagesNotVisible"
@@ -54,7 +54,7 @@ def make_services(lab, directory):
 
 
 def track_backlog(lab, service):
-    """As AWS's manual has it. Debian's boto3 is older than expressions in policies."""
+    """Follows AWS's manual. Debian's boto3 is older than expressions in policies."""
     tasks = metric("RunningTaskCount", "ECS/ContainerInsights", ClusterName="default", ServiceName=service)
     status, answer = lab.post(json.dumps({
         **target(service), "PolicyName": "backlog", "PolicyType": "TargetTrackingScaling", "TargetTrackingScalingPolicyConfiguration": {
@@ -89,7 +89,7 @@ def hurry(directory, limit):
 
 
 def depths(sqs):
-    """Of each queue, the messages in any state."""
+    """Return the number of messages in each queue, in any state."""
     names = ["ApproximateNumberOfMessages", IN_FLIGHT]
     return [sum(map(int, sqs.get_queue_attributes(QueueUrl=queue, AttributeNames=names)["Attributes"].values())) for queue in QUEUES.values()]
 

@@ -1,4 +1,4 @@
-"""Queues: clients of all ages send and receive, long polls wait at any manager, and nothing is lost with a leader."""
+"""SQS queues: old and new clients send and receive, long polls work at any manager, and a leader's death loses nothing."""
 import concurrent.futures
 import contextlib
 import http.client

@@ -1,4 +1,4 @@
-"""DB instances run real engines, keep their data, and say "available" only when they answer.
+"""DB instances run real engines, keep their data, and report "available" only when they respond.
 
 The tests share one lab and its instances, and run in order. Use pytest -s to see how long the failover takes.
 """

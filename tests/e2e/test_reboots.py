@@ -32,7 +32,7 @@ SYSTEMCTL = '#!/bin/sh\n[ "$*" = is-system-running ] || exit 2\n[ ! -e /run/stop
 AWS_LOOP = f"""until [ -e /run/enough ]; do
     /usr/bin/aws --endpoint-url {ENDPOINT} ecs create-cluster --cluster-name other >/dev/null && echo ok || echo failed
 done"""
-# It writes a line to its volume when it starts, and another when it is stopped in good order.
+# Writes a line to its volume when it starts, and another when it is stopped gracefully.
 DATABASE = "trap 'echo stopped >>/data/journal; exit' TERM; echo started >>/data/journal; sleep 9999 & wait"
 
 
@@ -178,7 +178,7 @@ class TestReboot:
             elb.delete_listener(ListenerArn=listener["ListenerArn"])
 
     def test_a_manager_that_only_sends_prevents_a_reboot(self, shop):
-        """The leader still hears it, and it lags by only a few entries."""
+        """The leader still receives its messages, and it lags by only a few entries."""
         node = next(node for node in reversed(shop.nodes) if shop.manager(node) is not shop.site.leader())
         node.run("nft", "table inet deaf { chain input { type filter hook input priority 0; tcp dport 4512 drop; }; }")
         try:

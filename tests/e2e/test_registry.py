@@ -26,7 +26,7 @@ OWN_NAME = "000000000000.dkr.ecr.us-east-1.amazonaws.com"
 
 
 class Hub:
-    """A lab in front of Debian's docker-registry, and clients of images, as people have them."""
+    """A lab in front of Debian's docker-registry, with ordinary registry clients."""
 
     def __init__(self, lab, directory):
         self.lab, self.directory = lab, directory
@@ -35,7 +35,7 @@ class Hub:
 
     @functools.cached_property
     def own(self):
-        """The login of who has any key of the lab, by the CLI."""
+        """Log in through the aws CLI, with the lab's default key."""
         done = subprocess.run(
             [harness.AWS, "--endpoint-url", self.lab.endpoint, "ecr", "get-login-password"], stdout=subprocess.PIPE, text=True,
             timeout=harness.HANG_S, check=True, env={"PATH": os.environ["PATH"], "AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab",
@@ -47,14 +47,14 @@ class Hub:
         return done.stderr if done.returncode else ""
 
     def login(self, name, password):
-        """The file that the login is in."""
+        """Return the file that stores the login."""
         file = self.directory / f"{name}.json"
         assert self.skopeo("login", "--tls-verify=false", "--authfile", file, "--username", "AWS", "--password-stdin", self.host,
                            input=password) == ""
         return file
 
     def push(self, login, name, layout=None):
-        """Why not, or ""."""
+        """Return the error message, or "" on success."""
         return self.skopeo("copy", "--dest-tls-verify=false", "--dest-authfile", login, layout or self.layout,
                            f"docker://{self.host}/{name}")
 
@@ -135,7 +135,7 @@ def test_policies_say_who_pushes_and_pulls(hub):
 
 
 def test_images_are_pulled_as_the_execution_role(hub):
-    """Also by ECR's own name, and by that of a manager that is down."""
+    """This also holds for ECR's own host name, and for that of a manager that is down."""
     iam, ecr = hub.lab.client(service="iam"), hub.lab.client(service="ecr")
     ecr.create_repository(repositoryName="job")
     assert hub.push(hub.own, "job:v1") == ""
@@ -153,7 +153,7 @@ def test_images_are_pulled_as_the_execution_role(hub):
     assert "--registry-auth" not in said  # It had a login.
     iam.attach_role_policy(RoleName="pulls", PolicyArn="arn:aws:iam::aws:policy/service-role/AmazonECSTaskExecutionRolePolicy")
     down = hub.lab.followers()[0]
-    address = hub.lab.managers()[down]["api"].replace(".1.1:", ".101.1:")  # Where it says that others reach it.
+    address = hub.lab.managers()[down]["api"].replace(".1.1:", ".101.1:")  # Its advertised address.
     hub.lab.cais("kill", down)
     define(hub, f"{address}/job:v1", executionRoleArn=role["Arn"])
     status, said = outcome()

@@ -1,4 +1,4 @@
-"""What a released version left is read by this one, and what people typed for it is still understood."""
+"""This version reads the data that released versions wrote, and still accepts their command lines."""
 import json
 import shutil
 

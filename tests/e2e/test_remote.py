@@ -1,4 +1,4 @@
-"""The operator works from another machine: by an endpoint and an access key, as far as policies allow."""
+"""The operator works from another machine, with an endpoint and an access key, as far as policies allow."""
 import base64
 import json
 import os
@@ -22,12 +22,12 @@ LAB = ("--workers", "3", "--runtime", "process")
 ECS = "arn:aws:ecs:us-east-1:000000000000:"
 NOBODY = "https://127.0.0.1:1"
 OUTSIDE = "10.9.0.1"
-# It says where its role's credentials are, and then that it is there.
+# Prints the URI of its role's credentials, and then a greeting.
 TALK = "echo $AWS_CONTAINER_CREDENTIALS_FULL_URI >&2; printf 'hello \\377\\n'; exec sleep 600"
 
 
 class Laptop:
-    """A machine without a manager, and somebody's key."""
+    """A machine that has an access key but no manager."""
 
     def __init__(self, home, endpoint, **variables):
         self.endpoint = endpoint
@@ -81,7 +81,7 @@ def key_of_user(lab, name, *statements, managed=None):
     if managed:
         iam.attach_user_policy(UserName=name, PolicyArn=f"arn:aws:iam::aws:policy/{managed}")
     key = iam.create_access_key(UserName=name)["AccessKey"]
-    lab.catch_up()  # Each manager judges calls by its own tables.
+    lab.catch_up()  # Each manager authorizes calls from its own tables.
     return key
 
 
@@ -97,7 +97,7 @@ def authority(lab):
 
 @pytest.fixture(scope="module")
 def laptop(lab, authority, tmp_path_factory):
-    """It asks a follower, by HTTPS."""
+    """Calls a follower over HTTPS."""
     return Laptop(tmp_path_factory.mktemp("home"), urls(lab, lab.followers()[0]), AWS_CA_BUNDLE=str(authority))
 
 
@@ -113,7 +113,7 @@ def admin(laptop, admin_key):
 
 @pytest.fixture(scope="module")
 def tasks(lab):
-    """The task of each service: `web` takes commands, and `bank` writes to a log group and has a role that allows all."""
+    """The task of each service: `web` allows exec, and `bank` writes to a log group and has a role that allows everything."""
     ecs, iam = lab.client(), lab.client(service="iam")
     role = iam.create_role(RoleName="all", AssumeRolePolicyDocument=policy(
         {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ecs-tasks.amazonaws.com"}}))["Role"]["Arn"]
@@ -166,7 +166,7 @@ def test_logs_and_commands_are_streams(lab, admin, tasks):
     assert {"task": tasks["web"], "container": "main", "stream": "stdout", "line": "hello \ufffd"} in lines
     assert "there is no task nothing" in admin.refusal("logs", "nothing")
 
-    much = os.urandom(70 << 10)  # More than may be on its way at once.
+    much = os.urandom(70 << 10)  # More than may be in flight at once.
     done = admin.run("exec", "web", "sh", "-c", "cat; echo bad >&2; exit 7", given=much)
     assert (done.returncode, done.stdout == much, done.stderr) == (7, True, "bad\n")
     assert admin.out("exec", "web", "echo", "plain", endpoint=lab.endpoint) == b"plain\n"
@@ -226,7 +226,7 @@ def test_a_denial_holds_for_the_beginning_of_an_id(lab, laptop, tasks):
 
 
 def field(number, value):
-    """A member of a message of proto/ask.proto that has a length."""
+    """Encode a length-delimited field of a message in proto/ask.proto."""
     length, left = b"", len(value)
     while left > 127:
         length, left = length + bytes([left & 127 | 128]), left >> 7
@@ -238,7 +238,7 @@ def framed(message):
 
 
 def said_in_session(lab, key, action, question, frames=b""):
-    """All that a manager answers to a client that sends these bytes in its session."""
+    """Return everything that a manager responds to a client that sends these bytes in its session."""
     host = lab.managers()[lab.leader()]["api"]
     body = json.dumps({"question": base64.b64encode(question).decode()})
     asked = botocore.awsrequest.AWSRequest("POST", f"http://{host}/", data=body, headers={
@@ -267,7 +267,7 @@ def test_a_session_ends_at_a_frame_that_is_too_long(lab, admin_key, tasks):
 
 def test_a_command_gets_no_frames_but_those_of_operators(lab, admin_key, tasks):
     command = field(1, tasks["web"].encode()) + field(7, field(1, b"head") + field(1, b"-n1"))
-    # The longest frame, with a Top.by of -1 in five bytes: packed anew it takes ten.
+    # The longest frame, with a Top.by of -1 in five bytes, which takes ten when it is encoded again.
     longest = field(1, field(1, b"x" * ((4 << 20) - 18)) + field(8, b"\x08\xff\xff\xff\xff\x0f"))
     assert len(longest) == 4 << 20
     assert b"still there" in said_in_session(lab, admin_key, "ExecInTask", command, framed(longest) + framed(field(4, b"still there\n")))
@@ -326,7 +326,7 @@ def test_keys_are_found_where_the_aws_command_has_them(lab, laptop, authority, a
 
 
 def test_one_rule_finds_the_cluster(lab, laptop, tmp_path):
-    """The user may do nothing, so a refusal shows that the endpoint was asked, and a list that the socket was."""
+    """The user has no permissions, so a refusal shows that the endpoint was used, and a list that the socket was."""
     nobody = laptop.having(key_of_user(lab, "nobody"))
     settings = tmp_path / "remote.conf"
     settings.write_text(f"endpoint = {NOBODY}, {nobody.endpoint}/\ndir = {lab.directory}\n")

@@ -40,7 +40,7 @@ class Site(managers.Managers):
         self.clock = self.path / "clock"
         self.clock.touch()
         self.now = int(time.time())
-        self.advance(HOUR_S)  # Certificates that are made on the real clock during the test are valid.
+        self.advance(HOUR_S)  # Certificates that are created on the real clock during the test are valid.
         self.environment = dict.fromkeys(("m1", "m2", "m3", "w9"), {
             "LD_PRELOAD": str(harness.CAIS.parent / "tests" / "libcrash_clock.so"), "TEST_CLOCK_FILE": str(self.clock), "no_proxy": "*"})
         self.more = ["--backup-schedule", "off", "--metrics-every-ms", 1000]

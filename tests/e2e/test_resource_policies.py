@@ -1,4 +1,4 @@
-"""The policies of repositories and secrets act. Key aliases and dashboards are stored."""
+"""The policies of repositories and secrets are enforced. Key aliases and dashboards are stored."""
 import hashlib
 import json
 import shutil

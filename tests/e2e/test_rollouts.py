@@ -1,4 +1,4 @@
-"""Deployments: one that cannot start is taken back, two in a row end with the last, and how Terraform follows one."""
+"""Deployments: one that cannot start is rolled back, the later of two wins, and Terraform can follow one."""
 import json
 import time
 
@@ -21,7 +21,7 @@ def call(lab, operation, **request):
 
 
 def register(lab, **changes):
-    """A new revision of the sample, with other members of its container."""
+    """Register a new revision of the sample, with these members of its container changed."""
     sample = json.loads(SAMPLE.read_text())
     sample["containerDefinitions"][0].update(changes)
     definition = lab.client().register_task_definition(**sample)["taskDefinition"]
@@ -42,7 +42,7 @@ def test_a_deployment_that_cannot_start_is_rolled_back_though_the_leader_dies(la
     wait_until("a completed first deployment",
                lambda: lab.service()["deployments"][0]["rolloutState"] == "COMPLETED")
     good = lab.service()
-    # Six failures: three at once, and three more after a while in which the leader dies.
+    # Six failures: three at once, and three more after a pause in which the leader dies.
     breaker = {"enable": True, "rollback": True, "thresholdConfiguration": {"type": "COUNT", "value": 6}}
     arn = call(lab, "UpdateService", service="web", taskDefinition=register(lab, **BROKEN),
                deploymentConfiguration={"deploymentCircuitBreaker": breaker})["service"]["currentServiceDeployment"]
@@ -116,7 +116,7 @@ def test_an_alarm_takes_a_deployment_back(lab):
 
 
 def health_check(script):
-    """As often as ECS allows, and one failure counts. A slow machine is no failure."""
+    """A check with ECS's shortest interval, for which one failure is enough. A slow machine does not fail it."""
     return {"command": ["CMD-SHELL", script], "interval": 5, "timeout": 60, "retries": 1}
 
 
@@ -130,7 +130,7 @@ def test_tasks_are_as_healthy_as_their_checks_say(lab):
     for shown in (first.raw, *first.raw["containers"]):
         assert shown["healthStatus"] == "HEALTHY", shown
 
-    # One turns unhealthy, and is replaced by another before it goes.
+    # One task turns unhealthy, and its replacement starts before it is stopped.
     sick, = lab.directory.glob(f"*/tasks/{first.id}/work")
     (sick / "sick").touch()
     wait_until("another task in its place", lambda: first.id not in {task.id for task in lab.tasks()})
@@ -138,7 +138,7 @@ def test_tasks_are_as_healthy_as_their_checks_say(lab):
     gone, = lab.client().describe_tasks(tasks=[first.id])["tasks"]
     assert (gone["healthStatus"], gone["stoppedReason"]) == ("UNHEALTHY", "Task failed container health checks")
 
-    # A deployment whose tasks never become healthy is taken back.
+    # A deployment whose tasks never become healthy is rolled back.
     breaker = {"enable": True, "rollback": True, "thresholdConfiguration": {"type": "COUNT", "value": 1}}
     arn = call(lab, "UpdateService", service="web",
                taskDefinition=register(lab, healthCheck=health_check("exit 1")),

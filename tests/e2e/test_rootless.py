@@ -1,4 +1,4 @@
-"""An ordinary user, within deploy/rootless: a lab there runs containers, and all of it ends with the command."""
+"""Inside deploy/rootless, an ordinary user's lab runs containers, and everything stops when the command exits."""
 import json
 import os
 import pathlib
@@ -19,7 +19,7 @@ TASKS = 2
 
 
 def start(*words, user=USER, **more):
-    """deploy/rootless as this user types it."""
+    """Start deploy/rootless as this user."""
     if os.geteuid() != user.pw_uid:
         more.update(user=user.pw_uid, group=user.pw_gid, extra_groups=[])
     return subprocess.Popen(
@@ -29,7 +29,7 @@ def start(*words, user=USER, **more):
 
 
 def run(*words, timeout=60, **more):
-    """Its status, what it printed, and what it complained of."""
+    """Return the exit status, the output and the error output."""
     with start(*words, **more) as process:
         out, problem = process.communicate(timeout=timeout)
     return process.returncode, out, problem
@@ -47,7 +47,7 @@ rootless = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
 
 
 def serve(lab):
-    """The quickstart's service, which also says something."""
+    """The quickstart's service, which also prints some output."""
     image = subprocess.run([IMAGE, pathlib.Path.home() / "image"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
     definition = json.loads(harness.SAMPLE.read_text())
     (container,) = definition["containerDefinitions"]
@@ -61,7 +61,7 @@ def serve(lab):
 
 
 def story():
-    """In there."""
+    """The part of the test that runs inside deploy/rootless."""
     check = ("worker", "--check", "--runtime", "runc", "--dir", pathlib.Path.home() / "worker")
     wait_until("a container can be started", lambda: harness.Lab.verb(*check).returncode == 0)
     up = lab_verb("up", *LAB)
@@ -78,7 +78,7 @@ def story():
 
 
 def lab_verb(*words):
-    """A verb as it is typed, with no word about where the lab is."""
+    """Run a command as a user types it, without naming the lab's directory."""
     done = harness.Lab.verb("lab", *words)
     assert done.returncode == 0, done.stderr
     return done.stdout

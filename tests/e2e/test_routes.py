@@ -1,4 +1,4 @@
-"""Machines find each other's tasks by themselves: on a segment, and through the overlay where a router is between them."""
+"""Machines set up routes to each other's tasks: directly on one segment, and through the overlay across a router."""
 import contextlib
 import ipaddress
 import json
@@ -17,7 +17,7 @@ from machines import address_of, inside
 
 AWSVPC = {"taskDefinition": "own", "networkConfiguration": {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}}}
 PROTOCOL = "202"
-# These two ask for the same subnet first.
+# These two have the same first choice of subnet.
 A, D = (1, 11), (1, 89)
 
 
@@ -77,7 +77,7 @@ def seen_as(site, *call, **more):
 
 
 def talks(site, caller, callee):
-    """The one awsvpc task reaches the other, as itself."""
+    """Check that one awsvpc task reaches the other, with its own source address."""
     assert seen_as(site, caller, callee, address_of(callee)) == address_of(caller)
 
 
@@ -127,7 +127,7 @@ def test_tasks_reach_each_other_as_themselves(site):
 
 @pytest.mark.parametrize("name", ["b", "c"])
 def test_who_calls_is_seen(site, name):
-    """Tasks are themselves at published ports, and machines and their bridge tasks are their gateways."""
+    """At published ports, awsvpc tasks keep their source address. Machines and their bridge tasks appear as their gateway."""
     a, other = site.machines["a"], site.machines[name]
     assert seen_as(site, site.own["a"], site.bridged[name], other.address, called_port=8080) == address_of(site.own["a"])
     assert seen_as(site, site.own["a"], other, other.address, port=8081) == address_of(site.own["a"])
@@ -182,7 +182,7 @@ def test_much_and_large_passes_the_overlay(site):
         other.bind(("", 5353))
         one.sendto(sent[:20000], (address_of(site.own["c"]), 5353))
         assert other.recv(65536) == sent[:20000]
-        other.settimeout(0.1)  # The first that must not be fragmented teaches its sender the way's MTU.
+        other.settimeout(0.1)  # The first packet that must not be fragmented teaches its sender the path MTU.
         assert wait_until("1,450 bytes arrive", lambda: one.sendto(sent[:1450], (address_of(site.own["c"]), 5353)) and other.recv(65536)) == sent[:1450]
 
 
@@ -204,7 +204,7 @@ def test_ways_outlive_agents_and_managers(site):
         wait_until("the overlay is taken up", lambda: c.agent.log().count("network.overlay_up") == 2)
         assert overlay_processes(c) == before
 
-        # Without managers the next agent makes anew what is gone, and a connection survives that.
+        # Without managers, the next agent recreates what is missing, and a connection survives that.
         c.agent.kill()
         c.run("sh", "-c", "ip link delete $(wg show interfaces); nft flush ruleset; ip rule flush protocol " + PROTOCOL)
         wait_until("wireguard-go has ended", lambda: not overlay_processes(c))
@@ -250,7 +250,7 @@ def test_who_asks_for_a_taken_subnet_gets_another_and_keeps_it(site):
 
 
 def test_two_workers_of_one_machine_have_their_own_ways(site):
-    """The second insists on the overlay, so it takes that to a neighbour too."""
+    """The second worker has `--overlay always`, so it uses the overlay even to a neighbour."""
     b = site.machines["b"]
     b.run("ip", "address", "add", "192.168.1.112/24", "dev", "eth0")
     second = b.worker("--overlay", "always", name="b2", address="192.168.1.112")
@@ -277,7 +277,7 @@ def test_a_node_without_containers_reaches_tasks(site):
     gateway = str(subnet_of(site, "node")[1])
     for task in (site.own["a"], site.own["c"]):
         assert seen_as(site, node, task, address_of(task)) == gateway
-    node.agent.stop()  # Its HAProxy serves on.
+    node.agent.stop()  # Its HAProxy keeps serving.
     assert seen_as(site, node, site.own["a"], address_of(site.own["a"])) == gateway
 
 

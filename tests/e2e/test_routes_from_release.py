@@ -1,4 +1,4 @@
-"""Two machines have one subnet from before subnets were agreed. The upgrade stops nothing, and one of them moves when it is empty."""
+"""An older release gave two machines the same subnet. The upgrade stops no task, and one changes subnet once it is empty."""
 import ipaddress
 import json
 
@@ -21,7 +21,7 @@ def test_a_contested_subnet_is_given_up_when_its_tasks_have_ended(tmp_path):
         pytest.skip(missing)
     old = released.program("0.1.0")
     with machines.Machines(tmp_path) as site:
-        a, b = site.machine("a", number=11), site.machine("b", number=89)  # Their addresses lead to the same subnet.
+        a, b = site.machine("a", number=11), site.machine("b", number=89)  # Their addresses map to the same subnet.
         (manager,) = site.managers(a, program=old)
         site.workers(a, b)
         site.client().register_task_definition(family="web", networkMode="awsvpc", containerDefinitions=[

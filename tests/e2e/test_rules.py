@@ -19,7 +19,7 @@ JOB = {"TaskDefinitionArn": "job"}
 
 
 class Endpoint(http.server.BaseHTTPRequestHandler):
-    """/stalls never answers, /later answers 503 at first, and /gone 404."""
+    """/stalls never responds, /later returns 503 at first, and /gone returns 404."""
 
     def do_PUT(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -75,7 +75,7 @@ def hook(events, name, url, **more):
 
 
 class Queue:
-    """One that rules may send to."""
+    """A queue that rules may send to."""
 
     def __init__(self, lab, name):
         self.sqs, self.messages, self.arn = lab.client(service="sqs"), [], f"arn:aws:sqs:us-east-1:000000000000:{name}"
@@ -83,7 +83,7 @@ class Queue:
         self.url = self.sqs.create_queue(QueueName=name, Attributes={"Policy": policy, "VisibilityTimeout": "600"})["QueueUrl"]
 
     def bodies(self):
-        """All that have come so far."""
+        """Return the bodies of all messages received so far."""
         while more := self.sqs.receive_message(QueueUrl=self.url, MaxNumberOfMessages=10, MessageAttributeNames=["All"]).get("Messages"):
             self.messages += more
         return [json.loads(message["Body"]) for message in self.messages]

@@ -1,4 +1,4 @@
-"""Requests for S3 go on to the operator's store, as far as policies allow them."""
+"""S3 requests are forwarded to the operator's store, if policies allow them."""
 import hashlib
 import hmac
 import http.client
@@ -23,7 +23,7 @@ from harness import wait_until
 pytestmark = object_store.needed
 
 LARGE_MB = 200
-MORE_KB = 64 << 10  # What a manager may take meanwhile: far more than it needs, and far less than the body.
+MORE_KB = 64 << 10  # Extra memory that a manager may use: far more than it needs, and far less than the body.
 
 
 def may_read(bucket):
@@ -85,7 +85,7 @@ def test_a_task_reads_its_bucket_and_nothing_else(lab, s3):
 
 
 def environment_task(lab, family, role, key):
-    """Run a task that succeeds if this file has the soup. Returns its description once it has stopped."""
+    """Run a task that succeeds if this environment file sets MENU=soup. Return its description once it has stopped."""
     lab.client().register_task_definition(family=family, executionRoleArn=role, containerDefinitions=[{
         "name": "web", "image": "x", "memory": 64, "command": ["/bin/sh", "-c", '[ "$MENU $PRICE" = "soup 5" ]'],
         "environment": [{"name": "PRICE", "value": "5"}],
@@ -110,9 +110,9 @@ def test_environment_files_come_from_the_store(lab, s3):
         assert task["containers"][0].get("exitCode") == 0, task
     s3.put_object(Bucket="ready", Key="a b/ü+%41.env", Body=b"MENU=salad")
     task = environment_task(lab, "environment", may, "a b/ü+%41.env")
-    assert task["containers"][0].get("exitCode") == 1, task  # It is read anew.
+    assert task["containers"][0].get("exitCode") == 1, task  # The file is read again.
     holders = subprocess.run(["grep", "-rl", "salad", lab.directory], stdout=subprocess.PIPE, text=True).stdout.split()
-    assert {pathlib.Path(path).name for path in holders} <= {"spec"}  # Where the task's other variables are, too.
+    assert {pathlib.Path(path).name for path in holders} <= {"spec"}  # That file also holds the task's other variables.
     for role, key, why in ((may_not, "a b/ü+%41.env", "AccessDenied: "), (may, "none.env", "NoSuchKey: "),
                            (may, "large.env", "it is too large")):
         task = environment_task(lab, "environment", role, key)
@@ -131,7 +131,7 @@ def test_a_role_that_was_made_a_moment_ago_reads_its_file(lab, s3, tmp_path):
         iam.put_role_policy(RoleName=name, PolicyName="look", PolicyDocument=json.dumps(may_read("ready")))
         (task,) = ecs.run_task(taskDefinition="quick", overrides={"executionRoleArn": role})["tasks"]
         told = tmp_path / harness.Task(task).id
-        assert wait_until("it has run", told.read_text) == "soup\n"  # A read of the API would have the manager commit.
+        assert wait_until("it has run", told.read_text) == "soup\n"  # An API read would make the manager commit.
 
 
 @test_firelens.pytestmark
@@ -148,14 +148,14 @@ def test_objects_are_kept_as_they_were_sent(s3):
     s3.create_bucket(Bucket="kept")
     body = os.urandom(17 << 20)
     key = "a b/ü+&=?#%.txt"
-    s3.upload_fileobj(io.BytesIO(body), "kept", key, ExtraArgs={"Metadata": {"who": "ann"}, "ContentType": "text/x-any"})  # In parts.
+    s3.upload_fileobj(io.BytesIO(body), "kept", key, ExtraArgs={"Metadata": {"who": "ann"}, "ContentType": "text/x-any"})  # A multipart upload.
     head = s3.head_object(Bucket="kept", Key=key)
     assert (head["ContentLength"], head["ContentType"], head["Metadata"]) == (len(body), "text/x-any", {"who": "ann"})
     assert s3.get_object(Bucket="kept", Key=key, Range="bytes=1000-1999")["Body"].read() == body[1000:2000]
     s3.copy_object(Bucket="kept", Key="copy", CopySource={"Bucket": "kept", "Key": key})
     assert s3.get_object(Bucket="kept", Key="copy")["Body"].read() == body
     policy = s3.head_object(Bucket="kept", Key="copy")["ResponseMetadata"]["HTTPHeaders"]["content-security-policy"]
-    assert policy.startswith("sandbox ") and "allow-same-origin" not in policy  # A page of a user's cannot use the console's key.
+    assert policy.startswith("sandbox ") and "allow-same-origin" not in policy  # A user's page cannot use the console's key.
     page = s3.list_objects_v2(Bucket="kept", Delimiter="/")
     assert ([each["Key"] for each in page["Contents"]], page["CommonPrefixes"]) == (["copy"], [{"Prefix": "a b/"}])
     gone = s3.delete_objects(Bucket="kept", Delete={"Objects": [{"Key": key}, {"Key": "copy"}]})
@@ -177,7 +177,7 @@ def test_a_large_object_takes_no_memory(lab, s3, tmp_path):
             sent.update(piece)
             file.write(piece)
     (manager,) = lab.managers().values()
-    pathlib.Path(f"/proc/{manager['pid']}/clear_refs").write_text("5")  # Begin the peak anew.
+    pathlib.Path(f"/proc/{manager['pid']}/clear_refs").write_text("5")  # Reset the peak RSS.
     before = peak_kb(manager["pid"])
     with open(tmp_path / "large", "rb") as file:
         s3.put_object(Bucket="ready", Key="large", Body=file)
@@ -194,7 +194,7 @@ class ChunksSigned(botocore.auth.S3SigV4Auth):
         return "STREAMING-AWS4-HMAC-SHA256-PAYLOAD"
 
     def body(self, request, chunks):
-        """The signed chunks, of which each signature covers the one before."""
+        """Return the signed chunks. Each signature covers the previous one."""
         date = request.context["timestamp"]
         key = f"AWS4{self.credentials.secret_key}".encode()
         for step in (date[:8], self._region_name, self._service_name, "aws4_request"):
@@ -227,7 +227,7 @@ def test_chunks_are_checked_by_their_signatures(lab, s3):
 
     assert put("whole")[0] == 200
     assert s3.get_object(Bucket="ready", Key="whole")["Body"].read() == b"".join(chunks)
-    for number in range(50):  # The store may be at any point then.
+    for number in range(50):  # The store may be at any stage when the request fails.
         status, text = put(f"changed/{number}", lambda body: body.replace(b"the end", b"the odd"))
         assert (status, b"<Code>SignatureDoesNotMatch</Code>" in text) == (403, True), text
     assert "Contents" not in s3.list_objects_v2(Bucket="ready", Prefix="changed/")

@@ -1,4 +1,4 @@
-"""What a store behind Cais is told of a body that Cais has read, and maybe written anew."""
+"""The headers that the S3 store receives for a body that Cais has parsed, and possibly rewritten."""
 import base64
 import hashlib
 import http.server
@@ -10,7 +10,7 @@ import harness
 
 
 class Store(http.server.BaseHTTPRequestHandler):
-    """Takes whatever it is told, and remembers it."""
+    """Accepts and records every request."""
     protocol_version = "HTTP/1.1"
     told = []
 
@@ -61,5 +61,5 @@ def md5_of(body):
 
 
 def say_md5(request, **_):
-    """As older SDKs do."""
+    """Send the body's MD5, as older SDKs do."""
     request.headers["Content-MD5"] = md5_of(request.data)

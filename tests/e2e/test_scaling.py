@@ -1,4 +1,4 @@
-"""A service follows its load: out while its tasks are busy, and back in when they are idle, though the leader dies."""
+"""A service scales out while its tasks are busy and back in when they are idle, though the leader dies."""
 import datetime
 import time
 from zoneinfo import ZoneInfo
@@ -24,7 +24,7 @@ def test_a_service_is_scaled_by_the_clock_though_the_leader_dies(lab):
     scaling.register_scalable_target(**WEB, MinCapacity=0, MaxCapacity=1)
 
     def put_ahead():
-        """A time that has passed when the manager gets it never comes."""
+        """An action never runs if its time has passed when the manager receives it."""
         due = int(time.time()) + 4
         at = f"at({datetime.datetime.fromtimestamp(due, ZoneInfo('Asia/Tokyo')):%Y-%m-%dT%H:%M:%S})"
         scaling.put_scheduled_action(**WEB, ScheduledActionName="soon", Schedule=at, Timezone="Asia/Tokyo",

@@ -1,4 +1,4 @@
-"""Slow answers show in a load balancer's metrics and access log, and an alarm on their 95th percentile adds tasks."""
+"""Slow responses show in a load balancer's metrics and access log, and an alarm on their 95th percentile adds tasks."""
 import datetime
 import os
 import re

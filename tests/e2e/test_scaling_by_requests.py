@@ -1,4 +1,4 @@
-"""A service behind a load balancer follows the requests that it gets: out while there are many, and back in afterwards."""
+"""A service behind a load balancer scales out while it gets many requests, and back in afterwards."""
 import re
 import urllib.request
 
@@ -18,7 +18,7 @@ def resource_label(lab):
 
 
 def metric(lab, name, more=""):
-    """The leader's figure for the service's target group."""
+    """Return the leader's value for the service's target group."""
     balancer, _, group = resource_label(lab).partition("/targetgroup/")
     line = f'cais_target_group_{name}{{load_balancer="{balancer}",target_group="targetgroup/{group}"{more}}} '
     with urllib.request.urlopen(f"http://{lab.managers()[lab.leader()]['api']}/metrics", timeout=harness.HANG_S) as answer:
@@ -42,7 +42,7 @@ def test_a_service_follows_its_requests(lab):
     assert re.fullmatch(r"policy asked: ALBRequestCountPerTarget is [\d.]+ a minute, and the target 600.0 a minute",
                         newest["Cause"]), newest
 
-    least = traffic.answered * 0.95  # A process of HAProxy that is replaced takes its last counts with it.
+    least = traffic.answered * 0.95  # The last counts of a replaced HAProxy process are lost.
     wait_until("the last answers are counted", lambda: metric(lab, "responses_total", ',code="2xx"') >= least)
     assert metric(lab, "requests_total") >= least
     assert metric(lab, "responses_total", ',code="5xx"') == metric(lab, "connection_errors_total") == 0

@@ -1,4 +1,4 @@
-"""Secrets that the managers keep: put by the clients of AWS Secrets Manager, and given to tasks that name them."""
+"""Managers store secrets from AWS Secrets Manager's clients, and pass them to the tasks that reference them."""
 import hashlib
 import json
 import urllib.request
@@ -30,13 +30,13 @@ def register(lab, family, value_from):
 
 
 def told_by(lab, task):
-    """The digest that a task printed of its variable; None: nothing yet."""
+    """Return the digest that a task printed of its variable, or None if there is none yet."""
     said = lab.verb("logs", task.id, "--dir", lab.directory).stdout.split()
     return said[0] if said else None
 
 
 def wait_told(lab, service, count, text):
-    """`count` tasks run, and each was given this text."""
+    """Wait until `count` tasks run, each of which received this value."""
     def told():
         tasks = lab.tasks(service=service)
         return tasks if len(tasks) == count and all(
@@ -45,7 +45,7 @@ def wait_told(lab, service, count, text):
 
 
 def run_to_its_end(ecs, family):
-    """What became of a task that can not start."""
+    """Return the outcome of a task that cannot start."""
     arn = ecs.run_task(taskDefinition=family)["tasks"][0]["taskArn"]
 
     def ended():
@@ -62,7 +62,7 @@ def test_a_service_gets_the_value_of_its_deployment(lab):
     leader = lab.leader()
     lab.cais("kill", leader)
     lab.aws("put-secret-value", "--secret-id", "prod/db", "--secret-string", "second", service="secretsmanager")
-    assert {t.id for t in wait_told(lab, "web", 3, "first")} == {t.id for t in before}  # What runs keeps what it has.
+    assert {t.id for t in wait_told(lab, "web", 3, "first")} == {t.id for t in before}  # Running tasks keep the old value.
     lab.aws("update-service", "--service", "web", "--force-new-deployment")
     wait_told(lab, "web", 3, "second")
     lab.cais("start", leader)
@@ -113,7 +113,7 @@ def test_a_task_without_its_secret_says_what_to_do(lab):
 
 
 def test_what_terraform_does_to_a_secret(lab):
-    """In its provider's order, with the tokens and members that it sends."""
+    """Replays the provider's calls in order, with the tokens and members that it sends."""
     secrets = lab.client(service="secretsmanager")
     made = secrets.create_secret(Name="tf", Description="", ForceOverwriteReplicaSecret=False, Tags=[],
                                  ClientRequestToken="terraform-20260801000000000000000001")

@@ -1,6 +1,7 @@
-"""A database's task is reached by the tasks of one group alone, in a lab with containers, also while agents are dead.
+"""In a lab with containers, only the tasks of one security group reach a database, even while agents are dead.
 
-The story has a network and a /run of its own."""
+The test has its own network and its own /run.
+"""
 import ipaddress
 import json
 import pathlib
@@ -20,7 +21,7 @@ LISTENER, DNS = 8080, 5353
 
 
 def curl(task, address, patience_s):
-    """The exit code of a call from a task, or (None) from the machine."""
+    """Return the exit code of a call from a task or, for None, from the machine."""
     spaces = pathlib.Path("/run/cais").glob(f"*/{task['taskArn'].rsplit('/', 1)[1]}/namespaces/*") if task else []
     entering = [word for space in spaces for word in ("nsenter", f"--net={space}")]
     return subprocess.run([*entering, "curl", "-so", "/dev/null", "--connect-timeout", str(patience_s), f"http://{address}/"], timeout=harness.HANG_S).returncode
@@ -65,7 +66,7 @@ def guard_the_database(lab, image):
     closed = lab.cais("open", "db", check=False)
     assert closed.returncode == 1 and f"--group-id {db} --protocol tcp --port 80 --source-group sg-0ca15" in closed.stderr
     assert not lab.client(service="elbv2").describe_load_balancers()["LoadBalancers"]
-    wait_reached(strangers[0], address_of(strangers[1]))  # The default group lets in its own.
+    wait_reached(strangers[0], address_of(strangers[1]))  # The default group admits its own members.
     assert all(is_dropped(client, address_of(strangers[1])) for client in clients)
 
     for worker in lab.workers():

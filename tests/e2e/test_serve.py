@@ -1,4 +1,4 @@
-"""A new user's mistakes with `cais lab serve` and `cais run`: each is explained, and leaves nothing behind."""
+"""A new user's errors with `cais lab serve` and `cais run`: each is explained, and leaves nothing behind."""
 import concurrent.futures
 import json
 import re

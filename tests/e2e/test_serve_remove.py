@@ -1,4 +1,4 @@
-"""`cais services remove` takes along what `cais lab serve` created, and nothing else."""
+"""`cais services remove` also deletes what `cais lab serve` created, and nothing else."""
 import json
 
 import pytest

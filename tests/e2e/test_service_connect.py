@@ -35,7 +35,7 @@ def running(ecs, service, count):
 
 
 def ask(container, url, timeout=harness.HANG_S):
-    """What the container hears from there, by its own files and network; or the error."""
+    """Return the response or error that the container gets from that URL, using its own files and network."""
     return subprocess.run(["nsenter", "-t", container["runtimeId"], "-m", "-n", "/bin/wget", "-qO-", url], env={"PATH": os.environ["PATH"]},
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=timeout).stdout.strip()
 
@@ -46,7 +46,7 @@ def proxies(task):
 
 
 def networks(lab):
-    """Of the server and of its client: the server's security group lets in the client's alone."""
+    """The networks of the server and its client. The server's security group admits only the client's."""
     ec2 = lab.client(service="ec2")
     web, front = (ec2.create_security_group(GroupName=name, Description=name)["GroupId"] for name in ("web", "front"))
     ec2.authorize_security_group_ingress(GroupId=web, IpPermissions=[
@@ -79,7 +79,7 @@ def begin(lab, image):
     for container in front["containers"] + twins["containers"]:
         assert ask(container, "http://db/") == "stored"
         assert "refused" in ask(container, "http://db:81/")
-    with pytest.raises(subprocess.TimeoutExpired):  # Filters drop.
+    with pytest.raises(subprocess.TimeoutExpired):  # The filter drops the packets.
         ask(twins["containers"][0], "http://web/", timeout=1)
     return front
 

@@ -1,4 +1,4 @@
-"""Three machines are set up by the words of docs/guides/first-cluster.md; then `cais setup` is run again, and given what it must refuse.
+"""Three machines are set up as in docs/guides/first-cluster.md. Then `cais setup` is run again, and with invalid input.
 
 The machines have no systemd, and apt-get only puts the program in place: tests/vm/package has both for real.
 """
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.skipif(machines.missing() is not None, reason=str(machi
 
 
 def clean_environment():
-    """The start of a command. What `cais setup` starts gets none of these variables, as a unit would not."""
+    """A command prefix. Like a systemd unit, what `cais setup` starts inherits none of these variables."""
     return ["env", "-i", *(f"{name}={value}" for name, value in harness.passed_on().items() if not name.endswith(("LOST_MS", "TIMEOUT_MS")))]
 
 

@@ -11,11 +11,11 @@ from traffic import Traffic
 
 PORT = 8080
 LOOKS = 3000
-CANARY = 10.0  # Percent. Measured by so many looks it is within four standard deviations, 2.2 %, but for once in 16,000.
+CANARY = 10.0  # Percent. LOOKS requests measure it to within four standard deviations, 2.2 %, except once in 16,000 runs.
 
 
 class Shop:
-    """The service "web", which began as a rolling one, with what it needs to shift traffic."""
+    """The service "web", created with rolling deployments, and the resources that it needs to shift traffic."""
 
     def __init__(self, lab):
         self.lab = lab
@@ -40,7 +40,7 @@ class Shop:
         wait_until("all nodes serve", lambda: self.versions() == {"1": 100})
 
     def deploy(self, version, *stages, **configuration):
-        """Roll out tasks that answer with this version, with a pause at each of the stages."""
+        """Roll out tasks that respond with this version, with a pause at each of the stages."""
         known = call(self.lab, "DescribeTaskDefinition", taskDefinition="web")["taskDefinition"]["containerDefinitions"][0]
         known["environment"] = [{"name": "VERSION", "value": version}]
         call(self.lab, "RegisterTaskDefinition", family="web", containerDefinitions=[known])
@@ -51,7 +51,7 @@ class Shop:
             deploymentConfiguration={"bakeTimeInMinutes": 0, "lifecycleHooks": pause_at(*stages), **configuration})
 
     def versions(self, count=100, **headers):
-        """Which versions answer, by the number of answers."""
+        """Count the responses from each version."""
         connection, found = http.client.HTTPConnection(*self.address, timeout=HANG_S), collections.Counter()
         for _ in range(count):
             connection.request("GET", "/", headers=headers)
@@ -60,11 +60,11 @@ class Shop:
         return found
 
     def only(self, version):
-        """Nodes follow within a moment."""
+        """Wait until only this version responds. Load balancer nodes lag slightly."""
         wait_until(f"only version {version} answers", lambda: set(self.versions()) == {version})
 
     def weights(self):
-        """Of the production rule, by target group."""
+        """Return the production rule's weights, by target group."""
         action = self.elb.describe_rules(RuleArns=[self.rule])["Rules"][0]["Actions"][0]
         weights = {group["TargetGroupArn"]: group["Weight"] for group in action["ForwardConfig"]["TargetGroups"]}
         return [weights[group] for group in self.groups]

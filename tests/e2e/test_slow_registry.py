@@ -1,4 +1,4 @@
-"""A registry that takes its time: whoever waits for it is told how far it is."""
+"""The progress of a pull from a slow registry is reported."""
 import os
 import re
 import socket
@@ -16,7 +16,7 @@ BEFORE_PAUSE = 4_000_000
 
 
 class PausingLink:
-    """A way to a server on loopback: of each answer 4 MB come, and the rest once it is released."""
+    """A proxy to a server on loopback. It forwards 4 MB of each response, and the rest once it is released."""
 
     def __init__(self, to):
         self.to = to
@@ -78,7 +78,7 @@ def watch_it_come(lab, link, image):
         tasks = ecs.describe_tasks(tasks=arns)["tasks"]
         return [(task["lastStatus"], task["containers"][0].get("reason")) for task in tasks]
 
-    told = "Pulling image: 5 of 10 MB"  # One of them is busybox, which is there.
+    told = "Pulling image: 5 of 10 MB"  # 1 MB of that is busybox, which is already present.
     wait_until(told, lambda: reasons() == [("PENDING", told)] * 2)
     listed = lab.verb("images", "list", "--dir", lab.directory / "w1").stdout
     assert re.search(f"^{image}  {told}", listed, re.MULTILINE), listed

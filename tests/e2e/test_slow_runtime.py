@@ -1,4 +1,4 @@
-"""An OCI runtime that takes its time, or hangs: its task is looked after all the same."""
+"""A task is still supervised while its OCI runtime is slow or hangs."""
 import os
 import shutil
 
@@ -10,7 +10,7 @@ from harness import wait_until
 
 pytestmark = pytest.mark.skipif(harness.no_containers() is not None, reason=str(harness.no_containers()))
 
-# Like the real one, but that it hangs at a verb while there is a file of that name, and outlives what it has started.
+# Wraps the real runtime. It hangs at a command while a file of that name exists, and outlives what it has started.
 RUNTIME = """#!/bin/sh
 for verb in run exec; do
     case " $* " in *" $verb --detach "*) test -e {dir}/$verb && echo $$ >{dir}/hangs && exec sleep 600 ;; esac
@@ -79,7 +79,7 @@ def test_a_check_that_hangs_holds_up_nothing(slow):
     log = slow.lab.directory / "w1" / "tasks" / slow.wait(arn, "RUNNING").id / "main.stdout.log"
     written = log.stat().st_size
     wait_until("its log goes on", lambda: log.stat().st_size > written)
-    os.kill(runtime, 0)  # While that hangs still.
+    os.kill(runtime, 0)  # The runtime is still hanging.
     slow.ecs.stop_task(task=arn)
     container = slow.wait(arn, "STOPPED").raw["containers"][0]
     assert container["exitCode"] == 5
@@ -97,7 +97,7 @@ def test_a_start_that_hangs_can_be_stopped(slow):
 
 
 def test_a_runtime_that_starts_nothing_is_told(fresh_lab, tmp_path, monkeypatch):
-    """Not by the tasks that fail: before there is one."""
+    """The problem is reported before any task has failed."""
     runtime = tmp_path / "runtime"
     runtime.write_text("#!/bin/sh\necho '{\"msg\":\"no such luck\"}' >log\nexit 1\n")
     runtime.chmod(0o755)

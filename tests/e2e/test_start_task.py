@@ -1,4 +1,4 @@
-"""StartTask: the user names the container instances, and the scheduler is not asked."""
+"""StartTask: the user names the container instances, and the scheduler is bypassed."""
 import json
 
 from harness import SAMPLE, wait_until

@@ -1,4 +1,4 @@
-"""SIGSTOP of the leader for ten seconds: when it wakes it finds out that it leads no more."""
+"""SIGSTOP of the leader for ten seconds: when it resumes, it learns that it is no longer the leader."""
 import time
 
 from harness import Writers, on_every_manager, wait_until

@@ -59,7 +59,7 @@ def test_a_damaged_entry_is_named(filled):
     wait_until("the lab knows", lambda: filled.managers()["m3"]["state"] == "dead")
     path = data_of(filled, "m3")
     whole = path.read_bytes()
-    # In the tables too: what is said first is the entry.
+    # This also damages the tables, but the log entry is reported first.
     path.write_bytes(whole.replace(b"kept-19", b"kept-1X"))
     done = check(filled, "m3")
     assert done.returncode == 1

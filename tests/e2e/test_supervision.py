@@ -1,4 +1,4 @@
-"""What is promised of running tasks while their agent, all managers or the way to them is gone."""
+"""The guarantees for running tasks while their agent or all managers are down or unreachable."""
 import time
 
 from harness import Task, processes_of_tasks, wait_until, worker_of
@@ -12,7 +12,7 @@ WAITS = f"while [ ! -e end ]; do i=$((i + 1)); echo $i; sleep 0.05; done; exit {
 
 
 def run_waiting(lab, count):
-    """Tasks by themselves, each until a file `end` is in its directory."""
+    """Start standalone tasks, each of which runs until a file `end` is in its directory."""
     ecs = lab.client()
     ecs.create_cluster()
     ecs.register_task_definition(family="waiting", containerDefinitions=[
@@ -29,7 +29,7 @@ def described(lab, arns):
 
 
 def end(lab, tasks):
-    """Let them end, and wait until the last of their processes has."""
+    """Let the tasks exit, and wait for their last process."""
     for task in tasks:
         work, = lab.directory.glob(f"*/tasks/{task.id}/work")
         (work / "end").touch()
@@ -42,7 +42,7 @@ def exits(lab, tasks):
 
 
 def lines_of(lab, task):
-    """How many lines it has written; each is its own number, so none is missing."""
+    """Return how many lines the task has written. Each line holds its own number, which shows that none is missing."""
     log, = lab.directory.glob(f"*/tasks/{task.id}/main.stdout.log")
     lines = log.read_text().splitlines()
     assert lines == [str(number) for number in range(1, len(lines) + 1)]
@@ -86,7 +86,7 @@ def test_a_worker_that_was_cut_off_obeys_when_it_is_back(lab):
     lost = {task.id for task in old if task.worker == old[0].worker}
     lab.cais("cut", victim, "*")
     wait_until("its tasks are replaced", lambda: lost.isdisjoint(task.id for task in lab.tasks()))
-    assert old[0].answers()  # It does not know yet.
+    assert old[0].answers()  # Its worker does not know yet that it was replaced.
     lab.wait_serving(2)
     lab.cais("heal")
     wait_until("what was replaced is stopped", lambda: not lost & processes_of_tasks().keys())

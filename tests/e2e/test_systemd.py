@@ -1,4 +1,4 @@
-"""Workers on a machine whose first process is systemd: it takes neither limits nor tasks away from them."""
+"""On a machine that runs systemd, systemd neither removes a worker's limits nor kills its tasks."""
 import pathlib
 import re
 import subprocess
@@ -32,7 +32,7 @@ def systemctl(*words):
 
 
 def place(ecs, image="busybox"):
-    """A task that runs until it is stopped: its id, once it runs."""
+    """Start a task that runs until it is stopped, and return its id once it runs."""
     ecs.create_cluster()
     ecs.register_task_definition(family="one", cpu="256", memory="64", networkMode="host", containerDefinitions=[
         {"name": "main", "image": image, "command": ["/bin/sh", "-c", "exec sleep 600"]}])
@@ -71,7 +71,7 @@ def cluster(tmp_path):
 
 @pytest.fixture
 def service(cluster):
-    """Starts a worker as deploy/ has it, with these flags."""
+    """Starts a worker as configured in deploy/, with these flags."""
     path = pathlib.Path("/run/systemd/system") / SERVICE
 
     def start(runtime, more):

@@ -1,4 +1,4 @@
-"""Tags reach the tasks: a service's own, and ECS's that tell of which cluster and service a task is."""
+"""Tasks get their service's tags, and the ECS-managed tags that name their cluster and service."""
 from harness import SAMPLE
 
 LAB = ("--workers", "3")
@@ -18,7 +18,7 @@ def test_tasks_get_tags(lab):
     first = lab.wait_serving(2)
     assert tags_of(lab, *(task.arn for task in first)) == [managed | {"owner": "ops"}] * 2
 
-    # Of those that start from now on.
+    # The change applies only to tasks that start from now on.
     lab.aws("update-service", "--service", "web", "--propagate-tags", "TASK_DEFINITION", "--desired-count", "3")
     (new,) = {task.arn for task in lab.wait_serving(3)} - {task.arn for task in first}
     assert tags_of(lab, new, first[0].arn) == [managed | {"team": "quay"}, managed | {"owner": "ops"}]

@@ -1,4 +1,4 @@
-"""A program in a task finds credentials of its role and the API, as on ECS, and may do what the role may."""
+"""As on ECS, a program in a task finds its role's credentials and the API, and has the role's permissions."""
 import json
 import re
 import subprocess
@@ -16,7 +16,7 @@ MAY = {"Version": "2012-10-17", "Statement": [
     {"Effect": "Allow", "Action": ["ecs:ListClusters", "ecs:DescribeClusters"], "Resource": "*"},
     {"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"Bool": {"aws:SecureTransport": "false"}}}]}
 
-# What a task runs. Debian's botocore is older than AWS_ENDPOINT_URL, so it is told.
+# The task's program. Debian's botocore is older than AWS_ENDPOINT_URL, so the endpoint is passed explicitly.
 PROGRAM = """
 import http.client, os, socket, urllib.parse
 import boto3, botocore.auth, botocore.awsrequest, botocore.config, botocore.exceptions, botocore.httpsession
@@ -121,14 +121,14 @@ def test_a_process_has_its_role(lab):
     ends_well(lab, run(lab, "plain"))
 
 
-# Keeps the answer from $1 in the file $2. Python would take longer to start than the leader takes to commit.
+# Saves the response from $1 in the file $2. Python would take longer to start than the leader takes to commit.
 QUICK_GET = r"""url=${1#http://}; host=${url%%/*}
 exec 3<>"/dev/tcp/${host%:*}/${host#*:}"
 printf 'GET /%s HTTP/1.0\r\nHost: %s\r\n\r\n' "${url#*/}" "$host" >&3
 cat <&3 >"$2.new" && mv "$2.new" "$2"
 """
 ASKED_FIRST = {"credentials": ("$AWS_CONTAINER_CREDENTIALS_FULL_URI", "AccessKeyId"),
-               "protection": ("$ECS_AGENT_URI/task-protection/v1/state", "TASK_NOT_VALID")}  # It is known, and of no service.
+               "protection": ("$ECS_AGENT_URI/task-protection/v1/state", "TASK_NOT_VALID")}  # The task is known, but belongs to no service.
 
 
 @pytest.mark.parametrize("name", ASKED_FIRST)
@@ -141,10 +141,10 @@ def test_a_task_is_known_from_its_first_moment(lab, tmp_path, name):
         "command": ["/bin/bash", "-c", f'set -- "{url}" "{tmp_path}/$CAIS_TASK_ID"; {QUICK_GET}']}])
     for _ in range(3):
         told = tmp_path / ecs.run_task(taskDefinition=name)["tasks"][0]["taskArn"].rpartition("/")[2]
-        assert wanted in wait_until("it was answered", told.read_text)  # A read of the API would have the leader commit.
+        assert wanted in wait_until("it was answered", told.read_text)  # An API read would make the leader commit.
 
 
-# Of docs/reference/api-coverage.md, whose tables are the program's: how requests to each service are signed, and name their operation.
+# For each service in docs/reference/api-coverage.md, which matches the program: how requests are signed and name their operation.
 SERVICES = {
     "ECS": ("ecs", "AmazonEC2ContainerServiceV20141113."), "Secrets Manager": ("secretsmanager", "secretsmanager."),
     "Systems Manager: parameters": ("ssm", "AmazonSSM."),
@@ -165,7 +165,7 @@ SERVICES = {
 
 
 def operations():
-    """All that Cais serves, as (signing name, target), and what only an operator may ask."""
+    """Return all operations that Cais serves, as (signing name, target), including those that only an operator may call."""
     served = []
     for section in (harness.ROOT / "docs" / "reference/api-coverage.md").read_text().split("\n## ")[1:]:
         heading, names = section.split("\n\n")[:2]
@@ -201,7 +201,7 @@ def test_a_task_goes_on_while_the_leader_is_killed(lab):
 
 
 def listeners():
-    """The ports at which anybody on this machine listens, the lab's managers and workers among them."""
+    """Return all listening ports on this machine, including those of the lab's managers and workers."""
     said = subprocess.run(["ss", "-H", "-l", "-t", "-n"], stdout=subprocess.PIPE, text=True, check=True).stdout
     return sorted({int(line.split()[3].rpartition(":")[2]) for line in said.splitlines()})
 

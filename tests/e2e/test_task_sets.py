@@ -7,7 +7,7 @@ OF_WEB = ("--cluster", "default", "--service", "web")
 
 
 def task_sets(lab, *ids):
-    # The CLI asks for --task-sets, which ECS does not.
+    # The CLI requires --task-sets, though ECS does not.
     return lab.aws("describe-task-sets", *OF_WEB, "--task-sets", *ids)["taskSets"]
 
 
@@ -22,7 +22,7 @@ def scale(lab, task_set, percent):
 
 
 def settle(lab, task_set, running):
-    """As a deployer waits: until the set is steady, at the count it should have."""
+    """Wait, as a deployment tool would, until the task set is steady at its desired count."""
     ecs, arn = lab.client(), task_set["taskSetArn"]
     wait_until("a steady task set", lambda: ecs.describe_task_sets(
         cluster="default", service="web", taskSets=[arn])["taskSets"][0]["stabilityStatus"] == "STEADY_STATE")
@@ -50,7 +50,7 @@ def test_a_deployment_from_outside(lab, tmp_path):
     primary = lab.aws("update-service-primary-task-set", *OF_WEB, "--primary-task-set", blue["taskSetArn"])
     assert primary["taskSet"]["status"] == "PRIMARY"
 
-    green = create(lab, "web:2", 30)  # 1.2 tasks: two.
+    green = create(lab, "web:2", 30)  # 1.2 tasks, rounded up to two.
     settle(lab, green, 2)
     assert sorted(task.definition for task in lab.wait_serving(6)) == ["web:1"] * 4 + ["web:2"] * 2
     scale(lab, green, 100)

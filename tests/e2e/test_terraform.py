@@ -1,4 +1,4 @@
-"""The unmodified Terraform with its AWS provider: the sample is made, is as it says, changes, and goes."""
+"""Unmodified Terraform with its AWS provider creates the sample, sees no drift, changes it and destroys it."""
 import harness
 from terraform import needed, terraform  # noqa: F401
 
@@ -71,7 +71,7 @@ resource "aws_sns_topic_subscription" "chat" {
 """
 
 
-# As files for AWS find theirs.
+# Looked up as in configurations written for AWS.
 NETWORK = """
 data "aws_vpc" "default" {
   default = true
@@ -145,8 +145,8 @@ def test_the_sample_with_a_cluster_and_a_network_beside_it(lab, terraform, tmp_p
     said = terraform("apply", "-auto-approve", "-var=copies=4", "-var=greeting=again")
     harness.wait_until("a fourth copy", lambda: lab.service()["runningCount"] == 4)
     assert greetings(lab) == ["again"] * 4
-    # The secret's version and the task definition are new; service, its bounds, cluster, repository, topic and subscription are others: all else was
-    # found as it had been asked for.
+    # The secret's version and the task definition are replaced. The service, its scaling bounds, the cluster, the repository, the topic
+    # and the subscription are changed. Nothing else has drifted.
     assert "Resources: 2 added, 6 changed, 2 destroyed." in said, said[-6000:]
     terraform("destroy", "-auto-approve")
     assert lab.client().list_services()["serviceArns"] == []

@@ -10,7 +10,7 @@ pytestmark = pytest.mark.gate
 
 
 class Serving:
-    """Watches from beside, without pause: in every look at least `least` tasks must answer."""
+    """Polls continuously in the background. In every poll, at least `least` tasks must respond."""
 
     def __init__(self, lab, least):
         self.lab = lab
@@ -33,7 +33,7 @@ class Serving:
         while not self.ended.is_set():
             answered = self.answering(ecs, set())
             if len(answered) < self.least:
-                # A task may go between the list and the look at it; what came instead answers now.
+                # A task may stop between the listing and the request to it. Its replacement responds by now.
                 answered |= self.answering(ecs, answered)
             if len(answered) < self.least:
                 self.short.append(len(answered))
@@ -53,7 +53,7 @@ def definition_of_second_revision(path):
 
 
 def never_fewer_running(tasks, least, since):
-    """From the times the API gives: at each moment a task was told to stop, `least` others ran."""
+    """Check from the API's timestamps that `least` other tasks were running whenever one was told to stop."""
     stops = sorted(t.raw["stoppingAt"] for t in tasks if t.raw.get("stoppingAt") and t.raw["stoppingAt"] > since)
     for stop in stops:
         running = [t for t in tasks if t.started and t.started <= stop and (not t.stopping or t.stopping > stop)]

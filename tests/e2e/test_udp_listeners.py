@@ -43,7 +43,7 @@ def cluster(tmp_path):
 
 
 def serve(cluster, protocol, mappings):
-    """Start the service dns with one task. The ARNs of its load balancer and target group."""
+    """Start the service dns with one task. Return the ARNs of its load balancer and target group."""
     elb, ecs = cluster.client("m1", service="elbv2"), cluster.client("m1")
     balancer = elb.create_load_balancer(Name="dns", Type="network")["LoadBalancers"][0]["LoadBalancerArn"]
     group = elb.create_target_group(Name="dns", Protocol=protocol, Port=53)["TargetGroups"][0]["TargetGroupArn"]
@@ -58,7 +58,7 @@ def serve(cluster, protocol, mappings):
 
 
 def healthy_tasks(cluster, group, count):
-    """The ids of the tasks, once there are so many targets and all of them are healthy."""
+    """Wait until there are this many targets, all healthy, and return their task ids."""
     def ids():
         targets = cluster.client("m1", service="elbv2").describe_target_health(TargetGroupArn=group)["TargetHealthDescriptions"]
         arns = cluster.client("m1").list_tasks()["taskArns"]
@@ -68,14 +68,14 @@ def healthy_tasks(cluster, group, count):
 
 
 def dig(cluster, *words, timeout=harness.HANG_S):
-    """The id of the task that answers the one query that is sent; None: none does."""
+    """Send one query. Return the id of the task that responds, or None."""
     done = subprocess.run(["dig", "+short", "+tries=1", f"+timeout={int(timeout)}", "-p", str(PORT), f"@{cluster.host('m50')}",
                            "task.example", "TXT", *words], stdout=subprocess.PIPE, text=True, check=False)
     return done.stdout.strip('"\n') if done.returncode == 0 else None
 
 
 def flows(cluster, batch, **more):
-    """Who answers each client of a batch. A client is a source port."""
+    """Return which task responds to each client of a batch. A client is a source port."""
     first = FIRST_CLIENT + batch * CLIENTS
     return [dig(cluster, "-b", f"127.0.0.1#{port}", **more) for port in range(first, first + CLIENTS)]
 

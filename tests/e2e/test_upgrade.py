@@ -1,6 +1,6 @@
-"""Managers are upgraded one at a time: the cluster works on, and its level rises when the last one knows the next.
+"""Managers are upgraded one at a time. The cluster keeps working, and its level rises once the last one supports it.
 
-The newer program is tests/next: this one, with one level more, as if TagResource had come with it.
+The newer program is tests/next: this version with one more level, as if that level had introduced TagResource.
 """
 import botocore.exceptions
 import pytest
@@ -11,7 +11,7 @@ from upgrades import NAMES, Writer, has_every_write, listed, replace, stop
 
 NEXT = harness.CAIS.parent / "tests" / "cais_next"
 NEXT_VERSION = "0.4.0"
-LEVEL = 3  # The highest that this program knows.
+LEVEL = 3  # The highest level that this version supports.
 TASKS = 4
 
 
@@ -37,11 +37,11 @@ def refused(cluster, at):
 
 
 def serve(cluster):
-    """A service on two workers, and a way to ask which tasks it has."""
+    """Start a service on two workers, and return a function that lists its tasks."""
     for worker in ("w11", "w12"):
         cluster.worker(worker, "--token-file", cluster.path / "m1" / "worker.token")
     ecs = cluster.client("m1")
-    ecs.create_cluster()  # Else it is there when the first worker is.
+    ecs.create_cluster()  # Otherwise it exists only once the first worker has joined.
     ecs.register_task_definition(family="web", containerDefinitions=[{"name": "web", "image": "web", "memory": 64}])
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=TASKS)
 
@@ -82,7 +82,7 @@ def test_the_way_back_is_open_until_the_level_rises(cluster):
     for name in NAMES:
         replace(cluster, name, NEXT, "--max-level", LEVEL)
     assert "start them without --max-level" in refused(cluster, "m1")
-    replace(cluster, "m2", harness.CAIS)  # Back, and it works on.
+    replace(cluster, "m2", harness.CAIS)  # A downgrade still works.
     cluster.client("m2").create_cluster(clusterName="meanwhile")
     assert {m["name"]: m["release"] for m in listed(cluster)["managers"]} == {"m1": NEXT_VERSION, "m2": harness.version(), "m3": NEXT_VERSION}
     for name in NAMES:
@@ -97,7 +97,7 @@ def test_the_way_back_is_open_until_the_level_rises(cluster):
         cluster.start("m3", *more)
         assert cluster.wait_end("m3") != 0
         assert "the cluster has risen to a level that this manager does not support" in cluster.log("m3").splitlines()[-1]
-    cluster.join("m4", "d")  # Of the older program.
+    cluster.join("m4", "d")  # It runs the older version.
     assert cluster.wait_end("m4") != 0
     assert f"its version is older than the cluster's: it supports level {LEVEL}, and level {LEVEL + 1} is needed" in cluster.log("m4")
     assert not harness.absent_clusters(cluster.client("m1"), ["meanwhile"])

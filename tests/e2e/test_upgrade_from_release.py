@@ -41,7 +41,7 @@ def said(program, *words):
 
 
 def connected(program, directory):
-    """How many workers are, as that program's verb has it."""
+    """Return the number of connected workers, according to that version's CLI."""
     workers = json.loads(said(program, "workers", "list", "--json", "--dir", directory))["workers"]
     return sum(worker["connected"] for worker in workers)
 
@@ -54,13 +54,13 @@ class Service:
         self.old = old
         self.known = {}  # Task id -> its processes.
         self.ecs = cluster.client("m1")
-        self.ecs.create_cluster()  # Else it is there when the first worker is.
+        self.ecs.create_cluster()  # Otherwise it exists only once the first worker has joined.
         self.ecs.register_task_definition(family="web", containerDefinitions=[
             {"name": "web", "image": "process", "memory": 64, "command": ["/bin/sh", "-c", "echo here; exec sleep 1000"]}])
         self.ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=0)
 
     def worker(self, name, program):
-        """Begin it with that program, or have that one take its place."""
+        """Start or restart the worker with that program."""
         if name in self.cluster.workers:
             self.cluster.kill_worker(name)
         self.cluster.programs[name] = program
@@ -73,7 +73,7 @@ class Service:
         return {task["taskArn"].rsplit("/", 1)[1]: task["containerInstanceArn"] for task in tasks if task["lastStatus"] == "RUNNING"}
 
     def grow(self, by_manager):
-        """One task more runs on each worker, and those that ran are the same processes. Verbs of both versions reach them."""
+        """Add one task on each worker. Check that the old tasks keep their processes, and that both versions' commands reach them."""
         directory = self.cluster.path / by_manager
         harness.wait_until("both workers are there", lambda: connected(NEW, directory) == 2)
         count = len(self.known) + 2
@@ -111,7 +111,7 @@ def service(cluster, old):
 
 
 def default_rule(cluster):
-    """Whom the default security group lets in."""
+    """Return the default security group's ingress rule."""
     (group,) = cluster.client("m1", service="ec2").describe_security_groups()["SecurityGroups"]
     return {"PrefixListIds": [], **group["IpPermissions"][0]}  # 0.2.0 lacks that member.
 

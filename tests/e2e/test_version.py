@@ -1,4 +1,4 @@
-"""The version moves with each commit, so that dpkg takes a later one for an upgrade, in a clone and in an export alike."""
+"""The version increases with each commit, in a clone and in an export, so dpkg treats a later build as an upgrade."""
 import os
 import re
 import shutil
@@ -51,7 +51,7 @@ def test_a_shallow_clone_and_an_export_have_the_version_of_their_commit(tree, tm
     wanted = commit(tree, NOON + 1)
     output("git", "clone", "--quiet", "--depth=1", tree.as_uri(), tmp_path / "clone")
     output("sh", "-c", "git archive --prefix=export/ HEAD | tar -x", cwd=tree)
-    commit(tree, NOON + 2)  # The repository around the export goes on.
+    commit(tree, NOON + 2)  # The repository that contains the export gets a new commit.
     assert version(tmp_path / "clone") == version(tree / "export") == wanted
 
 

@@ -1,4 +1,4 @@
-"""A write counts from the moment it is answered, even if its table is committed a second later."""
+"""A write takes effect as soon as it is acknowledged, even if its table is committed a second later."""
 import json
 
 import boto3

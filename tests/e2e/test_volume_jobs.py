@@ -154,7 +154,7 @@ def test_a_move_keeps_everything_and_misses_no_late_change(lab, image):
 
 
 def assert_continues(volume, old_task):
-    """The service's next task has every number that the old one printed, and counts on."""
+    """Check that the service's next task has every number that the old one printed, and continues counting."""
     task = volume.task(other_than=old_task)
     assert int(volume.printed(task)[0]) > int(volume.printed(old_task)[-1])
     numbers = (volume.path() / "count").read_text().split()

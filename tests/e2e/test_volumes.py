@@ -1,4 +1,4 @@
-"""No task writes to a volume before the one that was there has ended, whatever makes the two follow each other."""
+"""No task writes to a volume before its predecessor has stopped, whatever caused the replacement."""
 import contextlib
 
 import pytest
@@ -9,13 +9,13 @@ from harness import wait_until
 
 LAB = ("--managers", "1", "--workers", "1", "--zones", "1")
 ALONE = {"minimumHealthyPercent": 0, "maximumPercent": 100}
-# As a database does: it has its directory for itself, and takes its time to stop: as long as there is a file `hold`, and more.
+# Like a database, it locks its directory and is slow to stop: it waits while a file `hold` exists, and a little longer.
 KEEPER = """exec 9>lock; flock -n 9 || echo $CAIS_TASK_ID met another one >>complaints
             trap 'while [ -e hold ]; do sleep 0.05; done; sleep 1.5; echo $CAIS_TASK_ID >>ended; exit' TERM; echo $CAIS_TASK_ID >>began; while :; do sleep 0.05 9>&-; done"""
 
 
 class Service:
-    """One task that keeps a directory."""
+    """A service with one task that locks a directory."""
 
     def __init__(self, lab, directory):
         self.lab, self.ecs, self.directory = lab, lab.client(), directory
@@ -28,11 +28,11 @@ class Service:
         self.task = self.next()
 
     def tasks(self):
-        """Those that are to run."""
+        """Return the tasks whose desired status is RUNNING."""
         return self.lab.tasks(service="keeper")
 
     def next(self, *before):
-        """Its task, once that is another one than before, and has its directory."""
+        """Wait until the service has a new task that holds the directory, and return it."""
         def runs():
             return next((task for task in self.tasks() if task.id in self.wrote("began") and task.id not in before), None)
         self.task = wait_until("another task", runs, every=0.05)
@@ -43,7 +43,7 @@ class Service:
 
     @contextlib.contextmanager
     def held(self):
-        """Meanwhile its task does not end."""
+        """The service's task does not exit within this context."""
         (self.directory / "hold").touch()
         yield
         (self.directory / "hold").unlink()
@@ -52,7 +52,7 @@ class Service:
         self.ecs.update_container_instances_state(containerInstances=[self.instance], status=status)
 
     def waits(self):
-        """For what a PENDING task does, once it says so."""
+        """Return the reason why a PENDING task is waiting, or None."""
         reasons = [task.raw["containers"][0].get("reason") for task in self.tasks() if task.status == "PENDING"]
         return next(filter(None, reasons), None)
 

@@ -1,4 +1,4 @@
-"""Encryption at rest of a worker: switched on, changed and off again below tasks that run on, with no secret on its disk."""
+"""A worker's encryption at rest is enabled, rekeyed and disabled while its tasks run, and keeps secrets off its disk."""
 import contextlib
 import json
 import shutil
@@ -30,7 +30,7 @@ class Cluster(managers.Managers):
         self.client("m1", service="secretsmanager").create_secret(Name="db", SecretString=SECRET)
 
     def agent(self, *flags):
-        """Start the worker's agent, or start it again in an orderly way; its tasks run on."""
+        """Start the worker's agent, or restart it gracefully. Its tasks keep running."""
         if "w1" in self.workers:
             self.workers["w1"].send_signal(signal.SIGTERM)
             self.workers.pop("w1").wait(harness.HANG_S)
@@ -55,24 +55,24 @@ class Cluster(managers.Managers):
         return self.ecs.describe_tasks(tasks=[task.arn])["tasks"][0]
 
     def main_process(self, task):
-        """The process that has the variable, as the kernel knows it."""
+        """Return the process that has the variable in its environment, according to the kernel."""
         found = [pid for pid, _ in harness.processes_of_tasks().get(task.id, ())
                  if harness.environment_of(pid)[0].get("A") == VARIABLE]
         return max(found, default=None)
 
     def found(self):
-        """Which texts are in the worker's files, byte by byte. What containers have written is their own."""
+        """Return which strings are in the raw bytes of the worker's files, outside its images directory."""
         directory = self.path / "w1"
         contents = []
         for each in harness.paths_below(directory):
             if each.is_file() and not each.is_symlink() and directory / "images" not in each.parents:
-                with contextlib.suppress(FileNotFoundError):  # A trial of the OCI runtime comes and goes.
+                with contextlib.suppress(FileNotFoundError):  # The files of the OCI runtime's test run are temporary.
                     contents.append(each.read_bytes())
         assert contents
         return {text for text in TEXTS if any(text.encode() in each for each in contents)}
 
     def stop_all(self):
-        """ListTasks omits a task as soon as it is told to stop, which is before its worker has heard of that."""
+        """ListTasks omits a task as soon as it is told to stop, which is before its worker receives the order."""
         tasks = [harness.Task(self.ecs.stop_task(task=arn)["task"]) for arn in self.ecs.list_tasks()["taskArns"]]
         harness.wait_until("all have ended", lambda: all(self.described(task)["lastStatus"] == "STOPPED" for task in tasks))
 
@@ -89,7 +89,7 @@ class Cluster(managers.Managers):
     close = end
 
     def enter(self, task, container, *words):
-        """What a command beside this container prints."""
+        """Return the output of a command that is executed in this container."""
         return subprocess.run([harness.CAIS, "exec", "--dir", self.path / "m1", "-c", container, task.id, "--", *words], check=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=harness.HANG_S).stdout
 
@@ -103,7 +103,7 @@ def keys(tmp_path):
 
 
 def refused(cluster, *flags):
-    """What an agent says that does not start."""
+    """Return the output of an agent that refuses to start."""
     cluster.workers["w1"].send_signal(signal.SIGTERM)
     cluster.workers.pop("w1").wait(harness.HANG_S)
     cluster.worker("w1", *cluster.flags, *flags)
@@ -112,7 +112,7 @@ def refused(cluster, *flags):
 
 
 def go_through(cluster, task, task_options, keys, meanwhile=lambda: None):
-    """On, another key, and off, while the task runs on. It has no secrets, so its files start on the disk."""
+    """Enable encryption, change the key and disable it while the task runs. It has no secrets, so its files start on the disk."""
     first, second = keys
     cluster.run("secret")
     assert cluster.found() == {VARIABLE, "PRIVATE KEY"}

@@ -1,11 +1,11 @@
-"""What `cais worker --check` says of this machine."""
+"""What `cais worker --check` reports about this machine."""
 import pytest
 
 import harness
 
 
 def verdicts(tmp_path, *flags):
-    """What is looked at -> the verdict and the words, and the exit status."""
+    """Return the verdict and message of each check, and the exit status."""
     done = harness.Lab.verb("worker", "--check", "--dir", tmp_path / "w", *flags)
     return {words[1]: (words[0], words[2]) for words in (line.split(maxsplit=2) for line in done.stdout.splitlines())}, done.returncode
 

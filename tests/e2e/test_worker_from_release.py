@@ -1,4 +1,4 @@
-"""Containers that one version's worker began are looked after by the other's, which takes its place."""
+"""Containers that one version's worker started are supervised by the other version's worker that replaces it."""
 import pytest
 
 import container_images

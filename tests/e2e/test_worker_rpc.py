@@ -1,4 +1,4 @@
-"""The worker RPC as Google's gRPC client speaks it: a worker in Python, from its token to a task that runs."""
+"""The worker RPC through Google's gRPC client: a worker in Python, from its join token to a running task."""
 import importlib
 import subprocess
 import sys
@@ -39,7 +39,7 @@ def cluster(tmp_path):
 
 
 class Worker:
-    """By its certificate, or by another one, or by none."""
+    """A worker that calls with its own certificate, with another one, or with none."""
 
     def __init__(self, cluster, messages):
         self.at = f"{cluster.host('m1')}:{cluster.port + 1}"
@@ -125,7 +125,7 @@ def test_a_node_whose_configuration_was_lost_on_the_way_gets_it_again(cluster, w
     def answer():
         try:
             return worker.call("Balance", balancer, session=worker.session)
-        except grpc.RpcError:  # The leader has not looked around yet.
+        except grpc.RpcError:  # The leader is not ready yet.
             return None
     first = harness.wait_until("an answer", answer)
     answers = [first, answer(), answer()]

@@ -1,4 +1,4 @@
-"""A worker whose clock is wrong: its managers say so until it is right, and if its certificates do not hold for that, it says so."""
+"""Managers report a worker's wrong clock until it is fixed. The worker reports it if it makes certificates invalid."""
 import pytest
 
 import harness
@@ -22,7 +22,7 @@ def start(cluster, name, ahead_s=0):
 
 
 def status(cluster, name):
-    """The health of a worker, as the API has it; None before it is there."""
+    """Return a worker's health from the API, or None before it has joined."""
     ecs = cluster.client("m1")
     arns = ecs.list_container_instances()["containerInstanceArns"]
     found = arns and ecs.describe_container_instances(containerInstances=arns, include=["CONTAINER_INSTANCE_HEALTH"])["containerInstances"]

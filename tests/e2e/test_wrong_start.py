@@ -1,4 +1,4 @@
-"""Managers and workers that are started wrong are told what was wrong, and what to do."""
+"""Managers and workers that are started incorrectly report what was wrong and what to do."""
 import json
 
 import pytest

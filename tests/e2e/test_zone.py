@@ -1,4 +1,4 @@
-"""Zones are evacuated, fenced and opened again, by the operator's verbs, and services never go below their count."""
+"""The operator's commands evacuate, fence and reopen zones, and services never go below their desired count."""
 import json
 import subprocess
 
@@ -24,7 +24,7 @@ def test_a_zone_is_evacuated_while_the_leader_dies_and_nobody_notices(lab):
     def allow(percent):
         limits = {"maximumPercent": percent, "minimumHealthyPercent": 100}
         lab.client().update_service(service="web", deploymentConfiguration=limits)
-    allow(101)  # 12 tasks at most, and at least: it waits.
+    allow(101)  # The minimum and the maximum are both 12 tasks, so the evacuation waits.
     leader, asked = lab.leader(), lab.followers()[0]
     with Serving(lab, 12) as watched:
         evacuating = subprocess.Popen(
