@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/api/page.h"
+#include "server/api/kit/page_token.h"
 #include "tests/unit/cases.h"
 
 TEST(a_token_leads_back_to_its_position)

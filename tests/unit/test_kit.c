@@ -4,12 +4,12 @@
 #include "proto/codec/json_name.h"
 #include "proto/sns.pb-c.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/kit/page_token.h"
 #include "server/api/kit/paging.h"
 #include "server/api/kit/peek.h"
 #include "server/api/kit/rules.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operation.h"
-#include "server/api/page.h"
 #include "server/api/sns/tables.h"
 #include "tests/unit/apply_world.h"
 

@@ -4,6 +4,7 @@
 
 #include "proto/acm.pb-c.h"
 #include "proto/base/endian.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
 #include "server/api/acm/api.h"
@@ -13,7 +14,7 @@
 #include "server/api/acm/order.h"
 #include "server/api/acm/uses.h"
 #include "server/api/kit/paging.h"
-#include "server/api/page.h"
+#include "server/api/text.h"
 
 enum { NAMES_LISTED = 100 }; /* Maximum number of names in a certificate summary, as in ACM. */
 
@@ -280,52 +281,42 @@ static int add_summary(struct render *render, const struct certificate_uses *use
     return 0;
 }
 
-/* Fill the page that starts after `after`, or the first page if it is NULL. */
-static int fill_page(struct render *render, const struct sort_keys *sort_keys,
-                     const struct sort_key *after)
+static int fill_page(struct page *page, const struct sort_keys *sort_keys)
 {
+    struct render *render = page->render;
     const Acm__ListCertificatesRequest *request = render->request;
     Acm__ListCertificatesResponse *response = render->response;
     scope(certificate_uses_fini) struct certificate_uses uses = {0};
     bool descending = request->sort_order && strcmp(request->sort_order, "DESCENDING") == 0;
-    size_t left = request->has_max_items ? (size_t)request->max_items : (size_t)LIMIT_PAGE;
-    const struct sort_key *last = NULL;
     int r = certificate_uses_read(render->txn, render->settings, &uses);
 
-    for (size_t i = 0; i < sort_keys->count && r == 0; i++) {
+    for (size_t i = 0; i < sort_keys->count && r == 0 && !page->more; i++) {
         const struct sort_key *sort_key =
             &sort_keys->all[descending ? sort_keys->count - 1 - i : i];
+        int order = compare_sort_keys(sort_key, page->after.at);
 
-        if (after && (descending ? compare_sort_keys(sort_key, after) >= 0
-                                 : compare_sort_keys(sort_key, after) <= 0))
-            continue;
-        if (left-- == 0) {
-            response->next_token =
-                page_token("ListCertificates", (struct bytes){last, sizeof *last});
-            break;
-        }
-        r = add_summary(render, &uses, sort_key);
-        last = sort_key;
+        if ((page->after.len == 0 || (descending ? order < 0 : order > 0)) &&
+            page_accept_bytes(page, sort_key, sizeof *sort_key))
+            r = add_summary(render, &uses, sort_key);
     }
-    return err_up(r);
+    return r < 0 ? err_up(r) : page_end(page, &response->next_token);
 }
 
 int render_list_certificates(struct render *render)
 {
     const Acm__ListCertificatesRequest *request = render->request;
     struct sort_keys sort_keys = {0};
-    uint8_t after[PAGE_POSITION_MAX];
-    bool has_token = request->next_token && *request->next_token;
-    size_t len = 0;
-    int r;
+    static const struct page_format format = {PAGE_POSITION_LEN(sizeof(struct sort_key))};
+    struct page page;
+    int r = page_open(&page, render, &format, text_or(request->next_token, NULL),
+                      PAGE_SIZE_IN(request, max_items, LIMIT_PAGE));
 
-    if (has_token && (page_position("ListCertificates", request->next_token, after, &len) != 0 ||
-                      len != sizeof(struct sort_key)))
-        return page_refuse(render);
+    if (r != 0)
+        return r;
     r = collect_sort_keys(render, &sort_keys);
     if (r == 0 && sort_keys.count > 0) {
         qsort(sort_keys.all, sort_keys.count, sizeof *sort_keys.all, compare_sort_keys);
-        r = fill_page(render, &sort_keys, has_token ? (const struct sort_key *)after : NULL);
+        r = fill_page(&page, &sort_keys);
     }
     free(sort_keys.all);
     return err_up(r);

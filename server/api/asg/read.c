@@ -4,7 +4,7 @@
 #include "server/api/asg/tables.h"
 #include "server/api/kit/paging.h"
 
-#define PAGE_SIZE_OF(request) ((request)->has_max_records ? (size_t)(request)->max_records : 50)
+#define PAGE_SIZE_OF(request) PAGE_SIZE_IN(request, max_records, 50)
 
 /* ---- groups */
 
@@ -97,23 +97,18 @@ int render_describe_asg_activities(struct render *render)
     const Asg__DescribeScalingActivitiesRequest *request = render->request;
     Asg__DescribeScalingActivitiesResponse *response = render->response;
     scope(asg_free) Fleet__Group *group = NULL;
-    uint64_t last = 0;
+    struct page page;
     int r = render_find(render, &asg_kind, request->auto_scaling_group_name, &group);
 
     if (r == 0)
-        r = page_number(render, request->next_token, &last);
+        r = page_open(&page, render, &page_by_number, request->next_token, PAGE_SIZE_OF(request));
     if (r != 0)
         return render_up(r);
-    for (uint64_t number = group->activity_count, i = group->n_activities; i-- > 0; number--) {
-        if (last && number >= last)
-            continue;
-        if (response->n_activities == PAGE_SIZE_OF(request)) {
-            response->next_token = page_number_token(render, number + 1);
-            break;
-        }
-        ADD(response, activities, (Asg__Activity *)message_copy(&group->activities[i]->base));
-    }
-    return 0;
+    for (uint64_t number = group->activity_count, i = group->n_activities; i-- > 0; number--)
+        if ((!request->next_token || number < page_after_number(&page)) &&
+            page_accept(&page, key_number(number)))
+            ADD(response, activities, (Asg__Activity *)message_copy(&group->activities[i]->base));
+    return page_end(&page, &response->next_token);
 }
 
 int render_describe_asg_target_groups(struct render *render)

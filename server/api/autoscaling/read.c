@@ -12,48 +12,34 @@
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
 #include "server/api/kit/paging.h"
-#include "server/api/page.h"
 
 enum { PAGE = 50 }; /* Default and maximum page size. */
 
-/* A listing in which a scalable target may have several entries. Its page token holds the service's
- * sequence number and the count of that target's entries that have been looked at. */
-struct listing {
-    const char *name;
-    /* Return the number of entries that this target has. */
-    size_t (*count_of)(const void *request, const State__Scaling *scaling);
-    /* Add entry `at` (from 0) if it matches the request, and return whether it did. */
-    bool (*add)(struct render *render, const State__Scaling *scaling, size_t at);
-};
-
-static int fill_page(struct render *render, const struct listing *listing, const char *token,
-                     size_t size, char **out_token)
+/* Fill a page of a listing in which a scalable target has `count_of` entries, or one if that is
+ * NULL. `add` adds entry `at` if it matches the request, and returns whether it did. A position is
+ * the service's sequence number and the count of its entries that were visited. */
+static int fill_page(struct render *render,
+                     size_t (*count_of)(const void *request, const State__Scaling *scaling),
+                     bool (*add)(struct render *render, const State__Scaling *scaling, size_t at),
+                     const char *token, size_t size, char **out_token)
 {
-    scope(scan_fini) struct scan scan = scan_all(render->txn, &scaling_table);
-    struct key position = key_numbers(0, 0);
+    static const struct page_format format = {PAGE_POSITION_LEN(16)};
+    scope(page_fini) struct page page =
+        page_begin_as(render, &format, scan_all(render->txn, &scaling_table), token, size);
+    uint64_t first = page_after_number(&page);
     const State__Scaling *scaling;
+    size_t listed = 0;
 
-    if (token && (page_position(listing->name, token, position.at, &position.len) != 0 ||
-                  position.len != 2 * sizeof(uint64_t)))
-        return page_refuse(render);
-    if (be64_get(position.at) > 0)
-        scan.key = key_number(be64_get(position.at) - 1);
-    while (scan_next(&scan, &scaling)) {
-        size_t count = listing->count_of(render->request, scaling);
-        size_t at = scaling->service_seq == be64_get(position.at)
-                        ? be64_get(position.at + sizeof(uint64_t))
-                        : 0;
+    page.scan.key = key_number(first > 0 ? first - 1 : 0);
+    while (!page.more && scan_next(&page.scan, &scaling)) {
+        size_t count = count_of ? count_of(render->request, scaling) : 1;
+        size_t at = scaling->service_seq == first ? be64_get(page.after.at + 8) : 0;
 
-        for (; at < count; at++) {
-            if (size == 0) {
-                *out_token = page_token(listing->name, key_bytes(&position));
-                return 0;
-            }
-            size -= listing->add(render, scaling, at);
-            position = key_numbers(scaling->service_seq, at + 1);
-        }
+        for (; at < count && page_visit(&page, key_numbers(scaling->service_seq, at + 1), listed);
+             at++)
+            listed += add(render, scaling, at);
     }
-    return err_up(scan.error);
+    return page_end(&page, out_token);
 }
 
 static bool matches_name_filter(const char *text, char *const *texts, size_t count)
@@ -67,12 +53,6 @@ static bool matches_resource(const char *resource_id, const State__Scaling *scal
 }
 
 /* ---- DescribeScalableTargets */
-
-static size_t count_one(const void *request, const State__Scaling *scaling)
-{
-    (void)request, (void)scaling;
-    return 1;
-}
 
 static Scaling__SuspendedState *suspended_state(const State__Scaling *scaling)
 {
@@ -114,10 +94,9 @@ int render_describe_scalable_targets(struct render *render)
 {
     const Scaling__DescribeScalableTargetsRequest *request = render->request;
     Scaling__DescribeScalableTargetsResponse *response = render->response;
-    static const struct listing listing = {"DescribeScalableTargets", count_one, add_target};
 
-    return render_up(fill_page(render, &listing, request->next_token, PAGE_SIZE_OR(request, PAGE),
-                               &response->next_token));
+    return render_up(fill_page(render, NULL, add_target, request->next_token,
+                               PAGE_SIZE_OR(request, PAGE), &response->next_token));
 }
 
 /* ---- DescribeScalingPolicies */
@@ -204,9 +183,8 @@ int render_describe_scaling_policies(struct render *render)
 {
     const Scaling__DescribeScalingPoliciesRequest *request = render->request;
     Scaling__DescribeScalingPoliciesResponse *response = render->response;
-    static const struct listing listing = {"DescribeScalingPolicies", policies_of, add_policy};
-    int r = fill_page(render, &listing, request->next_token, PAGE_SIZE_OR(request, PAGE),
-                      &response->next_token);
+    int r = fill_page(render, policies_of, add_policy, request->next_token,
+                      PAGE_SIZE_OR(request, PAGE), &response->next_token);
 
     return r != 0 || response->n_scaling_policies == 0 ? render_up(r) : err_up(add_alarms(render));
 }
@@ -254,10 +232,9 @@ int render_describe_scheduled_actions(struct render *render)
 {
     const Scaling__DescribeScheduledActionsRequest *request = render->request;
     Scaling__DescribeScheduledActionsResponse *response = render->response;
-    static const struct listing listing = {"DescribeScheduledActions", scheduled_of, add_scheduled};
 
-    return render_up(fill_page(render, &listing, request->next_token, PAGE_SIZE_OR(request, PAGE),
-                               &response->next_token));
+    return render_up(fill_page(render, scheduled_of, add_scheduled, request->next_token,
+                               PAGE_SIZE_OR(request, PAGE), &response->next_token));
 }
 
 /* ---- DescribeScalingActivities */
@@ -297,11 +274,9 @@ int render_describe_scaling_activities(struct render *render)
 {
     const Scaling__DescribeScalingActivitiesRequest *request = render->request;
     Scaling__DescribeScalingActivitiesResponse *response = render->response;
-    static const struct listing listing = {"DescribeScalingActivities", activities_of,
-                                           add_activity};
 
-    return render_up(fill_page(render, &listing, request->next_token, PAGE_SIZE_OR(request, PAGE),
-                               &response->next_token));
+    return render_up(fill_page(render, activities_of, add_activity, request->next_token,
+                               PAGE_SIZE_OR(request, PAGE), &response->next_token));
 }
 
 /* ---- ListTagsForResource */

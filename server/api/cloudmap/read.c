@@ -10,7 +10,6 @@
 #include "server/api/cloudmap/tables.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
-#include "server/api/page.h"
 #include "storage/log.h"
 
 enum {
@@ -134,9 +133,10 @@ int render_list_registries(struct render *render)
 {
     const Discovery__ListServicesRequest *request = render->request;
     Discovery__ListServicesResponse *response = render->response;
+    static const struct page_format format = {.listing = "ListDiscoveryServices"};
     scope(page_fini) struct page page =
-        page_begin_named(render, "ListDiscoveryServices", scan_all(render->txn, &registry_table),
-                         request->next_token, PAGE_SIZE_OR(request, PAGE));
+        page_begin_as(render, &format, scan_all(render->txn, &registry_table), request->next_token,
+                      PAGE_SIZE_OR(request, PAGE));
     const State__Registry *record;
 
     page.filter = registry_matches;
@@ -195,68 +195,47 @@ static int by_id(const void *one, const void *other)
                   ((const struct endpoint *)other)->instance->id);
 }
 
-/* A page of a service's instances. Instances come and go between requests, so a multi-page list is
- * sorted by id, and a token holds the first id of its page. */
-struct instance_page {
-    const char *listing;
-    size_t max;
-    struct endpoints endpoints;
-    size_t first; /* Index of the page's first endpoint. */
-};
+/* Instances come and go between requests, so a list of several pages is sorted by id. */
+static const struct page_format by_instance = {.holds_next = true};
 
-static void instance_page_fini_scoped(struct instance_page *page)
-{
-    endpoints_fini(&page->endpoints);
-}
-
-static int instance_page_read(struct instance_page *page, struct render *render,
-                              const char *service_id, const char *token)
+/* Read a service's instances, and advance *first to the index at which the page starts. */
+static int read_instances(const struct page *page, const char *service_id, struct endpoints *all,
+                          size_t *first)
 {
     scope(registry_record_free) State__Registry *record = NULL;
-    struct endpoints *all = &page->endpoints;
-    char from[PAGE_POSITION_MAX + 1] = "";
-    size_t len;
-    int r;
+    int r = render_find(page->render, &registry_kind, service_id, &record);
 
-    if (token && page_position(page->listing, token, (uint8_t *)from, &len) == PAGE_BAD_TOKEN)
-        return page_refuse(render);
-    r = render_find(render, &registry_kind, service_id, &record);
     if (r == 0)
-        r = endpoints_read(render->txn, render->settings, record, all);
-    if (r != 0 || all->count == 0 || (!token && all->count <= page->max))
+        r = endpoints_read(page->render->txn, page->render->settings, record, all);
+    if (r != 0 || all->count == 0 || (page->after.len == 0 && all->count <= page->size))
         return render_up(r);
     qsort(all->items, all->count, sizeof *all->items, by_id);
-    while (page->first < all->count && strcmp(all->items[page->first].instance->id, from) < 0)
-        page->first++;
+    while (*first < all->count &&
+           strcmp(all->items[*first].instance->id, page_after_text(page)) < 0)
+        ++*first;
     return 0;
-}
-
-/* Return the token of the page that starts at `first`. The caller frees the result. */
-static char *instance_page_token(const struct instance_page *page, const struct endpoint *first)
-{
-    const char *id = first->instance->id;
-
-    return page_token(page->listing, (struct bytes){id, strnlen(id, PAGE_POSITION_MAX)});
 }
 
 int render_list_instances(struct render *render)
 {
     const Discovery__ListInstancesRequest *request = render->request;
     Discovery__ListInstancesResponse *response = render->response;
-    scope(instance_page_fini) struct instance_page page = {.listing = "ListInstances",
-                                                           .max = PAGE_SIZE_OR(request, PAGE)};
-    int r = instance_page_read(&page, render, request->service_id, request->next_token);
+    scope(endpoints_fini) struct endpoints endpoints = {0};
+    struct page page;
+    size_t i = 0;
+    int r =
+        page_open(&page, render, &by_instance, request->next_token, PAGE_SIZE_OR(request, PAGE));
 
-    for (size_t i = page.first; i < page.endpoints.count && !response->next_token; i++) {
-        struct endpoint *endpoint = &page.endpoints.items[i];
+    if (r == 0)
+        r = read_instances(&page, request->service_id, &endpoints, &i);
+    for (; i < endpoints.count && !page.more; i++) {
+        struct endpoint *endpoint = &endpoints.items[i];
 
         omit_member(&endpoint->instance->creator_request_id);
-        if (response->n_instances < page.max)
+        if (page_accept_text(&page, endpoint->instance->id))
             ADD(response, instances, steal(endpoint->instance));
-        else
-            response->next_token = instance_page_token(&page, endpoint);
     }
-    return render_up(r);
+    return r != 0 ? render_up(r) : page_end(&page, &response->next_token);
 }
 
 /* ---- GetInstancesHealthStatus */
@@ -270,25 +249,27 @@ int render_get_instances_health_status(struct render *render)
 {
     const Discovery__GetInstancesHealthStatusRequest *request = render->request;
     Discovery__GetInstancesHealthStatusResponse *response = render->response;
-    scope(instance_page_fini) struct instance_page page = {.listing = "GetInstancesHealthStatus",
-                                                           .max = PAGE_SIZE_OR(request, PAGE)};
-    int r = instance_page_read(&page, render, request->service_id, request->next_token);
+    scope(endpoints_fini) struct endpoints endpoints = {0};
+    struct page page;
+    size_t i = 0;
+    int r =
+        page_open(&page, render, &by_instance, request->next_token, PAGE_SIZE_OR(request, PAGE));
 
-    for (size_t i = page.first; i < page.endpoints.count && !response->next_token; i++) {
-        const struct endpoint *endpoint = &page.endpoints.items[i];
+    if (r == 0)
+        r = read_instances(&page, request->service_id, &endpoints, &i);
+    for (; i < endpoints.count && !page.more; i++) {
+        const struct endpoint *endpoint = &endpoints.items[i];
 
         if (request->n_instances > 0 &&
             !text_in_array(endpoint->instance->id, request->instances, request->n_instances))
             continue;
-        if (response->n_status < page.max)
+        if (page_accept_text(&page, endpoint->instance->id))
             ADD(response, status, render_entry(endpoint->instance->id, health_text(endpoint)));
-        else
-            response->next_token = instance_page_token(&page, endpoint);
     }
     if (r == 0 && response->n_status == 0 && request->n_instances > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INSTANCE_NOT_FOUND,
                              "There is no instance %.64s.", request->instances[0]);
-    return render_up(r);
+    return r != 0 ? render_up(r) : page_end(&page, &response->next_token);
 }
 
 /* ---- DiscoverInstances */

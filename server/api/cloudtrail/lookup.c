@@ -7,7 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
-#include "server/api/page.h"
+#include "server/api/kit/page_token.h"
 #include "server/api/render.h"
 
 #define LISTING "LookupEvents"

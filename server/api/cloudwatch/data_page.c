@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "server/api/cloudwatch/statistic.h"
-#include "server/api/page.h"
+#include "server/api/kit/page_token.h"
 
 #define LISTING "GetMetricData"
 

@@ -5,7 +5,7 @@
 
 #include "proto/codec/message.h"
 #include "server/api/cloudwatch/metric.h"
-#include "server/api/page.h"
+#include "server/api/kit/page_token.h"
 #include "server/api/render.h"
 
 #define LISTING "ListMetrics"

@@ -172,7 +172,6 @@ int render_list_deployment_groups(struct render *render)
     Codedeploy__ListDeploymentGroupsResponse *response = render->response;
     scope(code_application_record_free) State__CodeApplication *application = NULL;
     scope(page_fini) struct page page = {0};
-    scope(text_free) char *after = NULL;
     State__DeploymentGroup *group;
     int r = render_find(render, &code_application_kind, request->application_name, &application);
 
@@ -181,8 +180,7 @@ int render_list_deployment_groups(struct render *render)
     page = page_begin(render,
                       scan_prefix(render->txn, &deployment_group_table, key_under(application->id)),
                       text_or(request->next_token, NULL), LIMIT_PAGE);
-    after = mem_format("%.*s", (int)page.scan.key.len, page.scan.key.at);
-    page.scan.key = key_texts(application->id, after);
+    page.scan.key = key_texts(application->id, page_after_text(&page));
     while (page_next(&page, &group)) {
         ADD(response, deployment_groups, mem_string(group->spec->deployment_group_name));
         page.last = key_text(group->spec->deployment_group_name);

@@ -11,7 +11,7 @@
 #include "server/api/codedeploy/progress.h"
 #include "server/api/codedeploy/tables.h"
 #include "server/api/kit/paging.h"
-#include "server/api/page.h"
+#include "server/api/text.h"
 
 /* ---- one deployment */
 
@@ -215,26 +215,20 @@ static int add_if_matching(struct sort_keys *sort_keys, const State__CodeDeploym
     return 0;
 }
 
-static void fill_page(struct sort_keys *sort_keys, const struct sort_key *after)
+static int fill_page(struct page *page, struct sort_keys *sort_keys)
 {
     Codedeploy__ListDeploymentsResponse *response = sort_keys->render->response;
-    const struct sort_key *last = NULL;
 
     qsort(sort_keys->all, sort_keys->count, sizeof *sort_keys->all, compare_sort_keys);
     for (size_t i = 0; i < sort_keys->count; i++) {
         const struct sort_key *sort_key = &sort_keys->all[i];
 
-        if (after && compare_sort_keys(sort_key, after) <= 0)
-            continue;
-        if (response->n_deployments == LIMIT_PAGE) {
-            response->next_token =
-                page_token("ListDeployments", (struct bytes){last, sizeof *last});
-            return;
-        }
-        ADD(response, deployments,
-            mem_format("%.*s", CODE_DEPLOYMENT_ID_CHARS, (const char *)sort_key->at + 8));
-        last = sort_key;
+        if ((page->after.len == 0 || compare_sort_keys(sort_key, page->after.at) > 0) &&
+            page_accept_bytes(page, sort_key, sizeof *sort_key))
+            ADD(response, deployments,
+                mem_format("%.*s", CODE_DEPLOYMENT_ID_CHARS, (const char *)sort_key->at + 8));
     }
+    return page_end(page, &response->next_token);
 }
 
 int render_list_deployments(struct render *render)
@@ -245,14 +239,12 @@ int render_list_deployments(struct render *render)
     scope(scan_fini) struct scan scan = scan_all(render->txn, &code_deployment_table);
     struct sort_keys sort_keys = {.render = render};
     State__CodeDeployment *record;
-    uint8_t after[PAGE_POSITION_MAX];
-    bool has_token = request->next_token && *request->next_token;
-    size_t len = 0;
-    int r = 0;
+    static const struct page_format format = {PAGE_POSITION_LEN(sizeof(struct sort_key))};
+    struct page page;
+    int r = page_open(&page, render, &format, text_or(request->next_token, NULL), LIMIT_PAGE);
 
-    if (has_token && (page_position("ListDeployments", request->next_token, after, &len) != 0 ||
-                      len != sizeof(struct sort_key)))
-        return page_refuse(render);
+    if (r != 0)
+        return r;
     if (request->application_name)
         r = render_find(render, &code_application_kind, request->application_name, &application);
     if (r == 0 && request->deployment_group_name)
@@ -264,7 +256,7 @@ int render_list_deployments(struct render *render)
     while (scan_next(&scan, &record))
         scan.error = add_if_matching(&sort_keys, record);
     if (scan.error == 0 && sort_keys.count > 0)
-        fill_page(&sort_keys, has_token ? (const struct sort_key *)after : NULL);
+        scan.error = fill_page(&page, &sort_keys);
     free(sort_keys.all);
     return err_up(scan.error);
 }

@@ -11,7 +11,6 @@
 #include "server/api/ecr/tables.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
-#include "server/api/page.h"
 #include "server/api/sts/session.h"
 #include "server/api/text.h"
 
@@ -200,20 +199,15 @@ static Ecr__ImageIdentifier *identifier_new(const char *digest, const char *tag)
     return identifier;
 }
 
-/* Start a scan of a repository's images at a token, which holds only a reference and not a whole
- * key. Return an enum render_outcome. */
-static int resume_images(struct render *render, const char *listing, const char *repository,
-                         const char *token, struct scan *out)
+/* Start a page of a repository's images. A position is only a reference, not a whole key. */
+static struct page images_begin(struct render *render, const char *repository, const char *token,
+                                size_t size)
 {
-    char after[PAGE_POSITION_MAX + 1];
-    size_t len = 0;
+    struct page page =
+        page_begin(render, scan_images(render->txn, repository), text_or(token, NULL), size);
 
-    if (text_or(token, NULL) && page_position(listing, token, (uint8_t *)after, &len) != 0)
-        return page_refuse(render);
-    after[len] = '\0';
-    *out = scan_images(render->txn, repository);
-    out->key = key_texts(repository, after);
-    return 0;
+    page.scan.key = key_texts(repository, page_after_text(&page));
+    return page;
 }
 
 /* Each tag of an image is one entry, and so is each untagged image. */
@@ -222,30 +216,23 @@ int render_list_images(struct render *render)
     const Ecr__ListImagesRequest *request = render->request;
     Ecr__ListImagesResponse *response = render->response;
     scope(repository_record_free) State__Repository *record = NULL;
-    scope(scan_fini) struct scan scan = {0};
-    const Ecr__ImageIdentifier *last = NULL;
+    scope(page_fini) struct page page = {0};
     State__RepositoryImage *image;
     int r = find(render, request->registry_id, request->repository_name, &record);
 
-    if (r == 0)
-        r = resume_images(render, "ListImages", record->name, request->next_token, &scan);
     if (r != 0)
         return render_up(r);
-    while (scan_next(&scan, &image)) {
-        const char *reference = scanned_reference(&scan);
+    page = images_begin(render, record->name, request->next_token,
+                        PAGE_SIZE_OR(request, PAGE_DEFAULT));
+    while (!page.more && scan_next(&page.scan, &image)) {
+        const char *reference = scanned_reference(&page.scan);
         bool is_tag = !reference_is_digest(reference);
 
-        if ((!is_tag && image->n_tags > 0) || !matches_filter(request->filter, is_tag))
-            continue;
-        if (last && response->n_image_ids == PAGE_SIZE_OR(request, PAGE_DEFAULT)) {
-            response->next_token =
-                page_token("ListImages", text_bytes(text_or(last->image_tag, last->image_digest)));
-            break;
-        }
-        ADD(response, image_ids, identifier_new(image->digest, is_tag ? reference : NULL));
-        last = response->image_ids[response->n_image_ids - 1];
+        if ((is_tag || image->n_tags == 0) && matches_filter(request->filter, is_tag) &&
+            page_accept_text(&page, reference))
+            ADD(response, image_ids, identifier_new(image->digest, is_tag ? reference : NULL));
     }
-    return err_up(scan.error);
+    return page_end(&page, &response->next_token);
 }
 
 static Ecr__ImageDetail *detail_new(const struct render *render, const char *repository,
@@ -309,30 +296,22 @@ int render_describe_images(struct render *render)
     const Ecr__DescribeImagesRequest *request = render->request;
     Ecr__DescribeImagesResponse *response = render->response;
     scope(repository_record_free) State__Repository *record = NULL;
-    scope(scan_fini) struct scan scan = {0};
+    scope(page_fini) struct page page = {0};
     State__RepositoryImage *image;
     int r = find(render, request->registry_id, request->repository_name, &record);
 
     for (size_t i = 0; i < request->n_image_ids && r == 0; i++)
         r = describe_named(render, record->name, request->image_ids[i]);
-    if (r == 0)
-        r = resume_images(render, "DescribeImages", record->name, request->next_token, &scan);
-    if (r != 0 || request->n_image_ids > 0)
+    if (r != 0)
         return render_up(r);
-    while (scan_next(&scan, &image)) {
-        size_t count = response->n_image_details;
-
-        if (!reference_is_digest(scanned_reference(&scan)) ||
-            !matches_filter(request->filter, image->n_tags > 0))
-            continue;
-        if (count == PAGE_SIZE_OR(request, PAGE_DEFAULT)) {
-            response->next_token = page_token(
-                "DescribeImages", text_bytes(response->image_details[count - 1]->image_digest));
-            break;
-        }
-        ADD(response, image_details, detail_new(render, record->name, image));
-    }
-    return err_up(scan.error);
+    page = images_begin(render, record->name, request->next_token,
+                        PAGE_SIZE_OR(request, PAGE_DEFAULT));
+    while (request->n_image_ids == 0 && !page.more && scan_next(&page.scan, &image))
+        if (reference_is_digest(scanned_reference(&page.scan)) &&
+            matches_filter(request->filter, image->n_tags > 0) &&
+            page_accept_text(&page, image->digest))
+            ADD(response, image_details, detail_new(render, record->name, image));
+    return page_end(&page, &response->next_token);
 }
 
 /* FAILED ends the SDKs' waiters with an error. An empty list of findings would read as clean. */

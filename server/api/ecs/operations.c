@@ -217,6 +217,8 @@ const struct api_definition ecs_api = {
     API_ROWS(errors, error_count),
     .access = access_ecs,
     .readable = true,
+    .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+    .bad_token = "Invalid token.",
     API_ROWS(commands, command_count),
     API_TABLES(&cluster_table, &cluster_count_table, &capacity_provider_table,
                &task_definition_table, &ecs_service_table, &ecs_deployment_table,

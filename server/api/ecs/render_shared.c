@@ -7,10 +7,6 @@
 
 #include "proto/arn/arn.h"
 #include "proto/limits/api.h"
-#include "server/api/ecs/listing.h"
-#include "server/api/page.h"
-
-enum { SCANNED_MAX = 10000 };
 
 Ecs__Failure *render_failure(char *arn, const char *reason)
 {
@@ -72,35 +68,12 @@ const char *render_attribute(const State__Worker *worker, const char *name)
 
 /* ---- listings */
 
-int listing_begin(struct listing *listing, struct render *render, const char *action,
-                  uint64_t cluster_seq, const char *next_token, int32_t max)
+int ecs_page_open(struct page *page, struct render *render, const char *action, uint64_t owner_seq,
+                  const char *token, size_t size)
 {
-    listing->render = render;
-    listing->max = max > 0 && max <= LIMIT_PAGE ? (size_t)max : LIMIT_PAGE;
-    snprintf(listing->name, sizeof listing->name, "%s/%" PRIu64, action, cluster_seq);
-    if (page_seq(listing->name, next_token, &listing->after) == PAGE_BAD_TOKEN)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid token.");
-    listing->last = listing->after;
-    listing->arns = mem_new_array(char *, listing->max);
-    return 0;
-}
+    scope(text_free) char *listing = mem_format("%s/%" PRIu64, action, owner_seq);
+    const struct page_format format = {
+        .listing = listing, PAGE_POSITION_LEN(8), .visits_max = ECS_PAGE_VISITS};
 
-bool listing_can_continue(struct listing *listing)
-{
-    listing->more = *listing->n_arns == listing->max || listing->scanned == SCANNED_MAX;
-    return !listing->more;
-}
-
-void listing_add(struct listing *listing, uint64_t seq, char *arn)
-{
-    listing->scanned++;
-    listing->last = seq;
-    if (arn)
-        listing->arns[(*listing->n_arns)++] = arn;
-}
-
-char *listing_token(const struct listing *listing)
-{
-    return listing->more ? page_token_seq(listing->name, listing->last) : NULL;
+    return page_open(page, render, &format, token, size);
 }

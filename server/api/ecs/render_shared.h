@@ -5,6 +5,7 @@
 #pragma once
 
 #include "proto/cluster_query/query.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 /* Create a failures[] entry. Takes ownership of `arn` and copies `reason`. */
@@ -65,3 +66,10 @@ int render_code_deploy_set(struct render *render, const State__Service *service,
 /* Find the deployment that is shown as primary for a service that CodeDeploy deploys
  * (ecs/deployment/traffic.h). */
 int render_main_deployment(struct render *render, const State__Service *service, uint64_t *out);
+
+enum { ECS_PAGE_VISITS = 10000 }; /* The records that one page may scan. */
+
+/* page_open() for a listing by sequence number. Its tokens are valid only for `action` on the
+ * cluster, service or namespace `owner_seq`. */
+int ecs_page_open(struct page *page, struct render *render, const char *action, uint64_t owner_seq,
+                  const char *token, size_t size);

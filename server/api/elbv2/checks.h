@@ -33,3 +33,5 @@ void check_balancing_port(struct check *check, bool has_port, int32_t port);
 /* An operation's `prepare` hook: remove empty strings that mean the same as an absent member.
  * Terraform sends them for unset arguments. */
 int drop_blanks(ProtobufCMessage *request, random_source *random_fill, char *secret);
+
+#define BALANCING_PAGE_SIZE(request) PAGE_SIZE_IN(request, page_size, BALANCING_PAGE_MAX)

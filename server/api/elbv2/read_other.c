@@ -5,8 +5,8 @@
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/find.h"
-#include "server/api/elbv2/paging.h"
 #include "server/api/elbv2/quotas.h"
+#include "server/api/kit/paging.h"
 
 /* ---- DescribeTags */
 
@@ -131,9 +131,9 @@ int render_describe_ssl_policies(struct render *render)
 {
     const Elbv2__DescribeSslPoliciesRequest *request = render->request;
     Elbv2__DescribeSslPoliciesResponse *response = render->response;
-    struct paging paging;
+    struct page page;
     int r =
-        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
+        page_open(&page, render, &page_by_number, request->marker, BALANCING_PAGE_SIZE(request));
 
     for (size_t i = 0; i < request->n_names && r == 0; i++) {
         const struct ssl_policy *policy = ssl_policy_named(request->names[i]);
@@ -145,10 +145,10 @@ int render_describe_ssl_policies(struct render *render)
     }
     if (r != 0 || request->n_names > 0)
         return render_up(r);
-    for (size_t i = paging.last; i < ssl_policy_count && paging_accept(&paging, i + 1); i++)
+    for (size_t i = page_after_number(&page);
+         i < ssl_policy_count && page_accept(&page, key_number(i + 1)); i++)
         ADD(response, ssl_policies, policy_of(&ssl_policies[i]));
-    response->next_marker = paging_marker(&paging);
-    return 0;
+    return page_end(&page, &response->next_marker);
 }
 
 /* ---- DescribeAccountLimits */
@@ -177,11 +177,12 @@ int render_describe_account_limits(struct render *render)
     const size_t count = sizeof limits / sizeof *limits;
     const Elbv2__DescribeAccountLimitsRequest *request = render->request;
     Elbv2__DescribeAccountLimitsResponse *response = render->response;
-    struct paging paging;
+    struct page page;
     int r =
-        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
+        page_open(&page, render, &page_by_number, request->marker, BALANCING_PAGE_SIZE(request));
 
-    for (size_t i = paging.last; r == 0 && i < count && paging_accept(&paging, i + 1); i++) {
+    for (size_t i = page_after_number(&page);
+         r == 0 && i < count && page_accept(&page, key_number(i + 1)); i++) {
         Elbv2__Limit *limit = mem_new(Elbv2__Limit);
 
         elbv2__limit__init(limit);
@@ -189,7 +190,5 @@ int render_describe_account_limits(struct render *render)
         limit->max = mem_format("%d", limits[i].max);
         ADD(response, limits, limit);
     }
-    if (r == 0)
-        response->next_marker = paging_marker(&paging);
-    return render_up(r);
+    return r != 0 ? render_up(r) : page_end(&page, &response->next_marker);
 }

@@ -3,7 +3,9 @@
 #include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/eventbridge_scheduler/api.h"
-#include "server/api/events/page.h"
+#include "server/api/events/api.h"
+#include "server/api/events/tables.h"
+#include "server/api/kit/paging.h"
 
 /* ---- schedules */
 
@@ -73,7 +75,7 @@ int render_list_schedules(struct render *render)
     const Scheduler__ListSchedulesRequest *request = render->request;
     Scheduler__ListSchedulesResponse *response = render->response;
     scope(schedule_group_record_free) State__ScheduleGroup *group = NULL;
-    scope(named_page_fini) struct named_page page = {0};
+    scope(page_fini) struct page page = {0};
     State__Schedule *schedule;
     struct key prefix = {0};
 
@@ -88,9 +90,9 @@ int render_list_schedules(struct render *render)
     }
     page = named_page_begin(render, &schedule_table, prefix, request->next_token,
                             request->max_results);
-    while (named_page_next(&page, response->n_schedules, &schedule))
-        page.base.scan.error = add_if_matching(render, schedule);
-    return render_up(page_end(&page.base, &response->next_token));
+    while (page_visit_next(&page, response->n_schedules, &schedule))
+        page.scan.error = add_if_matching(render, schedule);
+    return render_up(page_end(&page, &response->next_token));
 }
 
 /* ---- groups */
@@ -132,7 +134,7 @@ int render_list_schedule_groups(struct render *render)
 {
     const Scheduler__ListScheduleGroupsRequest *request = render->request;
     Scheduler__ListScheduleGroupsResponse *response = render->response;
-    scope(named_page_fini) struct named_page page =
+    scope(page_fini) struct page page =
         named_page_begin(render, &schedule_group_table, key_text(request->name_prefix),
                          request->next_token, request->max_results);
     State__ScheduleGroup *group;
@@ -146,14 +148,12 @@ int render_list_schedule_groups(struct render *render)
             return render_up(r);
         list_group(render, first);
     }
-    if (response->n_schedule_groups == page.size) {
-        response->next_token = named_page_token(render, " "); /* Sorts before all names. */
-        return 0;
-    }
-    while (named_page_next(&page, response->n_schedule_groups, &group))
+    page.more = response->n_schedule_groups == page.size;
+    page.last = key_text(" "); /* The position of the default group sorts before all names. */
+    while (page_visit_next(&page, response->n_schedule_groups, &group))
         if (!text_same(group->name, DEFAULT_GROUP))
             list_group(render, group);
-    return render_up(page_end(&page.base, &response->next_token));
+    return render_up(page_end(&page, &response->next_token));
 }
 
 int render_list_tags_of_schedule_group(struct render *render)

@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "server/api/kit/paging.h"
 #include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
@@ -53,3 +54,12 @@ access_collector access_api_destination;
 
 /* Check timers, backlogs and their counts (state/tables_check.h). */
 int check_event_tables(struct tables_check *check);
+
+/* ---- listings in name order, also of EventBridge Scheduler and FIS */
+
+/* page_begin() for the records whose keys start with `prefix`. The empty key selects all, and a
+ * `limit` of 0 the default size. */
+struct page named_page_begin(struct render *render, const struct record_table *table,
+                             struct key prefix, const char *token, int32_t limit);
+/* page_open() for items that are not records. A `limit` of 0 lists all. */
+int named_page_open(struct page *page, struct render *render, const char *token, int32_t limit);

@@ -5,7 +5,8 @@
 #include "proto/codec/message.h"
 #include "server/api/events/api.h"
 #include "server/api/events/content/pattern.h"
-#include "server/api/events/page.h"
+#include "server/api/events/tables.h"
+#include "server/api/kit/paging.h"
 
 static int find_bus(struct render *render, const char *bus)
 {
@@ -58,7 +59,7 @@ int render_list_event_rules(struct render *render)
 {
     const Events__ListRulesRequest *request = render->request;
     Events__ListRulesResponse *response = render->response;
-    scope(named_page_fini) struct named_page page = {0};
+    scope(page_fini) struct page page = {0};
     State__EventRule *rule;
     int r = find_bus(render, request->event_bus_name);
 
@@ -66,11 +67,11 @@ int render_list_event_rules(struct render *render)
         return r;
     page = named_page_begin(render, &event_rule_table, key_text(request->name_prefix),
                             request->next_token, request->limit);
-    while (named_page_next(&page, response->n_rules, &rule)) {
+    while (page_visit_next(&page, response->n_rules, &rule)) {
         ADD(response, rules, (void *)message_new(&events__describe_rule_response__descriptor));
         describe_rule(render, rule, response->rules[response->n_rules - 1]);
     }
-    return render_up(page_end(&page.base, &response->next_token));
+    return render_up(page_end(&page, &response->next_token));
 }
 
 int render_list_tags_of_event_rule(struct render *render)
@@ -99,22 +100,15 @@ int render_list_targets_by_rule(struct render *render)
     const Events__ListTargetsByRuleRequest *request = render->request;
     Events__ListTargetsByRuleResponse *response = render->response;
     scope(event_rule_record_free) State__EventRule *rule = NULL;
-    char after[NAMED_KEY_CHARS + 1];
+    struct page page;
     int r = find_rule(render, request->event_bus_name, request->rule, &rule);
 
     if (r == 0)
-        r = named_page_position(render, request->next_token, after);
-    for (size_t i = 0; r == 0 && i < rule->n_targets && !response->next_token; i++) {
-        size_t count = response->n_targets;
-
-        if (strcmp(rule->targets[i]->spec->id, after) <= 0)
-            continue;
-        if (count > 0 && count == (size_t)request->limit)
-            response->next_token = named_page_token(render, response->targets[count - 1]->id);
-        else
+        r = named_page_open(&page, render, request->next_token, request->limit);
+    for (size_t i = 0; r == 0 && i < rule->n_targets; i++)
+        if (page_accept_sorted(&page, rule->targets[i]->spec->id))
             ADD(response, targets, steal(rule->targets[i]->spec));
-    }
-    return render_up(r);
+    return r != 0 ? render_up(r) : page_end(&page, &response->next_token);
 }
 
 static bool has_target(const State__EventRule *rule, const char *arn)
@@ -129,7 +123,7 @@ int render_list_rule_names_by_target(struct render *render)
 {
     const Events__ListRuleNamesByTargetRequest *request = render->request;
     Events__ListRuleNamesByTargetResponse *response = render->response;
-    scope(named_page_fini) struct named_page page = {0};
+    scope(page_fini) struct page page = {0};
     State__EventRule *rule;
     int r = find_bus(render, request->event_bus_name);
 
@@ -137,10 +131,10 @@ int render_list_rule_names_by_target(struct render *render)
         return r;
     page = named_page_begin(render, &event_rule_table, (struct key){0}, request->next_token,
                             request->limit);
-    while (named_page_next(&page, response->n_rule_names, &rule))
+    while (page_visit_next(&page, response->n_rule_names, &rule))
         if (has_target(rule, request->target_arn))
             ADD(response, rule_names, mem_string(rule->spec->name));
-    return render_up(page_end(&page.base, &response->next_token));
+    return render_up(page_end(&page, &response->next_token));
 }
 
 /* ---- events and the bus */
@@ -177,8 +171,8 @@ int render_list_event_buses(struct render *render)
     const Events__ListEventBusesRequest *request = render->request;
     Events__ListEventBusesResponse *response = render->response;
     const char *prefix = text_or(request->name_prefix, "");
-    char after[NAMED_KEY_CHARS + 1];
-    int r = named_page_position(render, request->next_token, after);
+    struct page page;
+    int r = named_page_open(&page, render, request->next_token, request->limit);
 
     if (r != 0 || !text_starts_with(DEFAULT_BUS, prefix))
         return r;
@@ -187,4 +181,25 @@ int render_list_event_buses(struct render *render)
             &events__describe_event_bus_response__descriptor));
     describe_bus(render, response->event_buses[0]);
     return 0;
+}
+
+/* ---- listings in name order */
+
+struct page named_page_begin(struct render *render, const struct record_table *table,
+                             struct key prefix, const char *token, int32_t limit)
+{
+    static const struct page_format format = {.by_request_type = true, .visits_max = 5000};
+    struct scan scan =
+        prefix.len > 0 ? scan_prefix(render->txn, table, prefix) : scan_all(render->txn, table);
+
+    return page_begin_as(render, &format, scan, text_or(token, NULL),
+                         limit ? (size_t)limit : EVENTS_LIST_PAGE);
+}
+
+int named_page_open(struct page *page, struct render *render, const char *token, int32_t limit)
+{
+    static const struct page_format format = {.by_request_type = true,
+                                              .max_len = 2 * EVENTS_NAME_CHARS + 1};
+
+    return page_open(page, render, &format, text_or(token, NULL), limit ? (size_t)limit : SIZE_MAX);
 }

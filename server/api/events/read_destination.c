@@ -4,7 +4,8 @@
 
 #include "proto/codec/message.h"
 #include "server/api/events/api.h"
-#include "server/api/events/page.h"
+#include "server/api/events/tables.h"
+#include "server/api/kit/paging.h"
 
 /* ---- connections */
 
@@ -60,19 +61,19 @@ int render_list_connections(struct render *render)
 {
     const Events__ListConnectionsRequest *request = render->request;
     Events__ListConnectionsResponse *response = render->response;
-    scope(named_page_fini) struct named_page page =
+    scope(page_fini) struct page page =
         named_page_begin(render, &event_connection_table, key_text(request->name_prefix),
                          request->next_token, request->limit);
     State__EventConnection *record;
 
-    while (named_page_next(&page, response->n_connections, &record)) {
+    while (page_visit_next(&page, response->n_connections, &record)) {
         if (!text_same(text_or(request->connection_state, CONNECTION_STATE), CONNECTION_STATE))
             continue;
         ADD(response, connections,
             (void *)message_new(&events__describe_connection_response__descriptor));
         summarize_connection(render, record, response->connections[response->n_connections - 1]);
     }
-    return render_up(page_end(&page.base, &response->next_token));
+    return render_up(page_end(&page, &response->next_token));
 }
 
 /* ---- API destinations */
@@ -114,12 +115,12 @@ int render_list_api_destinations(struct render *render)
 {
     const Events__ListApiDestinationsRequest *request = render->request;
     Events__ListApiDestinationsResponse *response = render->response;
-    scope(named_page_fini) struct named_page page =
+    scope(page_fini) struct page page =
         named_page_begin(render, &api_destination_table, key_text(request->name_prefix),
                          request->next_token, request->limit);
     State__ApiDestination *record;
 
-    while (named_page_next(&page, response->n_api_destinations, &record)) {
+    while (page_visit_next(&page, response->n_api_destinations, &record)) {
         const char *connection = record->spec->connection_arn;
         Events__DescribeApiDestinationResponse *summary;
 
@@ -127,7 +128,7 @@ int render_list_api_destinations(struct render *render)
             continue;
         summary = (void *)message_new(&events__describe_api_destination_response__descriptor);
         ADD(response, api_destinations, summary);
-        page.base.scan.error = summarize_destination(render, record, summary);
+        page.scan.error = summarize_destination(render, record, summary);
     }
-    return render_up(page_end(&page.base, &response->next_token));
+    return render_up(page_end(&page, &response->next_token));
 }

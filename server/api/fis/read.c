@@ -1,9 +1,9 @@
 /* Renders the operations that read templates, experiments and the safety lever. */
 #include "proto/codec/message.h"
-#include "server/api/events/page.h"
+#include "server/api/events/api.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/tables.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 
 enum { PAGE_DEFAULT = 100 };
 
@@ -49,14 +49,14 @@ int render_list_templates(struct render *render)
 {
     const Fis__ListExperimentTemplatesRequest *request = render->request;
     Fis__ListExperimentTemplatesResponse *response = render->response;
-    scope(named_page_fini) struct named_page page =
+    scope(page_fini) struct page page =
         named_page_begin(render, &experiment_template_table, (struct key){0}, request->next_token,
                          request->max_results);
     Experiment__Template *record;
 
-    while (named_page_next(&page, response->n_experiment_templates, &record))
+    while (page_visit_next(&page, response->n_experiment_templates, &record))
         add_template(render, record->shown);
-    return render_up(page_end(&page.base, &response->next_token));
+    return render_up(page_end(&page, &response->next_token));
 }
 
 /* ---- experiments */
@@ -101,15 +101,15 @@ int render_list_experiments(struct render *render)
 {
     const Fis__ListExperimentsRequest *request = render->request;
     Fis__ListExperimentsResponse *response = render->response;
-    scope(named_page_fini) struct named_page page = named_page_begin(
-        render, &experiment_table, (struct key){0}, request->next_token, request->max_results);
+    scope(page_fini) struct page page = named_page_begin(render, &experiment_table, (struct key){0},
+                                                         request->next_token, request->max_results);
     const char *template_id = text_or(request->experiment_template_id, NULL);
     Experiment__Experiment *record;
 
-    while (named_page_next(&page, response->n_experiments, &record))
+    while (page_visit_next(&page, response->n_experiments, &record))
         if (!template_id || text_same(template_id, record->shown->experiment_template_id))
             add_experiment(render, record->shown);
-    return render_up(page_end(&page.base, &response->next_token));
+    return render_up(page_end(&page, &response->next_token));
 }
 
 int render_list_resolved_targets(struct render *render)
@@ -119,26 +119,27 @@ int render_list_resolved_targets(struct render *render)
     scope(experiment_record_free) Experiment__Experiment *record = NULL;
     scope(targets_record_free) Experiment__Targets *targets = NULL;
     const char *name = text_or(request->target_name, NULL);
-    size_t page_size = request->max_results ? (size_t)request->max_results : PAGE_DEFAULT;
-    uint64_t at;
+    const struct page_format format = {.listing = request->experiment_id,
+                                       PAGE_POSITION_LEN(8),
+                                       .holds_next = true,
+                                       .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                       .bad_token = "nextToken is not valid for this listing."};
+    struct page page;
     int r = find_experiment(render, request->experiment_id, &record);
 
+    if (r == 0)
+        r = page_open(&page, render, &format, text_or(request->next_token, NULL),
+                      PAGE_SIZE_OR(request, PAGE_DEFAULT));
     if (r != 0)
         return render_up(r);
-    if (page_seq(request->experiment_id, text_or(request->next_token, NULL), &at) != 0)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "nextToken is not valid for this listing.");
     r = table_get(render->txn, &experiment_targets_table, key_text(request->experiment_id),
                   &targets);
-    for (; r == 0 && at < targets->n_resolved && !response->next_token; at++) {
-        if (name && !text_same(name, targets->resolved[at]->target_name))
-            continue;
-        if (response->n_resolved_targets == page_size)
-            response->next_token = page_token_seq(request->experiment_id, at);
-        else
+    for (uint64_t at = page_after_number(&page); r == 0 && at < targets->n_resolved && !page.more;
+         at++)
+        if ((!name || text_same(name, targets->resolved[at]->target_name)) &&
+            page_accept(&page, key_number(at)))
             ADD(response, resolved_targets, (void *)message_copy(&targets->resolved[at]->base));
-    }
-    return r < 0 ? err_up(r) : 0;
+    return r < 0 ? err_up(r) : page_end(&page, &response->next_token);
 }
 
 /* ---- the safety lever and tags */

@@ -2,10 +2,11 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "server/api/events/page.h"
+#include "server/api/events/api.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/catalog.h"
 #include "server/api/fis/names.h"
+#include "server/api/kit/paging.h"
 
 static Fis__NamedParameter *parameter_message(const struct parameter *parameter)
 {
@@ -16,11 +17,6 @@ static Fis__NamedParameter *parameter_message(const struct parameter *parameter)
     named->value->description = mem_string(parameter->description);
     SET(named->value, required, !parameter->fallback);
     return named;
-}
-
-static bool is_full(size_t count, int32_t max_results)
-{
-    return max_results > 0 && count == (size_t)max_results;
 }
 
 /* ---- actions */
@@ -63,17 +59,14 @@ int render_list_actions(struct render *render)
 {
     const Fis__ListActionsRequest *request = render->request;
     Fis__ListActionsResponse *response = render->response;
-    char after[NAMED_KEY_CHARS + 1];
+    struct page page;
     const struct action_type *type;
-    int r = named_page_position(render, request->next_token, after);
+    int r = named_page_open(&page, render, request->next_token, request->max_results);
 
-    for (size_t i = 0; r == 0 && !response->next_token && (type = action_type_at(i)); i++) {
-        if (is_full(response->n_actions, request->max_results))
-            response->next_token = named_page_token(render, action_type_at(i - 1)->id);
-        else if (strcmp(type->id, after) > 0)
+    for (size_t i = 0; r == 0 && (type = action_type_at(i)); i++)
+        if (page_accept_sorted(&page, type->id))
             ADD(response, actions, action_summary(render, type));
-    }
-    return render_up(r);
+    return page_end(&page, &response->next_token);
 }
 
 /* ---- resource types */
@@ -108,15 +101,12 @@ int render_list_resource_types(struct render *render)
 {
     const Fis__ListTargetResourceTypesRequest *request = render->request;
     Fis__ListTargetResourceTypesResponse *response = render->response;
-    char after[NAMED_KEY_CHARS + 1];
+    struct page page;
     const struct resource_type *type;
-    int r = named_page_position(render, request->next_token, after);
+    int r = named_page_open(&page, render, request->next_token, request->max_results);
 
-    for (size_t i = 0; r == 0 && !response->next_token && (type = resource_type_at(i)); i++) {
-        if (is_full(response->n_target_resource_types, request->max_results))
-            response->next_token = named_page_token(render, resource_type_at(i - 1)->name);
-        else if (strcmp(type->name, after) > 0)
+    for (size_t i = 0; r == 0 && (type = resource_type_at(i)); i++)
+        if (page_accept_sorted(&page, type->name))
             ADD(response, target_resource_types, type_summary(type));
-    }
-    return render_up(r);
+    return page_end(&page, &response->next_token);
 }

@@ -197,6 +197,7 @@ const struct api_definition identity_api = {
     API_TABLES(&identity_table, &instance_profile_table, &managed_policy_table,
                &oidc_provider_table),
     .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
+    .bad_token = "Marker is not valid for this list.",
     .check = check_identities,
     .readable = true,
 };

@@ -8,7 +8,7 @@
 #include "server/api/iam/api.h"
 #include "server/api/iam/describe.h"
 #include "server/api/iam/names.h"
-#include "server/api/iam/paging.h"
+#include "server/api/iam/quotas.h"
 #include "server/api/iam/read.h"
 #include "server/api/iam/request.h"
 #include "server/api/operator/tables.h"
@@ -79,6 +79,27 @@ int render_get_role(struct render *render)
 
 /* ---- listings, in name order */
 
+int iam_page_open(struct page *page, struct render *render)
+{
+    static const struct page_format format = {.by_request_type = true, .max_len = LIMIT_NAME_CHARS};
+    const ProtobufCMessage *request = render->request;
+    const ProtobufCFieldDescriptor *max_items =
+        protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "max_items");
+    int32_t size = message_const_member(request, int32_t, max_items->offset);
+
+    return page_open(page, render, &format, text_or(iam_text(request, "marker"), NULL),
+                     size > 0 ? (size_t)size : IAM_PAGE);
+}
+
+void iam_page_end(struct page *page)
+{
+    char *marker = NULL;
+
+    iam_set_bool(page->render->response, "is_truncated", page->more);
+    (void)page_end(page, &marker);
+    iam_set_text(page->render->response, "marker", marker);
+}
+
 static void add_identity(struct render *render, const State__Identity *record)
 {
     if (record->kind == STATE__IDENTITY_KIND__IDENTITY_USER)
@@ -95,15 +116,15 @@ static int list_kind(struct render *render, State__IdentityKind kind, const char
     const char *prefix = text_or(iam_text(render->request, "path_prefix"), "");
     scope(scan_fini) struct scan scan = {0};
     const State__Identity *record;
-    struct iam_page page;
-    int r = iam_page_begin(&page, render);
+    struct page page;
+    int r = iam_page_open(&page, render);
 
     if (r != 0)
         return render_up(r);
-    scan = scan_identities(render->txn, kind, page.after);
+    scan = scan_identities(render->txn, kind, page_after_text(&page));
     while (!page.more && scan_next(&scan, &record))
         if (text_starts_with(record->path, prefix) &&
-            (!group || identity_is_member(record, group)) && iam_page_accept(&page, record->name))
+            (!group || identity_is_member(record, group)) && page_accept_text(&page, record->name))
             add_identity(render, record);
     iam_page_end(&page);
     return err_up(scan.error);
@@ -139,11 +160,11 @@ int render_get_group(struct render *render)
 int render_list_groups_for_user(struct render *render)
 {
     scope(identity_record_free) State__Identity *user = NULL;
-    struct iam_page page;
+    struct page page;
     int r = read_identity(render, &user);
 
     if (r == 0)
-        r = iam_page_begin(&page, render);
+        r = iam_page_open(&page, render);
     if (r != 0)
         return render_up(r);
     if (user->n_groups > 0)
@@ -151,7 +172,7 @@ int render_list_groups_for_user(struct render *render)
     for (size_t i = 0; i < user->n_groups; i++) {
         scope(identity_record_free) State__Identity *group = NULL;
 
-        if (iam_page_accept_sorted(&page, user->groups[i]))
+        if (page_accept_sorted(&page, user->groups[i]))
             r = table_get(render->txn, &identity_table,
                           identity_key(STATE__IDENTITY_KIND__IDENTITY_GROUP, user->groups[i]),
                           &group);
@@ -173,15 +194,15 @@ static int by_key(const void *one, const void *other)
 
 int render_tags(struct render *render, Secrets__Tag **tags, size_t count)
 {
-    struct iam_page page;
-    int r = iam_page_begin(&page, render);
+    struct page page;
+    int r = iam_page_open(&page, render);
 
     if (r != 0)
         return render_up(r);
     if (count > 0)
         qsort(tags, count, sizeof *tags, by_key);
     for (size_t i = 0; i < count; i++)
-        if (iam_page_accept_sorted(&page, tags[i]->key))
+        if (page_accept_sorted(&page, tags[i]->key))
             iam_add(render->response, "tags", message_copy(&tags[i]->base));
     iam_page_end(&page);
     return 0;

@@ -7,7 +7,6 @@
 #include "server/api/iam/describe.h"
 #include "server/api/iam/documents.h"
 #include "server/api/iam/names.h"
-#include "server/api/iam/paging.h"
 #include "server/api/iam/read.h"
 #include "server/api/iam/request.h"
 #include "server/api/iam/uses.h"
@@ -46,17 +45,17 @@ static int by_name(const void *one, const void *other)
 int render_inline_policies(struct render *render)
 {
     scope(identity_record_free) State__Identity *record = NULL;
-    struct iam_page page;
+    struct page page;
     int r = read_identity(render, &record);
 
     if (r == 0)
-        r = iam_page_begin(&page, render);
+        r = iam_page_open(&page, render);
     if (r != 0)
         return render_up(r);
     if (record->n_policies > 0)
         qsort(record->policies, record->n_policies, sizeof *record->policies, by_name);
     for (size_t i = 0; i < record->n_policies; i++)
-        if (iam_page_accept_sorted(&page, record->policies[i]->name))
+        if (page_accept_sorted(&page, record->policies[i]->name))
             iam_add(render->response, "policy_names", mem_string(record->policies[i]->name));
     iam_page_end(&page);
     return 0;
@@ -90,11 +89,11 @@ int render_attached_policies(struct render *render)
 {
     const char *prefix = iam_text(render->request, "path_prefix");
     scope(identity_record_free) State__Identity *record = NULL;
-    struct iam_page page;
+    struct page page;
     int r = read_identity(render, &record);
 
     if (r == 0)
-        r = iam_page_begin(&page, render);
+        r = iam_page_open(&page, render);
     if (r != 0)
         return render_up(r);
     if (record->n_attached_policies > 0)
@@ -104,7 +103,7 @@ int render_attached_policies(struct render *render)
         scope(text_free) char *key = key_of(arn);
         Iam__AttachedPolicy *policy;
 
-        if (!has_path_prefix(arn, prefix) || !iam_page_accept_sorted(&page, key))
+        if (!has_path_prefix(arn, prefix) || !page_accept_sorted(&page, key))
             continue;
         policy = mem_new(Iam__AttachedPolicy);
         iam__attached_policy__init(policy);
@@ -220,12 +219,12 @@ int render_policy_version(struct render *render)
 int render_policy_versions(struct render *render)
 {
     scope(found_fini) struct found found = {0};
-    struct iam_page page;
+    struct page page;
     size_t count;
     int r = find_policy(render, &found);
 
     if (r == 0)
-        r = iam_page_begin(&page, render);
+        r = iam_page_open(&page, render);
     if (r != 0)
         return render_up(r);
     count = found.aws ? 1 : found.record->n_versions;
@@ -234,7 +233,7 @@ int render_policy_versions(struct render *render)
         scope(text_free) char *key = mem_format("%010u", UINT32_MAX - number);
         Iam__PolicyVersion *version;
 
-        if (!iam_page_accept_sorted(&page, key))
+        if (!page_accept_sorted(&page, key))
             continue;
         version = found.aws ? aws_version(found.aws)
                             : describe_version(found.record, found.record->versions[i]);
@@ -248,7 +247,7 @@ int render_policy_versions(struct render *render)
 /* ---- all managed policies: the account's, then AWS's */
 
 struct policies {
-    struct iam_page page;
+    struct page page;
     struct policy_uses uses;
     const Iam__ListPoliciesRequest *request;
 };
@@ -276,7 +275,7 @@ static void list_policy(struct policies *policies, const struct found *found)
     scope(text_free) char *key =
         mem_format("%c%s", found->aws ? MARK_AWS : MARK_ACCOUNT, policy->policy_name);
 
-    if (is_wanted(policies, policy) && iam_page_accept(&policies->page, key))
+    if (is_wanted(policies, policy) && page_accept_text(&policies->page, key))
         iam_add(render->response, "policies", policy);
     else
         message_free(&policy->base);
@@ -284,11 +283,11 @@ static void list_policy(struct policies *policies, const struct found *found)
 
 static int list_stored(struct policies *policies)
 {
-    const struct iam_page *page = &policies->page;
+    const struct page *page = &policies->page;
     scope(scan_fini) struct scan scan = scan_all(page->render->txn, &managed_policy_table);
     State__ManagedPolicy *record;
 
-    scan.key = managed_policy_key(*page->after ? page->after + 1 : "");
+    scan.key = managed_policy_key(page_after_text(page) + 1);
     while (!page->more && scan_next(&scan, &record))
         list_policy(policies, &(struct found){.record = record});
     return err_up(scan.error);
@@ -296,7 +295,7 @@ static int list_stored(struct policies *policies)
 
 static void list_aws(struct policies *policies)
 {
-    const char *after = policies->page.after;
+    const char *after = page_after_text(&policies->page);
     bool has_started = *after != MARK_AWS;
 
     for (size_t i = 0; i < managed_policy_count() && !policies->page.more; i++) {
@@ -311,11 +310,12 @@ int render_list_policies(struct render *render)
 {
     const Iam__ListPoliciesRequest *request = render->request;
     struct policies policies = {.request = request};
-    int r = iam_page_begin(&policies.page, render);
+    int r = iam_page_open(&policies.page, render);
 
     if (r == 0)
         r = policy_uses_read(render->txn, &policies.uses);
-    if (r == 0 && !text_equals(request->scope, "AWS") && *policies.page.after != MARK_AWS)
+    if (r == 0 && !text_equals(request->scope, "AWS") &&
+        *page_after_text(&policies.page) != MARK_AWS)
         r = list_stored(&policies);
     if (r == 0 && !text_equals(request->scope, "Local"))
         list_aws(&policies);
@@ -341,7 +341,7 @@ static bool matches_request(const Iam__ListEntitiesForPolicyRequest *request, co
     return strcmp(use, "PermissionsBoundary") == 0 ? boundary : attached;
 }
 
-static void list_entity(struct iam_page *page, const State__Identity *record)
+static void list_entity(struct page *page, const State__Identity *record)
 {
     static const ProtobufCMessageDescriptor *const types[] = {
         [STATE__IDENTITY_KIND__IDENTITY_USER] = &iam__policy_user__descriptor,
@@ -354,7 +354,7 @@ static void list_entity(struct iam_page *page, const State__Identity *record)
     scope(text_free) char *id = mem_format("%s_id", kind_name);
     ProtobufCMessage *item;
 
-    if (!iam_page_accept(page, key))
+    if (!page_accept_text(page, key))
         return;
     item = message_new(types[record->kind]);
     iam_set_text(item, name, mem_string(record->name));
@@ -363,10 +363,10 @@ static void list_entity(struct iam_page *page, const State__Identity *record)
 }
 
 /* List the entities of one kind, if the filter includes it, starting after the previous page. */
-static int list_entities(struct iam_page *page, const char *arn, State__IdentityKind kind)
+static int list_entities(struct page *page, const char *arn, State__IdentityKind kind)
 {
     const Iam__ListEntitiesForPolicyRequest *request = page->render->request;
-    const char *filter = request->entity_filter, *after = page->after;
+    const char *filter = request->entity_filter, *after = page_after_text(page);
     int reached = *after ? *after - '0' : 0;
     scope(scan_fini) struct scan scan =
         scan_identities(page->render->txn, kind, *after && (int)kind == reached ? after + 1 : "");
@@ -382,13 +382,13 @@ static int list_entities(struct iam_page *page, const char *arn, State__Identity
 
 int render_policy_entities(struct render *render)
 {
-    struct iam_page page;
+    struct page page;
     scope(found_fini) struct found found = {0};
     scope(text_free) char *arn = NULL;
     int r = find_policy(render, &found);
 
     if (r == 0)
-        r = iam_page_begin(&page, render);
+        r = iam_page_open(&page, render);
     if (r != 0)
         return render_up(r);
     arn =

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/number.h"
 #include "proto/iam.pb-c.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/names.h"
-#include "server/api/iam/paging.h"
 #include "server/api/iam/quotas.h"
 #include "server/api/iam/read.h"
 #include "server/api/iam/request.h"
@@ -381,18 +381,22 @@ static int render_page(struct simulation *simulation)
     const struct input *input = &simulation->input;
     char *const *resources = input->resource_count > 0 ? input->resources : any;
     size_t resource_count = input->resource_count > 0 ? input->resource_count : 1;
-    size_t max_results = PAGE_WORK / (simulation->chars + 1) + 1, from, to;
-    struct iam_page page;
-    int r = iam_page_begin(&page, simulation->render);
+    size_t max_results = PAGE_WORK / (simulation->chars + 1) + 1;
+    struct page page;
+    int r = iam_page_open(&page, simulation->render);
 
     if (r != 0)
         return render_up(r);
-    page.left = page.left < max_results ? page.left : max_results;
-    iam_page_range(&page, input->action_count * resource_count, &from, &to);
-    for (; from < to; from++)
-        iam_add(simulation->render->response, "evaluation_results",
-                simulate(simulation, input->actions[from / resource_count],
-                         resources[from % resource_count]));
+    page.size = page.size < max_results ? page.size : max_results;
+    for (size_t i = number_prefix(page_after_text(&page));
+         i < input->action_count * resource_count && !page.more; i++) {
+        scope(text_free) char *position = mem_format("%zu", i + 1);
+
+        if (page_accept_text(&page, position))
+            iam_add(simulation->render->response, "evaluation_results",
+                    simulate(simulation, input->actions[i / resource_count],
+                             resources[i % resource_count]));
+    }
     iam_page_end(&page);
     return 0;
 }

@@ -7,7 +7,7 @@
 #include "server/api/logs/api.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/api/logs/tables.h"
-#include "server/api/page.h"
+#include "server/api/text.h"
 
 enum { FIELDS_SHOWN = 1000 }; /* Per tested message. */
 
@@ -15,13 +15,7 @@ enum { FIELDS_SHOWN = 1000 }; /* Per tested message. */
 
 /* A token is the page token of the next filter's group, a colon, and that filter's name, because
  * both names together may be too long for a page position. */
-static const char listing[] = "DescribeMetricFilters";
-
-struct filters {
-    struct render *render;
-    size_t limit;
-    const char *from; /* The filter name at which to start in the next group. */
-};
+static const struct page_format by_group = {.holds_next = true};
 
 static bool is_wanted(const Logs__DescribeMetricFiltersRequest *request,
                       const Logs__MetricFilter *filter)
@@ -37,75 +31,53 @@ static bool is_wanted(const Logs__DescribeMetricFiltersRequest *request,
             strcmp(transformation->metric_namespace, request->metric_namespace) == 0);
 }
 
-static char *token_of(const char *group, const char *filter)
-{
-    scope(text_free) char *head = page_token(listing, text_bytes(group));
-
-    return mem_format("%s:%s", head, filter);
-}
-
-/* Return false if the token is invalid. *out_filter is borrowed from the token. */
-static bool read_token(const char *token, char out_group[PAGE_POSITION_MAX],
-                       const char **out_filter)
-{
-    const char *colon = strchr(token, ':');
-    scope(text_free) char *head = mem_format("%.*s", colon ? (int)(colon - token) : 0, token);
-    size_t len;
-
-    if (!colon || page_position(listing, head, (uint8_t *)out_group, &len) != 0)
-        return false;
-    *out_filter = colon + 1;
-    return true;
-}
-
-static void list_group(struct filters *page, const State__LogGroup *record)
+/* List the group's filters, starting at the name `from`. */
+static void list_group(struct page *page, const State__LogGroup *record, const char *from)
 {
     Logs__DescribeMetricFiltersResponse *response = page->render->response;
 
     for (size_t i = 0; i < record->n_metric_filters; i++) {
-        Logs__MetricFilter *filter;
+        Logs__MetricFilter *filter = record->metric_filters[i];
 
-        if (strcmp(record->metric_filters[i]->filter_name, page->from) < 0 ||
-            !is_wanted(page->render->request, record->metric_filters[i]))
+        if (strcmp(filter->filter_name, from) < 0 || !is_wanted(page->render->request, filter))
             continue;
-        if (response->n_metric_filters == page->limit) {
-            response->next_token = token_of(record->name, record->metric_filters[i]->filter_name);
+        if (!page_accept_text(page, record->name)) {
+            scope(text_free) char *head = page_token(page->listing, key_bytes(&page->last));
+
+            response->next_token = mem_format("%s:%s", head, filter->filter_name);
             return;
         }
-        filter = (Logs__MetricFilter *)message_copy(&record->metric_filters[i]->base);
+        filter = (Logs__MetricFilter *)message_copy(&filter->base);
         filter->log_group_name = mem_string(record->name);
         SET(filter, apply_on_transformed_logs, false);
         ADD(response, metric_filters, filter);
     }
-    page->from = "";
 }
 
 int render_describe_metric_filters(struct render *render)
 {
     const Logs__DescribeMetricFiltersRequest *request = render->request;
-    const Logs__DescribeMetricFiltersResponse *response = render->response;
-    struct filters page = {render, request->has_limit ? (size_t)request->limit : FILTERS_PAGE, ""};
-    scope(scan_fini) struct scan scan = scan_all(render->txn, &log_group_table);
+    const char *token = text_or(request->next_token, ""), *colon = strchr(token, ':');
+    scope(text_free) char *head = mem_format("%.*s", colon ? (int)(colon - token) : 0, token);
+    scope(page_fini) struct page page =
+        page_begin_as(render, &by_group, scan_all(render->txn, &log_group_table),
+                      *token ? head : NULL, PAGE_SIZE_IN(request, limit, FILTERS_PAGE));
     scope(log_group_record_free) State__LogGroup *first = NULL;
     const char *only = request->log_group_name;
-    char group[PAGE_POSITION_MAX + 1] = "";
     const State__LogGroup *record;
     int r;
 
-    if (request->next_token && *request->next_token &&
-        !read_token(request->next_token, group, &page.from))
-        return page_refuse(render);
-    scan.key = key_text(group);
+    if (render->problem)
+        return RENDER_PROBLEM;
     r = only ? render_find(render, &log_group_kind, only, &first)
-             : table_get(render->txn, &log_group_table, scan.key, &first);
+             : table_get(render->txn, &log_group_table, page.after, &first);
     if (first)
-        list_group(&page, first);
+        list_group(&page, first, colon ? colon + 1 : "");
     if (r < 0 || only)
         return render_up(r);
-    page.from = "";
-    while (!response->next_token && scan_next(&scan, &record))
-        list_group(&page, record);
-    return err_up(scan.error);
+    while (!page.more && scan_next(&page.scan, &record))
+        list_group(&page, record, "");
+    return err_up(page.scan.error);
 }
 
 /* ---- TestMetricFilter */

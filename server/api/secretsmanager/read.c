@@ -291,13 +291,13 @@ int render_list_secret_version_ids(struct render *render)
 {
     const Secrets__ListSecretVersionIdsRequest *request = render->request;
     Secrets__ListSecretVersionIdsResponse *response = render->response;
-    size_t max = PAGE_SIZE_OR(request, LIMIT_PAGE);
     scope(secret_record_free) State__Secret *secret = NULL;
-    uint64_t after = 0;
+    struct page page;
     int r = render_find(render, &secret_kind, request->secret_id, &secret);
 
     if (r == 0)
-        r = page_number(render, request->next_token, &after);
+        r = page_open(&page, render, &page_by_number, request->next_token,
+                      PAGE_SIZE_OR(request, LIMIT_PAGE));
     if (r != 0)
         return render_up(r);
     response->arn = secret_arn(render->settings, secret->name, secret->suffix);
@@ -305,16 +305,12 @@ int render_list_secret_version_ids(struct render *render)
     for (size_t i = 0; i < secret->n_versions; i++) {
         State__SecretVersion *version = secret->versions[i];
 
-        if (version->number <= after || (version->n_stages == 0 && !request->include_deprecated))
-            continue;
-        if (response->n_versions == max) {
-            response->next_token = page_number_token(render, after);
-            break;
-        }
-        ADD(response, versions, version_entry(version));
-        after = version->number;
+        if (version->number > page_after_number(&page) &&
+            (version->n_stages > 0 || request->include_deprecated) &&
+            page_accept(&page, key_number(version->number)))
+            ADD(response, versions, version_entry(version));
     }
-    return 0;
+    return page_end(&page, &response->next_token);
 }
 
 /* ---- resource policies */

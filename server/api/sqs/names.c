@@ -9,7 +9,7 @@
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
-#include "server/api/page.h"
+#include "server/api/kit/page_token.h"
 
 #define NAME_CHARSET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 #define FIFO         ".fifo"

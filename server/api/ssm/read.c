@@ -161,30 +161,26 @@ int render_get_parameter_history(struct render *render)
 {
     const Parameters__GetParameterHistoryRequest *request = render->request;
     Parameters__GetParameterHistoryResponse *response = render->response;
-    size_t max = PAGE_SIZE_OR(request, DESCRIBE_PAGE_SIZE);
     scope(parameter_record_free) State__Parameter *record = NULL;
     State__ParameterVersion newest;
-    uint64_t after = 0;
+    struct page page;
     int r = render_find(render, &parameter_kind, request->name, &record);
 
     if (r == 0)
-        r = page_number(render, request->next_token, &after);
+        r = page_open(&page, render, &page_by_number, request->next_token,
+                      PAGE_SIZE_OR(request, DESCRIBE_PAGE_SIZE));
     if (r != 0)
         return render_up(r);
     newest = newest_of(record);
     for (size_t i = 0; i <= record->n_before; i++) {
         const State__ParameterVersion *version = i < record->n_before ? record->before[i] : &newest;
 
-        if (version->version <= after)
-            continue;
-        if (response->n_parameters == max) {
-            response->next_token = page_number_token(render, after);
-            break;
-        }
-        ADD(response, parameters, history_entry(record->name, version, request->with_decryption));
-        after = version->version;
+        if (version->version > page_after_number(&page) &&
+            page_accept(&page, key_number(version->version)))
+            ADD(response, parameters,
+                history_entry(record->name, version, request->with_decryption));
     }
-    return 0;
+    return page_end(&page, &response->next_token);
 }
 
 int render_get_parameters(struct render *render)

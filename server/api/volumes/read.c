@@ -166,47 +166,35 @@ static int add_volume(struct listing *listing, uint64_t seq)
     return 0;
 }
 
-static bool is_full(const struct listing *listing)
-{
-    const Operator__ListVolumesRequest *request = listing->render->request;
-    const Operator__ListVolumesResponse *response = listing->render->response;
-
-    return response->n_volumes >= PAGE_SIZE_OR(request, LIMIT_PAGE) ||
-           listing->copy_count >= COPIES_DESCRIBED || listing->record_count >= PAGE_RECORDS;
-}
-
-static int fill_page(struct listing *listing, uint64_t after_seq)
+static int fill_page(struct listing *listing, struct page *page)
 {
     Operator__ListVolumesResponse *response = listing->render->response;
-    uint64_t seq;
-    int r;
+    uint64_t seq = page_after_number(page);
+    int r = 0;
 
-    while ((r = next_seq(listing, after_seq, &seq)) == 0 && seq != 0) {
-        if (is_full(listing)) {
-            response->next_token = page_number_token(listing->render, after_seq);
-            break;
-        }
-        r = add_volume(listing, seq);
-        if (r < 0)
-            break;
-        after_seq = seq;
+    while (r == 0 && !page->more && (r = next_seq(listing, seq, &seq)) == 0 && seq != 0) {
+        page->more =
+            listing->copy_count >= COPIES_DESCRIBED || listing->record_count >= PAGE_RECORDS;
+        if (page_visit(page, key_number(seq), response->n_volumes))
+            r = add_volume(listing, seq);
     }
-    return err_up(r);
+    return r < 0 ? err_up(r) : page_end(page, &response->next_token);
 }
 
 int render_list_volumes(struct render *render)
 {
     const Operator__ListVolumesRequest *request = render->request;
     struct listing listing = {.render = render};
-    uint64_t after_seq;
-    int r = page_number(render, request->next_token, &after_seq);
+    struct page page;
+    int r = page_open(&page, render, &page_by_number, request->next_token,
+                      PAGE_SIZE_OR(request, LIMIT_PAGE));
 
     if (r == 0)
         r = check_level(render);
     if (r == 0)
         r = find_filters(&listing);
     if (r == 0)
-        r = fill_page(&listing, after_seq);
+        r = fill_page(&listing, &page);
     free(listing.worker_seqs);
     return render_up(r);
 }

@@ -9,7 +9,7 @@
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
 #include "server/api/cloudwatch/metric.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 enum { PAGE = 50, EVENTS_PAGE = 50 }; /* Default page sizes. */
@@ -92,13 +92,11 @@ static Cloudwatch__CompositeAlarm *composite_alarm(const struct render *render,
 
 /* ---- DescribeAlarms */
 
-/* A page of alarms: metric alarms first, then composite alarms. */
-struct alarm_page {
-    struct render *render;
-    size_t remaining;
-    /* Position: 'm' or 'c' for the kind, then the last alarm's name. */
-    char last[LIMIT_NAME_CHARS + 2];
-};
+#define BAD_TOKEN .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, .bad_token = "Invalid token."
+
+/* Metric alarms come before composite alarms. A position is 'm' or 'c', then the name. */
+static const struct page_format by_kind_and_name = {
+    .min_len = 1, .max_len = LIMIT_NAME_CHARS + 1, BAD_TOKEN};
 
 static bool begins_with(const char *text, const char *prefix)
 {
@@ -129,23 +127,21 @@ static bool matches_request(const Cloudwatch__DescribeAlarmsRequest *request,
            (!request->action_prefix || has_action(alarm, request->action_prefix));
 }
 
-static int list_alarms(struct alarm_page *page, bool composite, const char *after_name)
+static int list_alarms(struct page *page, bool composite, const char *after_name)
 {
     struct render *render = page->render;
     Cloudwatch__DescribeAlarmsResponse *response = render->response;
     scope(scan_fini) struct scan scan = scan_alarms(render->txn, composite, after_name);
     const State__Alarm *alarm;
 
-    while (!response->next_token && scan_next(&scan, &alarm)) {
-        if (!matches_request(render->request, alarm))
+    while (!page->more && scan_next(&scan, &alarm)) {
+        if (!matches_request(render->request, alarm) ||
+            !page_accept(page, key_with_text(key_byte(composite ? 'c' : 'm'), alarm->name)))
             continue;
-        if (page->remaining-- == 0)
-            response->next_token = page_token("DescribeAlarms", text_bytes(page->last));
-        else if (alarm->composite)
+        if (alarm->composite)
             ADD(response, composite_alarms, composite_alarm(render, alarm));
         else if (alarm->metric)
             ADD(response, metric_alarms, metric_alarm(render, alarm));
-        snprintf(page->last, sizeof page->last, "%c%s", composite ? 'c' : 'm', alarm->name);
     }
     return err_up(scan.error);
 }
@@ -162,25 +158,18 @@ static bool wants_type(const Cloudwatch__DescribeAlarmsRequest *request, bool co
 int render_describe_alarms(struct render *render)
 {
     const Cloudwatch__DescribeAlarmsRequest *request = render->request;
-    struct alarm_page page = {.render = render,
-                              .remaining = request->has_max_records ? (size_t)request->max_records
-                                                                    : (size_t)PAGE};
-    uint8_t after[PAGE_POSITION_MAX + 1] = "m";
-    size_t len = 1;
-    int r = 0;
+    Cloudwatch__DescribeAlarmsResponse *response = render->response;
+    size_t default_size = request->n_alarm_names > PAGE ? request->n_alarm_names : PAGE;
+    struct page page;
+    int r = page_open(&page, render, &by_kind_and_name, request->next_token,
+                      PAGE_SIZE_IN(request, max_records, default_size));
+    const char *after = request->next_token ? page_after_text(&page) : "m";
 
-    if (request->n_alarm_names > page.remaining && !request->has_max_records)
-        page.remaining = request->n_alarm_names;
-    if (request->next_token &&
-        (page_position("DescribeAlarms", request->next_token, after, &len) == PAGE_BAD_TOKEN ||
-         len < 1 || len > LIMIT_NAME_CHARS + 1))
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Invalid token.");
-    after[len] = '\0';
-    if (wants_type(request, false) && *after == 'm')
-        r = list_alarms(&page, false, (const char *)after + 1);
+    if (r == 0 && wants_type(request, false) && *after == 'm')
+        r = list_alarms(&page, false, after + 1);
     if (r == 0 && wants_type(request, true))
-        r = list_alarms(&page, true, *after == 'c' ? (const char *)after + 1 : "");
-    return err_up(r);
+        r = list_alarms(&page, true, *after == 'c' ? after + 1 : "");
+    return r != 0 ? render_up(r) : page_end(&page, &response->next_token);
 }
 
 /* ---- DescribeAlarmsForMetric */
@@ -271,27 +260,17 @@ int render_describe_alarm_history(struct render *render)
 {
     const Cloudwatch__DescribeAlarmHistoryRequest *request = render->request;
     Cloudwatch__DescribeAlarmHistoryResponse *response = render->response;
-    size_t max = request->has_max_records ? (size_t)request->max_records : (size_t)EVENTS_PAGE;
-    scope(scan_fini) struct scan scan = scan_all(render->txn, &alarm_event_table);
+    static const struct page_format format = {PAGE_POSITION_LEN(8), BAD_TOKEN};
+    scope(page_fini) struct page page =
+        page_begin_as(render, &format, scan_all(render->txn, &alarm_event_table),
+                      request->next_token, PAGE_SIZE_IN(request, max_records, EVENTS_PAGE));
     const State__AlarmEvent *event;
-    uint64_t last; /* Number of the last event listed. */
 
-    if (page_seq("DescribeAlarmHistory", request->next_token, &last) == PAGE_BAD_TOKEN)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Invalid token.");
-    if (last > 0)
-        scan.key = key_number(last);
-    scan.reverse = !text_equals(request->scan_by, "TimestampAscending");
-    while (scan_next(&scan, &event)) {
-        if (!event_matches(render, event))
-            continue;
-        if (response->n_alarm_history_items == max) {
-            response->next_token = page_token_seq("DescribeAlarmHistory", last);
-            break;
-        }
-        ADD(response, alarm_history_items, history_item(event));
-        last = be64_get(scan.key.at);
-    }
-    return err_up(scan.error);
+    page.scan.reverse = !text_equals(request->scan_by, "TimestampAscending");
+    while (!page.more && scan_next(&page.scan, &event))
+        if (event_matches(render, event) && page_accept(&page, page.scan.key))
+            ADD(response, alarm_history_items, history_item(event));
+    return page_end(&page, &response->next_token);
 }
 
 /* ---- ListTagsForResource */

@@ -12,7 +12,7 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/describe/views.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 
 enum {
     PAGE_MIN = 5,
@@ -22,7 +22,9 @@ enum {
     ID_DIGITS = 17,      /* An interface id uses this many leading digits of the task's id. */
 };
 
-static const char listing_name[] = "ec2.DescribeNetworkInterfaces", id_prefix[] = "eni-";
+static const struct page_format by_task = {
+    .listing = "ec2.DescribeNetworkInterfaces", PAGE_POSITION_LEN(8), .visits_max = SCANNED_MAX};
+static const char id_prefix[] = "eni-";
 
 static const struct filter_path filters[] = {
     {"network-interface-id", "network_interface_id"},
@@ -148,19 +150,18 @@ static Ec2__NetworkInterface *interface_view(struct inventory *inventory, const 
 
 /* ---- pages */
 
-struct page {
+struct interfaces {
     struct render *render;
     struct inventory inventory;
-    size_t scanned_count;
-    uint64_t last_seq;
+    struct page page;
 };
 
 /* Add the task's interface if it passes the filters. Return TABLE_ABSENT if the task has none. */
-static int add_interface(struct page *page, uint64_t seq)
+static int add_interface(struct interfaces *list, uint64_t seq)
 {
-    const Ec2__DescribeNetworkInterfacesRequest *request = page->render->request;
-    Ec2__DescribeNetworkInterfacesResponse *response = page->render->response;
-    struct txn *txn = page->render->txn;
+    const Ec2__DescribeNetworkInterfacesRequest *request = list->render->request;
+    Ec2__DescribeNetworkInterfacesResponse *response = list->render->response;
+    struct txn *txn = list->render->txn;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     scope(task_record_free) State__Task *task = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -175,23 +176,23 @@ static int add_interface(struct page *page, uint64_t seq)
         r = table_worker(txn, task->worker_seq, &worker);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    view = interface_view(&page->inventory, task, status, worker);
+    view = interface_view(&list->inventory, task, status, worker);
     if (listing_passes(&row, request->n_filter, request->filter, &view->base))
         ADD(response, network_interface_set, (Ec2__NetworkInterface *)message_copy(&view->base));
     return 0;
 }
 
-static int add_named(struct page *page, const char *id, struct check *check)
+static int add_named(struct interfaces *list, const char *id, struct check *check)
 {
     bool is_well_formed = strncmp(id, id_prefix, strlen(id_prefix)) == 0 &&
                           strlen(id) == strlen(id_prefix) + ID_DIGITS;
     uint64_t seq;
     int r = is_well_formed
-                ? table_task_seq_by_prefix(page->render->txn, id + strlen(id_prefix), &seq)
+                ? table_task_seq_by_prefix(list->render->txn, id + strlen(id_prefix), &seq)
                 : TABLE_ABSENT;
 
     if (r == 0)
-        r = add_interface(page, seq);
+        r = add_interface(list, seq);
     if (r > 0)
         check_named(check, "InvalidNetworkInterfaceID.NotFound",
                     "The networkInterface ID '" QUOTED "' does not exist", id);
@@ -200,37 +201,35 @@ static int add_named(struct page *page, const char *id, struct check *check)
 
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
-    struct page *page = context;
-    const Ec2__DescribeNetworkInterfacesRequest *request = page->render->request;
-    Ec2__DescribeNetworkInterfacesResponse *response = page->render->response;
-    size_t max_results = request->has_max_results ? (size_t)request->max_results : PAGE_MAX;
+    struct interfaces *list = context;
+    Ec2__DescribeNetworkInterfacesResponse *response = list->render->response;
     int r;
 
     (void)txn;
-    if (response->n_network_interface_set == max_results || page->scanned_count++ == SCANNED_MAX) {
-        response->next_token = page_token_seq(listing_name, page->last_seq);
+    if (!page_visit(&list->page, key_number(seq), response->n_network_interface_set))
         return WALK_STOP;
-    }
-    page->last_seq = seq;
-    r = add_interface(page, seq);
+    r = add_interface(list, seq);
     return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
 int render_describe_network_interfaces(struct render *render)
 {
     const Ec2__DescribeNetworkInterfacesRequest *request = render->request;
-    struct page page = {.render = render};
+    Ec2__DescribeNetworkInterfacesResponse *response = render->response;
+    struct interfaces list = {.render = render};
     struct check check = {0};
-    int r = inventory_read(&page.inventory, render->txn, render->settings);
+    int r = page_open(&list.page, render, &by_task, request->next_token,
+                      PAGE_SIZE_OR(request, PAGE_MAX));
 
-    if (page_seq(listing_name, request->next_token, &page.last_seq) != 0)
-        check_parameter(&check, "The token is invalid.");
+    if (r != 0)
+        return r;
+    r = inventory_read(&list.inventory, render->txn, render->settings);
     for (size_t i = 0; i < request->n_network_interface_id && r == 0 && !check.problem; i++)
-        r = add_named(&page, request->network_interface_id[i], &check);
+        r = add_named(&list, request->network_interface_id[i], &check);
     check_dry_run(&check, &request->base);
     if (r == 0 && !check.problem && request->n_network_interface_id == 0)
-        r = table_all_tasks(render->txn, page.last_seq, each_task, &page);
-    inventory_fini(&page.inventory);
+        r = table_all_tasks(render->txn, page_after_number(&list.page), each_task, &list);
+    inventory_fini(&list.inventory);
     render->problem = check.problem;
-    return render->problem ? RENDER_PROBLEM : err_up(r);
+    return r < 0 ? err_up(r) : page_end(&list.page, &response->next_token);
 }

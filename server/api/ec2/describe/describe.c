@@ -11,7 +11,7 @@
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/tombstones.h"
 #include "server/api/ec2/map/map.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/text.h"
 
 enum { PAGE_MIN = 5, PAGE_MAX = 1000, IDS_MAX = 1000, MEMBER_NAME_BYTES = 64 };
@@ -198,132 +198,127 @@ bool listing_passes(const struct listing_row *row, size_t count, Ec2__Filter *co
 
 /* ---- pages */
 
-/* Each item has a position, which is a string. A page starts after the last position of the
- * previous page. */
-struct page {
+/* The state of one Describe call. An item's position is a string. */
+struct items {
     struct txn *txn;
     int error;
     struct inventory inventory;
     struct list_params list_params;
     Network__Map *members;      /* Loaded only when listing subnets. */
     ProtobufCMessage *response; /* Its first member is the list. */
-    char after[PAGE_POSITION_MAX + 1];
-    const char *last;
-    bool more; /* An item did not fit on the page. */
+    struct page page;
 };
 
-static void page_fini_scoped(struct page *page)
+static void items_fini_scoped(struct items *items)
 {
-    inventory_fini(&page->inventory);
-    map_free(page->members);
+    inventory_fini(&items->inventory);
+    map_free(items->members);
 }
 
-static void page_add(struct page *page, const char *position, const ProtobufCMessage *view)
+static void items_add(struct items *items, const char *position, const ProtobufCMessage *view)
 {
-    const ProtobufCFieldDescriptor *list = page->response->descriptor->fields;
-    size_t *count = &message_member(page->response, size_t, list->quantifier_offset);
-    ProtobufCMessage ***items = &message_member(page->response, ProtobufCMessage **, list->offset);
+    const ProtobufCFieldDescriptor *list = items->response->descriptor->fields;
+    size_t *count = &message_member(items->response, size_t, list->quantifier_offset);
+    ProtobufCMessage ***views = &message_member(items->response, ProtobufCMessage **, list->offset);
 
-    page->more = page->list_params.max_results && *count == (size_t)*page->list_params.max_results;
-    if (page->more)
+    if (!page_accept_text(&items->page, position))
         return;
-    *items = message_array_grow(*items, *count, sizeof(void *));
-    (*items)[(*count)++] = message_copy(view);
-    page->last = position;
+    *views = message_array_grow(*views, *count, sizeof(void *));
+    (*views)[(*count)++] = message_copy(view);
 }
 
 /* Tasks get their addresses from their workers, so a subnet may hold more tasks than its block has
  * addresses. */
-static ProtobufCMessage *subnet_in_use(struct page *page, const Vpc__Resource *subnet)
+static ProtobufCMessage *subnet_in_use(struct items *items, const Vpc__Resource *subnet)
 {
-    Ec2__Subnet *view = view_of(&page->inventory, subnet);
+    Ec2__Subnet *view = view_of(&items->inventory, subnet);
     int64_t available = view->available_ip_address_count;
 
-    for (size_t i = 0; i < page->members->n_cohorts; i++)
-        if (same(page->members->cohorts[i]->attachment->subnet_id, subnet->id))
-            available -= (int64_t)page->members->cohorts[i]->n_addresses;
+    for (size_t i = 0; i < items->members->n_cohorts; i++)
+        if (same(items->members->cohorts[i]->attachment->subnet_id, subnet->id))
+            available -= (int64_t)items->members->cohorts[i]->n_addresses;
     view->available_ip_address_count = available > 0 ? (int32_t)available : 0;
     return &view->base;
 }
 
-static ProtobufCMessage *reservation_of(struct page *page, const Vpc__Resource *instance)
+static ProtobufCMessage *reservation_of(struct items *items, const Vpc__Resource *instance)
 {
-    Ec2__RunInstancesResponse *view = VIEW(&page->inventory, run_instances_response);
+    Ec2__RunInstancesResponse *view = VIEW(&items->inventory, run_instances_response);
 
-    if (page->error == 0)
-        page->error = reservation_view(&page->inventory, page->txn, instance, NULL, view);
+    if (items->error == 0)
+        items->error = reservation_view(&items->inventory, items->txn, instance, NULL, view);
     return &view->base;
 }
 
-static ProtobufCMessage *item_view(struct page *page, const Vpc__Resource *resource)
+static ProtobufCMessage *item_view(struct items *items, const Vpc__Resource *resource)
 {
     Ec2__AddressAttribute *view;
 
-    if (page->list_params.row->kind == KIND_INSTANCE)
-        return reservation_of(page, resource);
-    if (page->members)
-        return subnet_in_use(page, resource);
-    if (page->response->descriptor != &ec2__describe_addresses_attribute_response__descriptor)
-        return view_of(&page->inventory, resource);
-    view = VIEW(&page->inventory, address_attribute);
+    if (items->list_params.row->kind == KIND_INSTANCE)
+        return reservation_of(items, resource);
+    if (items->members)
+        return subnet_in_use(items, resource);
+    if (items->response->descriptor != &ec2__describe_addresses_attribute_response__descriptor)
+        return view_of(&items->inventory, resource);
+    view = VIEW(&items->inventory, address_attribute);
     view->allocation_id = resource->id;
     view->public_ip = resource->public_ip;
     return &view->base;
 }
 
-static void list_resources(struct page *page)
+static void list_resources(struct items *items)
 {
-    const struct list_params *list_params = &page->list_params;
+    const struct list_params *list_params = &items->list_params;
 
-    inventory_each (resource, &page->inventory, list_params->row->kind) {
+    inventory_each (resource, &items->inventory, list_params->row->kind) {
         ProtobufCMessage *view;
 
-        if (page->more || strcmp(resource->id, page->after) <= 0 ||
+        if (items->page.more || strcmp(resource->id, page_after_text(&items->page)) <= 0 ||
             !is_requested(list_params->ids, resource->id) ||
             !is_requested(list_params->names, resource->name) ||
             !is_requested(list_params->addresses, resource->public_ip))
             continue;
-        view = item_view(page, resource);
+        view = item_view(items, resource);
         if (all_pass(list_params, view, resource->n_tags, resource->tags))
-            page_add(page, resource->id, view);
+            items_add(items, resource->id, view);
     }
 }
 
-static void list_tags(struct page *page, const Vpc__Resource *resource)
+static void list_tags(struct items *items, const Vpc__Resource *resource)
 {
-    for (size_t i = 0; i < resource->n_tags && !page->more; i++) {
-        const char *position = inventory_text(&page->inventory, "%s/%02zu", resource->id, i);
+    for (size_t i = 0; i < resource->n_tags && !items->page.more; i++) {
+        const char *position = inventory_text(&items->inventory, "%s/%02zu", resource->id, i);
         Ec2__TagDescription view = EC2__TAG_DESCRIPTION__INIT;
 
         view.resource_id = resource->id;
         view.resource_type = UNCONST(kinds[kind_of(resource->id)].type);
         view.key = resource->tags[i]->key;
         view.value = resource->tags[i]->value;
-        if (strcmp(position, page->after) > 0 &&
-            all_pass(&page->list_params, &view.base, 1, &resource->tags[i]))
-            page_add(page, position, &view.base);
+        if (strcmp(position, page_after_text(&items->page)) > 0 &&
+            all_pass(&items->list_params, &view.base, 1, &resource->tags[i]))
+            items_add(items, position, &view.base);
     }
 }
 
-static void check_requested_exist(struct check *check, const struct page *page)
+static void check_requested_exist(struct check *check, const struct items *items)
 {
-    const struct list_params *list_params = &page->list_params;
+    const struct list_params *list_params = &items->list_params;
 
     for (size_t i = 0; i < list_params->ids.count; i++) {
         const char *id = text_at(list_params->ids, i);
 
-        if (kind_of(id) != list_params->row->kind || !inventory_find(&page->inventory, id))
+        if (kind_of(id) != list_params->row->kind || !inventory_find(&items->inventory, id))
             check_not_found(check, list_params->row->kind, id);
     }
     for (size_t i = 0; i < list_params->names.count; i++) {
         const char *name = text_at(list_params->names, i);
         enum kind kind = list_params->row->kind;
 
-        if (kinds[kind].name_member && !INVENTORY_WITH(&page->inventory, kind, name, name))
+        if (kinds[kind].name_member && !INVENTORY_WITH(&items->inventory, kind, name, name))
             check_name_not_found(check, kind, name);
     }
     for (size_t i = 0; i < list_params->addresses.count; i++)
-        if (!INVENTORY_WITH(&page->inventory, KIND_ADDRESS, public_ip,
+        if (!INVENTORY_WITH(&items->inventory, KIND_ADDRESS, public_ip,
                             text_at(list_params->addresses, i)))
             check_named(check, "InvalidAddress.NotFound", "Address '" QUOTED "' not found.",
                         text_at(list_params->addresses, i));
@@ -354,39 +349,43 @@ static bool may_pass(const struct list_params *list_params, const struct resourc
 int render_listing(struct render *render)
 {
     const ProtobufCMessage *request = render->request;
-    const char *name = request->descriptor->name, *token = access_text_in(request, "next_token");
-    scope(page_fini) struct page page = {
+    static const struct page_format format = {.by_request_type = true};
+    scope(items_fini) struct items items = {
         .txn = render->txn, .list_params = list_params_of(request), .response = render->response};
-    enum kind kind = page.list_params.row->kind;
+    enum kind kind = items.list_params.row->kind;
     struct check check = {0};
-    size_t len;
-    int r = inventory_read(&page.inventory, render->txn, render->settings);
+    const int32_t *size = items.list_params.max_results;
+    int r = page_open(&items.page, render, &format, access_text_in(request, "next_token"),
+                      size ? (size_t)*size : SIZE_MAX);
 
+    if (r != 0)
+        return r;
+    r = inventory_read(&items.inventory, render->txn, render->settings);
     if (r == 0 && needs_zones(kind))
-        r = inventory_add_zones(&page.inventory, render->txn);
+        r = inventory_add_zones(&items.inventory, render->txn);
     if (r == 0 && kind == KIND_SUBNET)
-        r = map_read_members(render->txn, &page.members);
+        r = map_read_members(render->txn, &items.members);
     if (r < 0)
         return err_up(r);
-    packed_rules_each (rule, &page.inventory)
-        if ((kind == KIND_RULE || kind == KIND_NONE) && may_pass(&page.list_params, rule))
-            inventory_unpack(&page.inventory, rule);
-    for (size_t i = 0; i < page.list_params.ids.count; i++)
-        tombstone_reveal(&page.inventory, text_at(page.list_params.ids, i), render->now_ms);
-    if (token && page_position(name, token, (uint8_t *)page.after, &len) != 0)
-        check_parameter(&check, "The token is invalid.");
-    check_requested_exist(&check, &page);
+    packed_rules_each (rule, &items.inventory)
+        if ((kind == KIND_RULE || kind == KIND_NONE) && may_pass(&items.list_params, rule))
+            inventory_unpack(&items.inventory, rule);
+    for (size_t i = 0; i < items.list_params.ids.count; i++)
+        tombstone_reveal(&items.inventory, text_at(items.list_params.ids, i), render->now_ms);
+    check_requested_exist(&check, &items);
     check_dry_run(&check, request);
     render->problem = check.problem;
     if (render->problem)
         return RENDER_PROBLEM;
 
     if (kind != KIND_NONE)
-        list_resources(&page);
-    for (size_t i = 0; kind == KIND_NONE && i < page.inventory.count; i++)
-        list_tags(&page, page.inventory.items[i]);
-    if (page.more)
-        message_member(page.response, char *, field_named(page.response, "next_token")->offset) =
-            page_token(name, (struct bytes){page.last, strlen(page.last)});
-    return err_up(page.error < 0 ? page.error : inventory_check(&page.inventory));
+        list_resources(&items);
+    for (size_t i = 0; kind == KIND_NONE && i < items.inventory.count; i++)
+        list_tags(&items, items.inventory.items[i]);
+    r = items.error < 0 ? items.error : inventory_check(&items.inventory);
+    if (r < 0 || !items.page.more)
+        return err_up(r);
+    return page_end(
+        &items.page,
+        &message_member(items.response, char *, field_named(items.response, "next_token")->offset));
 }

@@ -105,24 +105,25 @@ static int list_versions(struct render *render, struct inventory *inventory,
 {
     const Ec2__DescribeLaunchTemplateVersionsRequest *request = render->request;
     Ec2__DescribeLaunchTemplateVersionsResponse *response = render->response;
-    uint64_t last = 0;
-    int r = page_number(render, request->next_token, &last);
+    static const struct page_format format = {PAGE_POSITION_LEN(8), .holds_next = true};
+    struct page page;
+    int r = page_open(&page, render, &format, request->next_token,
+                      PAGE_SIZE_OR(request, VERSIONS_PAGE_MAX));
+    uint64_t last = page_after_number(&page);
 
     for (uint32_t number = template->latest_version; number > 0 && r == 0; number--) {
         Fleet__TemplateVersion *version;
 
         if ((last && number >= last) || (request->n_launch_template_version && !requested[number]))
             continue;
-        if (response->n_launch_template_version_set == PAGE_SIZE_OR(request, VERSIONS_PAGE_MAX)) {
-            response->next_token = page_number_token(render, number + 1);
+        if (!page_accept(&page, key_number(number + 1)))
             break;
-        }
         r = template_version_read(inventory, render->txn, template, number, &version);
         if (r == 0)
             ADD(response, launch_template_version_set,
                 (void *)message_copy(&template_version_view(inventory, template, version)->base));
     }
-    return render_up(r);
+    return r != 0 ? render_up(r) : page_end(&page, &response->next_token);
 }
 
 int render_describe_template_versions(struct render *render)

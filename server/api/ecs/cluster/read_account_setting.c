@@ -2,12 +2,10 @@
 
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/account_setting.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 enum { PAGE = 10 };
-
-static const char listing[] = "ListAccountSettings";
 
 static Ecs__Setting *setting_new(const struct render *render, const char *name, const char *value)
 {
@@ -64,35 +62,22 @@ static const char *listed_value(const struct render *render, const struct accoun
 }
 
 /* A token holds the index of the next setting. */
-static int first_index(struct render *render, const char *token, size_t *out)
-{
-    uint8_t position[PAGE_POSITION_MAX];
-    size_t len = 0;
-
-    *out = 0;
-    if (!token)
-        return 0;
-    if (page_position(listing, token, position, &len) == PAGE_BAD_TOKEN || len != 1)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid token.");
-    *out = position[0];
-    return 0;
-}
+static const struct page_format by_index = {PAGE_POSITION_LEN(1), .holds_next = true};
 
 int render_list_account_settings(struct render *render)
 {
     const Ecs__ListAccountSettingsRequest *request = render->request;
     Ecs__ListAccountSettingsResponse *response = render->response;
-    size_t max_results = request->has_max_results ? (size_t)request->max_results : PAGE, i;
-    int r = first_index(render, request->next_token, &i);
+    struct page page;
+    int r = page_open(&page, render, &by_index, request->next_token, PAGE_SIZE_OR(request, PAGE));
 
-    for (; r == 0 && i < ACCOUNT_SETTINGS && response->n_settings < max_results; i++) {
+    for (uint8_t i = page.after.at[0];
+         r == 0 && i < ACCOUNT_SETTINGS && page_visit(&page, key_byte(i), response->n_settings);
+         i++) {
         const char *value = listed_value(render, &account_settings[i]);
 
         if (value)
             ADD(response, settings, setting_new(render, account_settings[i].name, value));
     }
-    if (r == 0 && i < ACCOUNT_SETTINGS)
-        response->next_token = page_token(listing, (struct bytes){&(uint8_t){(uint8_t)i}, 1});
-    return r;
+    return page_end(&page, &response->next_token);
 }

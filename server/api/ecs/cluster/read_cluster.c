@@ -3,11 +3,12 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/err.h"
+#include "proto/limits/api.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
-#include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 /* Members that DescribeClusters returns only if they are in `include`. */
@@ -246,19 +247,14 @@ int render_list_clusters(struct render *render)
     Ecs__ListClustersResponse *response = render->response;
     scope(scan_fini) struct scan scan = scan_all(render->txn, &cluster_table);
     State__Cluster *cluster;
-    struct listing listing = {.n_arns = &response->n_cluster_arns};
-    int r = listing_begin(&listing, render, "ListClusters", 0, request->next_token,
-                          request->max_results);
+    struct page page;
 
-    if (r != 0)
-        return r;
-    response->cluster_arns = listing.arns;
-    scan.key = key_number(listing.after);
-    while (scan_next(&scan, &cluster) && listing_can_continue(&listing))
-        listing_add(&listing, cluster->seq,
-                    cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE
-                        ? arn_cluster(render->settings, cluster->name)
-                        : NULL);
-    response->next_token = listing_token(&listing);
-    return err_up(scan.error);
+    if (ecs_page_open(&page, render, "ListClusters", 0, request->next_token,
+                      PAGE_SIZE_OR(request, LIMIT_PAGE)) != 0)
+        return RENDER_PROBLEM;
+    scan.key = page.after;
+    while (scan_next(&scan, &cluster) && page_visit(&page, scan.key, response->n_cluster_arns))
+        if (cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)
+            ADD(response, cluster_arns, arn_cluster(render->settings, cluster->name));
+    return scan.error < 0 ? err_up(scan.error) : page_end(&page, &response->next_token);
 }

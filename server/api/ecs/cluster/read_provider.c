@@ -8,7 +8,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 /* ---- one provider */
@@ -143,9 +143,7 @@ struct providers {
     Ecs__DescribeCapacityProvidersResponse *response;
     const State__Cluster *cluster; /* NULL matches any cluster. */
     bool tags;
-    size_t max_results;
-    char last[LIMIT_NAME_CHARS + 1];
-    bool more;
+    struct page page;
 };
 
 static bool is_in_cluster(const State__Cluster *cluster, const char *name)
@@ -156,97 +154,85 @@ static bool is_in_cluster(const State__Cluster *cluster, const char *name)
     return !cluster;
 }
 
-static int add_named(struct providers *page, const char *name)
+static int add_named(struct providers *list, const char *name)
 {
     Ecs__CapacityProvider *provider = NULL;
     int r;
 
-    if (!is_in_cluster(page->cluster, name))
+    if (!is_in_cluster(list->cluster, name))
         return WALK_CONTINUE;
-    page->more = page->response->n_capacity_providers == page->max_results;
-    if (page->more)
+    if (!page_visit(&list->page, key_text(name), list->response->n_capacity_providers))
         return WALK_STOP;
-    r = render_by_name(page->render, name, page->tags, &provider);
+    r = render_by_name(list->render, name, list->tags, &provider);
     if (provider)
-        ADD(page->response, capacity_providers, provider);
-    snprintf(page->last, sizeof page->last, "%s", name);
+        ADD(list->response, capacity_providers, provider);
     return err_up(r);
 }
 
-static int list_all(struct providers *page, const char *after)
+static int list_all(struct providers *list, const char *after)
 {
     static const char *const always[] = {PROVIDER_FARGATE, PROVIDER_SPOT};
     size_t from = strcmp(after, PROVIDER_FARGATE) == 0 ? 1 : *after ? 2 : 0;
-    scope(scan_fini) struct scan scan = scan_all(page->render->txn, &capacity_provider_table);
+    scope(scan_fini) struct scan scan = scan_all(list->render->txn, &capacity_provider_table);
     State__CapacityProvider *record;
     int r = WALK_CONTINUE;
 
     for (size_t i = from; i < 2 && r == WALK_CONTINUE; i++)
-        r = add_named(page, always[i]);
+        r = add_named(list, always[i]);
     if (!provider_is_fargate(after))
         scan.key = key_text(after);
     while (r == WALK_CONTINUE && scan_next(&scan, &record))
         if (record->active)
-            r = add_named(page, record->name);
+            r = add_named(list, record->name);
     return err_up(r < 0 ? r : scan.error);
 }
 
-static int describe_requested(struct providers *page, const char *name_or_arn)
+static int describe_requested(struct providers *list, const char *name_or_arn)
 {
     Ecs__CapacityProvider *provider = NULL;
     char *name = NULL;
     int r;
 
     if (provider_parse(name_or_arn, &name) == PROVIDER_MALFORMED)
-        return render_refuse(page->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+        return render_refuse(list->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "Invalid capacity provider: '%s'.", name_or_arn);
-    r = is_in_cluster(page->cluster, name)
-            ? render_by_name(page->render, name, page->tags, &provider)
+    r = is_in_cluster(list->cluster, name)
+            ? render_by_name(list->render, name, list->tags, &provider)
             : 0;
     if (provider)
-        ADD(page->response, capacity_providers, provider);
+        ADD(list->response, capacity_providers, provider);
     else if (r == 0)
-        ADD(page->response, failures,
-            render_failure(provider_arn(page->render->settings, name), "MISSING"));
+        ADD(list->response, failures,
+            render_failure(provider_arn(list->render->settings, name), "MISSING"));
     free(name);
     return err_up(r);
 }
 
-static int describe_page(struct providers *page, const char *token)
+static int describe_page(struct providers *list, const char *token, size_t size)
 {
-    uint8_t after[PAGE_POSITION_MAX + 1] = "";
-    size_t len = 0;
-    int r;
+    static const struct page_format by_name = {.max_len = LIMIT_NAME_CHARS};
+    int r = page_open(&list->page, list->render, &by_name, token, size);
 
-    if (token && (page_position("DescribeCapacityProviders", token, after, &len) != 0 ||
-                  len > LIMIT_NAME_CHARS))
-        return render_refuse(page->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid token.");
-    after[len] = '\0';
-    r = list_all(page, (const char *)after);
-    if (page->more)
-        page->response->next_token =
-            page_token("DescribeCapacityProviders", (struct bytes){page->last, strlen(page->last)});
-    return err_up(r);
+    if (r == 0)
+        r = list_all(list, page_after_text(&list->page));
+    return r != 0 ? render_up(r) : page_end(&list->page, &list->response->next_token);
 }
 
 int render_describe_capacity_providers(struct render *render)
 {
     const Ecs__DescribeCapacityProvidersRequest *request = render->request;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    struct providers page = {
+    struct providers list = {
         .render = render,
         .response = render->response,
         .tags = request->n_include > 0, /* TAGS is the only possible value. */
-        .max_results =
-            request->has_max_results ? (size_t)request->max_results : LIMIT_PROVIDERS_PAGE,
     };
     int r = request->cluster ? render_cluster(render, request->cluster, &cluster) : 0;
 
-    page.cluster = cluster;
+    list.cluster = cluster;
     if (r == 0 && request->n_capacity_providers == 0)
-        r = describe_page(&page, request->next_token);
+        r = describe_page(&list, request->next_token, PAGE_SIZE_OR(request, LIMIT_PROVIDERS_PAGE));
     for (size_t i = 0; r == 0 && i < request->n_capacity_providers; i++)
-        r = describe_requested(&page, request->capacity_providers[i]);
+        r = describe_requested(&list, request->capacity_providers[i]);
     return render_up(r);
 }

@@ -14,7 +14,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 /* Any machine can run the definition, but Fargate supports only some sizes. */
@@ -254,31 +254,24 @@ int render_describe_task_definition(struct render *render)
 
 /* ---- ECS ListTaskDefinitions */
 
-enum { SCANNED_MAX = 10000 };
-
-#define LISTING "ListTaskDefinitions"
-
 /* A token's position is a family and a revision: the table's key without its NUL. */
-static char *token_of(const struct key *key)
-{
-    struct key position = key_text((const char *)key->at);
+static const struct page_format by_revision = {
+    .min_len = 4, .max_len = LIMIT_NAME_CHARS + 4, .visits_max = ECS_PAGE_VISITS};
 
-    key_add(&position, key->at + key->len - 4, 4);
-    return page_token(LISTING, key_bytes(&position));
+static struct key position_of(const State__TaskDefinition *definition)
+{
+    struct key position = key_text(definition->family);
+
+    key_add_u32(&position, definition->revision);
+    return position;
 }
 
-static int token_read(const char *token, struct key *out)
+static struct key key_at(struct key position)
 {
-    uint8_t position[PAGE_POSITION_MAX];
-    uint32_t revision;
-    size_t len;
+    uint32_t revision = be32_get(position.at + position.len - 4);
 
-    if (page_position(LISTING, token, position, &len) != 0 || len < 4 || len - 4 > LIMIT_NAME_CHARS)
-        return PAGE_BAD_TOKEN;
-    revision = be32_get(position + len - 4);
-    position[len - 4] = '\0';
-    *out = task_definition_key((const char *)position, revision);
-    return 0;
+    position.at[position.len - 4] = '\0';
+    return task_definition_key((const char *)position.at, revision);
 }
 
 int render_list_task_definitions(struct render *render)
@@ -288,29 +281,21 @@ int render_list_task_definitions(struct render *render)
     const char *family = request->family_prefix; /* Despite its name, this is a whole family. */
     Ecs__TaskDefinitionStatus__Value status =
         request->has_status ? request->status : ECS__TASK_DEFINITION_STATUS__VALUE__ACTIVE;
-    size_t max = request->max_results > 0 && request->max_results <= LIMIT_PAGE
-                     ? (size_t)request->max_results
-                     : LIMIT_PAGE;
     scope(scan_fini) struct scan scan = scan_all(render->txn, &task_definition_table);
     State__TaskDefinition *definition;
-    struct key last = {0};
+    struct page page;
 
     scan.reverse = request->has_sort && request->sort == ECS__SORT_ORDER__VALUE__DESC;
     scan.key = task_definition_key(family, scan.reverse ? UINT32_MAX : 0);
-    if (request->next_token && token_read(request->next_token, &scan.key) == PAGE_BAD_TOKEN)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid token.");
-    for (size_t scanned = 0; scan_next(&scan, &definition); scanned++) {
-        if (family && strcmp(definition->family, family) != 0)
-            break;
-        if (response->n_task_definition_arns == max || scanned == SCANNED_MAX) {
-            response->next_token = token_of(&last);
-            break;
-        }
-        last = task_definition_key(definition->family, definition->revision);
+    if (page_open(&page, render, &by_revision, request->next_token,
+                  PAGE_SIZE_OR(request, LIMIT_PAGE)) != 0)
+        return RENDER_PROBLEM;
+    if (request->next_token)
+        scan.key = key_at(page.after);
+    while (scan_next(&scan, &definition) && (!family || strcmp(definition->family, family) == 0) &&
+           page_visit(&page, position_of(definition), response->n_task_definition_arns))
         if (status_of(definition) == status)
             ADD(response, task_definition_arns,
                 arn_task_definition(render->settings, definition->family, definition->revision));
-    }
-    return err_up(scan.error);
+    return scan.error < 0 ? err_up(scan.error) : page_end(&page, &response->next_token);
 }

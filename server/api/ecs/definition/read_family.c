@@ -2,24 +2,23 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 #include "proto/limits/api.h"
 #include "proto/limits/names.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
-#define LISTING "ListTaskDefinitionFamilies"
-
-enum { SCANNED_MAX = 10000 };
+static const struct page_format by_family = {.max_len = LIMIT_NAME_CHARS,
+                                             .visits_max = ECS_PAGE_VISITS};
 
 struct families {
     struct txn *txn;
     Ecs__ListTaskDefinitionFamiliesResponse *response;
     Ecs__TaskDefinitionFamilyStatus__Value status;
-    size_t max;
-    size_t scanned_count;
-    char last[LIMIT_NAME_CHARS + 1]; /* The last family scanned; initially the token's. */
+    struct page page;
 };
 
 static bool matches_status(const struct families *list, bool active)
@@ -44,28 +43,9 @@ static int list_family(void *context, const char *family, bool active)
 {
     struct families *list = context;
 
-    if (list->response->n_families == list->max || list->scanned_count == SCANNED_MAX) {
-        list->response->next_token =
-            page_token(LISTING, (struct bytes){list->last, strlen(list->last)});
+    if (!page_visit(&list->page, key_text(family), list->response->n_families))
         return WALK_STOP;
-    }
-    list->scanned_count++;
-    memcpy(list->last, family, strlen(family) + 1);
     return matches_status(list, active) ? err_up(add_family(list, family, active)) : WALK_CONTINUE;
-}
-
-/* Refuses a token that was issued for a different prefix. */
-static int begin_after(struct families *list, const char *token, const char *prefix)
-{
-    uint8_t position[PAGE_POSITION_MAX];
-    size_t len;
-
-    if (!token)
-        return 0;
-    if (page_position(LISTING, token, position, &len) != 0 || len > LIMIT_NAME_CHARS)
-        return PAGE_BAD_TOKEN;
-    memcpy(list->last, position, len);
-    return strncmp(list->last, prefix, strlen(prefix)) == 0 ? 0 : PAGE_BAD_TOKEN;
 }
 
 int render_list_task_definition_families(struct render *render)
@@ -77,11 +57,14 @@ int render_list_task_definition_families(struct render *render)
         .response = render->response,
         .status =
             request->has_status ? request->status : ECS__TASK_DEFINITION_FAMILY_STATUS__VALUE__ALL,
-        .max = request->has_max_results ? (size_t)request->max_results : LIMIT_PAGE,
     };
+    int r = page_open(&list.page, render, &by_family, request->next_token,
+                      PAGE_SIZE_OR(request, LIMIT_PAGE));
+    const char *after = page_after_text(&list.page);
 
-    if (begin_after(&list, request->next_token, prefix) == PAGE_BAD_TOKEN)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid token.");
-    return err_up(table_families(render->txn, prefix, list.last, list_family, &list));
+    if (r == 0 && request->next_token && !text_starts_with(after, prefix))
+        r = page_refuse(render); /* It was issued for a different prefix. */
+    if (r == 0)
+        r = table_families(render->txn, prefix, after, list_family, &list);
+    return r != 0 ? render_up(r) : page_end(&list.page, &list.response->next_token);
 }

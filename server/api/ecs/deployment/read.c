@@ -14,7 +14,7 @@
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 enum { DEPLOYMENTS_PER_PAGE = 20 }; /* Default page size; the maximum is 100. */
@@ -90,29 +90,21 @@ static int list_deployments(const struct subject *subject, uint64_t service_seq)
     struct render *render = subject->render;
     const Ecs__ListServiceDeploymentsRequest *request = render->request;
     Ecs__ListServiceDeploymentsResponse *response = render->response;
-    size_t max = request->has_max_results ? (size_t)request->max_results : DEPLOYMENTS_PER_PAGE;
-    scope(text_free) char *name =
-        mem_format("ListServiceDeployments/%llu", (unsigned long long)service_seq);
     scope(scan_fini) struct scan scan =
         scan_rollouts(render->txn, &service_deployment_table, service_seq);
     State__ServiceDeployment *record;
-    uint64_t last;
+    struct page page;
 
-    if (page_seq(name, request->next_token, &last) == PAGE_BAD_TOKEN)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid token.");
-    scan.key = key_numbers(service_seq, last ? last : UINT64_MAX);
-    while (scan_next(&scan, &record)) {
-        if (!deployment_matches(request, record))
-            continue;
-        if (response->n_service_deployments == max) {
-            response->next_token = page_token_seq(name, last);
-            break;
-        }
-        ADD(response, service_deployments, brief_of(subject, record));
-        last = record->deployment_seq;
-    }
-    return err_up(scan.error);
+    if (ecs_page_open(&page, render, "ListServiceDeployments", service_seq, request->next_token,
+                      PAGE_SIZE_OR(request, DEPLOYMENTS_PER_PAGE)) != 0)
+        return RENDER_PROBLEM;
+    if (page_after_number(&page) > 0)
+        scan.key = key_numbers(service_seq, page_after_number(&page));
+    while (!page.more && scan_next(&scan, &record))
+        if (deployment_matches(request, record) &&
+            page_accept(&page, key_number(record->deployment_seq)))
+            ADD(response, service_deployments, brief_of(subject, record));
+    return scan.error < 0 ? err_up(scan.error) : page_end(&page, &response->next_token);
 }
 
 static int service_named(struct render *render, const State__Cluster *cluster,

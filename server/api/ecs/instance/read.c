@@ -3,12 +3,13 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/limits/api.h"
 #include "proto/task/attributes.h"
 #include "proto/task/provider.h"
 #include "proto/task/quantity.h"
 #include "server/api/ecs/api.h"
-#include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 const char *render_worker_status(State__WorkerStatus status)
@@ -363,7 +364,8 @@ int render_deregister_container_instance(struct render *render)
 /* ---- ECS ListContainerInstances */
 
 struct instances {
-    struct listing listing;
+    struct page page;
+    Ecs__ListContainerInstancesResponse *response;
     const Ecs__ListContainerInstancesRequest *request;
     const State__Cluster *cluster;
     const struct query *filter; /* NULL if there is no filter. */
@@ -386,11 +388,10 @@ static int list_instance(void *context, struct txn *txn, uint64_t seq)
 {
     struct instances *list = context;
     scope(worker_record_free) State__Worker *worker = NULL;
-    char *arn = NULL;
     bool matches = false;
     int r;
 
-    if (!listing_can_continue(&list->listing))
+    if (!page_visit(&list->page, key_number(seq), list->response->n_container_instance_arns))
         return WALK_STOP;
     r = table_worker(txn, seq, &worker);
     if (r == 0)
@@ -401,9 +402,8 @@ static int list_instance(void *context, struct txn *txn, uint64_t seq)
     if (r < 0)
         return err_up(r);
     if (matches)
-        arn =
-            arn_container_instance(list->listing.render->settings, list->cluster->name, worker->id);
-    listing_add(&list->listing, seq, arn);
+        ADD(list->response, container_instance_arns,
+            arn_container_instance(list->page.render->settings, list->cluster->name, worker->id));
     return WALK_CONTINUE;
 }
 
@@ -412,19 +412,16 @@ static int list_instances(struct render *render, const State__Cluster *cluster,
 {
     const Ecs__ListContainerInstancesRequest *request = render->request;
     Ecs__ListContainerInstancesResponse *response = render->response;
-    struct instances list = {.listing = {.n_arns = &response->n_container_instance_arns},
-                             .request = request,
-                             .cluster = cluster,
-                             .filter = filter};
-    int r = listing_begin(&list.listing, render, "ListContainerInstances", cluster->seq,
-                          request->next_token, request->max_results);
+    struct instances list = {
+        .response = response, .request = request, .cluster = cluster, .filter = filter};
+    int r = ecs_page_open(&list.page, render, "ListContainerInstances", cluster->seq,
+                          request->next_token, PAGE_SIZE_OR(request, LIMIT_PAGE));
 
     if (r != 0)
         return render_up(r);
-    response->container_instance_arns = list.listing.arns;
-    r = table_workers(render->txn, cluster->seq, list.listing.after, list_instance, &list);
-    response->next_token = listing_token(&list.listing);
-    return err_up(r);
+    r = table_workers(render->txn, cluster->seq, page_after_number(&list.page), list_instance,
+                      &list);
+    return r != 0 ? render_up(r) : page_end(&list.page, &response->next_token);
 }
 
 /* Parse a filter. *out stays NULL if `text` is NULL or empty. */

@@ -9,7 +9,7 @@
 #include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
-#include "server/api/page.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 /* Takes ownership of `target`, an ARN. */
@@ -54,48 +54,14 @@ int render_delete_attributes(struct render *render)
 /* ---- ECS ListAttributes: by container instance, then by name. A page may end within an
  * instance. */
 
+/* A position is a worker's seq and a name, truncated because agents may report longer ones. */
 enum { TOKEN_NAME_CHARS = PAGE_POSITION_MAX - 8 };
-
-/* The attribute after which a page starts or ends. */
-struct position {
-    uint64_t worker_seq;
-    char name[TOKEN_NAME_CHARS + 1]; /* Truncated, because agents may report longer names. */
-};
 
 struct attributes {
     struct render *render;
     const State__Cluster *cluster;
-    char listing[64];
-    size_t max;
-    struct position after;
-    struct position last;
-    bool more;
+    struct page page;
 };
-
-static int position_parse(const struct attributes *list, const char *token, struct position *out)
-{
-    uint8_t bytes[PAGE_POSITION_MAX];
-    size_t len = 0;
-
-    if (!token)
-        return 0;
-    if (page_position(list->listing, token, bytes, &len) != 0 || len < 8)
-        return render_refuse(list->render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                             "Invalid token.");
-    out->worker_seq = be64_get(bytes);
-    memcpy(out->name, bytes + 8, len - 8);
-    return 0;
-}
-
-static char *position_token(const struct attributes *list)
-{
-    uint8_t bytes[PAGE_POSITION_MAX];
-    size_t len = strlen(list->last.name);
-
-    be64_put(bytes, list->last.worker_seq);
-    memcpy(bytes + 8, list->last.name, len);
-    return page_token(list->listing, (struct bytes){bytes, 8 + len});
-}
 
 static bool matches_request(const struct attributes *list, const struct query_attribute *attribute)
 {
@@ -107,26 +73,21 @@ static bool matches_request(const struct attributes *list, const struct query_at
            (attribute->value && strcmp(request->attribute_value, attribute->value) == 0);
 }
 
-/* Add an attribute if it matches the request. Return false if the page is full. */
-static bool list_one(struct attributes *list, const State__Worker *worker,
+static void list_one(struct attributes *list, const State__Worker *worker,
                      const struct query_attribute *attribute)
 {
     Ecs__ListAttributesResponse *response = list->render->response;
+    struct key position = key_number(worker->seq);
 
-    if (worker->seq == list->after.worker_seq &&
-        strncmp(attribute->name, list->after.name, TOKEN_NAME_CHARS) <= 0)
-        return true;
-    if (!matches_request(list, attribute))
-        return true;
-    if (response->n_attributes == list->max)
-        return false;
-    ADD(response, attributes,
-        attribute_new(
-            attribute->name, attribute->value,
-            arn_container_instance(list->render->settings, list->cluster->name, worker->id)));
-    list->last.worker_seq = worker->seq;
-    snprintf(list->last.name, sizeof list->last.name, "%s", attribute->name);
-    return true;
+    if (worker->seq == page_after_number(&list->page) &&
+        strncmp(attribute->name, page_after_text(&list->page) + 8, TOKEN_NAME_CHARS) <= 0)
+        return;
+    key_add(&position, attribute->name, strnlen(attribute->name, TOKEN_NAME_CHARS));
+    if (matches_request(list, attribute) && page_accept(&list->page, position))
+        ADD(response, attributes,
+            attribute_new(
+                attribute->name, attribute->value,
+                arn_container_instance(list->render->settings, list->cluster->name, worker->id)));
 }
 
 static int list_worker(void *context, struct txn *txn, uint64_t seq)
@@ -142,29 +103,26 @@ static int list_worker(void *context, struct txn *txn, uint64_t seq)
     if (!worker || worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
         return WALK_CONTINUE;
     all = attributes_of(worker, &count);
-    for (size_t i = 0; i < count && !list->more; i++)
-        list->more = !list_one(list, worker, &all[i]);
+    for (size_t i = 0; i < count && !list->page.more; i++)
+        list_one(list, worker, &all[i]);
     free(all);
-    return list->more ? WALK_STOP : WALK_CONTINUE;
+    return list->page.more ? WALK_STOP : WALK_CONTINUE;
 }
 
 static int list_attributes(struct attributes *list)
 {
     const Ecs__ListAttributesRequest *request = list->render->request;
     Ecs__ListAttributesResponse *response = list->render->response;
-    uint64_t before;
-    int r;
+    scope(text_free) char *listing = mem_format("ListAttributes/%" PRIu64, list->cluster->seq);
+    const struct page_format format = {.listing = listing, .min_len = 8};
+    int r = page_open(&list->page, list->render, &format, request->next_token,
+                      PAGE_SIZE_OR(request, LIMIT_PAGE));
+    uint64_t first = page_after_number(&list->page);
 
-    snprintf(list->listing, sizeof list->listing, "ListAttributes/%" PRIu64, list->cluster->seq);
-    list->max = request->has_max_results ? (size_t)request->max_results : LIMIT_PAGE;
-    r = position_parse(list, request->next_token, &list->after);
-    if (r != 0)
-        return r;
-    before = list->after.worker_seq > 0 ? list->after.worker_seq - 1 : 0;
-    r = table_workers(list->render->txn, list->cluster->seq, before, list_worker, list);
-    if (list->more)
-        response->next_token = position_token(list);
-    return err_up(r);
+    if (r == 0)
+        r = table_workers(list->render->txn, list->cluster->seq, first > 0 ? first - 1 : 0,
+                          list_worker, list);
+    return r != 0 ? render_up(r) : page_end(&list->page, &response->next_token);
 }
 
 int render_list_attributes(struct render *render)

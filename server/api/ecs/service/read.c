@@ -5,8 +5,8 @@
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
-#include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 enum { SERVICES_PER_PAGE = 10 }; /* Default page size of ECS ListServices; the maximum is 100. */
@@ -114,7 +114,8 @@ int render_describe_services(struct render *render)
 /* ---- ECS ListServices */
 
 struct services {
-    struct listing listing;
+    struct page page;
+    Ecs__ListServicesResponse *response;
     const Ecs__ListServicesRequest *request;
     const State__Cluster *cluster;
 };
@@ -154,14 +155,12 @@ static bool service_matches(const Ecs__ListServicesRequest *request, const State
 static int list_service(void *context, const State__Service *service)
 {
     struct services *list = context;
-    bool matches = service_matches(list->request, list->cluster, service);
 
-    if (!listing_can_continue(&list->listing))
+    if (!page_visit(&list->page, key_number(service->seq), list->response->n_service_arns))
         return WALK_STOP;
-    listing_add(
-        &list->listing, service->seq,
-        matches ? arn_service(list->listing.render->settings, list->cluster->name, service->name)
-                : NULL);
+    if (service_matches(list->request, list->cluster, service))
+        ADD(list->response, service_arns,
+            arn_service(list->page.render->settings, list->cluster->name, service->name));
     return WALK_CONTINUE;
 }
 
@@ -170,17 +169,16 @@ int render_list_services(struct render *render)
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     const Ecs__ListServicesRequest *request = render->request;
     Ecs__ListServicesResponse *response = render->response;
-    struct services list = {.listing = {.n_arns = &response->n_service_arns}, .request = request};
+    struct services list = {.response = response, .request = request};
     int r = render_cluster(render, request->cluster, &cluster);
 
     if (r == 0)
-        r = listing_begin(&list.listing, render, "ListServices", cluster->seq, request->next_token,
-                          request->has_max_results ? request->max_results : SERVICES_PER_PAGE);
+        r = ecs_page_open(&list.page, render, "ListServices", cluster->seq, request->next_token,
+                          PAGE_SIZE_OR(request, SERVICES_PER_PAGE));
     if (r != 0)
         return render_up(r);
     list.cluster = cluster;
-    response->service_arns = list.listing.arns;
-    r = table_services(render->txn, cluster->seq, list.listing.after, list_service, &list);
-    response->next_token = listing_token(&list.listing);
-    return err_up(r);
+    r = table_services(render->txn, cluster->seq, page_after_number(&list.page), list_service,
+                       &list);
+    return r != 0 ? render_up(r) : page_end(&list.page, &response->next_token);
 }

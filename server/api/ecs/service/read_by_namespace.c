@@ -6,13 +6,15 @@
 #include "proto/arn/arn.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ecs/api.h"
-#include "server/api/ecs/listing.h"
+#include "server/api/ecs/render_shared.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 enum { SERVICES_PER_PAGE = 10 }; /* Default page size; the maximum is 100. */
 
 struct services {
-    struct listing listing;
+    struct page page;
+    Ecs__ListServicesByNamespaceResponse *response;
     uint64_t namespace_seq;
     int failure; /* -errno from looking up a service. */
 };
@@ -26,11 +28,9 @@ static int find_namespace(struct render *render, const char *name_or_arn, State_
                  : err_up(r);
 }
 
-/* Set *out to the service's ARN if it uses the namespace; otherwise it stays NULL. The caller frees
- * it. */
-static int arn_if_in_namespace(struct services *list, const State__Service *service, char **out)
+static int add_if_in_namespace(struct services *list, const State__Service *service)
 {
-    const struct render *render = list->listing.render;
+    const struct render *render = list->page.render;
     scope(registry_record_free) State__Registry *registry = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r = 0;
@@ -43,19 +43,18 @@ static int arn_if_in_namespace(struct services *list, const State__Service *serv
                    (registry && registry->namespace_seq == list->namespace_seq)))
         r = table_cluster(render->txn, service->cluster_seq, &cluster);
     if (r == 0 && cluster)
-        *out = arn_service(render->settings, cluster->name, service->name);
+        ADD(list->response, service_arns,
+            arn_service(render->settings, cluster->name, service->name));
     return r < 0 ? err_up(r) : 0;
 }
 
 static int list_service(void *context, const State__Service *service)
 {
     struct services *list = context;
-    char *arn = NULL;
 
-    if (!listing_can_continue(&list->listing))
+    if (!page_visit(&list->page, key_number(service->seq), list->response->n_service_arns))
         return WALK_STOP;
-    list->failure = arn_if_in_namespace(list, service, &arn);
-    listing_add(&list->listing, service->seq, arn);
+    list->failure = add_if_in_namespace(list, service);
     return list->failure < 0 ? WALK_STOP : WALK_CONTINUE;
 }
 
@@ -64,20 +63,17 @@ int render_list_services_by_namespace(struct render *render)
     const Ecs__ListServicesByNamespaceRequest *request = render->request;
     Ecs__ListServicesByNamespaceResponse *response = render->response;
     scope(namespace_record_free) State__Namespace *namespace_record = NULL;
-    struct services list = {.listing = {.n_arns = &response->n_service_arns}};
+    struct services list = {.response = response};
     int r = find_namespace(render, request->namespace_, &namespace_record);
 
     if (r == 0)
-        r = listing_begin(&list.listing, render, "ListServicesByNamespace", namespace_record->seq,
-                          request->next_token,
-                          request->has_max_results ? request->max_results : SERVICES_PER_PAGE);
+        r = ecs_page_open(&list.page, render, "ListServicesByNamespace", namespace_record->seq,
+                          request->next_token, PAGE_SIZE_OR(request, SERVICES_PER_PAGE));
     if (r != 0)
         return render_up(r);
     list.namespace_seq = namespace_record->seq;
-    response->service_arns = list.listing.arns;
-    r = table_services(render->txn, 0, list.listing.after, list_service, &list);
+    r = table_services(render->txn, 0, page_after_number(&list.page), list_service, &list);
     if (r == 0)
         r = list.failure;
-    response->next_token = listing_token(&list.listing);
-    return err_up(r);
+    return r != 0 ? render_up(r) : page_end(&list.page, &response->next_token);
 }

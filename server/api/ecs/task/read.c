@@ -2,9 +2,10 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/limits/api.h"
 #include "server/api/ecs/api.h"
-#include "server/api/ecs/listing.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
 
 int render_task_by_id(struct render *render, const State__Cluster *cluster, const char *id,
@@ -153,7 +154,8 @@ int render_describe_tasks(struct render *render)
 
 /* A page of tasks and the request's filters. */
 struct tasks {
-    struct listing listing;
+    struct page page;
+    Ecs__ListTasksResponse *response;
     const Ecs__ListTasksRequest *request;
     const State__Cluster *cluster;
     bool stopped; /* The desired status to list. */
@@ -190,37 +192,25 @@ static int check_launch_type(const struct tasks *list, struct txn *txn, const St
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Set *out to the task's ARN if the task matches the request; otherwise *out stays NULL. The caller
- * frees it. */
-static int arn_if_matching(struct tasks *list, struct txn *txn, uint64_t seq, char **out)
+static int list_task(void *context, struct txn *txn, uint64_t seq)
 {
+    struct tasks *list = context;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     scope(task_record_free) State__Task *task = NULL;
     bool matches = false;
-    int r = table_task(txn, seq, &task);
+    int r;
 
+    if (!page_visit(&list->page, key_number(seq), list->response->n_task_arns))
+        return WALK_STOP;
+    r = table_task(txn, seq, &task);
     if (r == 0 && task_matches(list, task))
         r = check_launch_type(list, txn, task, &matches);
     if (r == 0 && matches)
         r = table_task_status(txn, seq, &status);
     if (r == 0 && status && status->desired_stopped == list->stopped)
-        *out = arn_task(list->listing.render->settings, list->cluster->name, task->id);
-    return r < 0 ? err_up(r) : 0;
-}
-
-static int list_task(void *context, struct txn *txn, uint64_t seq)
-{
-    struct tasks *list = context;
-    char *arn = NULL;
-    int r;
-
-    if (!listing_can_continue(&list->listing))
-        return WALK_STOP;
-    r = arn_if_matching(list, txn, seq, &arn);
-    if (r < 0)
-        return err_up(r);
-    listing_add(&list->listing, seq, arn);
-    return WALK_CONTINUE;
+        ADD(list->response, task_arns,
+            arn_task(list->page.render->settings, list->cluster->name, task->id));
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
 static int find_service(struct render *render, struct tasks *list)
@@ -264,7 +254,7 @@ static int find_worker(struct render *render, struct tasks *list)
  * for any of them. The worker index omits STOPPED tasks. */
 static int walk_tasks(struct render *render, struct tasks *list)
 {
-    uint64_t after = list->listing.after;
+    uint64_t after = page_after_number(&list->page);
 
     if (list->service_seq)
         return table_tasks_of_service(render->txn, list->service_seq, after, list_task, list);
@@ -285,7 +275,7 @@ static int list_tasks(struct render *render, const State__Cluster *cluster)
 {
     const Ecs__ListTasksRequest *request = render->request;
     Ecs__ListTasksResponse *response = render->response;
-    struct tasks list = {.listing = {.n_arns = &response->n_task_arns},
+    struct tasks list = {.response = response,
                          .request = request,
                          .cluster = cluster,
                          .stopped = request->has_desired_status &&
@@ -295,15 +285,13 @@ static int list_tasks(struct render *render, const State__Cluster *cluster)
     if (r == 0)
         r = find_worker(render, &list);
     if (r == 0)
-        r = listing_begin(&list.listing, render, "ListTasks", cluster->seq, request->next_token,
-                          request->max_results);
+        r = ecs_page_open(&list.page, render, "ListTasks", cluster->seq, request->next_token,
+                          PAGE_SIZE_OR(request, LIMIT_PAGE));
     if (r != 0)
         return render_up(r);
-    response->task_arns = list.listing.arns;
     if (can_match(request))
         r = walk_tasks(render, &list);
-    response->next_token = listing_token(&list.listing);
-    return err_up(r);
+    return r != 0 ? render_up(r) : page_end(&list.page, &response->next_token);
 }
 
 int render_list_tasks(struct render *render)

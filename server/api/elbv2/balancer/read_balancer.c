@@ -5,9 +5,10 @@
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/balancer/balancer_zones.h"
+#include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/find.h"
 #include "server/api/elbv2/nodes.h"
-#include "server/api/elbv2/paging.h"
+#include "server/api/kit/paging.h"
 
 /* The ids of AWS's hosted zones in us-east-1, which some clients compare against. Cais has no Route
  * 53. */
@@ -19,7 +20,7 @@ struct view_state {
     struct render *render;
     struct zones zones;
     struct node_zones balancing;
-    struct paging paging; /* Used by DescribeLoadBalancers. */
+    struct page page; /* Used by DescribeLoadBalancers. */
 };
 
 static int view_state_init(struct view_state *view_state, struct render *render)
@@ -118,9 +119,9 @@ static int add_all(struct view_state *view_state)
     scope(scan_fini) struct scan scan = scan_all(view_state->render->txn, &load_balancer_table);
     const State__LoadBalancer *record;
 
-    scan.key = key_number(view_state->paging.last);
-    while (!view_state->paging.more && scan_next(&scan, &record))
-        if (paging_accept(&view_state->paging, record->seq))
+    scan.key = view_state->page.after;
+    while (!view_state->page.more && scan_next(&scan, &record))
+        if (page_accept(&view_state->page, key_number(record->seq)))
             scan.error = add_balancer(view_state, record);
     return err_up(scan.error);
 }
@@ -161,14 +162,12 @@ int render_describe_load_balancers(struct render *render)
     int r = view_state_init(&view_state, render);
 
     if (r == 0)
-        r = paging_begin(&view_state.paging, render, request->marker, request->has_page_size,
-                         request->page_size);
+        r = page_open(&view_state.page, render, &page_by_number, request->marker,
+                      BALANCING_PAGE_SIZE(request));
     if (r == 0)
         r = request->n_load_balancer_arns + request->n_names > 0 ? add_named(&view_state)
                                                                  : add_all(&view_state);
-    if (r == 0)
-        response->next_marker = paging_marker(&view_state.paging);
-    return render_up(r);
+    return r != 0 ? render_up(r) : page_end(&view_state.page, &response->next_marker);
 }
 
 /* ---- responses to changes */

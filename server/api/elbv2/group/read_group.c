@@ -4,8 +4,9 @@
 #include "proto/codec/message.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/attributes.h"
+#include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/find.h"
-#include "server/api/elbv2/paging.h"
+#include "server/api/kit/paging.h"
 
 static char *copy(const char *text)
 {
@@ -111,16 +112,16 @@ static int add_group(struct render *render, const State__TargetGroup *record)
 }
 
 /* Add a page of the load balancer's target groups, or of all if `balancer` is NULL. */
-static int add_page(struct paging *paging, const State__LoadBalancer *balancer)
+static int add_page(struct page *page, const State__LoadBalancer *balancer)
 {
-    scope(scan_fini) struct scan scan = scan_all(paging->render->txn, &target_group_table);
+    scope(scan_fini) struct scan scan = scan_all(page->render->txn, &target_group_table);
     const State__TargetGroup *record;
 
-    scan.key = key_number(paging->last);
-    while (!paging->more && scan_next(&scan, &record))
+    scan.key = page->after;
+    while (!page->more && scan_next(&scan, &record))
         if ((!balancer || record->load_balancer_seq == balancer->seq) &&
-            paging_accept(paging, record->seq))
-            scan.error = add_group(paging->render, record);
+            page_accept(page, key_number(record->seq)))
+            scan.error = add_group(page->render, record);
     return err_up(scan.error);
 }
 
@@ -155,17 +156,15 @@ int render_describe_target_groups(struct render *render)
     const Elbv2__DescribeTargetGroupsRequest *request = render->request;
     Elbv2__DescribeTargetGroupsResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    struct paging paging;
+    struct page page;
     int r =
-        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
+        page_open(&page, render, &page_by_number, request->marker, BALANCING_PAGE_SIZE(request));
 
     if (r == 0 && request->load_balancer_arn)
         r = render_find_balancer(render, request->load_balancer_arn, &balancer);
     if (r != 0)
         return render_up(r);
     r = request->n_target_group_arns + request->n_names > 0 ? add_named(render)
-                                                            : add_page(&paging, balancer);
-    if (r == 0)
-        response->next_marker = paging_marker(&paging);
-    return render_up(r);
+                                                            : add_page(&page, balancer);
+    return r != 0 ? render_up(r) : page_end(&page, &response->next_marker);
 }

@@ -6,7 +6,7 @@
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/find.h"
-#include "server/api/elbv2/paging.h"
+#include "server/api/kit/paging.h"
 
 /* Build a listener's description. Moves the actions out of `record`. */
 static Elbv2__Listener *listener_of(const struct render *render,
@@ -86,15 +86,15 @@ int render_listener_attributes(struct render *render)
 
 /* ---- DescribeListeners */
 
-static int add_all(struct paging *paging, const State__LoadBalancer *balancer)
+static int add_all(struct page *page, const State__LoadBalancer *balancer)
 {
-    Elbv2__DescribeListenersResponse *response = paging->render->response;
-    scope(scan_fini) struct scan scan = scan_listeners(paging->render->txn, balancer->seq);
+    Elbv2__DescribeListenersResponse *response = page->render->response;
+    scope(scan_fini) struct scan scan = scan_listeners(page->render->txn, balancer->seq);
     State__Listener *record;
 
-    scan.key = key_numbers(balancer->seq, paging->last);
-    while (scan_next(&scan, &record) && paging_accept(paging, record->seq))
-        ADD(response, listeners, listener_of(paging->render, balancer, record));
+    scan.key = key_numbers(balancer->seq, page_after_number(page));
+    while (scan_next(&scan, &record) && page_accept(page, key_number(record->seq)))
+        ADD(response, listeners, listener_of(page->render, balancer, record));
     return err_up(scan.error);
 }
 
@@ -120,18 +120,16 @@ int render_describe_listeners(struct render *render)
     const Elbv2__DescribeListenersRequest *request = render->request;
     Elbv2__DescribeListenersResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    struct paging paging;
+    struct page page;
     int r =
-        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
+        page_open(&page, render, &page_by_number, request->marker, BALANCING_PAGE_SIZE(request));
 
     if (r != 0 || request->n_listener_arns > 0)
         return r != 0 ? render_up(r) : render_up(add_named(render));
     r = render_find_balancer(render, request->load_balancer_arn, &balancer);
     if (r == 0)
-        r = add_all(&paging, balancer);
-    if (r == 0)
-        response->next_marker = paging_marker(&paging);
-    return render_up(r);
+        r = add_all(&page, balancer);
+    return r != 0 ? render_up(r) : page_end(&page, &response->next_marker);
 }
 
 /* ---- certificates */
@@ -161,17 +159,16 @@ int render_describe_listener_certificates(struct render *render)
     Elbv2__DescribeListenerCertificatesResponse *response = render->response;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(listener_record_free) State__Listener *record = NULL;
-    struct paging paging;
+    struct page page;
     int r =
-        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
+        page_open(&page, render, &page_by_number, request->marker, BALANCING_PAGE_SIZE(request));
 
     if (r == 0)
         r = render_find_listener(render, request->listener_arn, &balancer, &record);
     if (r != 0)
         return render_up(r);
-    for (size_t i = paging.last; i < record->spec->n_certificates && paging_accept(&paging, i + 1);
-         i++)
+    for (size_t i = page_after_number(&page);
+         i < record->spec->n_certificates && page_accept(&page, key_number(i + 1)); i++)
         ADD(response, certificates, certificate_of(record->spec->certificates[i], i == 0));
-    response->next_marker = paging_marker(&paging);
-    return 0;
+    return page_end(&page, &response->next_marker);
 }

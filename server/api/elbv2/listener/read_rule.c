@@ -6,7 +6,7 @@
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/find.h"
-#include "server/api/elbv2/paging.h"
+#include "server/api/kit/paging.h"
 
 /* A listener, its load balancer, and the response being rendered. */
 struct parent {
@@ -160,18 +160,17 @@ int render_describe_rules(struct render *render)
     const Elbv2__DescribeRulesRequest *request = render->request;
     Elbv2__DescribeRulesResponse *response = render->response;
     scope(parent_fini) struct parent parent = {0};
-    struct paging paging;
+    struct page page;
     int r =
-        paging_begin(&paging, render, request->marker, request->has_page_size, request->page_size);
+        page_open(&page, render, &page_by_number, request->marker, BALANCING_PAGE_SIZE(request));
 
     if (r != 0 || request->n_rule_arns > 0)
         return r != 0 ? render_up(r) : render_up(add_named(render));
     r = parent_find(&parent, render, request->listener_arn);
     if (r != 0)
         return render_up(r);
-    for (size_t i = paging.last; i <= parent.listener->n_rules && paging_accept(&paging, i + 1);
-         i++)
+    for (size_t i = page_after_number(&page);
+         i <= parent.listener->n_rules && page_accept(&page, key_number(i + 1)); i++)
         ADD(response, rules, rule_of(&parent, i));
-    response->next_marker = paging_marker(&paging);
-    return 0;
+    return page_end(&page, &response->next_marker);
 }

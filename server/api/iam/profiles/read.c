@@ -3,7 +3,6 @@
 
 #include "proto/base/text.h"
 #include "server/api/iam/describe.h"
-#include "server/api/iam/paging.h"
 #include "server/api/iam/profiles/profiles.h"
 #include "server/api/iam/request.h"
 #include "server/api/text.h"
@@ -117,20 +116,20 @@ int render_list_profiles(struct render *render)
     scope(scan_fini) struct scan scan = scan_all(render->txn, &instance_profile_table);
     scope(identity_record_free) State__Identity *role = NULL;
     const Fleet__InstanceProfile *profile;
-    struct iam_page page;
+    struct page page;
     int r = iam_text(render->request, "role_name") ? read_identity(render, &role) : 0;
 
     if (r == 0)
-        r = iam_page_begin(&page, render);
+        r = iam_page_open(&page, render);
     if (r != 0)
         return render_up(r);
-    scan.key = profile_key(page.after);
+    scan.key = profile_key(page_after_text(&page));
     while (!page.more && scan_next(&scan, &profile)) {
         Iam__InstanceProfile *view;
 
         if (!text_starts_with(profile->path, prefix) ||
             (role && !text_equals(profile->role, role->name)) ||
-            !iam_page_accept(&page, profile->name))
+            !page_accept_text(&page, profile->name))
             continue;
         view = describe_profile(render->settings, profile);
         iam_add(render->response, "instance_profiles", view);

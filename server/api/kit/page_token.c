@@ -1,4 +1,4 @@
-#include "server/api/page.h"
+#include "server/api/kit/page_token.h"
 
 #include <openssl/evp.h>
 #include <openssl/sha.h>
