@@ -158,8 +158,7 @@ static int import(struct apply *a, const Command__ChangeCertificate *body)
         record = certificate_record_new(body->id, a->now_ms);
         r = quota_check(a, TABLE_CERTIFICATE);
         if (r == 0)
-            r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                         request->n_tags);
+            r = tags_change(a, NULL, record, request);
     }
     if (r == 0)
         r = apply_settings(a, &settings);
@@ -231,7 +230,7 @@ static int untag(struct apply *a, const Acm__RemoveTagsFromCertificateRequest *r
         return out_up(r);
     for (size_t i = 0; i < request->n_tags; i++)
         if (request->tags[i]->key && has_tag(record, request->tags[i]))
-            tags_drop(&(struct tag_list){&record->tags, &record->n_tags}, request->tags[i]->key);
+            tags_drop(record, request->tags[i]->key);
     return err_up(table_put(a->txn, &certificate_table, record));
 }
 

@@ -113,8 +113,7 @@ int order_request(struct apply *a, const char *id, const Acm__RequestCertificate
     if (r == 0)
         r = quota_check(a, TABLE_CERTIFICATE_ORDER);
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                     request->n_tags);
+        r = tags_change(a, NULL, record, request);
     if (r != 0)
         return out_up(r);
     respond(a, settings, id);

@@ -6,46 +6,29 @@
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/elbv2/tables.h"
+#include "server/api/kit/tags.h"
 #include "server/api/text.h"
 
 enum { DEFAULT_COOLDOWN_S = 300 };
 
 /* ---- tags */
 
-static void drop_tag(Asg__AutoScalingGroup *spec, const char *key)
+int asg_put_tags(struct apply *a, Fleet__Group *group, const void *request)
 {
-    for (size_t i = 0; i < spec->n_tags; i++) {
-        if (text_equals(spec->tags[i]->key, key)) {
-            message_free(&spec->tags[i]->base);
-            REMOVE(spec, tags, i);
-            return;
-        }
-    }
-}
+    bool fits = tags_edit(group->spec, request, TAGS_APPEND);
 
-static int put_tags(struct apply *a, Fleet__Group *group, Asg__Tag *const *tags, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        Asg__Tag *tag = (Asg__Tag *)message_copy(&tags[i]->base);
+    for (size_t i = 0; i < group->spec->n_tags; i++) {
+        Asg__Tag *tag = group->spec->tags[i];
 
         message_set_text(&tag->value, mem_string(text_or(tag->value, "")));
         message_set_text(&tag->resource_id, mem_string(group->name));
         message_set_text(&tag->resource_type, mem_string("auto-scaling-group"));
         tag->has_propagate_at_launch = true;
-        drop_tag(group->spec, tag->key);
-        ADD(group->spec, tags, tag);
     }
-    if (group->spec->n_tags > LIMIT_TAGS)
+    if (!fits)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "A group can have at most %u tags.", LIMIT_TAGS);
     return 0;
-}
-
-int asg_put_tags(struct apply *a, Fleet__Group *group, const void *message)
-{
-    const Asg__CreateOrUpdateTagsRequest *request = message;
-
-    return out_up(put_tags(a, group, request->tags, request->n_tags));
 }
 
 int asg_delete_tags(struct apply *a, Fleet__Group *group, const void *message)
@@ -54,7 +37,7 @@ int asg_delete_tags(struct apply *a, Fleet__Group *group, const void *message)
 
     (void)a;
     for (size_t i = 0; i < request->n_tags; i++)
-        drop_tag(group->spec, request->tags[i]->key);
+        tags_drop(group->spec, request->tags[i]->key);
     return 0;
 }
 
@@ -230,7 +213,7 @@ int asg_create(struct apply *a, Fleet__Group *group, const void *message)
     if (r == 0)
         r = asg_update(a, group, settings);
     if (r == 0)
-        r = put_tags(a, group, request->tags, request->n_tags);
+        r = asg_put_tags(a, group, request);
     if (r == 0)
         r = add_target_groups(a, group->spec, request->target_group_arns,
                               request->n_target_group_arns);

@@ -132,22 +132,6 @@ int apply_scale_service(struct apply *a, const void *message)
 
 /* ---- RegisterScalableTarget, DeregisterScalableTarget */
 
-static int put_tags(struct apply *a, State__Scaling *scaling, Ecs__MapEntry *const *tags,
-                    size_t count)
-{
-    const struct tag_list list = {&scaling->tags, &scaling->n_tags};
-    int r = 0;
-
-    for (size_t i = 0; i < count && r == 0; i++) {
-        Secrets__Tag tag = SECRETS__TAG__INIT, *one = &tag;
-
-        tag.key = tags[i]->key;
-        tag.value = tags[i]->value;
-        r = tags_put_or(a, "TooManyTagsException", &list, &one, 1);
-    }
-    return out_up(r);
-}
-
 static State__Scaling *target_new(struct apply *a, const struct loaded *service,
                                   const char *resource_id)
 {
@@ -230,7 +214,7 @@ static int register_target(struct apply *a, const Scaling__RegisterScalableTarge
     if (r == 0)
         r = set_bounds(a, scaling, is_new, request);
     if (r == 0)
-        r = put_tags(a, scaling, request->tags, request->n_tags);
+        r = tags_change(a, "TooManyTagsException", scaling, request);
     if (r != 0)
         return out_up(r);
     if (request->role_arn)
@@ -275,33 +259,16 @@ int service_remove_scalable_target(struct apply *a, uint64_t service_seq)
 
 /* ---- TagResource, UntagResource */
 
-static int find_tagged(struct apply *a, const char *arn, State__Scaling **out)
-{
-    int r = scaling_find_tagged(a->txn, arn, out, &a->result->problem);
-
-    return r > 0 ? APPLY_REFUSED : err_up(r);
-}
-
-static int tag(struct apply *a, const Scaling__TagResourceRequest *request)
+static int change_tags(struct apply *a, const void *request)
 {
     scope(scaling_record_free) State__Scaling *scaling = NULL;
-    int r = find_tagged(a, request->resource_arn, &scaling);
-
-    if (r == 0)
-        r = put_tags(a, scaling, request->tags, request->n_tags);
-    return out_up(r != 0 ? r : table_put(a->txn, &scaling_table, scaling));
-}
-
-static int untag(struct apply *a, const Scaling__UntagResourceRequest *request)
-{
-    scope(scaling_record_free) State__Scaling *scaling = NULL;
-    int r = find_tagged(a, request->resource_arn, &scaling);
+    int r = scaling_find_tagged(a->txn, field_text(request, "resource_arn"), &scaling,
+                                &a->result->problem);
 
     if (r != 0)
-        return out_up(r);
-    for (size_t i = 0; i < request->n_tag_keys; i++)
-        tags_drop(&(struct tag_list){&scaling->tags, &scaling->n_tags}, request->tag_keys[i]);
-    return err_up(table_put(a->txn, &scaling_table, scaling));
+        return r > 0 ? APPLY_REFUSED : err_up(r);
+    r = tags_change(a, "TooManyTagsException", scaling, request);
+    return out_up(r != 0 ? r : table_put(a->txn, &scaling_table, scaling));
 }
 
 int apply_change_scaling(struct apply *a, const void *message)
@@ -318,9 +285,9 @@ int apply_change_scaling(struct apply *a, const void *message)
     case COMMAND__CHANGE_SCALING__REQUEST_DELETE_SCALING_POLICY:
         return out_up(apply_delete_scaling_policy(a, body->delete_scaling_policy));
     case COMMAND__CHANGE_SCALING__REQUEST_TAG_RESOURCE:
-        return out_up(tag(a, body->tag_resource));
+        return out_up(change_tags(a, body->tag_resource));
     case COMMAND__CHANGE_SCALING__REQUEST_UNTAG_RESOURCE:
-        return out_up(untag(a, body->untag_resource));
+        return out_up(change_tags(a, body->untag_resource));
     case COMMAND__CHANGE_SCALING__REQUEST_PUT_SCHEDULED_ACTION:
         return out_up(apply_put_scheduled_action(a, body->put_scheduled_action));
     case COMMAND__CHANGE_SCALING__REQUEST_DELETE_SCHEDULED_ACTION:

@@ -11,6 +11,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
+#include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 
 enum { PAGE = 50 }; /* Default and maximum page size. */
@@ -284,17 +285,12 @@ int render_describe_scaling_activities(struct render *render)
 int render_list_tags_of_target(struct render *render)
 {
     const Scaling__ListTagsForResourceRequest *request = render->request;
-    Scaling__ListTagsForResourceResponse *response = render->response;
     scope(scaling_record_free) State__Scaling *scaling = NULL;
     int r = scaling_find_tagged(render->txn, request->resource_arn, &scaling, &render->problem);
 
     if (r != 0)
         return r > 0 ? RENDER_PROBLEM : err_up(r);
-    for (size_t i = 0; i < scaling->n_tags; i++) {
-        const Secrets__Tag *tag = scaling->tags[i];
-
-        ADD(response, tags, render_entry(tag->key, mem_string(tag->value ? tag->value : "")));
-    }
+    tags_move(render->response, scaling);
     return 0;
 }
 

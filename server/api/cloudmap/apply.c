@@ -61,8 +61,7 @@ static int respond_operation(struct apply *a, ProtobufCMessage *response,
 /* Members common to the requests for both kinds of namespace. */
 struct namespace_request {
     const char *name, *description, *creator;
-    size_t tag_count;
-    Secrets__Tag *const *tags;
+    const void *tagged; /* The message that has its tags, or NULL. */
     const Discovery__NamespaceProperties *properties;
     bool dns;
     ProtobufCMessage *response; /* NULL if ECS creates the namespace. */
@@ -114,8 +113,7 @@ static int add_namespace(struct apply *a, const struct namespace_request *reques
     record->dns = request->dns;
     record->ttl_s = soa_ttl(request->properties, SOA_TTL_S);
     record->created_ms = a->now_ms;
-    r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                 request->tag_count);
+    r = request->tagged ? tags_change(a, NULL, record, request->tagged) : 0;
     if (r == 0)
         r = table_put_namespace(a->txn, record);
     if (r == 0)
@@ -152,10 +150,10 @@ static int create_http(struct apply *a, const Discovery__CreateHttpNamespaceRequ
     Discovery__CreateHttpNamespaceResponse response =
         DISCOVERY__CREATE_HTTP_NAMESPACE_RESPONSE__INIT;
 
-    return out_up(create_namespace(
-        a, &(struct namespace_request){request->name, request->description,
-                                       request->creator_request_id, request->n_tags, request->tags,
-                                       NULL, false, &response.base, NULL}));
+    return out_up(
+        create_namespace(a, &(struct namespace_request){request->name, request->description,
+                                                        request->creator_request_id, request, NULL,
+                                                        false, &response.base, NULL}));
 }
 
 /* Templates written for AWS name VPCs that are unknown here. Such an id stands for all VPCs. */
@@ -193,8 +191,8 @@ static int create_dns(struct apply *a, const Discovery__CreatePrivateDnsNamespac
         return out_up(r);
     return out_up(create_namespace(
         a, &(struct namespace_request){request->name, request->description,
-                                       request->creator_request_id, request->n_tags, request->tags,
-                                       request->properties, true, &response.base, vpc_id}));
+                                       request->creator_request_id, request, request->properties,
+                                       true, &response.base, vpc_id}));
 }
 
 static int update_namespace(struct apply *a, const char *id,
@@ -331,8 +329,7 @@ static int create_service(struct apply *a, const Discovery__CreateServiceRequest
     if (r != 0)
         return out_up(r);
     record = registry_new(a, namespace_record, request);
-    r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                 request->n_tags);
+    r = tags_change(a, NULL, record, request);
     if (r == 0)
         r = put_registry(a, record);
     if (r == 0)
@@ -554,13 +551,12 @@ static int update_health(struct apply *a,
 /* Apply TagResource or UntagResource. */
 static int change_tags(struct apply *a, const void *request)
 {
-    static const struct api_resource either = {.too_many_tags = "TooManyTagsException"};
     scope(message_free) ProtobufCMessage *record = NULL;
     int r = discovery_find_tagged(a->txn, field_text(request, "resource_arn"), &record,
                                   &a->result->problem);
 
     if (r == 0)
-        r = tags_change(a, &either, record, request);
+        r = tags_change(a, "TooManyTagsException", record, request);
     if (r != 0)
         return r > 0 ? APPLY_REFUSED : err_up(r);
     return record->descriptor == namespace_table.type

@@ -404,16 +404,11 @@ int render_get_operation(struct render *render)
 int render_list_discovery_tags(struct render *render)
 {
     const Discovery__ListTagsForResourceRequest *request = render->request;
-    Discovery__ListTagsForResourceResponse *response = render->response;
     scope(message_free) ProtobufCMessage *record = NULL;
-    struct tag_list list;
     int r = discovery_find_tagged(render->txn, request->resource_arn, &record, &render->problem);
 
     if (r != 0)
         return r > 0 ? RENDER_PROBLEM : err_up(r);
-    list = tag_list_of(record);
-    response->tags = steal(*list.tags);
-    response->n_tags = *list.count;
-    *list.count = 0;
+    tags_move(render->response, record);
     return 0;
 }

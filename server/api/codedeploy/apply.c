@@ -374,8 +374,8 @@ static int change_tags(struct apply *a, const ProtobufCMessage *request)
     if (r == 0 && arn.group[0])
         r = find_deployment_group(a, application, arn.group, &group);
     if (r == 0)
-        r = tags_change(a, &code_application_kind, group ? &group->spec->base : &application->base,
-                        request);
+        r = tags_change(a, code_application_kind.too_many_tags,
+                        group ? &group->spec->base : &application->base, request);
     if (r != 0)
         return out_up(r);
     return err_up(group ? table_put(a->txn, &deployment_group_table, group)

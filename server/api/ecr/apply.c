@@ -76,8 +76,7 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
         text_equals(request->encryption_configuration->encryption_type, "KMS"))
         text_set(&record->kms_key,
                  text_or(request->encryption_configuration->kms_key, "alias/aws/ecr"));
-    r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                 request->n_tags);
+    r = tags_change(a, NULL, record, request);
     if (r != 0)
         return out_up(r);
     response.repository = repository_describe(settings, record);
@@ -183,12 +182,11 @@ static int set_policy(struct apply *a, const ProtobufCMessage *request, const ch
 
 static int change_tags(struct apply *a, const ProtobufCMessage *request)
 {
-    static const struct api_resource kind = {.too_many_tags = "TooManyTagsException"};
     scope(repository_record_free) State__Repository *record = NULL;
     int r = find(a, NULL, repository_of_arn(field_text(request, "resource_arn")), &record);
 
     if (r == 0)
-        r = tags_change(a, &kind, &record->base, request);
+        r = tags_change(a, "TooManyTagsException", record, request);
     return r != 0 ? out_up(r) : err_up(table_put(a->txn, &repository_table, record));
 }
 

@@ -60,13 +60,6 @@ static int add_child(struct apply *a, const struct record_table *table, void *re
         add_record(a, table, record, id, apply_text(a, "%s%s", kind, parent), 8, a->index));
 }
 
-static int change_tags(struct apply *a, ProtobufCMessage *record, const ProtobufCMessage *request)
-{
-    static const struct api_resource standard_errors;
-
-    return out_up(tags_change(a, &standard_errors, record, request));
-}
-
 /* ---- file systems */
 
 struct pool_search {
@@ -150,7 +143,7 @@ static int create_file_system(struct apply *a, const Efs__CreateFileSystemReques
     if (r == 0)
         r = check_pool(a, request->encrypted);
     if (r == 0)
-        r = change_tags(a, &record->base, &request->base);
+        r = tags_change(a, NULL, record, request);
     if (r == 0)
         r = add_record(a, &file_system_table, record, &record->id, EFS_POOLED,
                        EFS_POOLED_CHARS - (int)strlen(EFS_POOLED),
@@ -271,7 +264,7 @@ static int create_access_point(struct apply *a, const Efs__CreateAccessPointRequ
         point->root->path = mem_string("/");
     r = answer_retry(a, point);
     if (r == 0)
-        r = change_tags(a, &point->base, &request->base);
+        r = tags_change(a, NULL, point, request);
     return out_up(r != 0 ? r
                          : add_child(a, &access_point_table, point, &point->id, EFS_ACCESS_POINT));
 }
@@ -395,7 +388,7 @@ static int tag_resource(struct apply *a, const ProtobufCMessage *request)
     int r = find(a, efs_tagged_table(name), name, &record);
 
     if (r == 0)
-        r = change_tags(a, record, request);
+        r = tags_change(a, NULL, record, request);
     return out_up(r != 0 ? r : table_put(a->txn, efs_tagged_table(name), record));
 }
 

@@ -293,17 +293,12 @@ int render_mount_target_groups(struct render *render)
 int render_efs_tags(struct render *render)
 {
     const char *name = access_text_in(render->request, "resource_id");
-    Efs__TagsResponse *response = render->response;
     scope(message_free) ProtobufCMessage *record = NULL;
-    struct tag_list list;
     int r = find(render, efs_tagged_table(name),
                  text_or(name, access_text_in(render->request, "file_system_id")), &record);
 
     if (r != 0)
         return render_up(r);
-    list = tag_list_of(record);
-    response->tags = steal(*list.tags);
-    response->n_tags = *list.count;
-    *list.count = 0;
+    tags_move(render->response, record);
     return 0;
 }

@@ -2,23 +2,11 @@
 #include "server/api/elbv2/apply.h"
 #include "server/api/kit/tags.h"
 
-/* The tags to add and remove. A dry run comes first, because a command is refused as a whole. */
+/* AddTags or RemoveTags. A dry run comes first, because a command is refused as a whole. */
 struct tagging {
     bool store;
-    Secrets__Tag *const *put;
-    size_t put_count;
-    char *const *drop;
-    size_t drop_count;
+    const void *request;
 };
-
-static int retag(struct apply *a, const struct tag_list *list, const struct tagging *tagging)
-{
-    for (size_t i = 0; i < tagging->drop_count; i++)
-        tags_drop(list, tagging->drop[i]);
-    return out_up(tags_put_or(a, "TooManyTags", list, tagging->put, tagging->put_count));
-}
-
-#define TAGS_OF(record) (&(struct tag_list){&(record)->spec->tags, &(record)->spec->n_tags})
 
 static int retag_balancer(struct apply *a, const char *arn, const struct tagging *tagging)
 {
@@ -26,7 +14,7 @@ static int retag_balancer(struct apply *a, const char *arn, const struct tagging
     int r = find_load_balancer(a, arn, &record);
 
     if (r == 0)
-        r = retag(a, TAGS_OF(record), tagging);
+        r = tags_change(a, "TooManyTags", record->spec, tagging->request);
     return r != 0 || !tagging->store ? out_up(r) : err_up(table_put_load_balancer(a->txn, record));
 }
 
@@ -36,7 +24,7 @@ static int retag_group(struct apply *a, const char *arn, const struct tagging *t
     int r = find_target_group(a, arn, &record);
 
     if (r == 0)
-        r = retag(a, TAGS_OF(record), tagging);
+        r = tags_change(a, "TooManyTags", record->spec, tagging->request);
     return r != 0 || !tagging->store ? out_up(r) : err_up(table_put_target_group(a->txn, record));
 }
 
@@ -47,7 +35,7 @@ static int retag_listener(struct apply *a, const char *arn, const struct tagging
     int r = find_listener(a, arn, &balancer, &record);
 
     if (r == 0)
-        r = retag(a, TAGS_OF(record), tagging);
+        r = tags_change(a, "TooManyTags", record->spec, tagging->request);
     return r != 0 || !tagging->store ? out_up(r)
                                      : err_up(table_put(a->txn, &listener_table, record));
 }
@@ -60,7 +48,7 @@ static int retag_rule(struct apply *a, const char *arn, const struct tagging *ta
     int r = find_rule(a, arn, &balancer, &record, &at);
 
     if (r == 0)
-        r = retag(a, TAGS_OF(record->rules[at]), tagging);
+        r = tags_change(a, "TooManyTags", record->rules[at]->spec, tagging->request);
     return r != 0 || !tagging->store ? out_up(r)
                                      : err_up(table_put(a->txn, &listener_table, record));
 }
@@ -87,8 +75,9 @@ static int retag_each(struct apply *a, size_t count, char *const *arns,
     return out_up(r);
 }
 
-static int change(struct apply *a, size_t count, char *const *arns, struct tagging tagging)
+static int change(struct apply *a, size_t count, char *const *arns, const void *request)
 {
+    struct tagging tagging = {.request = request};
     int r = retag_each(a, count, arns, &tagging);
 
     tagging.store = true;
@@ -98,14 +87,11 @@ static int change(struct apply *a, size_t count, char *const *arns, struct taggi
 int change_add_tags(struct apply *a, const char *id, const Elbv2__AddTagsRequest *request)
 {
     (void)id;
-    return out_up(change(a, request->n_resource_arns, request->resource_arns,
-                         (struct tagging){.put = request->tags, .put_count = request->n_tags}));
+    return out_up(change(a, request->n_resource_arns, request->resource_arns, request));
 }
 
 int change_remove_tags(struct apply *a, const char *id, const Elbv2__RemoveTagsRequest *request)
 {
     (void)id;
-    return out_up(
-        change(a, request->n_resource_arns, request->resource_arns,
-               (struct tagging){.drop = request->tag_keys, .drop_count = request->n_tag_keys}));
+    return out_up(change(a, request->n_resource_arns, request->resource_arns, request));
 }

@@ -196,8 +196,7 @@ static int add_group(struct apply *a, const Scheduler__CreateScheduleGroupReques
     text_set(&group->client_token, request->client_token);
     group->created_ms = a->now_ms;
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&group->tags, &group->n_tags}, request->tags,
-                     request->n_tags);
+        r = tags_change(a, NULL, group, request);
     return r != 0 ? out_up(r) : err_up(table_put(a->txn, &schedule_group_table, group));
 }
 
@@ -249,7 +248,7 @@ static int change_tags(struct apply *a, const ProtobufCMessage *request)
     int r = apply_find(a, &schedule_group_kind, is_group ? name : NULL, &group);
 
     if (r == 0)
-        r = tags_change(a, &schedule_group_kind, &group->base, request);
+        r = tags_change(a, schedule_group_kind.too_many_tags, group, request);
     return r != 0 ? out_up(r) : err_up(table_put(a->txn, &schedule_group_table, group));
 }
 

@@ -73,8 +73,7 @@ static int create_rule(struct apply *a, const Events__PutRuleRequest *request,
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                             "The limit of %d rules has been reached.", QUOTA_RULES);
     *out = (State__EventRule *)message_new(&state__event_rule__descriptor);
-    return out_up(tags_put(a, &(struct tag_list){&(*out)->tags, &(*out)->n_tags}, request->tags,
-                           request->n_tags));
+    return out_up(tags_change(a, NULL, *out, request));
 }
 
 /* As in AWS, the request's tags apply only to a new rule. */
@@ -240,7 +239,7 @@ static int change_tags(struct apply *a, const ProtobufCMessage *request)
                 : refuse_invalid(a, "The ARN is not a rule's ARN. Only rules can have tags.");
 
     if (r == 0)
-        r = tags_change(a, &event_rule_kind, &rule->base, request);
+        r = tags_change(a, event_rule_kind.too_many_tags, rule, request);
     return r != 0 ? out_up(r) : err_up(table_put(a->txn, &event_rule_table, rule));
 }
 

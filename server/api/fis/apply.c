@@ -2,6 +2,7 @@
 #include "server/api/fis/api.h"
 #include "server/api/fis/creation.h"
 #include "server/api/fis/run/advance.h"
+#include "server/api/kit/tags.h"
 
 /* ---- templates */
 
@@ -152,36 +153,18 @@ static int delete_template(struct apply *a, const char *id)
 
 /* ---- tags */
 
-static void drop_tag(const struct fis_tagged *tagged, const char *key)
+static int change_tags(struct apply *a, const void *request)
 {
-    Ecs__MapEntry **tags = *tagged->tags;
-    size_t kept = 0;
-
-    for (size_t i = 0; i < *tagged->count; i++) {
-        if (text_same(tags[i]->key, key))
-            message_free(&tags[i]->base);
-        else
-            tags[kept++] = tags[i];
-    }
-    *tagged->count = kept;
-}
-
-static int change_tags(struct apply *a, const char *arn, Ecs__MapEntry *const *added,
-                       size_t added_count, char *const *removed, size_t removed_count)
-{
+    const char *arn = field_text(request, "resource_arn");
     scope(fis_tagged_fini) struct fis_tagged tagged = {0};
     struct check check = {0};
     int r = table_fis_tagged(a->txn, arn, &tagged);
 
     if (r != 0)
         return r < 0 ? err_up(r) : refuse(a, RESOURCE_NOT_FOUND, TAGGED_ABSENT, text_or(arn, ""));
-    for (size_t i = 0; i < removed_count; i++)
-        drop_tag(&tagged, removed[i]);
-    for (size_t i = 0; i < added_count; i++) {
-        drop_tag(&tagged, added[i]->key);
-        *tagged.tags = mem_resize(*tagged.tags, *tagged.count + 1, sizeof(Ecs__MapEntry *));
-        (*tagged.tags)[(*tagged.count)++] = map_entry_new(added[i]->key, added[i]->value);
-    }
+    (void)tags_edit(tagged.template ? &tagged.template->shown->base
+                                    : &tagged.experiment->shown->base,
+                    request, TAGS_APPEND);
     check_fis_tags(&check, *tagged.tags, *tagged.count);
     r = refuse_checked(a, &check);
     if (r != 0)
@@ -208,12 +191,9 @@ int apply_change_experiments(struct apply *a, const void *message)
     case COMMAND__CHANGE_EXPERIMENTS__REQUEST_UPDATE_SAFETY_LEVER_STATE:
         return out_up(lever_update(a, body->update_safety_lever_state));
     case COMMAND__CHANGE_EXPERIMENTS__REQUEST_TAG_RESOURCE:
-        return out_up(change_tags(a, body->tag_resource->resource_arn, body->tag_resource->tags,
-                                  body->tag_resource->n_tags, NULL, 0));
+        return out_up(change_tags(a, body->tag_resource));
     case COMMAND__CHANGE_EXPERIMENTS__REQUEST_UNTAG_RESOURCE:
-        return out_up(change_tags(a, body->untag_resource->resource_arn, NULL, 0,
-                                  body->untag_resource->tag_keys,
-                                  body->untag_resource->n_tag_keys));
+        return out_up(change_tags(a, body->untag_resource));
     case COMMAND__CHANGE_EXPERIMENTS__REQUEST_ADVANCE_EXPERIMENT:
         return out_up(experiment_advance(a, body->advance_experiment));
     default:

@@ -33,15 +33,9 @@ int render_resource_tags(struct render *render)
     const ProtobufCMessage *request = render->request;
     const struct api_resource *resource = operation_of_request(request->descriptor)->resource;
     scope(message_free) ProtobufCMessage *record = NULL;
-    struct tag_list from, to;
     int r = render_find(render, resource, field_text(request, resource->tag_id), &record);
 
-    if (r != 0)
-        return render_up(r);
-    from = tag_list_of(record);
-    to = tag_list_of(render->response);
-    *to.tags = steal(*from.tags);
-    *to.count = *from.count;
-    *from.count = 0;
-    return 0;
+    if (r == 0)
+        tags_move(render->response, record);
+    return render_up(r);
 }

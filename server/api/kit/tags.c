@@ -1,50 +1,92 @@
 #include "server/api/kit/tags.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/api/kit/resource.h"
 #include "server/api/kit/tables_write.h"
 
-void tags_drop(const struct tag_list *list, const char *key)
+/* Return the index of the first tag with this key, or the count if there is none. An unvalidated
+ * request may have tags without a key, which match nothing. */
+static size_t find(struct tag_list list, const char *key, enum tag_mode mode)
 {
-    Secrets__Tag **tags = *list->tags;
-    size_t kept = 0;
+    for (size_t i = 0; key && i < *list.count; i++) {
+        const char *stored = (*list.tags)[i]->key;
 
-    for (size_t i = 0; i < *list->count; i++) {
-        if (strcmp(tags[i]->key, key) == 0)
-            secrets__tag__free_unpacked(tags[i], NULL);
-        else
-            tags[kept++] = tags[i];
+        if (stored && (mode == TAGS_IGNORE_CASE ? strcasecmp : strcmp)(stored, key) == 0)
+            return i;
     }
-    *list->count = kept;
+    return *list.count;
 }
 
-int tags_put(struct apply *a, const struct tag_list *list, Secrets__Tag *const *added,
-             size_t added_count)
+static void drop(struct tag_list list, const char *key, enum tag_mode mode)
 {
-    for (size_t i = 0; i < added_count; i++) {
-        if (!added[i]->key)
-            continue;
-        tags_drop(list, added[i]->key);
-        *list->tags = mem_resize(*list->tags, *list->count + 1, sizeof **list->tags);
-        (*list->tags)[(*list->count)++] = (Secrets__Tag *)message_copy(&added[i]->base);
+    for (size_t at; (at = find(list, key, mode)) < *list.count;) {
+        message_free(&(*list.tags)[at]->base);
+        --*list.count;
+        memmove(*list.tags + at, *list.tags + at + 1, (*list.count - at) * sizeof **list.tags);
+        if (mode == TAGS_IN_PLACE)
+            return;
     }
-    return *list->count <= LIMIT_TAGS
-               ? 0
-               : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                              "Tags can have at most %u items", LIMIT_TAGS);
 }
 
-int tags_put_or(struct apply *a, const char *error, const struct tag_list *list,
-                Secrets__Tag *const *added, size_t added_count)
+static void put(struct tag_list list, const Secrets__Tag *tag, enum tag_mode mode)
 {
-    int r = tags_put(a, list, added, added_count);
+    size_t at;
 
-    if (r > 0 && error)
+    if (mode != TAGS_IN_PLACE)
+        drop(list, tag->key, TAGS_APPEND);
+    at = mode == TAGS_IN_PLACE ? find(list, tag->key, mode) : *list.count;
+    if (at < *list.count)
+        message_free(&(*list.tags)[at]->base);
+    else
+        *list.tags = mem_resize(*list.tags, ++*list.count, sizeof **list.tags);
+    (*list.tags)[at] = (Secrets__Tag *)message_copy_as(list.type, &tag->base);
+}
+
+void tags_drop(void *record, const char *key)
+{
+    drop(tag_list_of(record), key, TAGS_APPEND);
+}
+
+bool tags_edit(void *record, const void *request, enum tag_mode mode)
+{
+    const ProtobufCMessageDescriptor *type = ((const ProtobufCMessage *)request)->descriptor;
+    const ProtobufCFieldDescriptor *keys =
+        protobuf_c_message_descriptor_get_field_by_name(type, "tag_keys");
+    struct tag_list list = tag_list_of(record), added;
+
+    if (!keys) /* UntagLogGroup has its keys in `tags`. */
+        keys = protobuf_c_message_descriptor_get_field_by_name(type, "tags");
+    if (keys && keys->type == PROTOBUF_C_TYPE_STRING)
+        for (size_t i = 0; i < message_const_member(request, size_t, keys->quantifier_offset); i++)
+            drop(list, message_const_member(request, char **, keys->offset)[i], mode);
+    if (!tags_field(type))
+        return true;
+    added = tag_list_of((ProtobufCMessage *)request);
+    for (size_t i = 0; mode == TAGS_IGNORE_CASE && i < *added.count; i++)
+        drop(list, (*added.tags)[i]->key, mode);
+    for (size_t i = 0; i < *added.count; i++)
+        if ((*added.tags)[i]->key)
+            put(list, (*added.tags)[i], mode);
+    return *list.count <= LIMIT_TAGS;
+}
+
+int tags_refuse(struct apply *a, const char *error)
+{
+    int r = apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                         "Tags can have at most %u items", LIMIT_TAGS);
+
+    if (error)
         text_set(&a->result->problem->name, error);
     return out_up(r);
+}
+
+int tags_change(struct apply *a, const char *error, void *record, const void *request)
+{
+    return tags_edit(record, request, TAGS_APPEND) ? 0 : out_up(tags_refuse(a, error));
 }
 
 int apply_find(struct apply *a, const struct api_resource *resource, const char *id, void *out)
@@ -54,22 +96,6 @@ int apply_find(struct apply *a, const struct api_resource *resource, const char 
     return r > 0 ? APPLY_REFUSED : err_up(r);
 }
 
-int tags_change(struct apply *a, const struct api_resource *resource, ProtobufCMessage *record,
-                const ProtobufCMessage *request)
-{
-    const ProtobufCFieldDescriptor *keys =
-        protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "tag_keys");
-    struct tag_list list = tag_list_of(record), added;
-
-    if (keys) {
-        for (size_t i = 0; i < message_const_member(request, size_t, keys->quantifier_offset); i++)
-            tags_drop(&list, message_const_member(request, char **, keys->offset)[i]);
-        return 0;
-    }
-    added = tag_list_of((ProtobufCMessage *)request);
-    return out_up(tags_put_or(a, resource->too_many_tags, &list, *added.tags, *added.count));
-}
-
 int apply_tags(struct apply *a, const struct api_resource *resource,
                const ProtobufCMessage *request)
 {
@@ -77,6 +103,6 @@ int apply_tags(struct apply *a, const struct api_resource *resource,
     int r = apply_find(a, resource, field_text(request, resource->tag_id), &record);
 
     if (r == 0)
-        r = tags_change(a, resource, record, request);
+        r = tags_change(a, resource->too_many_tags, record, request);
     return r == 0 ? err_up(table_put(a->txn, resource->table, record)) : out_up(r);
 }

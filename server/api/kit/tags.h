@@ -14,17 +14,22 @@ int apply_find(struct apply *a, const struct api_resource *resource, const char 
 /* Apply a request that adds `tags` to a resource or removes its `tag_keys`. */
 int apply_tags(struct apply *a, const struct api_resource *resource,
                const ProtobufCMessage *request);
-/* Like apply_tags(), for a record that the caller has found and will write. */
-int tags_change(struct apply *a, const struct api_resource *resource, ProtobufCMessage *record,
-                const ProtobufCMessage *request);
+/* Like apply_tags(), for a record that the caller has found or created, and will write. `error`
+ * names the "too many tags" error, if the API has one. */
+int tags_change(struct apply *a, const char *error, void *record, const void *request);
 
-/* Add copies of the tags, replacing any with the same key. Refuse if the resource would have too
- * many. */
-int tags_put(struct apply *a, const struct tag_list *list, Secrets__Tag *const *added,
-             size_t added_count);
-/* Like tags_put(), for an API whose "too many tags" error has its own name, `error`. */
-int tags_put_or(struct apply *a, const char *error, const struct tag_list *list,
-                Secrets__Tag *const *added, size_t added_count);
+/* ---- the parts of tags_change(), for APIs with rules of their own */
 
+enum tag_mode {
+    TAGS_APPEND,      /* A tag that is replaced moves to the end. */
+    TAGS_IGNORE_CASE, /* The same, and stored keys match in any case. */
+    TAGS_IN_PLACE,    /* It keeps its place. Only the first tag with a key is changed. */
+};
+
+/* Remove the request's keys from the record, then add copies of the request's tags. Return false
+ * if that takes the record over LIMIT_TAGS. */
+bool tags_edit(void *record, const void *request, enum tag_mode mode);
+/* Refuse because of too many tags. `error` may be NULL. */
+int tags_refuse(struct apply *a, const char *error);
 /* Remove the tag with this key, if there is one. */
-void tags_drop(const struct tag_list *list, const char *key);
+void tags_drop(void *record, const char *key);

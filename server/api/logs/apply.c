@@ -13,58 +13,25 @@
 
 /* ---- tags */
 
-static void drop_tag(State__LogGroup *record, const char *key)
+static int edit_tags(struct apply *a, State__LogGroup *record, const void *request)
 {
-    size_t kept = 0;
-
-    for (size_t i = 0; i < record->n_tags; i++) {
-        if (strcmp(record->tags[i]->key, key) == 0)
-            message_free(&record->tags[i]->base);
-        else
-            record->tags[kept++] = record->tags[i];
-    }
-    record->n_tags = kept;
-}
-
-static int put_tags(struct apply *a, State__LogGroup *record, Ecs__MapEntry *const *tags,
-                    size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (!tags[i]->key)
-            continue;
-        drop_tag(record, tags[i]->key);
-        ADD(record, tags, (Ecs__MapEntry *)message_copy(&tags[i]->base));
-    }
-    return record->n_tags <= LIMIT_TAGS
+    return tags_edit(record, request, TAGS_APPEND)
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                               "A log group can have at most %u tags.", LIMIT_TAGS);
 }
 
-/* `name` is the group's name or ARN. */
-static int tag(struct apply *a, const char *name, Ecs__MapEntry *const *tags, size_t count)
+/* The request's `field` has the group's name or ARN. */
+static int change_tags(struct apply *a, const void *request, const char *field)
 {
     scope(log_group_record_free) State__LogGroup *record = NULL;
-    scope(text_free) char *group = log_group_of(name);
+    scope(text_free) char *group = log_group_of(field_text(request, field));
     int r = apply_find(a, &log_group_kind, group, &record);
 
     if (r == 0)
-        r = put_tags(a, record, tags, count);
+        r = edit_tags(a, record, request);
     if (r != 0)
         return out_up(r);
-    return err_up(table_put(a->txn, &log_group_table, record));
-}
-
-static int untag(struct apply *a, const char *name, char *const *keys, size_t count)
-{
-    scope(log_group_record_free) State__LogGroup *record = NULL;
-    scope(text_free) char *group = log_group_of(name);
-    int r = apply_find(a, &log_group_kind, group, &record);
-
-    if (r != 0)
-        return out_up(r);
-    for (size_t i = 0; i < count; i++)
-        drop_tag(record, keys[i]);
     return err_up(table_put(a->txn, &log_group_table, record));
 }
 
@@ -92,7 +59,7 @@ static int create(struct apply *a, const Logs__CreateLogGroupRequest *request)
     text_set(&record->name, request->log_group_name);
     record->id = a->index;
     record->created_ms = a->now_ms;
-    r = put_tags(a, record, request->tags, request->n_tags);
+    r = edit_tags(a, record, request);
     if (r != 0)
         return out_up(r);
     return err_up(table_put(a->txn, &log_group_table, record));
@@ -229,26 +196,14 @@ int apply_change_logs(struct apply *a, const void *message)
         return out_up(put_retention(a, body->put_retention_policy));
     case COMMAND__CHANGE_LOGS__REQUEST_DELETE_RETENTION_POLICY:
         return out_up(set_retention(a, body->delete_retention_policy->log_group_name, 0));
-    case COMMAND__CHANGE_LOGS__REQUEST_TAG_RESOURCE: {
-        const Logs__TagResourceRequest *request = body->tag_resource;
-
-        return out_up(tag(a, request->resource_arn, request->tags, request->n_tags));
-    }
-    case COMMAND__CHANGE_LOGS__REQUEST_UNTAG_RESOURCE: {
-        const Logs__UntagResourceRequest *request = body->untag_resource;
-
-        return out_up(untag(a, request->resource_arn, request->tag_keys, request->n_tag_keys));
-    }
-    case COMMAND__CHANGE_LOGS__REQUEST_TAG_LOG_GROUP: {
-        const Logs__TagLogGroupRequest *request = body->tag_log_group;
-
-        return out_up(tag(a, request->log_group_name, request->tags, request->n_tags));
-    }
-    case COMMAND__CHANGE_LOGS__REQUEST_UNTAG_LOG_GROUP: {
-        const Logs__UntagLogGroupRequest *request = body->untag_log_group;
-
-        return out_up(untag(a, request->log_group_name, request->tags, request->n_tags));
-    }
+    case COMMAND__CHANGE_LOGS__REQUEST_TAG_RESOURCE:
+        return out_up(change_tags(a, body->tag_resource, "resource_arn"));
+    case COMMAND__CHANGE_LOGS__REQUEST_UNTAG_RESOURCE:
+        return out_up(change_tags(a, body->untag_resource, "resource_arn"));
+    case COMMAND__CHANGE_LOGS__REQUEST_TAG_LOG_GROUP:
+        return out_up(change_tags(a, body->tag_log_group, "log_group_name"));
+    case COMMAND__CHANGE_LOGS__REQUEST_UNTAG_LOG_GROUP:
+        return out_up(change_tags(a, body->untag_log_group, "log_group_name"));
     case COMMAND__CHANGE_LOGS__REQUEST_PUT_METRIC_FILTER:
         return out_up(put_filter(a, body->put_metric_filter));
     case COMMAND__CHANGE_LOGS__REQUEST_DELETE_METRIC_FILTER:

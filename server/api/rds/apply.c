@@ -32,13 +32,6 @@ int db_new(struct apply *a, const struct db_kind *kind, const char *name, void *
     return 0;
 }
 
-int db_add_tags(struct apply *a, void *record, const void *from)
-{
-    struct tag_list list = tag_list_of(record), added = tag_list_of((ProtobufCMessage *)from);
-
-    return out_up(tags_put(a, &list, *added.tags, *added.count));
-}
-
 /* All these responses have the description as their only field, so they are packed alike. */
 int db_respond(struct apply *a, const struct db_kind *kind, const void *record)
 {
@@ -99,7 +92,7 @@ static int change_tags(struct apply *a, const void *request)
     if (r > 0)
         return db_refuse_combination(a, "A default group cannot have tags.");
     if (r == 0)
-        r = tags_change(a, &(struct api_resource){.table = &kind->table}, record, request);
+        r = tags_change(a, NULL, record, request);
     return r == 0 ? err_up(table_put(a->txn, &kind->table, record)) : out_up(r);
 }
 

@@ -20,8 +20,6 @@
 int db_load(struct apply *a, const struct db_kind *kind, const char *id, void *out);
 /* Create a record with a free name. The caller frees *out, also after a failure. */
 int db_new(struct apply *a, const struct db_kind *kind, const char *name, void *out);
-/* Add the tags of `from`, which is a request or a record. */
-int db_add_tags(struct apply *a, void *record, const void *from);
 /* Respond with the record's description. */
 int db_respond(struct apply *a, const struct db_kind *kind, const void *record);
 /* Write the record, and respond with it. */

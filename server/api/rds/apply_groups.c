@@ -4,6 +4,7 @@
 #include "proto/base/text.h"
 #include "proto/limits/rds.h"
 #include "server/api/ec2/attach/vpc_choice.h"
+#include "server/api/kit/tags.h"
 #include "server/api/rds/apply.h"
 #include "server/api/rds/engines.h"
 
@@ -23,7 +24,7 @@ static int new_group(struct apply *a, const struct db_kind *kind, const void *re
     int r = db_new(a, kind, field_text(request, kind->field), out);
 
     text_set(&(*out)->description, description);
-    return out_up(r != 0 ? r : db_add_tags(a, *out, request));
+    return out_up(r != 0 ? r : tags_change(a, NULL, *out, request));
 }
 
 int db_delete_group(struct apply *a, const void *message)

@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "proto/base/text.h"
+#include "server/api/kit/tags.h"
 #include "server/api/rds/apply.h"
 #include "server/api/rds/parts.h"
 
@@ -61,7 +62,7 @@ static int new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *def
     instance->created_ms = a->now_ms;
     instance->spec = (Rds__CreateDBInstanceRequest *)message_copy(&defaults->base);
     db_merge_settings(instance, request);
-    r = db_add_tags(a, instance, request);
+    r = tags_change(a, NULL, instance, request);
     if (r == 0)
         r = choose_cluster(a, instance);
     if (r == 0)

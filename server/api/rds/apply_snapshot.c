@@ -1,6 +1,7 @@
 /* The records of snapshots. The controller takes the backups, and reports their results. */
 #include "proto/base/text.h"
 #include "proto/base/timestamp.h"
+#include "server/api/kit/tags.h"
 #include "server/api/rds/apply.h"
 #include "server/api/rds/engines.h"
 
@@ -64,7 +65,7 @@ static int add_snapshot(struct apply *a, const Database__Instance *instance, con
 
     snapshot->kind = kind;
     if (r == 0 && instance->spec->copy_tags_to_snapshot)
-        r = db_add_tags(a, snapshot, instance);
+        r = tags_change(a, NULL, snapshot, instance);
     return out_up(r != 0 ? r : table_put(a->txn, &db_snapshots.table, snapshot));
 }
 
@@ -101,9 +102,9 @@ int db_create_snapshot(struct apply *a, const void *message)
     if (r == 0)
         r = new_snapshot(a, instance, request->db_snapshot_identifier, &snapshot);
     if (r == 0 && request->n_tags > 0)
-        r = db_add_tags(a, snapshot, request);
+        r = tags_change(a, NULL, snapshot, request);
     else if (r == 0 && instance->spec->copy_tags_to_snapshot)
-        r = db_add_tags(a, snapshot, instance);
+        r = tags_change(a, NULL, snapshot, instance);
     return out_up(r != 0 ? r : db_save(a, &db_snapshots, snapshot));
 }
 

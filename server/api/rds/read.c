@@ -145,16 +145,11 @@ int render_db_snapshot_attributes(struct render *render)
 int render_db_tags(struct render *render)
 {
     const char *arn = field_text(render->request, "resource_name");
-    Rds__ListTagsForResourceResponse *response = render->response;
     scope(message_free) ProtobufCMessage *record = NULL;
-    struct tag_list list;
     int r = find(render, db_kind_of_arn(arn), arn, &record);
 
     if (r != 0)
         return render_up(r);
-    list = tag_list_of(record);
-    response->tag_list = steal(*list.tags);
-    response->n_tag_list = *list.count;
-    *list.count = 0;
+    tags_move(render->response, record);
     return 0;
 }

@@ -250,14 +250,9 @@ static int change_tags(struct apply *a, const Route53__ChangeTagsForResourceRequ
     const struct api_resource *kind = hosted_kind_of(request->resource_type);
     scope(message_free) ProtobufCMessage *record = NULL;
     int r = apply_find(a, kind, request->resource_id, &record);
-    struct tag_list list;
 
-    if (r != 0)
-        return out_up(r);
-    list = tag_list_of(record);
-    for (size_t i = 0; i < request->n_tag_keys; i++)
-        tags_drop(&list, request->tag_keys[i]);
-    r = tags_put(a, &list, request->tags, request->n_tags);
+    if (r == 0)
+        r = tags_change(a, NULL, record, request);
     return out_up(r != 0 ? r : table_put(a->txn, kind->table, record));
 }
 

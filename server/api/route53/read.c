@@ -286,15 +286,12 @@ int render_hosted_tags(struct render *render)
     int r =
         render_find(render, hosted_kind_of(request->resource_type), request->resource_id, &record);
     Route53__ResourceTagSet *set;
-    struct tag_list list;
 
     if (r != 0)
         return render_up(r);
-    list = tag_list_of(record);
     set = response->resource_tag_set = ROUTE53_NEW(resource_tag_set);
     set->resource_type = mem_string(request->resource_type);
     set->resource_id = mem_string(field_text(record, "id"));
-    for (size_t i = 0; i < *list.count; i++)
-        ADD(set, current_tags, (void *)message_copy(&(*list.tags)[i]->base));
+    tags_move(set, record);
     return 0;
 }

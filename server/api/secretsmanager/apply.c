@@ -58,7 +58,7 @@ static int change_tags(struct apply *a, const ProtobufCMessage *request)
     int r = find_secret(a, field_text(request, "secret_id"), &secret);
 
     if (r == 0)
-        r = tags_change(a, &secret_kind, &secret->base, request);
+        r = tags_change(a, secret_kind.too_many_tags, secret, request);
     return r == 0 ? err_up(put_secret(a, secret)) : out_up(r);
 }
 
@@ -146,8 +146,7 @@ static int create(struct apply *a, const Command__ChangeSecret *body)
     if (r != 0)
         return out_up(r);
     secret = new_secret(a, request, body->suffix);
-    r = tags_put(a, &(struct tag_list){&secret->tags, &secret->n_tags}, request->tags,
-                 request->n_tags);
+    r = tags_change(a, NULL, secret, request);
     if (r == 0 && put.id)
         r = secret_put_value(a, secret, &put, &version);
     if (r == 0)

@@ -65,8 +65,7 @@ static int add_topic(struct apply *a, const Sns__CreateTopicRequest *request)
     for (size_t i = 0; i < request->n_attributes; i++)
         attributes_put(&list, request->attributes[i]->key, request->attributes[i]->value);
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&topic->tags, &topic->n_tags}, request->tags,
-                     request->n_tags);
+        r = tags_change(a, NULL, topic, request);
     return r == 0 ? err_up(table_put(a->txn, &topic_table, topic)) : out_up(r);
 }
 

@@ -63,22 +63,6 @@ static int set_attributes(struct apply *a, State__Queue *queue, Ecs__MapEntry *c
     return out_up(check_dead_letter_queue(a, queue));
 }
 
-/* Changes only the in-memory record. */
-static int set_tags(struct apply *a, State__Queue *queue, Ecs__MapEntry *const *entries,
-                    size_t count)
-{
-    int r = 0;
-
-    for (size_t i = 0; i < count && r == 0; i++) {
-        Secrets__Tag tag = SECRETS__TAG__INIT, *one = &tag;
-
-        tag.key = entries[i]->key;
-        tag.value = entries[i]->value;
-        r = tags_put(a, &(struct tag_list){&queue->tags, &queue->n_tags}, &one, 1);
-    }
-    return out_up(r);
-}
-
 static int apply_set_attributes(struct apply *a, const void *message)
 {
     const Sqs__SetQueueAttributesRequest *request = message;
@@ -94,29 +78,14 @@ static int apply_set_attributes(struct apply *a, const void *message)
     return r == 0 ? err_up(store_write(&store)) : out_up(r);
 }
 
-static int apply_tag(struct apply *a, const void *message)
+static int change_tags(struct apply *a, const void *request)
 {
-    const Sqs__TagQueueRequest *request = message;
     scope(store_fini) struct store store = {0};
-    int r = apply_open_queue(a, request->queue_url, &store);
+    int r = apply_open_queue(a, field_text(request, "queue_url"), &store);
 
     if (r == 0)
-        r = set_tags(a, store.queue, request->tags, request->n_tags);
+        r = tags_change(a, NULL, store.queue, request);
     return r == 0 ? err_up(table_put(a->txn, &queue_table, store.queue)) : out_up(r);
-}
-
-static int apply_untag(struct apply *a, const void *message)
-{
-    const Sqs__UntagQueueRequest *request = message;
-    scope(store_fini) struct store store = {0};
-    int r = apply_open_queue(a, request->queue_url, &store);
-
-    if (r != 0)
-        return out_up(r);
-    for (size_t i = 0; i < request->n_tag_keys; i++)
-        tags_drop(&(struct tag_list){&store.queue->tags, &store.queue->n_tags},
-                  request->tag_keys[i]);
-    return err_up(table_put(a->txn, &queue_table, store.queue));
 }
 
 /* ---- CreateQueue */
@@ -154,7 +123,7 @@ static int add_queue(struct apply *a, const Sqs__CreateQueueRequest *request)
     if (r == 0)
         r = set_attributes(a, queue, request->attributes, request->n_attributes);
     if (r == 0)
-        r = set_tags(a, queue, request->initial_tags, request->n_initial_tags);
+        r = tags_change(a, NULL, queue, request);
     return r == 0 ? err_up(start_empty(a, queue, &none)) : out_up(r);
 }
 
@@ -235,8 +204,8 @@ static queue_applier *const appliers[] = {
     ROW(SET_QUEUE_ATTRIBUTES) = apply_set_attributes,
     ROW(ADD_PERMISSION) = apply_add_queue_permission,
     ROW(REMOVE_PERMISSION) = apply_remove_queue_permission,
-    ROW(TAG_QUEUE) = apply_tag,
-    ROW(UNTAG_QUEUE) = apply_untag,
+    ROW(TAG_QUEUE) = change_tags,
+    ROW(UNTAG_QUEUE) = change_tags,
     ROW(SEND_MESSAGE) = apply_send_message,
     ROW(SEND_MESSAGE_BATCH) = apply_send_message_batch,
     ROW(RECEIVE_MESSAGE) = apply_receive_message,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/attributes.h"
@@ -169,15 +170,11 @@ int render_get_queue_attributes(struct render *render)
 int render_list_queue_tags(struct render *render)
 {
     const Sqs__ListQueueTagsRequest *request = render->request;
-    Sqs__ListQueueTagsResponse *response = render->response;
     scope(queue_record_free) State__Queue *queue = NULL;
     int r = find_queue(render, request->queue_url, &queue);
 
-    for (size_t i = 0; r == 0 && i < queue->n_tags; i++) {
-        const Secrets__Tag *tag = queue->tags[i];
-
-        ADD(response, tags, render_entry(tag->key, mem_string(tag->value ? tag->value : "")));
-    }
+    if (r == 0)
+        tags_move(render->response, queue);
     return render_up(r);
 }
 

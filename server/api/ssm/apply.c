@@ -90,8 +90,7 @@ static int put(struct apply *a, const Parameters__PutParameterRequest *request)
     if (r >= 0)
         r = r > 0 ? create_parameter(a, request, &parameter) : check_overwrite_allowed(a, request);
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&parameter->tags, &parameter->n_tags}, request->tags,
-                     request->n_tags);
+        r = tags_change(a, NULL, parameter, request);
     if (r == 0)
         r = apply_level(a, &level);
     if (r != 0)

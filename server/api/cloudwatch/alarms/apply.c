@@ -68,17 +68,14 @@ static int find_or_create(struct apply *a, const char *name, bool composite, Sta
 
 /* A request's tags apply only to a new alarm. They are stored on the record and removed from the
  * stored request. */
-static int set_tags(struct apply *a, State__Alarm *alarm, bool is_new, Secrets__Tag ***tags,
-                    size_t *count)
+static int set_tags(struct apply *a, State__Alarm *alarm, bool is_new, ProtobufCMessage *request)
 {
-    int r =
-        is_new ? tags_put(a, &(struct tag_list){&alarm->tags, &alarm->n_tags}, *tags, *count) : 0;
+    struct tag_list list = tag_list_of(request);
+    int r = is_new ? tags_change(a, NULL, alarm, request) : 0;
 
-    for (size_t i = 0; i < *count; i++)
-        secrets__tag__free_unpacked((*tags)[i], NULL);
-    free(*tags);
-    *tags = NULL;
-    *count = 0;
+    while (*list.count > 0)
+        message_free(&(*list.tags)[--*list.count]->base);
+    free(steal(*list.tags));
     return out_up(r);
 }
 
@@ -111,7 +108,7 @@ int alarm_put(struct apply *a, const Cloudwatch__PutMetricAlarmRequest *request)
     if (alarm->metric)
         cloudwatch__put_metric_alarm_request__free_unpacked(alarm->metric, NULL);
     alarm->metric = metric;
-    r = set_tags(a, alarm, is_new, &metric->tags, &metric->n_tags);
+    r = set_tags(a, alarm, is_new, &metric->base);
     return r != 0 ? out_up(r) : err_up(store(a, alarm, is_new));
 }
 
@@ -132,7 +129,7 @@ int alarm_put_composite(struct apply *a, const Cloudwatch__PutCompositeAlarmRequ
     if (alarm->composite)
         cloudwatch__put_composite_alarm_request__free_unpacked(alarm->composite, NULL);
     alarm->composite = composite;
-    r = set_tags(a, alarm, is_new, &composite->tags, &composite->n_tags);
+    r = set_tags(a, alarm, is_new, &composite->base);
     if (r == 0)
         r = store(a, alarm, is_new);
     if (r == 0)
@@ -235,7 +232,7 @@ static int change_tags(struct apply *a, const ProtobufCMessage *request)
     int r = apply_find(a, &alarm_kind, name, &alarm);
 
     if (r == 0)
-        r = tags_change(a, &alarm_kind, &alarm->base, request);
+        r = tags_change(a, alarm_kind.too_many_tags, alarm, request);
     return r == 0 ? err_up(table_put(a->txn, &alarm_table, alarm)) : out_up(r);
 }
 

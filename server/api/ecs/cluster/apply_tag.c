@@ -1,8 +1,4 @@
 /* TagResource, UntagResource. */
-#include <stdlib.h>
-#include <string.h>
-
-#include "proto/base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
@@ -11,6 +7,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/task_tags.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/kit/tags.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 
@@ -52,54 +49,6 @@ static int find(struct apply *a, const char *arn, struct tagged *out)
                             "The specified %s was not found.", names[resource.kind]);
     return err_up(r);
 }
-
-/* ---- editing a record's tags, which the record owns */
-
-/* An unvalidated request may have tags without a key. */
-static bool has_key(const Ecs__Tag *tag, const char *key)
-{
-    return tag->key && strcmp(tag->key, key) == 0;
-}
-
-static size_t position(const struct tagged *tagged, const char *key)
-{
-    size_t at = 0;
-
-    while (at < *tagged->tag_count && !has_key((*tagged->tags)[at], key))
-        at++;
-    return at;
-}
-
-static void put_tag(struct tagged *tagged, const Ecs__Tag *tag)
-{
-    size_t at = position(tagged, tag->key);
-    Ecs__Tag *copy = mem_new(Ecs__Tag);
-
-    ecs__tag__init(copy);
-    copy->key = mem_string(tag->key);
-    copy->value = tag->value ? mem_string(tag->value) : NULL;
-    if (at < *tagged->tag_count) {
-        ecs__tag__free_unpacked((*tagged->tags)[at], NULL);
-    } else {
-        *tagged->tags = mem_resize(*tagged->tags, at + 1, sizeof **tagged->tags);
-        ++*tagged->tag_count;
-    }
-    (*tagged->tags)[at] = copy;
-}
-
-static void drop_tag(struct tagged *tagged, const char *key)
-{
-    size_t at = position(tagged, key);
-
-    if (at == *tagged->tag_count)
-        return;
-    ecs__tag__free_unpacked((*tagged->tags)[at], NULL);
-    --*tagged->tag_count;
-    memmove(*tagged->tags + at, *tagged->tags + at + 1,
-            (*tagged->tag_count - at) * sizeof **tagged->tags);
-}
-
-/* ---- storing the record */
 
 static int put_record(struct txn *txn, const struct tagged *tagged)
 {
@@ -150,35 +99,26 @@ static int store(struct apply *a, const struct tagged *tagged)
     return err_up(put_record(a->txn, tagged));
 }
 
-int apply_tag_resource(struct apply *a, const void *message)
+static int change_tags(struct apply *a, const void *request)
 {
-    const Command__TagResource *body = message;
     scope(tagged_fini) struct tagged tagged = {0};
     int r;
 
-    if (!body->request)
+    if (!request)
         return invalid(a, "The request is missing.");
-    r = find(a, body->request->resource_arn, &tagged);
+    r = find(a, field_text(request, "resource_arn"), &tagged);
     if (r != 0)
         return out_up(r);
-    for (size_t i = 0; i < body->request->n_tags; i++)
-        if (body->request->tags[i]->key)
-            put_tag(&tagged, body->request->tags[i]);
+    (void)tags_edit(tagged.holder, request, TAGS_IN_PLACE); /* store() has ECS's own limit. */
     return out_up(store(a, &tagged));
+}
+
+int apply_tag_resource(struct apply *a, const void *message)
+{
+    return out_up(change_tags(a, ((const Command__TagResource *)message)->request));
 }
 
 int apply_untag_resource(struct apply *a, const void *message)
 {
-    const Command__UntagResource *body = message;
-    scope(tagged_fini) struct tagged tagged = {0};
-    int r;
-
-    if (!body->request)
-        return invalid(a, "The request is missing.");
-    r = find(a, body->request->resource_arn, &tagged);
-    if (r != 0)
-        return out_up(r);
-    for (size_t i = 0; i < body->request->n_tag_keys; i++)
-        drop_tag(&tagged, body->request->tag_keys[i]);
-    return out_up(store(a, &tagged));
+    return out_up(change_tags(a, ((const Command__UntagResource *)message)->request));
 }

@@ -1,6 +1,7 @@
 /* TagResource, UntagResource, ListTagsForResource. */
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
+#include "server/api/kit/fields.h"
 #include "server/api/render.h"
 
 /* ECS's response is empty. */
@@ -19,7 +20,6 @@ int render_untag_resource(struct render *render)
 int render_list_tags_for_resource(struct render *render)
 {
     const Ecs__ListTagsForResourceRequest *request = render->request;
-    Ecs__ListTagsForResourceResponse *response = render->response;
     scope(arn_resource_fini) struct arn_resource resource = {0};
     scope(tagged_fini) struct tagged tagged = {0};
     int r = arn_parse_resource(request->resource_arn, &resource);
@@ -34,8 +34,6 @@ int render_list_tags_for_resource(struct render *render)
                              "The specified resource was not found.");
     if (r < 0)
         return err_up(r);
-    response->tags = steal(*tagged.tags);
-    response->n_tags = *tagged.tag_count;
-    *tagged.tag_count = 0;
+    tags_move(render->response, tagged.holder);
     return 0;
 }

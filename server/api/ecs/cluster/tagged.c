@@ -10,7 +10,8 @@
 /* Point `out` at the tags in a message. In an unpacked record, a submessage that was never
  * specified is NULL. */
 #define TAGS_OF(message, out)                                                                      \
-    ((out)->tags = &(message)->tags, (out)->tag_count = &(message)->n_tags)
+    ((out)->holder = &(message)->base, (out)->tags = &(message)->tags,                             \
+     (out)->tag_count = &(message)->n_tags)
 
 static int find_cluster(struct txn *txn, const struct arn_resource *resource, struct tagged *out)
 {

@@ -11,7 +11,8 @@ struct tagged {
     enum arn_kind kind;
     uint64_t seq;             /* Only for a cluster, service, task or worker. */
     ProtobufCMessage *record; /* For a task set, its state.ServiceRevision. */
-    Ecs__Tag ***tags;         /* Points into the record, as does tag_count. */
+    ProtobufCMessage *holder; /* The part of the record that has the tags. */
+    Ecs__Tag ***tags;         /* Points into it, as does tag_count. */
     size_t *tag_count;
 };
 

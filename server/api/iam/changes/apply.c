@@ -191,10 +191,10 @@ static const struct {
     CHANGE(delete_user, change_delete_identity),
     CHANGE(delete_group, change_delete_identity),
     CHANGE(delete_role, change_delete_identity),
-    CHANGE(tag_user, change_tag),
-    CHANGE(tag_role, change_tag),
-    CHANGE(untag_user, change_untag),
-    CHANGE(untag_role, change_untag),
+    CHANGE(tag_user, change_identity_tags),
+    CHANGE(tag_role, change_identity_tags),
+    CHANGE(untag_user, change_identity_tags),
+    CHANGE(untag_role, change_identity_tags),
     CHANGE(create_service_linked_role, change_create_linked_role),
     CHANGE(delete_service_linked_role, change_delete_linked_role),
     CHANGE(create_instance_profile, change_create_profile),
@@ -229,8 +229,8 @@ static const struct {
     CHANGE(create_policy_version, change_create_version),
     CHANGE(delete_policy_version, change_delete_version),
     CHANGE(set_default_policy_version, change_default_version),
-    CHANGE(tag_policy, change_tag_policy),
-    CHANGE(untag_policy, change_untag_policy),
+    CHANGE(tag_policy, change_policy_tags),
+    CHANGE(untag_policy, change_policy_tags),
 };
 
 int apply_change_identity(struct apply *a, const void *message)

@@ -59,8 +59,8 @@ void text_remove(const struct text_list *list, size_t at);
 typedef int iam_change(struct apply *a, const char *id, const void *request);
 
 /* identity.c */
-iam_change change_create_identity, change_update_identity, change_delete_identity, change_tag,
-    change_untag, change_update_role, change_role_description, change_trust,
+iam_change change_create_identity, change_update_identity, change_delete_identity,
+    change_identity_tags, change_update_role, change_role_description, change_trust,
     change_create_linked_role, change_delete_linked_role;
 /* profiles/apply.c */
 iam_change change_create_profile, change_delete_profile, change_add_profile_role,
@@ -74,7 +74,7 @@ iam_change change_put_policy, change_delete_inline, change_attach, change_detach
     change_put_boundary, change_delete_boundary;
 /* managed.c */
 iam_change change_create_policy, change_delete_policy, change_create_version, change_delete_version,
-    change_default_version, change_tag_policy, change_untag_policy;
+    change_default_version, change_policy_tags;
 
 /* Propagate the new name of a user to its keys, or of a group to its members. */
 int rename_in_keys(struct apply *a, const char *before, const char *new_name);

@@ -122,12 +122,10 @@ int change_create_identity(struct apply *a, const char *id, const void *request)
     const char *boundary = iam_text(request, "permissions_boundary");
     scope(identity_record_free) State__Identity *record = NULL;
     scope(text_free) char *arn = NULL;
-    size_t tag_count;
-    Secrets__Tag *const *tags = iam_tags(request, &tag_count);
     int r = new_identity(a, id, &subject, path_of(request), &record);
 
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, tags, tag_count);
+        r = tags_change(a, NULL, record, request);
     if (r == 0 && boundary && *boundary)
         r = find_attachable(a, boundary, &arn);
     if (r != 0)
@@ -279,56 +277,20 @@ int change_trust(struct apply *a, const char *id, const void *request)
     return err_up(store_identity(a, record));
 }
 
-/* Remove the tag with this key. From level 3 on, case is ignored, as in IAM. */
-static int drop_tag(struct apply *a, State__Identity *record, const char *key)
+/* From level 3 on, the case of keys is ignored, as in IAM. */
+int change_identity_tags(struct apply *a, const char *id, const void *request)
 {
     enum { LEVEL_TAGS_IGNORE_CASE = 3 };
+    scope(identity_record_free) State__Identity *record = NULL;
     uint32_t level;
-    size_t kept = 0;
-    int r = apply_level(a, &level);
-
-    if (r < 0 || !key)
-        return err_up(r);
-    for (size_t i = 0; i < record->n_tags; i++) {
-        Secrets__Tag *tag = record->tags[i];
-
-        if ((level >= LEVEL_TAGS_IGNORE_CASE ? strcasecmp : strcmp)(tag->key, key) == 0)
-            secrets__tag__free_unpacked(tag, NULL);
-        else
-            record->tags[kept++] = tag;
-    }
-    record->n_tags = kept;
-    return 0;
-}
-
-int change_tag(struct apply *a, const char *id, const void *request)
-{
-    scope(identity_record_free) State__Identity *record = NULL;
-    size_t count;
-    Secrets__Tag *const *tags = iam_tags(request, &count);
     int r = find_identity(a, request, &record);
 
     (void)id;
-    for (size_t i = 0; i < count && r == 0; i++)
-        r = drop_tag(a, record, tags[i]->key);
     if (r == 0)
-        r = tags_put_or(a, "LimitExceeded", &(struct tag_list){&record->tags, &record->n_tags},
-                        tags, count);
-    if (r != 0)
-        return out_up(r);
-    return err_up(store_identity(a, record));
-}
-
-int change_untag(struct apply *a, const char *id, const void *request)
-{
-    scope(identity_record_free) State__Identity *record = NULL;
-    size_t count;
-    char *const *keys = iam_texts(request, "tag_keys", &count);
-    int r = find_identity(a, request, &record);
-
-    (void)id;
-    for (size_t i = 0; i < count && r == 0; i++)
-        r = drop_tag(a, record, keys[i]);
+        r = apply_level(a, &level);
+    if (r == 0 && !tags_edit(record, request,
+                             level >= LEVEL_TAGS_IGNORE_CASE ? TAGS_IGNORE_CASE : TAGS_APPEND))
+        r = tags_refuse(a, "LimitExceeded");
     if (r != 0)
         return out_up(r);
     return err_up(store_identity(a, record));

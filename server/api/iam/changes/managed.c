@@ -139,8 +139,7 @@ int change_create_policy(struct apply *a, const char *id, const void *message)
     if (r == 0)
         r = check_can_create(a, request->policy_name);
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                     request->n_tags);
+        r = tags_change(a, NULL, record, request);
     if (r == 0)
         r = apply_settings(a, &settings);
     if (r != 0)
@@ -187,33 +186,15 @@ int change_delete_policy(struct apply *a, const char *id, const void *request)
 
 /* ---- tags */
 
-int change_tag_policy(struct apply *a, const char *id, const void *request)
+int change_policy_tags(struct apply *a, const char *id, const void *request)
 {
     scope(managed_policy_record_free) State__ManagedPolicy *record = NULL;
-    size_t count;
-    Secrets__Tag *const *tags = iam_tags(request, &count);
     int r = find_managed_policy(a, iam_text(request, "policy_arn"), &record);
 
     (void)id;
     if (r == 0)
-        r = tags_put_or(a, "LimitExceeded", &(struct tag_list){&record->tags, &record->n_tags},
-                        tags, count);
+        r = tags_change(a, "LimitExceeded", record, request);
     if (r != 0)
         return out_up(r);
-    return err_up(store_managed_policy(a, record));
-}
-
-int change_untag_policy(struct apply *a, const char *id, const void *request)
-{
-    scope(managed_policy_record_free) State__ManagedPolicy *record = NULL;
-    size_t count;
-    char *const *keys = iam_texts(request, "tag_keys", &count);
-    int r = find_managed_policy(a, iam_text(request, "policy_arn"), &record);
-
-    (void)id;
-    if (r != 0)
-        return out_up(r);
-    for (size_t i = 0; i < count; i++)
-        tags_drop(&(struct tag_list){&record->tags, &record->n_tags}, keys[i]);
     return err_up(store_managed_policy(a, record));
 }

@@ -42,7 +42,7 @@ int change_create_profile(struct apply *a, const char *id, const void *request)
     if (r == 0)
         r = quota_check(a, TABLE_INSTANCE_PROFILE);
     if (r == 0)
-        r = tags_change(a, &instance_profile_kind, &profile->base, request);
+        r = tags_change(a, instance_profile_kind.too_many_tags, profile, request);
     if (r == 0)
         r = apply_settings(a, &settings);
     if (r != 0)
