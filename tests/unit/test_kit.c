@@ -1,4 +1,4 @@
-/* Tests for the resource kit: keys, scans, pages and every API's validation rules. */
+/* Tests for the resource kit: keys, scans, pages, tags and every API's validation rules. */
 #include <errno.h>
 
 #include "proto/codec/json_name.h"
@@ -9,6 +9,7 @@
 #include "server/api/kit/peek.h"
 #include "server/api/kit/rules.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/kit/tags.h"
 #include "server/api/operation.h"
 #include "server/api/sns/tables.h"
 #include "tests/unit/apply_world.h"
@@ -226,6 +227,62 @@ TEST(a_token_of_another_listing_is_refused)
 
     put_some();
     assert_page(&token, NULL);
+}
+
+TEST(a_page_ends_after_its_visits_even_if_it_is_empty, .rows = 2)
+{
+    const struct page_format format = {.listing = "l", .holds_next = _i, .visits_max = 3};
+    scope(text_free) char *token = NULL;
+    struct render render = {0};
+    struct page page;
+
+    ck_assert_int_eq(page_open(&page, &render, &format, NULL, 1), 0);
+    for (uint64_t number = 1; number <= 5; number++)
+        ck_assert_int_eq(page_visit(&page, key_number(number), 0), number <= 3);
+    ck_assert_int_eq(page_end(&page, &token), 0);
+    ck_assert_int_eq(page_open(&page, &render, &format, token, 1), 0);
+    ck_assert_uint_eq(page_after_number(&page), format.holds_next ? 4 : 3);
+}
+
+TEST(a_position_of_the_wrong_length_is_refused, .rows = 4)
+{
+    const struct page_format format = {.listing = "l",
+                                       PAGE_POSITION_LEN(2),
+                                       .invalid = COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                                       .bad_token = "Bad token."};
+    scope(text_free) char *token = page_token("l", (struct bytes){"abc", (size_t)_i});
+    struct render render = {0};
+    struct page page;
+
+    ck_assert_int_eq(page_open(&page, &render, &format, token, 1), _i == 2 ? 0 : RENDER_PROBLEM);
+    problem_free(render.problem);
+}
+
+/* ---- tags */
+
+TEST(a_tag_is_replaced_as_its_mode_requires, .rows = 3)
+{
+    static const char *const expected[] = {
+        [TAGS_APPEND] = "b1c1a2B2", [TAGS_IGNORE_CASE] = "c1a2B2", [TAGS_IN_PLACE] = "a2b1c1B2"};
+    scope(message_free) ProtobufCMessage *record = message_new(&state__topic__descriptor);
+    scope(buffer_fini) struct buffer text = {0};
+    const State__Topic *topic = (void *)record;
+
+    for (const char *pair = "a1b1c1a2B2"; *pair; pair += 2) {
+        Ecs__TagResourceRequest request = ECS__TAG_RESOURCE_REQUEST__INIT;
+        Ecs__Tag tag = ECS__TAG__INIT;
+
+        tag.key = (char[]){pair[0], 0};
+        tag.value = (char[]){pair[1], 0};
+        request.tags = (Ecs__Tag *[]){&tag};
+        request.n_tags = 1;
+        ck_assert(tags_edit(record, &request, (enum tag_mode)_i));
+    }
+    for (size_t i = 0; i < topic->n_tags; i++) {
+        buffer_append_text(&text, topic->tags[i]->key);
+        buffer_append_text(&text, topic->tags[i]->value);
+    }
+    ck_assert_str_eq(buffer_text(&text), expected[_i]);
 }
 
 /* ---- rules: a misspelled name or a wrong type in a row would turn a check off */

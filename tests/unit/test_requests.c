@@ -11,6 +11,7 @@
  *   CAIS_REQUESTS_OF=ssm,sns  only operations of these services
  *   CAIS_REQUESTS_TRANSCRIPT=1  print each request, its response and a digest of the tables. A seed
  *                             gives the same text in two builds that behave alike.
+ *   CAIS_REQUESTS_PAGES=1     end each history by paging every listing, as the first few seeds do
  * Set CK_DEFAULT_TIMEOUT=0 for runs longer than a few seconds.
  */
 #define WORLD_CORES 1
@@ -31,11 +32,13 @@
 #include "tests/unit/request_codecs.h"
 #include "tests/unit/request_make.h"
 #include "tests/unit/request_model.h"
+#include "tests/unit/request_pages.h"
 #include "tests/unit/request_record.h"
 #include "tests/unit/request_seen.h"
 
 enum {
     SEEDS = 12,
+    PAGED_SEEDS = 3,
     REQUESTS = 400,
     SAVED_MAX = 4, /* Accepted requests saved per operation, as templates for later ones. */
     LAST_BYTES = 4096,
@@ -452,6 +455,28 @@ static size_t any_operation(void)
     return found;
 }
 
+/* Repeat the saved requests of every listing in small pages. */
+static void page_listings(void)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+
+    for (size_t row = 0; row < operation_count(); row++)
+        if (is_paged(operation_at(row)) && is_selected(row))
+            step(row, pick_template(row), 0);
+    ck_assert_int_eq(env_read(servers[0].env, &txn), 0);
+    for (size_t row = 0; row < operation_count(); row++) {
+        for (size_t i = 0; i < SAVED_MAX && saved[row][i] && is_paged(operation_at(row)); i++) {
+            scope(problem_free) Command__Problem *problem = NULL;
+            scope(message_free) ProtobufCMessage *request = NULL;
+
+            ck_assert_int_eq(json_parse(operation_at(row)->request, text_bytes(saved[row][i]),
+                                        &request, &problem),
+                             0);
+            check_pages(txn, request, prints_transcript());
+        }
+    }
+}
+
 static void run_history(uint64_t seed, int requests)
 {
     static const uint8_t changes[] = {0, 0, 1, 1, 1, 2, 3, 5};
@@ -478,6 +503,8 @@ static void run_history(uint64_t seed, int requests)
         pass_time();
         requests--;
     }
+    if (getenv("CAIS_REQUESTS") ? getenv("CAIS_REQUESTS_PAGES") != NULL : seed <= PAGED_SEEDS)
+        page_listings();
     tear_down();
     pool_fini(&maker.pool);
     for (size_t row = 0; row < OPERATIONS_MAX; row++) {
