@@ -222,13 +222,10 @@ TEST(pages_of_names_follow_each_other)
     json_decref(json);
 }
 
-TEST(pages_of_groups_follow_each_other)
+/* Create the groups g00, g01 and so on, each with a service. */
+static void make_groups(int count)
 {
-    scope(text_free) char *token = NULL;
-    json_t *json;
-
-    make_deployment_group("");
-    for (int i = 0; i < 100; i++) {
+    for (int i = 0; i < count; i++) {
         ecs_do("CreateService",
                "{'serviceName':'s%d','taskDefinition':'web','desiredCount':0,"
                "'deploymentController':{'type':'CODE_DEPLOY'}," BALANCER "}",
@@ -238,6 +235,15 @@ TEST(pages_of_groups_follow_each_other)
                 "'ecsServices':[{'clusterName':'default','serviceName':'s%d'}]," PAIR "}",
                 i, i, listener);
     }
+}
+
+TEST(pages_of_groups_follow_each_other)
+{
+    scope(text_free) char *token = NULL;
+    json_t *json;
+
+    make_deployment_group("");
+    make_groups(100);
     json = code_ok("ListDeploymentGroups", "{'applicationName':'shop'}");
     ck_assert_uint_eq(count_at(json, "deploymentGroups"), 100);
     token = mem_string(text_at(json, "nextToken"));
@@ -514,6 +520,28 @@ TEST(one_that_is_stopped_goes_back_if_it_should)
     ck_assert_uint_eq(count_at(json, "deployments"), 2);
     ck_assert_str_eq(text_at(json, "deployments.0"), next);
     json_decref(json);
+}
+
+TEST(pages_of_deployments_follow_each_other)
+{
+    json_t *first, *second;
+
+    make_deployment_group("");
+    make_groups(6); /* A service retains only 20 deployments. */
+    for (int i = 0; i < 101; i++) {
+        json_t *json =
+            code_ok("CreateDeployment",
+                    "{'applicationName':'shop','deploymentGroupName':'g%02d'," REVISION "}", i % 6);
+
+        code_do("StopDeployment", "{'deploymentId':'%s'}", text_at(json, "deploymentId"));
+        json_decref(json);
+    }
+    first = code_ok("ListDeployments", "{}");
+    ck_assert_uint_eq(count_at(first, "deployments"), 100);
+    second = code_ok("ListDeployments", "{'nextToken':'%s'}", text_at(first, "nextToken"));
+    ck_assert_uint_eq(count_at(second, "deployments"), 1);
+    json_decref(first);
+    json_decref(second);
 }
 
 TEST(all_rules_of_a_listener_follow)

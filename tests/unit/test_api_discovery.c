@@ -341,6 +341,27 @@ static void expect_in_namespace(const char *name, size_t services)
     json_decref(json);
 }
 
+TEST(the_services_of_a_namespace_are_listed_in_pages)
+{
+    scope(text_free) char *parent_id = make_namespace("CreatePrivateDnsNamespace", "internal");
+    json_t *first, *second;
+
+    for (int i = 0; i < 2; i++) {
+        scope(text_free) char *arn = make_service(parent_id, i ? "b" : "a", "Service.Arn");
+
+        json_decref(ecs_ok("CreateService",
+                           "{\"serviceName\":\"s%d\",\"taskDefinition\":\"web\",\"desiredCount\":0,"
+                           "\"serviceRegistries\":[{\"registryArn\":\"%s\"}]}",
+                           i, arn));
+    }
+    first = ecs_ok("ListServicesByNamespace", "{\"namespace\":\"internal\",\"maxResults\":1}");
+    second = ecs_ok("ListServicesByNamespace", "{\"namespace\":\"internal\",\"nextToken\":\"%s\"}",
+                    text_at(first, "nextToken"));
+    ck_assert_str_eq(text_at(second, "serviceArns.0"), ARN "service/default/s1");
+    json_decref(first);
+    json_decref(second);
+}
+
 TEST(an_ecs_service_is_found_by_the_one_that_it_names_last)
 {
     char *other = make_namespace("CreatePrivateDnsNamespace", "other");

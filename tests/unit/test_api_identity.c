@@ -39,6 +39,26 @@ TEST(a_user_is_made_found_in_any_case_renamed_and_deleted)
     run_steps(users);
 }
 
+TEST(the_groups_of_a_user_are_listed_in_pages)
+{
+    static const struct step steps[] = {
+        {"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL},
+        {"CreateGroup", "{'GroupName':'a'}", NULL, NULL, NULL},
+        {"CreateGroup", "{'GroupName':'b'}", NULL, NULL, NULL},
+        {"AddUserToGroup", "{'UserName':'ann','GroupName':'b'}", NULL, NULL, NULL},
+        {"AddUserToGroup", "{'UserName':'ann','GroupName':'a'}", NULL, NULL, NULL},
+    };
+    scope(text_free) char *next = NULL;
+    json_t *first;
+    int status;
+
+    run_steps(steps);
+    first = iam("ListGroupsForUser", "{'UserName':'ann','MaxItems':1}", &status);
+    next = mem_format("{'UserName':'ann','Marker':'%s'}", text_at(first, "Marker"));
+    json_decref(first);
+    run_step(&(struct step){"ListGroupsForUser", next, NULL, "Groups.0.GroupName", "b"});
+}
+
 TEST(pages_of_users_follow_each_other)
 {
     char marker[400] = "";

@@ -29,6 +29,20 @@ static void ck_assert_text(json_t *json, const char *path, const char *expected)
                   text_at(json, path), expected);
 }
 
+/* Check that the marker of a page of one item leads to the second item. */
+static void assert_second_page(const char *action, const char *member, const char *arn,
+                               const char *list)
+{
+    json_t *all = balancing_ok(action, "{'%s':'%s'}", member, arn);
+    scope(text_free) char *marker =
+        extract_text(balancing_ok(action, "{'%s':'%s','PageSize':1}", member, arn), "NextMarker");
+    json_t *rest = balancing_ok(action, "{'%s':'%s','Marker':'%s'}", member, arn, marker);
+
+    ck_assert(json_equal(json_array_get(at(rest, list), 0), json_array_get(at(all, list), 1)));
+    json_decref(all);
+    json_decref(rest);
+}
+
 /* ---- listeners */
 
 TEST(a_listener_forwards_to_a_group)
@@ -68,6 +82,7 @@ TEST(a_listener_changes)
     json_t *json;
 
     free(make_listener(balancer, 81, group));
+    assert_second_page("DescribeListeners", "LoadBalancerArn", balancer, "Listeners");
     ck_assert_refuses("ModifyListener", "DuplicateListener", "port",
                       "{'ListenerArn':'%s','Port':81}", listener);
     json = balancing_ok(
@@ -212,6 +227,7 @@ TEST(a_listener_has_certificates_for_several_names)
     ck_assert(json_is_true(at(json, "Certificates.0.IsDefault")));
     ck_assert(json_is_false(at(json, "Certificates.1.IsDefault")));
     json_decref(json);
+    assert_second_page("DescribeListenerCertificates", "ListenerArn", listener, "Certificates");
     json = balancing_ok("DescribeListeners", "{'ListenerArns':['%s']}", listener);
     ck_assert_uint_eq(count_at(json, "Listeners.0.Certificates"), 1);
     ck_assert_text(json, "Listeners.0.SslPolicy", "ELBSecurityPolicy-2016-08");
@@ -364,6 +380,8 @@ static void ck_assert_rules(const char *listener, const char *expected)
     json_t *json = balancing_ok("DescribeRules", "{'ListenerArn':'%s'}", listener);
     char found[200] = "";
 
+    if (count_at(json, "Rules") > 1)
+        assert_second_page("DescribeRules", "ListenerArn", listener, "Rules");
     for (size_t i = 0; i < count_at(json, "Rules"); i++) {
         char path[40];
 

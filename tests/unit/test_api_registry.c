@@ -230,6 +230,25 @@ TEST(images_are_listed_in_pages)
     json_decref(answer);
 }
 
+TEST(images_are_described_in_pages)
+{
+    scope(text_free) char *next = NULL;
+    json_t *first, *second;
+
+    create("web", "");
+    ck_assert_int_eq(push("web", ONE, "v1"), 0);
+    ck_assert_int_eq(push("web", OTHER, "v2"), 0);
+    first = ecr_ok("DescribeImages", "{\"repositoryName\":\"web\",\"maxResults\":1}");
+    next = mem_format("{\"repositoryName\":\"web\",\"nextToken\":\"%s\"}",
+                      text_at(first, "nextToken"));
+    second = ecr_ok("DescribeImages", next);
+    ck_assert_uint_eq(count_at(second, "imageDetails"), 1);
+    ck_assert_str_lt(text_at(first, "imageDetails.0.imageDigest"),
+                     text_at(second, "imageDetails.0.imageDigest"));
+    json_decref(first);
+    json_decref(second);
+}
+
 TEST(an_immutable_repository_keeps_its_tags)
 {
     json_t *answer;
