@@ -3,26 +3,39 @@
  */
 #include <argp.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/base/options.h"
 #include "server/cli/cli_command.h"
+#include "server/cli/client.h"
+#include "server/cli/find_manager.h"
 #include "server/cli/no_lab.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
+#include "server/lab/launch.h"
 #include "server/lab/status.h"
-#include "server/lab/token.h"
+#include "server/net/local.h"
 
-enum { RESPONSE_TIMEOUT_MS = 30 * 1000, ARGS_MAX = WORDS_MAX, FLAGS_MAX = 6 };
+enum {
+    RESPONSE_TIMEOUT_MS = 30 * 1000,
+    ARGS_MAX = WORDS_MAX,
+    FLAGS_MAX = 6,
+    TOKEN_RENEW_AFTER_S = 12 * 60 * 60,
+    TOKEN_TIMEOUT_MS = 10 * 1000,
+};
 
 enum flag { FLAG_ONE_WAY = 1, FLAG_TASKS = 2, FLAG_JSON = 4 };
 
@@ -318,6 +331,58 @@ static void print_lines(json_t *lines, const struct invocation *invocation)
         return;
     }
     json_array_foreach(lines, i, line) printf("%s\n", json_string_value(line));
+}
+
+/* Return a new token, which the caller frees, or NULL if no manager created one. */
+static char *token_create(const char *dir)
+{
+    scope(text_free) char *manager = find_manager(dir, OPERATOR_SOCKET);
+    json_t *request = json_pack("{s:s}", "role", "worker");
+    struct client_response response = {0};
+    char *token = NULL;
+
+    if (manager &&
+        client_operator(manager, "CreateToken", request, TOKEN_TIMEOUT_MS, &response) == 0 &&
+        reply_text(response.body, "token"))
+        token = mem_string(reply_text(response.body, "token"));
+    json_decref(request);
+    json_decref(response.body);
+    return token;
+}
+
+/* Replace the file atomically, so that a starting worker reads either the old token or the new
+ * one. */
+static int token_replace(const char *path, const char *token)
+{
+    scope(text_free) char *temp_path = mem_format("%s.XXXXXX", path);
+    int fd = mkostemp(temp_path, O_CLOEXEC), r = 0;
+
+    if (fd < 0)
+        return err_new(-errno);
+    if (dprintf(fd, "%s\n", token) < 0 || rename(temp_path, path) < 0) {
+        r = err_new(-errno);
+        unlink(temp_path);
+    }
+    close(fd);
+    return r;
+}
+
+/* Replace the token file of the lab in `dir` if it is half a day old. Blocks. Return NULL, or an
+ * error message that the caller frees. The workers' join token lasts a day, and managed scaling may
+ * first start a spare worker long after that. */
+static char *token_renew(const char *dir)
+{
+    scope(text_free) char *path = launch_worker_token(dir), *token = NULL;
+    struct stat file;
+    int r;
+
+    if (stat(path, &file) < 0 || time(NULL) - file.st_mtime < TOKEN_RENEW_AFTER_S)
+        return NULL;
+    token = token_create(dir);
+    if (!token)
+        return mem_format("%s is old, and no manager of the lab could create a new token", path);
+    r = token_replace(path, token);
+    return r < 0 ? mem_format("%s: %s", path, strerror(-r)) : NULL;
 }
 
 /* Workers need a valid token for their first start. The daemon cannot block to get one, because it

@@ -4,10 +4,14 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/codec/message.h"
+#include "server/api/cloudtrail/api.h"
+#include "server/api/cloudtrail/lookup.h"
+#include "server/api/operation.h"
 #include "server/base/log.h"
 #include "server/manager/certificates/credentials.h"
+#include "server/manager/consensus/members/peer_query.h"
 #include "server/manager/manager_internal.h"
-#include "server/manager/services/audit/audit_lookup.h"
 #include "server/manager/services/audit/audit_trail.h"
 #include "server/manager/services/balancing/address_reports.h"
 #include "server/manager/services/balancing/request_errors.h"
@@ -18,6 +22,50 @@
 #include "server/manager/services/scaling/forecast.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
+
+static bool wants_span(void *context, uint64_t oldest_ms, uint64_t newest_ms)
+{
+    return lookup_wants(context, oldest_ms, newest_ms);
+}
+
+static void on_audit_line(void *context, struct bytes line)
+{
+    lookup_add_line(context, line);
+}
+
+static void lookup_events(struct audit_trail *trail, const Cloudtrail__LookupEventsRequest *request,
+                          struct buffer *out)
+{
+    Cloudtrail__LookupEventsResponse *response = (Cloudtrail__LookupEventsResponse *)message_new(
+        &cloudtrail__lookup_events_response__descriptor);
+    struct lookup lookup;
+    const struct audit_reader reader = {
+        .wants_span = wants_span, .on_line = on_audit_line, .context = &lookup};
+
+    lookup_begin(&lookup, request);
+    audit_trail_read(trail, &reader);
+    lookup_end(&lookup, response);
+    peer_query_pack(&response->base, out);
+    message_free(&response->base);
+}
+
+/* Answer CloudTrail's LookupEvents from this manager's own trail. The context is the audit trail;
+ * if it is NULL, returns -ENOENT. */
+static int audit_lookup(void *context, const struct peer_query *query, struct buffer *out)
+{
+    const struct operation *operation = &trail_api.operations[0];
+    scope(message_free) ProtobufCMessage *request = NULL;
+    int r;
+
+    if (strcmp(query->action, operation->name) != 0)
+        return -ENOSYS;
+    if (!context)
+        return err_new(-ENOENT);
+    r = peer_query_unpack(query, operation, &request);
+    if (r == 0)
+        lookup_events(context, (const void *)request, out);
+    return err_up(r);
+}
 
 /* Offer the query to each handler until one supports it. */
 static int handle_query(void *context, const struct peer_query *query, struct buffer *out)

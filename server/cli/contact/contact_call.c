@@ -3,15 +3,19 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/safe_text.h"
+#include "proto/base/text.h"
 #include "proto/level/level.h"
+#include "proto/sigv4/signature.h"
 #include "server/api/operation.h"
 #include "server/base/disk_secret.h"
 #include "server/cli/cli_command.h"
-#include "server/cli/contact/signing.h"
+#include "server/cli/contact/aws_profile.h"
 #include "server/cli/reply.h"
 #include "server/net/local.h"
 
@@ -21,6 +25,8 @@ enum {
     STATUS_OK = 200,
     STATUS_FAILED = 500,
     STATUS_UNAVAILABLE = 503,
+    DAY_CHARS = 8,
+    DATE_CHARS = 16,
 };
 
 /* A call, and the result of its last attempt. */
@@ -145,6 +151,60 @@ static struct channel_trust trust_of(const struct contact *contact)
 }
 
 /* ---- one attempt */
+
+/* What is signed (AWS Signature Version 4) of a POST to the path "/". */
+struct signing {
+    const char *host;   /* The Host header. */
+    const char *target; /* The X-Amz-Target header. */
+    struct bytes body;
+    time_t now;
+};
+
+#define REGION  "us-east-1" /* Managers accept any region. */
+#define SERVICE "cais"
+
+struct signed_header {
+    const char *name, *value;
+};
+
+static const char *header_at(const void *context, const char *name, size_t index)
+{
+    for (const struct signed_header *header = context; header->name && index == 0; header++)
+        if (strcmp(header->name, name) == 0)
+            return header->value;
+    return NULL;
+}
+
+/* Append the signature headers, each ending in CRLF. The profile must have a key. Every operation
+ * is signed for the service `cais`, so that AWS would never accept the request. */
+static void signing_append(const struct signing *call, const struct aws_profile *profile,
+                           struct buffer *out)
+{
+    char date[DATE_CHARS + 1], signature[SIGNATURE_CHARS + 1];
+    const char *names = profile->token ? "host;x-amz-date;x-amz-security-token;x-amz-target"
+                                       : "host;x-amz-date;x-amz-target";
+    const struct signed_header headers[] = {{"host", call->host},
+                                            {"x-amz-date", date},
+                                            {"x-amz-security-token", profile->token},
+                                            {"x-amz-target", call->target},
+                                            {NULL, NULL}};
+    const struct http_request request = {"POST", "/", call->body, header_at, headers};
+    const struct sigv4 parts = {.date = {date, DAY_CHARS},
+                                .region = text_bytes(REGION),
+                                .service = text_bytes(SERVICE),
+                                .signed_headers = text_bytes(names)};
+    struct tm tm;
+
+    strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", gmtime_r(&call->now, &tm));
+    signature_make(&parts, &request, date, profile->secret, signature);
+    buffer_append_format(out,
+                         "X-Amz-Date: %s\r\nAuthorization: AWS4-HMAC-SHA256 "
+                         "Credential=%s/%.8s/" REGION "/" SERVICE "/aws4_request, "
+                         "SignedHeaders=%s, Signature=%s\r\n",
+                         date, profile->key, date, names, signature);
+    if (profile->token)
+        buffer_append_format(out, "X-Amz-Security-Token: %s\r\n", profile->token);
+}
 
 static int send_call(const struct contact *contact, const char *host, struct call *call)
 {

@@ -9,21 +9,26 @@
 #include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "proto/prefetch.pb-c.h"
+#include "proto/state.pb-c.h"
 #include "proto/task/listen_variables.h"
 #include "proto/task/member.h"
 #include "proto/task/secret_file.h"
 #include "proto/task/task_override.h"
 #include "proto/task/task_requires.h"
+#include "proto/task/volume.h"
+#include "proto/worker.pb-c.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/efs/grants.h"
 #include "server/api/iam/names.h"
+#include "server/api/render.h"
 #include "server/api/state/tables.h"
+#include "server/api/volumes/tables.h"
 #include "server/manager/dispatch/connect_orders.h"
 #include "server/manager/dispatch/environment_files.h"
-#include "server/manager/dispatch/existing_volumes.h"
 #include "server/manager/dispatch/logins.h"
 #include "server/manager/dispatch/secrets.h"
+#include "storage/env/env.h"
 
 enum {
     RECONNECT_COST_US =
@@ -415,6 +420,43 @@ static int add_role(struct assembly *all, const State__Task *task, Worker__Assig
     if (r == 0)
         assignment->role = identity_arn(all->settings, role);
     return r < 0 ? err_up(r) : 0;
+}
+
+static int add_volume_if_known(struct txn *txn, const State__Task *task, const char *name,
+                               Worker__Assignment *assignment)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    int r = table_volume_by_name(txn, task->cluster_seq, name, &volume);
+
+    if (r == 0)
+        r = table_get(txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq), &copy);
+    if (r != 0)
+        return r > 0 ? 0 : err_up(r);
+    if (copy->state == VOLUME__COPY_STATE__COPY_PRESENT ||
+        copy->state == VOLUME__COPY_STATE__COPY_MISSING)
+        ADD(assignment, existing_volumes, mem_string(name));
+    return 0;
+}
+
+/* Fill in assignment->existing_volumes. Reads nothing if `definition` has no shared volume. A task
+ * that does not find one of them fails instead of starting on an empty directory. */
+static int existing_volumes_add(struct txn *txn, const State__Task *task,
+                                const Ecs__RegisterTaskDefinitionRequest *definition,
+                                Worker__Assignment *assignment)
+{
+    int r = 0;
+
+    for (size_t i = 0; definition && i < definition->n_volumes && r == 0; i++) {
+        scope(text_free) char *member = NULL, *name = NULL;
+
+        if (!volume_is_shared(definition->volumes[i]))
+            continue;
+        member = task_member_name(task);
+        name = volume_stored_name(definition, definition->volumes[i], member);
+        r = add_volume_if_known(txn, task, name, assignment);
+    }
+    return err_up(r);
 }
 
 /* The task's definition must have been added already. */

@@ -44,10 +44,6 @@ void remote_listener_close(struct remote_listener *listener);
 void remote_handle_logs(uv_loop_t *loop, const char *dir, const Ask__Question *request,
                         struct remote_session *remote);
 
-/* Describe or reboot the machine (remote_machine.c). */
-void remote_handle_machine(uv_loop_t *loop, struct machine_state state,
-                           const Ask__Question *request, struct remote_session *remote);
-
 /* Connect the operator to a command that runs alongside a container (remote_exec.c). */
 void remote_handle_exec(uv_loop_t *loop, const char *dir, const Ask__Question *request,
                         struct remote_session *remote);

@@ -49,8 +49,3 @@ void process_start(struct runtime *runtime, const Worker__Assignment *assignment
 void process_start_now(struct runtime *runtime, const Worker__Assignment *assignment,
                        const Ecs__RegisterTaskDefinitionRequest *definition,
                        const struct given_secrets *secrets);
-
-/* Implement the runtime_ops for leases (runtime_lease.c). */
-uint64_t process_lease_clock_ms(struct runtime *runtime);
-void process_extend_lease(struct runtime *runtime, const char *task_id, uint64_t end_ms);
-bool process_holds_lease(struct runtime *runtime, const char *task_id);

@@ -1,15 +1,21 @@
 #include "server/worker/spec/spec.h"
 
+#include <grp.h>
+#include <pwd.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 #include "proto/codec/message.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
 #include "proto/logs/firelens.h"
+#include "proto/supervise.pb-c.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_requires.h"
 #include "server/worker/firelens/router_config.h"
@@ -19,12 +25,12 @@
 #include "server/worker/spec/spec_health.h"
 #include "server/worker/spec/spec_order.h"
 #include "server/worker/spec/spec_ulimits.h"
-#include "server/worker/users/user.h"
 
 enum {
     STOP_TIMEOUT_S = 30, /* ECS's default. */
     STOP_TIMEOUT_MAX_S = 24 * 60 * 60,
     WEIGHT_MIN = 2, /* As in the ECS agent. The kernel's default is a whole core's weight. */
+    LOOKUP_BYTES = 4096,
 };
 
 static const uint64_t mib = 1024 * 1024;
@@ -254,6 +260,62 @@ static char *set_gpus(const struct spec_source *spec_source, Supervise__Containe
 }
 
 /* ---- a container */
+
+static bool parse_id(const char *text, uint32_t *out)
+{
+    return number_parse_u32(text, 0, UINT32_MAX - 1, out);
+}
+
+/* Look up a name or a number. An unknown number is accepted and gets the group with the same
+ * number. */
+static bool find_user(const char *text, Supervise__User *out)
+{
+    char buffer[LOOKUP_BYTES];
+    struct passwd record, *found = NULL;
+    bool number = parse_id(text, &out->uid);
+
+    if (number)
+        getpwuid_r(out->uid, &record, buffer, sizeof buffer, &found);
+    else
+        getpwnam_r(text, &record, buffer, sizeof buffer, &found);
+    if (!found)
+        return number ? (out->gid = out->uid, true) : false;
+    out->uid = record.pw_uid;
+    out->gid = record.pw_gid;
+    return true;
+}
+
+static bool find_group(const char *text, uint32_t *out)
+{
+    char buffer[LOOKUP_BYTES];
+    struct group record, *found = NULL;
+
+    if (parse_id(text, out))
+        return true;
+    getgrnam_r(text, &record, buffer, sizeof buffer, &found);
+    if (found)
+        *out = record.gr_gid;
+    return found != NULL;
+}
+
+/* Look up "user" or "uid", optionally with ":group" or ":gid", on this host. Returns NULL with *out
+ * set, or an error message. The caller frees either. */
+static char *user_find(const char *text, Supervise__User **out)
+{
+    scope(text_free) char *name = mem_string(text);
+    char *group = strchr(name, ':');
+    Supervise__User user = SUPERVISE__USER__INIT;
+
+    if (group)
+        *group++ = '\0';
+    if (!find_user(name, &user) || (group && !find_group(group, &user.gid)))
+        return mem_format("user %s: there is no such user or group on this worker", text);
+    if (geteuid() != 0 && user.uid != geteuid())
+        return mem_format("user %s: this worker does not run as root and cannot change users",
+                          text);
+    *out = mem_copy(&user, sizeof user);
+    return NULL;
+}
 
 static char *set_container(const struct spec_source *spec_source, Supervise__Container *out,
                            const Ecs__ContainerDefinition *definition)

@@ -24,7 +24,6 @@
 #include "server/worker/supervisor/container.h"
 #include "server/worker/supervisor/container_driver.h"
 #include "server/worker/supervisor/process.h"
-#include "server/worker/supervisor/stopped_reason.h"
 
 static const char worker_dir[] = "../.."; /* A supervisor runs in DIR/tasks/ID. */
 
@@ -56,6 +55,46 @@ static Supervise__State *new_state(const Supervise__Spec *spec)
     report->containers = mem_new_array(State__Container *, spec->n_containers);
     report->n_containers = spec->n_containers;
     return state;
+}
+
+/* Build the line that explains why a task stopped or is UNHEALTHY, which the caller frees. Takes
+ * ownership of `detail`, which may be NULL. */
+static char *format_reason(const struct container *container, const char *code, char *detail)
+{
+    char *text = mem_format("container %s%s%s%s", container->spec->name, code, detail ? ": " : "",
+                            detail ? detail : "");
+
+    free(detail);
+    return text;
+}
+
+/* Return the last error in standard error, or else in standard output, or NULL. The caller frees
+ * the result. */
+static char *last_error(const struct container *container)
+{
+    char *detail = container_last_error(container, CONTAINER_ERRORS);
+
+    return detail ? detail : container_last_error(container, CONTAINER_OUTPUT);
+}
+
+/* Describe a container that exited by itself, or one whose health checks fail. The caller frees the
+ * result. */
+static char *stopped_reason_exited(const struct container *container)
+{
+    const State__Container *report = container->report;
+    scope(text_free) char *code = mem_format(", exit code %d", report->exit_code);
+    char *detail = NULL;
+
+    if (*report->reason)
+        detail = mem_string(report->reason);
+    else if (report->exit_code != 0)
+        detail = last_error(container);
+    return format_reason(container, code, detail);
+}
+
+static char *stopped_reason_unhealthy(const struct container *container)
+{
+    return format_reason(container, "", container_last_error(container, CONTAINER_HEALTH));
 }
 
 static void record_health_cause(struct shim_task *task, State__HealthState health)

@@ -34,9 +34,6 @@ void measure_capacity(struct core *core, struct measured *measured);
 /* Measure the enabled metrics of Auto Scaling groups, for AWS/AutoScaling. */
 int measure_scaling_groups(struct env *env, struct measured *measured);
 
-/* Measure DaysToExpiry of each certificate, for AWS/CertificateManager. */
-int measure_certificates(struct env *env, uint64_t wall_ms, struct measured *measured);
-
 /* The Service Connect proxies' counters at the last reading. */
 struct measured_proxies;
 struct measured_proxies *measured_proxies_new(uint64_t now_ms);

@@ -5,10 +5,14 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/api/acm/names.h"
+#include "server/api/acm/order.h"
 #include "server/base/log.h"
+#include "server/manager/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/services/cost/cost_collector.h"
 #include "server/manager/services/metrics/enhanced.h"
+#include "server/manager/services/metrics/measure.h"
 #include "server/manager/services/queues/measure_queues.h"
 #include "server/manager/services/queues/polls.h"
 
@@ -64,6 +68,40 @@ static void count_empty_receives(struct measurer *measurer)
     measure_empty_receives(&receives, measurer->at_ms - measurer->sample_ms, &measurer->points);
     empty_receives_fini(&receives);
     send_points(measurer, 0);
+}
+
+static void measure_certificate(const State__Settings *settings, const State__Certificate *record,
+                                uint64_t wall_ms, struct measured *measured)
+{
+    scope(text_free) char *arn = certificate_arn(settings, record->id);
+    const struct measured_name name = {.space = "AWS/CertificateManager",
+                                       .metric = "DaysToExpiry",
+                                       .unit = "None",
+                                       .dimensions = {{"CertificateArn", arn}}};
+    double days = (double)certificate_days_to_expiry(record->terms, wall_ms);
+
+    measured_gauge(measured, &name,
+                   &(struct metric_set){.count = 1, .sum = days, .min = days, .max = days});
+}
+
+/* Measure DaysToExpiry of each certificate, for AWS/CertificateManager. */
+static int measure_certificates(struct env *env, uint64_t wall_ms, struct measured *measured)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(settings_record_free) State__Settings *settings = NULL;
+    scope(scan_fini) struct scan scan = {0};
+    const State__Certificate *record;
+    int r = read_stale(env, &txn);
+
+    if (r == 0)
+        r = table_settings(txn, &settings);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    scan = scan_all(txn, &certificate_table);
+    while (scan_next(&scan, &record))
+        if (record->terms)
+            measure_certificate(settings, record, wall_ms, measured);
+    return err_up(scan.error);
 }
 
 static void measure_resources(struct measurer *measurer)
