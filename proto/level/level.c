@@ -214,21 +214,13 @@ static void swap_member(ProtobufCMessage *a, ProtobufCMessage *b,
              repeated ? sizeof(size_t) : sizeof(uint32_t));
 }
 
-static ProtobufCMessage *message_empty(const ProtobufCMessageDescriptor *type)
-{
-    ProtobufCMessage *message = mem_zeroed(1, type->sizeof_message);
-
-    protobuf_c_message_init(type, message);
-    return message;
-}
-
 static void drop_unknown(ProtobufCMessage *message)
 {
     ProtobufCMessage *scratch;
 
     if (message->n_unknown_fields == 0)
         return;
-    scratch = message_empty(message->descriptor);
+    scratch = message_new(message->descriptor);
     scratch->n_unknown_fields = message->n_unknown_fields;
     scratch->unknown_fields = message->unknown_fields;
     message->n_unknown_fields = 0;
@@ -238,7 +230,7 @@ static void drop_unknown(ProtobufCMessage *message)
 
 static void drop_member(ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
-    ProtobufCMessage *scratch = message_empty(message->descriptor);
+    ProtobufCMessage *scratch = message_new(message->descriptor);
 
     swap_member(message, scratch, field);
     message_free(scratch);

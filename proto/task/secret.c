@@ -6,6 +6,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 
 char *secret_arn(const State__Settings *settings, const char *name, const char *suffix)
 {
@@ -62,10 +63,7 @@ void secret_reference_fini(struct secret_reference *reference)
 
 bool secret_version_has(const State__SecretVersion *version, const char *stage)
 {
-    for (size_t i = 0; i < version->n_stages; i++)
-        if (strcmp(version->stages[i], stage) == 0)
-            return true;
-    return false;
+    return text_in_array(stage, version->stages, version->n_stages);
 }
 
 State__SecretVersion *secret_version(const State__Secret *secret, const char *id, const char *stage)

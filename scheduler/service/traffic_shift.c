@@ -1,9 +1,5 @@
 #include "scheduler/service/traffic_shift.h"
-
-static uint64_t later(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
+#include <sys/param.h>
 
 /* ---- revisions */
 
@@ -77,7 +73,7 @@ static uint64_t overdue_ms(const struct shift_now *now)
     uint64_t due = bake_end_ms(now);
 
     for (size_t i = 0; i < now->hook_count; i++)
-        due = later(due, now->hooks[i].expires_ms);
+        due = MAX(due, now->hooks[i].expires_ms);
     return due + (now->config.timeout_ms ? now->config.timeout_ms : SHIFT_TIMEOUT_MS);
 }
 

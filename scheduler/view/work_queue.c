@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/sorted.h"
 #include "scheduler/view/view_internal.h"
 
 void work_queue_fini(struct work_queue *work_queue)
@@ -60,13 +61,6 @@ void work_queue_remove(struct view *view, struct service *service)
     service->work.queued = false; /* Its seq stays in the array, and is skipped. */
 }
 
-static int compare_seqs(const void *a, const void *b)
-{
-    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
-
-    return (left > right) - (left < right);
-}
-
 static void begin_round(struct work_queue *work_queue)
 {
     uint64_t *seqs = work_queue->round;
@@ -80,7 +74,8 @@ static void begin_round(struct work_queue *work_queue)
     work_queue->next_cap = cap;
     work_queue->next_count = 0;
     if (work_queue->round_count)
-        qsort(work_queue->round, work_queue->round_count, sizeof *work_queue->round, compare_seqs);
+        qsort(work_queue->round, work_queue->round_count, sizeof *work_queue->round,
+              numbers_compare);
 }
 
 struct service *work_queue_take(struct view *view)

@@ -17,6 +17,11 @@ json_int_t reply_number(const json_t *object, const char *key)
     return json_integer_value(json_object_get(object, key));
 }
 
+bool reply_has_text(const json_t *object, const char *key, const char *text)
+{
+    return text_equals(reply_text(object, key), text);
+}
+
 void reply_print_text(const char *text)
 {
     scope(text_free) char *masked = safe_text_masked(text);

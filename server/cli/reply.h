@@ -11,6 +11,8 @@
 /* Return a member's value, or NULL or 0 if it is missing or has another type. */
 const char *reply_text(const json_t *object, const char *key);
 json_int_t reply_number(const json_t *object, const char *key);
+/* Return whether a member is this string. */
+bool reply_has_text(const json_t *object, const char *key, const char *text);
 
 /* Print an untrusted string to standard output, masked so that it stays on one line
  * (proto/base/safe_text.h). */

@@ -21,13 +21,6 @@
 
 enum { STEP_MS = 10, FILES_OPEN = 32 };
 
-static void pause_ms(long ms)
-{
-    const struct timespec pause = {.tv_nsec = ms * 1000000L};
-
-    nanosleep(&pause, NULL);
-}
-
 char *lab_dir_path(const char *program, const char *requested)
 {
     char *dir = requested ? mem_string(requested) : task_files_lab_dir();
@@ -145,7 +138,7 @@ int lab_dir_wait_unlocked(const char *dir, unsigned timeout_ms)
             close(fd);
         if (r != LAB_DIR_HELD)
             return r < 0 ? err_up(r) : 0;
-        pause_ms(STEP_MS);
+        usleep(STEP_MS * 1000);
     }
     return err_new(-ETIMEDOUT);
 }

@@ -20,13 +20,6 @@ enum {
     STEPS_MAX = 200, /* A process that survives SIGKILL for longer is stuck in the kernel. */
 };
 
-static void pause_ms(long ms)
-{
-    const struct timespec pause = {.tv_nsec = ms * 1000000L};
-
-    nanosleep(&pause, NULL);
-}
-
 static void count_one(void *context, const char *path)
 {
     size_t *count = context;
@@ -82,10 +75,10 @@ static bool destroy(const struct proc *shim)
     if (proc_signal(shim, SIGSTOP) < 0)
         return false;
     for (int i = 0; i < STEPS_MAX && proc_signal_descendants(shim, SIGKILL) > 0; i++)
-        pause_ms(STEP_MS);
+        usleep(STEP_MS * 1000);
     proc_signal(shim, SIGKILL);
     for (int i = 0; i < STEPS_MAX && proc_state(shim) != PROC_GONE; i++)
-        pause_ms(STEP_MS);
+        usleep(STEP_MS * 1000);
     return true;
 }
 

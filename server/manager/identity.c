@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include "proto/base/err.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "storage/log.h"
@@ -161,8 +162,7 @@ int manager_identity_create(const struct member *described, struct manager_ident
     self.member.id &= INT64_MAX;
     if (self.member.id == 0)
         self.member.id = 1;
-    for (size_t i = 0; i < sizeof name; i++)
-        snprintf(self.cluster + 2 * i, 3, "%02x", name[i]);
+    hex_put(name, sizeof name, self.cluster);
     *out = self;
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/policy/keys.h"
 
 struct comparison {
@@ -83,10 +84,10 @@ static bool parse_operator(struct policy_parser *parser, const char *name, struc
     *out = (struct condition){0};
     if (strcmp(name, "Null") == 0)
         return true;
-    if (strncmp(at, any, strlen(any)) == 0) {
+    if (text_starts_with(at, any)) {
         out->quantifier = ANY_VALUE;
         at += strlen(any);
-    } else if (strncmp(at, all, strlen(all)) == 0) {
+    } else if (text_starts_with(at, all)) {
         out->quantifier = ALL_VALUES;
         at += strlen(all);
     }

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/policy/keys.h"
 
 /* Bytes of a compiled pattern that never occur in UTF-8. */
@@ -265,7 +266,7 @@ static bool resolve(const struct glob *glob, const struct policy_request *reques
 
         if (!value)
             return false;
-        values[i] = (struct bytes){value, strlen(value)};
+        values[i] = text_bytes(value);
     }
     return true;
 }

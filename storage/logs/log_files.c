@@ -10,6 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/number.h"
+#include "proto/base/sorted.h"
 #include "proto/base/text.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
@@ -109,13 +110,6 @@ struct numbers {
     size_t count;
 };
 
-static int compare(const void *a, const void *b)
-{
-    const uint64_t *first = a, *second = b;
-
-    return (*first > *second) - (*first < *second);
-}
-
 /* List the numbers of the finished or unfinished files, sorted. */
 static int list_files(const char *path, bool is_finished, struct numbers *out)
 {
@@ -132,7 +126,7 @@ static int list_files(const char *path, bool is_finished, struct numbers *out)
         out->items[out->count++] = number;
     }
     if (out->count > 0)
-        qsort(out->items, out->count, sizeof *out->items, compare);
+        qsort(out->items, out->count, sizeof *out->items, numbers_compare);
     return err_up(r);
 }
 

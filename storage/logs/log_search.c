@@ -5,6 +5,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "storage/logs/log_store_internal.h"
 #include "storage/logs/words.h"
 
@@ -58,7 +59,7 @@ static size_t next_line(const struct log_search *search, const struct log_batch 
     if (search->word_count == 0 || from >= lines->count || lines->text.len == 0)
         return from;
     found = substring_find((struct bytes){lines->text.base + begin, lines->text.len - begin},
-                           (struct bytes){search->words[0], strlen(search->words[0])});
+                           text_bytes(search->words[0]));
     return found ? line_at(lines, (size_t)(found - lines->text.base)) : lines->count;
 }
 

@@ -11,6 +11,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/sorted.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 #include "storage/metrics/cell.h"
@@ -348,13 +349,6 @@ static int read_names(struct metric_store *store)
     return err_up(r);
 }
 
-static int compare_numbers(const void *a, const void *b)
-{
-    uint64_t first = *(const uint64_t *)a, second = *(const uint64_t *)b;
-
-    return (first > second) - (first < second);
-}
-
 /* List the journals' numbers in order. The caller frees *out, even on failure. */
 static int find_journals(const struct metric_store *store, uint64_t **out, size_t *out_count)
 {
@@ -369,7 +363,7 @@ static int find_journals(const struct metric_store *store, uint64_t **out, size_
             numbers[count++] = number;
         }
     if (count > 1)
-        qsort(numbers, count, sizeof *numbers, compare_numbers);
+        qsort(numbers, count, sizeof *numbers, numbers_compare);
     *out = numbers;
     *out_count = count;
     return err_up(r);

@@ -19,11 +19,6 @@ static const char *text_of(const json_t *object, const char *key)
     return text ? text : "";
 }
 
-static bool is(const json_t *object, const char *key, const char *value)
-{
-    return text_equals(reply_text(object, key), value);
-}
-
 /* Negative for a time in the past. */
 static double days_until(const json_t *time)
 {
@@ -41,8 +36,9 @@ void mark_deaf_managers(json_t *response, const json_t *inspected)
         scope(text_free) char *subject = mem_format("manager %s", text_of(manager, "name"));
 
         reply_each (inspection, inspected, "inspections")
-            if (is(inspection, "subject", subject) && !json_object_get(inspection, "startedMs") &&
-                is(manager, "release", levels_known.release))
+            if (reply_has_text(inspection, "subject", subject) &&
+                !json_object_get(inspection, "startedMs") &&
+                reply_has_text(manager, "release", levels_known.release))
                 json_object_set_new(manager, "deaf", json_true());
     }
 }
@@ -89,10 +85,10 @@ static void diagnose_quorum(struct diagnosis *diagnosis, const json_t *response,
     const json_t *manager;
 
     reply_each (manager, response, "managers") {
-        if (!is(manager, "role", "voter"))
+        if (!reply_has_text(manager, "role", "voter"))
             continue;
         voters++;
-        left += !is_silent(manager) && !is(manager, "zone", zone);
+        left += !is_silent(manager) && !reply_has_text(manager, "zone", zone);
     }
     if (2 * left <= voters)
         diagnosis_add(diagnosis, &kind, "zone", zone,
@@ -130,7 +126,7 @@ void diagnose_workers(struct diagnosis *diagnosis, const json_t *response)
             mem_format("Start it. If it is gone for good, run `cais workers remove %s`.",
                        text_of(worker, "id"));
 
-        if (is(worker, "status", "INACTIVE"))
+        if (reply_has_text(worker, "status", "INACTIVE"))
             continue;
         if (!json_is_true(json_object_get(worker, "connected")))
             diagnosis_add(diagnosis, &(struct finding_kind){SEVERITY_PROBLEM, "worker", removal},
@@ -138,7 +134,7 @@ void diagnose_workers(struct diagnosis *diagnosis, const json_t *response)
         else if (*text_of(worker, "impairment"))
             diagnosis_add(diagnosis, &impaired, "worker", name, "%s",
                           text_of(worker, "impairment"));
-        if (is(worker, "status", "DRAINING"))
+        if (reply_has_text(worker, "status", "DRAINING"))
             diagnosis_add(diagnosis, &draining, "worker", name,
                           "it is draining, and gets no tasks");
         if (json_object_get(names, name))
@@ -151,11 +147,12 @@ void diagnose_versions(struct diagnosis *diagnosis, const json_t *managers, cons
 {
     json_auto_t *report = version_report_new(&levels_known, managers, workers);
     const json_t *next = json_object_get(report, "next");
-    bool is_unknown = is(next, "step", "restore-managers") || is(next, "step", "check-workers");
+    bool is_unknown = reply_has_text(next, "step", "restore-managers") ||
+                      reply_has_text(next, "step", "check-workers");
     const struct finding_kind kind = {is_unknown ? SEVERITY_UNCHECKED : SEVERITY_RISK, "version",
                                       text_of(next, "advice")};
 
-    if (!is(next, "step", "none"))
+    if (!reply_has_text(next, "step", "none"))
         diagnosis_add(diagnosis, &kind, "cluster", NULL, "%s",
                       is_unknown ? "not all versions are known"
                                  : "not all of it is at this program's version and level");
@@ -175,7 +172,7 @@ static void diagnose_address(struct diagnosis *diagnosis, const json_t *address)
     bool has_successor = false;
 
     reply_each (node, address, "nodes") {
-        if (!is(node, "state", "holding"))
+        if (!reply_has_text(node, "state", "holding"))
             continue;
         if (holder)
             diagnosis_add(diagnosis, &split, "address", name, "both %s and %s hold it",
@@ -186,8 +183,10 @@ static void diagnose_address(struct diagnosis *diagnosis, const json_t *address)
         holder = node;
     }
     reply_each (node, address, "nodes")
-        has_successor |= (is(node, "state", "standby") || is(node, "state", "holding")) &&
-                         !*text_of(node, "problem") && !is(node, "zone", text_of(holder, "zone"));
+        has_successor |= (reply_has_text(node, "state", "standby") ||
+                          reply_has_text(node, "state", "holding")) &&
+                         !*text_of(node, "problem") &&
+                         !reply_has_text(node, "zone", text_of(holder, "zone"));
     if (!holder)
         diagnosis_add(diagnosis, &unheld, "address", name, "no node reports that it holds it");
     else if (!has_successor)
@@ -208,7 +207,7 @@ void diagnose_addresses(struct diagnosis *diagnosis, const json_t *response)
 /* The caller frees the result. */
 static char *qualified_name(const json_t *object, const char *key)
 {
-    return is(object, "cluster", "default")
+    return reply_has_text(object, "cluster", "default")
                ? mem_string(text_of(object, key))
                : mem_format("%s/%s", text_of(object, "cluster"), text_of(object, key));
 }

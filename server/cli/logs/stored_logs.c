@@ -8,6 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/logs/log_ids.h"
+#include "server/cli/reply.h"
 
 enum {
     TIMEOUT_MS = 15000,
@@ -40,11 +41,6 @@ static const char *text_of(const json_t *object, const char *member)
     const char *text = json_string_value(json_object_get(object, member));
 
     return text ? text : "";
-}
-
-static int64_t number_of(const json_t *object, const char *member)
-{
-    return json_integer_value(json_object_get(object, member));
 }
 
 /* Takes ownership of `request`. The caller frees *out. */
@@ -124,7 +120,7 @@ static void print_event(const struct event_scan *scan, const json_t *event)
     const struct output *output = scan->output;
     scope(text_free) char *line = mem_format("%s\n", text_of(event, "message"));
     Ask__Output piece = ASK__OUTPUT__INIT;
-    int64_t time_ms = number_of(event, "timestamp");
+    int64_t time_ms = reply_number(event, "timestamp");
     uint32_t len = (uint32_t)strlen(line);
 
     piece.container = (char *)text_of(output->log, "container");
@@ -154,7 +150,7 @@ static void handle_event(struct event_scan *scan, const json_t *event)
         output->skipped--;
     else
         print_event(scan, event);
-    output->from_ms = number_of(event, "timestamp");
+    output->from_ms = reply_number(event, "timestamp");
     output->position = position + 1;
 }
 
@@ -189,8 +185,8 @@ static int scan_events(struct event_scan *scan)
 /* Find the position just before the last lines, without reading all of a long stream. */
 static int seek_tail(const struct stored_logs *logs, struct output *output)
 {
-    const int64_t oldest_ms = number_of(output->log, "oldestMs");
-    const int64_t newest_ms = number_of(output->log, "newestMs");
+    const int64_t oldest_ms = reply_number(output->log, "oldestMs");
+    const int64_t newest_ms = reply_number(output->log, "newestMs");
     const uint64_t tail = (uint64_t)output->tail;
 
     for (int64_t span_ms = TAIL_SPAN_MS;; span_ms *= 8) {

@@ -18,11 +18,6 @@ static const char *text_or(const json_t *object, const char *key, const char *fa
     return text ? text : fallback;
 }
 
-static bool member_is(const json_t *object, const char *key, const char *value)
-{
-    return text_equals(reply_text(object, key), value);
-}
-
 static double time_of(const json_t *object, const char *key)
 {
     return json_number_value(json_object_get(object, key));
@@ -50,7 +45,7 @@ const char *copy_worker(const json_t *copy)
 
 bool copy_may_be_used(const json_t *copy)
 {
-    return member_is(copy, "state", "present") || member_is(copy, "state", "claimed");
+    return reply_has_text(copy, "state", "present") || reply_has_text(copy, "state", "claimed");
 }
 
 static void append_item(struct buffer *list, const char *item)
@@ -61,13 +56,13 @@ static void append_item(struct buffer *list, const char *item)
 /* Return what limits the value of a usable copy, or "". */
 static const char *caveat_of(const json_t *copy)
 {
-    if (member_is(copy, "workerState", "lost"))
+    if (reply_has_text(copy, "workerState", "lost"))
         return " (which is lost)";
-    if (member_is(copy, "workerState", "removed"))
+    if (reply_has_text(copy, "workerState", "removed"))
         return " (which has left the cluster)";
     if (json_is_true(json_object_get(copy, "startedEmpty")))
         return " (where it started empty)";
-    return member_is(copy, "state", "claimed") ? " (which has not reported it yet)" : "";
+    return reply_has_text(copy, "state", "claimed") ? " (which has not reported it yet)" : "";
 }
 
 char *volume_location(const json_t *volume)
@@ -99,17 +94,17 @@ char *job_activity(const json_t *job)
     const char *source = text_or(job, "source", "a former worker");
     const char *target = text_or(job, "target", "a former worker");
 
-    if (member_is(job, "step", "listen"))
+    if (reply_has_text(job, "step", "listen"))
         return mem_format("preparing %s to receive it", target);
-    if (member_is(job, "step", "stop"))
+    if (reply_has_text(job, "step", "stop"))
         return mem_string("stopping the tasks that use it");
-    if (member_is(job, "step", "finish"))
+    if (reply_has_text(job, "step", "finish"))
         return mem_string("copying what has changed since");
-    if (member_is(job, "step", "install"))
+    if (reply_has_text(job, "step", "install"))
         return mem_format("switching to the new copy on %s", target);
-    if (member_is(job, "kind", "backup"))
+    if (reply_has_text(job, "kind", "backup"))
         return mem_format("backing it up from %s", source);
-    if (member_is(job, "kind", "restore"))
+    if (reply_has_text(job, "kind", "restore"))
         return mem_format("fetching the snapshot to %s", target);
     return mem_format("copying it from %s to %s while its tasks run", source, target);
 }
@@ -124,7 +119,7 @@ static void add_owned(struct table *table, char *text)
 
 static void add_size(struct table *table, const json_t *copy)
 {
-    if (json_object_get(copy, "sizeBytes") && !member_is(copy, "state", "missing"))
+    if (json_object_get(copy, "sizeBytes") && !reply_has_text(copy, "state", "missing"))
         add_owned(table, reply_size((uint64_t)reply_number(copy, "sizeBytes")));
     else
         table_add(table, NULL);
@@ -163,17 +158,17 @@ static void add_state(struct table *table, const json_t *copy, const json_t *job
 
     if (!copy)
         append_item(&words, "no copy");
-    else if (member_is(copy, "state", "missing"))
+    else if (reply_has_text(copy, "state", "missing"))
         append_item(&words, "MISSING");
     else if (reply_text(copy, "problem"))
         append_item(&words, "REMOVAL FAILED");
     else if (is_usable && json_is_true(json_object_get(copy, "startedEmpty")))
         append_item(&words, "STARTED EMPTY");
-    else if (!is_usable || member_is(copy, "workerState", "connected"))
+    else if (!is_usable || reply_has_text(copy, "workerState", "connected"))
         append_item(&words, text_or(copy, "state", "unknown"));
-    if (member_is(copy, "workerState", "lost"))
+    if (reply_has_text(copy, "workerState", "lost"))
         append_item(&words, is_usable ? "WORKER LOST" : "worker lost");
-    if (member_is(copy, "workerState", "removed"))
+    if (reply_has_text(copy, "workerState", "removed"))
         append_item(&words, is_usable ? "WORKER REMOVED" : "worker removed");
     if (job)
         buffer_append_format(&words, ", %s in progress", text_or(job, "kind", "job"));

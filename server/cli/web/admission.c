@@ -8,15 +8,10 @@
 #include "proto/task/task_network.h"
 #include "server/cli/reply.h"
 
-static bool has_text(const json_t *object, const char *key, const char *wanted)
-{
-    return text_equals(reply_text(object, key), wanted);
-}
-
 static bool covers(const json_t *rule, long port)
 {
-    return has_text(rule, "IpProtocol", "-1") ||
-           (has_text(rule, "IpProtocol", "tcp") && reply_number(rule, "FromPort") <= port &&
+    return reply_has_text(rule, "IpProtocol", "-1") ||
+           (reply_has_text(rule, "IpProtocol", "tcp") && reply_number(rule, "FromPort") <= port &&
             port <= reply_number(rule, "ToPort"));
 }
 
@@ -28,7 +23,7 @@ static bool may_match(const json_t *rule, const char *group_id)
 
     json_array_foreach(json_object_get(rule, "Groups"), i, one)
     {
-        if (has_text(one, "GroupId", group_id))
+        if (reply_has_text(one, "GroupId", group_id))
             return true;
     }
     return json_array_size(json_object_get(rule, "IpRanges")) > 0;

@@ -5,6 +5,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "proto/base/sorted.h"
 
 enum { FIRST_CAPACITY = 1024, MILLION = 1000 * 1000 };
 
@@ -40,12 +41,6 @@ static int compare_32(const void *a, const void *b)
            (*(const uint32_t *)a < *(const uint32_t *)b);
 }
 
-static int compare_64(const void *a, const void *b)
-{
-    return (*(const uint64_t *)a > *(const uint64_t *)b) -
-           (*(const uint64_t *)a < *(const uint64_t *)b);
-}
-
 uint32_t *load_stats_latencies(const struct load_stats *stats, struct load_stats_span span,
                                size_t *out_count)
 {
@@ -67,22 +62,6 @@ size_t load_stats_rank(size_t count, unsigned millionths)
     return rank > 0 ? rank - 1 : 0;
 }
 
-/* Return the first of the sorted times that is at or after `from`. The last one always is. */
-static uint64_t first_at_or_after(const uint64_t *times, size_t count, uint64_t from)
-{
-    size_t low = 0, high = count - 1;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (times[middle] < from)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return times[low];
-}
-
 /* A gap that no response ends lasts until the last request was abandoned. */
 static uint64_t longest_gap(const struct load_stats *stats, struct load_stats_span span)
 {
@@ -100,11 +79,12 @@ static uint64_t longest_gap(const struct load_stats *stats, struct load_stats_sp
             last = end;
     }
     ends[count++] = last;
-    qsort(ends, count, sizeof *ends, compare_64);
+    qsort(ends, count, sizeof *ends, numbers_compare);
     for (size_t i = 0; i < stats->count; i++) {
         uint64_t due = stats->requests[i].due_us;
-        uint64_t gap =
-            is_within(&stats->requests[i], span) ? first_at_or_after(ends, count, due) - due : 0;
+        uint64_t gap = is_within(&stats->requests[i], span)
+                           ? ends[numbers_lower_bound(ends, count - 1, due)] - due
+                           : 0;
 
         longest = gap > longest ? gap : longest;
     }

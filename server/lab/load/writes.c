@@ -3,12 +3,7 @@
 #include <ctype.h>
 
 #include "proto/base/mem.h"
-
-static int compare(const void *a, const void *b)
-{
-    return (*(const uint64_t *)a > *(const uint64_t *)b) -
-           (*(const uint64_t *)a < *(const uint64_t *)b);
-}
+#include "proto/base/sorted.h"
 
 /* Append each number that is terminated by a line feed to `out`. */
 static void read_keys(struct bytes text, struct buffer *out)
@@ -33,14 +28,14 @@ struct writes_check writes_check(const struct load_stats *stats, uint64_t first_
     read_keys(keys, &stored);
     count = stored.len / sizeof(uint64_t);
     if (count > 0)
-        qsort(stored.base, count, sizeof(uint64_t), compare);
+        qsort(stored.base, count, sizeof(uint64_t), numbers_compare);
     for (size_t i = 0; i < stats->count; i++) {
         uint64_t due_us = stats->requests[i].due_us, key = first_key + due_us;
 
         if (!load_stats_is_answered(&stats->requests[i]))
             continue;
         check.acknowledged++;
-        if (count > 0 && bsearch(&key, stored.base, count, sizeof key, compare))
+        if (count > 0 && bsearch(&key, stored.base, count, sizeof key, numbers_compare))
             continue;
         check.missing++;
         check.first_us = due_us < check.first_us ? due_us : check.first_us;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/sorted.h"
 
 void pending_orders_reset(struct pending_orders *pending, uint64_t newest)
 {
@@ -53,13 +54,6 @@ void pending_orders_acknowledge(struct pending_orders *pending, uint64_t version
     memmove(pending->items, pending->items + acknowledged, pending->count * sizeof *pending->items);
 }
 
-static int compare(const void *left, const void *right)
-{
-    const uint64_t *a = left, *b = right;
-
-    return *a < *b ? -1 : *a > *b;
-}
-
 bool pending_orders_after(const struct pending_orders *pending, uint64_t version, uint64_t **out,
                           size_t *out_count)
 {
@@ -72,7 +66,7 @@ bool pending_orders_after(const struct pending_orders *pending, uint64_t version
     for (size_t i = first; i < pending->count; i++)
         seqs[i - first] = pending->items[i].task_seq;
     if (pending->count - first > 1)
-        qsort(seqs, pending->count - first, sizeof *seqs, compare);
+        qsort(seqs, pending->count - first, sizeof *seqs, numbers_compare);
     for (size_t i = 0; i < pending->count - first; i++)
         if (i == 0 || seqs[i] != seqs[i - 1])
             seqs[count++] = seqs[i];

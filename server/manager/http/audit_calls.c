@@ -98,8 +98,7 @@ void record_answer(struct http_exchange *exchange, const char *error, const char
         .request_id = exchange->id,
         .manager = exchange->api->config.name,
         .source = source_of(exchange, source),
-        .agent = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
-                                             MHD_HTTP_HEADER_USER_AGENT),
+        .agent = exchange_header(exchange, MHD_HTTP_HEADER_USER_AGENT),
         .error = error,
         .message = is_quotable ? message : NULL,
     };

@@ -32,11 +32,6 @@ enum { SKEW_S = 15 * 60, DATE_CHARS = 16, EXPIRY_MAX_S = 7 * 24 * 60 * 60 };
  * present. */
 static const char *const must_sign[] = {"host", "x-amz-date", "x-amz-target"};
 
-static const char *header(const struct http_exchange *exchange, const char *name)
-{
-    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
-}
-
 static bool is_presigned(const struct http_exchange *exchange)
 {
     return exchange->presigned.authorization != NULL;
@@ -45,12 +40,13 @@ static bool is_presigned(const struct http_exchange *exchange)
 const char *exchange_authorization(const struct http_exchange *exchange)
 {
     return is_presigned(exchange) ? exchange->presigned.authorization
-                                  : header(exchange, MHD_HTTP_HEADER_AUTHORIZATION);
+                                  : exchange_header(exchange, MHD_HTTP_HEADER_AUTHORIZATION);
 }
 
 static const char *date_of(const struct http_exchange *exchange)
 {
-    return is_presigned(exchange) ? exchange->presigned.date : header(exchange, "X-Amz-Date");
+    return is_presigned(exchange) ? exchange->presigned.date
+                                  : exchange_header(exchange, "X-Amz-Date");
 }
 
 static Command__Problem *refuse(Command__ErrorCode code, char *text)
@@ -67,7 +63,7 @@ static Command__Problem *read_signature(const struct http_exchange *exchange, st
     const char *date = date_of(exchange);
     char error[SIGV4_WHY_CHARS];
     int r = sigv4_parse(exchange_authorization(exchange),
-                        date ? date : header(exchange, MHD_HTTP_HEADER_DATE), out, error);
+                        date ? date : exchange_header(exchange, MHD_HTTP_HEADER_DATE), out, error);
 
     if (r == SIGV4_MISSING)
         return problem_new(COMMAND__ERROR_CODE__ERROR_MISSING_AUTHENTICATION_TOKEN,
@@ -134,7 +130,8 @@ static char *check_date(const struct http_exchange *exchange, const struct sigv4
 static char *check_signed_headers(const struct http_exchange *exchange, const struct sigv4 *parts)
 {
     for (size_t i = 0; i < sizeof must_sign / sizeof *must_sign; i++)
-        if (!signature_covers(parts, must_sign[i]) && (i == 0 || header(exchange, must_sign[i])))
+        if (!signature_covers(parts, must_sign[i]) &&
+            (i == 0 || exchange_header(exchange, must_sign[i])))
             return mem_format("'%s' must be a 'SignedHeader' in the AWS Authorization.",
                               must_sign[i]);
     return NULL;
@@ -283,7 +280,7 @@ static int find_session(struct txn *txn, const char *id, const char *token, stru
 static const char *token_of(const struct http_exchange *exchange)
 {
     return is_presigned(exchange) ? exchange->presigned.token
-                                  : header(exchange, "X-Amz-Security-Token");
+                                  : exchange_header(exchange, "X-Amz-Security-Token");
 }
 
 /* Outcomes: enum key_outcome. */
@@ -427,11 +424,11 @@ static bool is_dns_name(const char *host)
  * something is suspect as well. Other clients may use any name. */
 static bool may_be_rebound(const struct http_exchange *exchange)
 {
-    const char *host = header(exchange, MHD_HTTP_HEADER_HOST);
+    const char *host = exchange_header(exchange, MHD_HTTP_HEADER_HOST);
     bool is_mutating_link = exchange_is_link(exchange) && exchange_authorization(exchange) &&
                             exchange->operation && !operation_reads(exchange->operation);
 
-    return (header(exchange, "Origin") || is_mutating_link) && host && is_dns_name(host) &&
+    return (exchange_header(exchange, "Origin") || is_mutating_link) && host && is_dns_name(host) &&
            !is_tls(exchange->connection);
 }
 

@@ -63,8 +63,7 @@ static ssize_t send_more(void *context, uint64_t position, char *to, size_t max)
 /* Return NULL if no key was sent, or if it is not valid hex. */
 static struct disk_kek *lock_from_request(const struct http_exchange *exchange)
 {
-    const char *hex =
-        MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "X-Cais-Disk-Key");
+    const char *hex = exchange_header(exchange, "X-Cais-Disk-Key");
     scope(buffer_fini) struct buffer secret = {0};
     struct disk_kek *lock;
 

@@ -75,8 +75,7 @@ static void find_next_step(void *context)
 {
     struct next_step *next_step = context;
     const struct http_exchange *exchange = next_step->exchange;
-    const char *agent = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
-                                                    MHD_HTTP_HEADER_USER_AGENT);
+    const char *agent = exchange_header(exchange, MHD_HTTP_HEADER_USER_AGENT);
     scope(guard_read_end) struct txn *txn = NULL;
 
     next_step->r = guard_read(exchange->api->config.env, &txn);

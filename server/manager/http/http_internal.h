@@ -152,6 +152,8 @@ enum MHD_Result exchange_begin(struct http_exchange *exchange);
 enum MHD_Result exchange_finish(struct http_exchange *exchange);
 /* Return the path and query as sent. */
 const char *exchange_uri(const struct http_exchange *exchange);
+/* Return the value of a request header, or NULL if it is absent. */
+const char *exchange_header(const struct http_exchange *exchange, const char *name);
 /* Return the request in the form that parsers use, with the given body. Borrows `exchange`. */
 struct http_request exchange_request(const struct http_exchange *exchange, struct bytes body);
 /* Return whether the request is a GET with a form as its query: "/?Action=...". */

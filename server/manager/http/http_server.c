@@ -330,6 +330,11 @@ const char *exchange_uri(const struct http_exchange *exchange)
     return exchange->uri ? exchange->uri : "/";
 }
 
+const char *exchange_header(const struct http_exchange *exchange, const char *name)
+{
+    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
+}
+
 struct header_search {
     const char *name;
     size_t index;
@@ -381,7 +386,7 @@ static void store_uri(struct http_exchange *exchange, const char *uri)
     if (strcmp(uri, "/") != 0)
         exchange->uri = mem_string(uri);
     if (query)
-        presigned_read((struct bytes){query + 1, strlen(query + 1)}, &exchange->presigned);
+        presigned_read(text_bytes(query + 1), &exchange->presigned);
 }
 
 /* libmicrohttpd parses the query in the connection's memory, and closes the connection if 200

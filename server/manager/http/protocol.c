@@ -14,14 +14,9 @@
 
 /* ---- protocol detection */
 
-static const char *header(const struct http_exchange *exchange, const char *name)
-{
-    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
-}
-
 bool protocol_has_type(const struct http_exchange *exchange, const char *expected)
 {
-    const char *type = header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
+    const char *type = exchange_header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
     size_t len = strlen(expected);
 
     return type && strncasecmp(type, expected, len) == 0 &&
@@ -57,11 +52,11 @@ static bool is_rest_xml(const struct http_exchange *exchange)
 
 enum api_protocol protocol_detect(const struct http_exchange *exchange)
 {
-    const char *smithy = header(exchange, "Smithy-Protocol");
+    const char *smithy = exchange_header(exchange, "Smithy-Protocol");
 
     if (smithy && strcasecmp(smithy, "rpc-v2-cbor") == 0)
         return API_CBOR;
-    if (header(exchange, "X-Amz-Target"))
+    if (exchange_header(exchange, "X-Amz-Target"))
         return API_JSON;
     if (protocol_has_type(exchange, FORM_TYPE) || exchange_is_link(exchange))
         return protocol_is_signed_for(exchange, "ec2") ? API_EC2 : API_QUERY;
@@ -85,14 +80,14 @@ static const struct operation *operation_in_form(struct bytes form)
 static const struct operation *operation_in_path(const struct http_exchange *exchange,
                                                  bool operators)
 {
-    return header(exchange, "X-Amz-Target")
+    return exchange_header(exchange, "X-Amz-Target")
                ? NULL
                : operation_of_path(&exchange->api->targets, exchange_uri(exchange), operators);
 }
 
 const struct operation *protocol_operation(const struct http_exchange *exchange)
 {
-    const char *target = header(exchange, "X-Amz-Target");
+    const char *target = exchange_header(exchange, "X-Amz-Target");
     bool operators = !exchange->from_task;
 
     switch (exchange->protocol) {
@@ -112,7 +107,7 @@ const struct operation *protocol_operation(const struct http_exchange *exchange)
 
 size_t protocol_body_max(const struct http_exchange *exchange)
 {
-    const char *target = header(exchange, "X-Amz-Target");
+    const char *target = exchange_header(exchange, "X-Amz-Target");
     const struct operation *operation =
         target ? operation_of_target(&exchange->api->targets, target, false) : NULL;
 

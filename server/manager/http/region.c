@@ -35,8 +35,7 @@ static bool begins_with(const char *text, const char *beginning)
  * services. */
 static bool has_meaningful_region(const struct http_exchange *exchange)
 {
-    const char *agent = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
-                                                    MHD_HTTP_HEADER_USER_AGENT);
+    const char *agent = exchange_header(exchange, MHD_HTTP_HEADER_USER_AGENT);
     const struct api_definition *api = exchange->operation->api;
 
     return !api->operators && strcmp(api->service, "iam") != 0 &&

@@ -102,8 +102,7 @@ enum MHD_Result answer_printed(struct http_exchange *exchange, struct buffer *bo
  * result. */
 static char *query_error(const struct http_exchange *exchange, const struct refusal *refusal)
 {
-    const char *mode =
-        MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "x-amzn-query-mode");
+    const char *mode = exchange_header(exchange, "x-amzn-query-mode");
     bool is_sqs = exchange->operation && exchange->operation->api == &queue_api;
 
     if (!is_sqs && (!mode || strcasecmp(mode, "true") != 0))

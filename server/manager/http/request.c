@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
@@ -37,22 +38,17 @@
 #define JSON_TYPE     "application/x-amz-json-1.1"
 #define JSON_1_0_TYPE "application/x-amz-json-1.0"
 
-static const char *header(const struct http_exchange *exchange, const char *name)
-{
-    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
-}
-
 /* JSON without a Content-Type is tolerated. */
 static bool content_type_fits(const struct http_exchange *exchange)
 {
     return exchange->protocol != API_JSON || protocol_has_type(exchange, JSON_TYPE) ||
            protocol_has_type(exchange, JSON_1_0_TYPE) ||
-           !header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
+           !exchange_header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
 }
 
 static bool has_encoding(const struct http_exchange *exchange, const char *name)
 {
-    const char *encoding = header(exchange, MHD_HTTP_HEADER_CONTENT_ENCODING);
+    const char *encoding = exchange_header(exchange, MHD_HTTP_HEADER_CONTENT_ENCODING);
 
     return strcasecmp(encoding && *encoding ? encoding : "identity", name) == 0;
 }
@@ -117,7 +113,7 @@ int operation_read(const struct operation *operation, enum api_protocol protocol
 
 static bool wants_stale(const struct http_exchange *exchange)
 {
-    const char *consistency = header(exchange, "X-Cais-Consistency");
+    const char *consistency = exchange_header(exchange, "X-Cais-Consistency");
 
     return consistency && strcasecmp(consistency, "stale") == 0;
 }
@@ -171,7 +167,7 @@ static Command__Problem *find_content(struct http_exchange *exchange)
 
     exchange->content = (struct bytes){exchange->body.base, exchange->body.len};
     if (exchange_is_link(exchange))
-        exchange->content = (struct bytes){query + 1, strlen(query + 1)};
+        exchange->content = text_bytes(query + 1);
     return protocol_is_form(exchange->protocol) ? unzip_body(exchange) : NULL;
 }
 

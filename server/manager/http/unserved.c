@@ -18,11 +18,6 @@ struct unserved {
     char operation[WORD_CHARS + 1];
 };
 
-static const char *header(const struct http_exchange *exchange, const char *name)
-{
-    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
-}
-
 /* Copy the leading letters, digits and '-', which need no quoting in JSON or XML. */
 static void copy_word(struct bytes from, char out[WORD_CHARS + 1])
 {
@@ -52,7 +47,7 @@ static void find_service(const struct http_exchange *exchange, const char *targe
 /* Find the operation's name, wherever the request's protocol puts it. */
 static void find_operation(const struct http_exchange *exchange, struct unserved *unserved)
 {
-    const char *target = header(exchange, "X-Amz-Target");
+    const char *target = exchange_header(exchange, "X-Amz-Target");
     const char *uri = exchange_uri(exchange);
     const char *path_end = strchrnul(uri, '?');
     const char *name = exchange->protocol == API_CBOR ? memrchr(uri, '/', (size_t)(path_end - uri))
@@ -124,7 +119,7 @@ bool is_for_other_service(const struct http_exchange *exchange)
 {
     struct unserved unserved = {0};
 
-    find_service(exchange, header(exchange, "X-Amz-Target"), &unserved);
+    find_service(exchange, exchange_header(exchange, "X-Amz-Target"), &unserved);
     return is_other(&unserved);
 }
 
@@ -136,7 +131,7 @@ enum MHD_Result answer_unserved(struct http_exchange *exchange)
     struct unserved unserved = {0};
     scope(text_free) char *text = NULL;
 
-    find_service(exchange, header(exchange, "X-Amz-Target"), &unserved);
+    find_service(exchange, exchange_header(exchange, "X-Amz-Target"), &unserved);
     find_operation(exchange, &unserved);
     text = error_message(exchange, &unserved);
     if (strcmp(unserved.service, "s3") == 0)

@@ -4,33 +4,21 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/must.h"
 
 static const char *const roles[] = {[TOKEN_MANAGER] = "manager", [TOKEN_WORKER] = "worker"};
 
 static void put_hex(char **at, const uint8_t *bytes, size_t len)
 {
-    for (size_t i = 0; i < len; i++)
-        *at += snprintf(*at, 3, "%02x", bytes[i]);
-}
-
-static int digit_of(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+    *at = hex_put(bytes, len, *at) + 2 * len;
 }
 
 static bool parse_hex(const char **at, uint8_t *out, size_t len)
 {
-    for (size_t i = 0; i < len; i++) {
-        int high = digit_of(**at), low = high < 0 ? -1 : digit_of((*at)[1]);
-
-        if (low < 0)
-            return false;
-        out[i] = (uint8_t)(high << 4 | low);
-        *at += 2;
-    }
+    if (!hex_get(*at, len, out))
+        return false;
+    *at += 2 * len;
     return true;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/base64.h"
+#include "proto/base/text.h"
 #include "proto/base/timestamp.h"
 
 enum { SWITCHING_PROTOCOLS = 101 };
@@ -69,7 +70,7 @@ static void append_host(struct entry *entry)
     if (colon && !strchr(colon, ']'))
         host.len = (size_t)(colon - (const char *)host.base);
     if (host.len == 0)
-        host = (struct bytes){entry->listener->address, strlen(entry->listener->address)};
+        host = text_bytes(entry->listener->address);
     append_word(entry, host);
     buffer_append_format(entry->out, ":%u", entry->listener->port);
 }

@@ -9,6 +9,7 @@
 
 #include "proto/base/endian.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/base/log.h"
 #include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/node_internal.h"
@@ -98,7 +99,7 @@ static bool is_in_alert(const char *log, const char *at)
 {
     const char *newline = memrchr(log, '\n', (size_t)(at - log));
 
-    return strncmp(newline ? newline + 1 : log, "[ALERT]", strlen("[ALERT]")) == 0;
+    return text_starts_with(newline ? newline + 1 : log, "[ALERT]");
 }
 
 /* HAProxy logs "[ALERT] ... parsing [FILE:LINE] : message", possibly for several lines. A warning

@@ -251,14 +251,6 @@ static Oci__Image *read_if_ahead(const struct image_store *store, const char *he
     return (Oci__Image *)image;
 }
 
-static bool is_among(const char *digest, char *const *digests, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(digests[i], digest) == 0)
-            return true;
-    return false;
-}
-
 int image_trim_ahead(const char *dir, char *const *kept, size_t kept_count, uint64_t room_bytes)
 {
     scope(image_store_fini) struct image_store store = {0};
@@ -275,7 +267,7 @@ int image_trim_ahead(const char *dir, char *const *kept, size_t kept_count, uint
     for (size_t i = sort_images(&store, &names, &candidates); i-- > 0 && r >= 0;) {
         scope(image_free) Oci__Image *image = read_if_ahead(&store, candidates[i].hex);
 
-        if (!image || is_among(image->digest, kept, kept_count))
+        if (!image || text_in_array(image->digest, kept, kept_count))
             continue;
         has_removed |= image->size > room_bytes;
         if (has_removed)

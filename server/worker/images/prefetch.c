@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/sorted.h"
 #include "proto/codec/message.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
@@ -52,24 +53,17 @@ static struct entry *find_or_add(struct prefetch *prefetch, uint64_t deployment)
     return &prefetch->entries[prefetch->entry_count++];
 }
 
-static int compare_seqs(const void *left, const void *right)
-{
-    const uint64_t *a = left, *b = right;
-
-    return (*a > *b) - (*a < *b);
-}
-
 /* Sorts `wanted`. */
 static void keep_only(struct prefetch *prefetch, uint64_t *wanted, size_t count)
 {
     size_t kept = 0;
 
     if (count > 1)
-        qsort(wanted, count, sizeof *wanted, compare_seqs);
+        qsort(wanted, count, sizeof *wanted, numbers_compare);
     for (size_t i = 0; i < prefetch->entry_count; i++) {
         const struct entry *entry = &prefetch->entries[i];
 
-        if (count && bsearch(&entry->deployment, wanted, count, sizeof *wanted, compare_seqs))
+        if (count && bsearch(&entry->deployment, wanted, count, sizeof *wanted, numbers_compare))
             prefetch->entries[kept++] = *entry;
         else
             message_free((ProtobufCMessage *)entry->result);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/number.h"
+#include "proto/base/text.h"
 #include "proto/network/cidr.h"
 #include "server/worker/network/network_namespace.h"
 
@@ -243,7 +244,7 @@ void rules_write_blocked(const struct worker_net *net, const Supervise__Apis *ap
 
 static void write_listener(const char *bridge, const char *line, struct buffer *out)
 {
-    bool is_udp = strncmp(line, "udp ", strlen("udp ")) == 0;
+    bool is_udp = text_starts_with(line, "udp ");
     const char *set = is_udp ? "udp_listeners" : "listeners";
     char host[INET_ADDRSTRLEN], port[sizeof "65535"];
     uint32_t address;

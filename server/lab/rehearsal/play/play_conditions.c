@@ -23,11 +23,6 @@ enum {
     NAMES_MAX = 100
 };
 
-static bool is_text(const json_t *object, const char *key, const char *text)
-{
-    return text_equals(reply_text(object, key), text);
-}
-
 /* ---- cluster conditions */
 
 /* The lab still reports a stopped manager as leader until its own probe times out. */
@@ -39,7 +34,8 @@ static const char *running_leader(const json_t *status)
 
     json_array_foreach(json_object_get(status, "managers"), i, manager)
     {
-        if (leader && is_text(manager, "name", leader) && is_text(manager, "state", "running"))
+        if (leader && reply_has_text(manager, "name", leader) &&
+            reply_has_text(manager, "state", "running"))
             return leader;
     }
     return NULL;
@@ -91,7 +87,7 @@ static bool are_connected(struct rehearsal *rehearsal, struct buffer *out)
 
     json_array_foreach(workers, i, worker)
     {
-        running += is_text(worker, "state", "running");
+        running += reply_has_text(worker, "state", "running");
     }
     connected -= awaited < connected ? awaited : connected;
     connected = connected < running ? connected : running;
@@ -285,7 +281,7 @@ static bool has_kept_deployment(struct rehearsal *rehearsal, size_t service, str
     struct played_service *played = &rehearsal->services[service];
     const char *name = rehearsal->scenario->services[service], *arn = played->deployed_arn;
     json_t *described = arn ? service_describe(&rehearsal->api, name) : NULL;
-    bool is_current = !arn || is_text(described, "taskDefinition", arn);
+    bool is_current = !arn || reply_has_text(described, "taskDefinition", arn);
     scope(text_free) char *status =
         described && !is_current ? service_deployment_status(&rehearsal->api, name) : NULL;
 

@@ -183,8 +183,7 @@ static enum MHD_Result answer_failure(struct http_exchange *exchange, int r)
 
 static bool wants_upgrade(const struct http_exchange *exchange, const char *wanted)
 {
-    const char *protocol =
-        MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_UPGRADE);
+    const char *protocol = exchange_header(exchange, MHD_HTTP_HEADER_UPGRADE);
 
     return exchange->api->config.listen && exchange->api->config.operator_dir && protocol &&
            strcasecmp(protocol, wanted) == 0;
@@ -244,8 +243,7 @@ static State__Settings *check_ticket(const struct http_exchange *exchange)
 
 enum MHD_Result answer_websocket(struct http_exchange *exchange)
 {
-    const char *key =
-        MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "Sec-WebSocket-Key");
+    const char *key = exchange_header(exchange, "Sec-WebSocket-Key");
     scope(settings_record_free) State__Settings *settings = check_ticket(exchange);
     scope(buffer_fini) struct buffer headers = {0};
     char source[INET6_ADDRSTRLEN];

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 
 #define TIME_FORM "00000000T000000Z-"
 
@@ -26,7 +27,7 @@ char *backup_name(const char *cluster, const char *manager, uint64_t made_ms)
 
 static bool skip_text(const char **at, const char *text)
 {
-    if (strncmp(*at, text, strlen(text)) != 0)
+    if (!text_starts_with(*at, text))
         return false;
     *at += strlen(text);
     return true;

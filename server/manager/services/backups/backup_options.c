@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "server/api/operator/backups.h"
 #include "server/base/duration.h"
 #include "server/manager/services/backups/backup_target.h"
@@ -16,8 +17,7 @@ static char *read_schedule(const char *text, struct backup_plan *plan)
     plan->schedule = (struct schedule){.kind = SCHEDULE_RATE, .rate_s = duration_seconds(text)};
     if (plan->schedule.rate_s > 0)
         return NULL;
-    if (strncmp(text, "cron(", strlen("cron(")) != 0 &&
-        strncmp(text, "rate(", strlen("rate(")) != 0)
+    if (!text_starts_with(text, "cron(") && !text_starts_with(text, "rate("))
         return mem_format("--backup-schedule: \"%s\" is not a time such as 12h, rate(1 day), "
                           "cron(30 2 * * ? *) or off",
                           text);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/base/program.h"
 
 enum step { STEP_COPY, STEP_SYNC, STEP_DIGEST, STEP_RENAME, STEP_LIST, STEP_REMOVE, STEP_COUNT };
@@ -85,8 +86,7 @@ static const char **environment_new(void)
     kept = mem_new_array(const char *, count + 1);
     count = 0;
     for (char **each = environ; *each; each++)
-        if (strncmp(*each, "CAIS_", strlen("CAIS_")) != 0 &&
-            strncmp(*each, "AWS_CA_BUNDLE=", strlen("AWS_CA_BUNDLE=")) != 0)
+        if (!text_starts_with(*each, "CAIS_") && !text_starts_with(*each, "AWS_CA_BUNDLE="))
             kept[count++] = *each;
     return kept;
 }

@@ -22,7 +22,7 @@
 
 static const char *header(const struct http_exchange *exchange, const char *name)
 {
-    const char *value = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
+    const char *value = exchange_header(exchange, name);
 
     return value ? value : "";
 }

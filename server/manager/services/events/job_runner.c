@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"
 #include "server/manager/services/notifications/sender.h"
@@ -60,7 +61,7 @@ static void end_refused(struct job_runner *job_runner, struct job *job,
                         const Command__Problem *problem)
 {
     static const char no_workers[] = "No Container Instances were found";
-    bool is_retryable = strncmp(problem->text, no_workers, strlen(no_workers)) == 0;
+    bool is_retryable = text_starts_with(problem->text, no_workers);
 
     if (problem->code == COMMAND__ERROR_CODE__ERROR_SERVER)
         finish_job(job_runner, job, NULL);

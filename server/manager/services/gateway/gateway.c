@@ -22,15 +22,10 @@ void gateway_stop(const struct gateway *gateway)
     image_registry_stop(gateway->images);
 }
 
-static const char *header(const struct http_exchange *exchange, const char *name)
-{
-    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
-}
-
 /* Return whether the client waits for a response before it sends its body. */
 static bool expects_continue(const struct http_exchange *exchange)
 {
-    const char *expects = header(exchange, MHD_HTTP_HEADER_EXPECT);
+    const char *expects = exchange_header(exchange, MHD_HTTP_HEADER_EXPECT);
 
     return expects && strcasecmp(expects, "100-continue") == 0;
 }

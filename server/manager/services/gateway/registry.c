@@ -47,11 +47,6 @@ struct proxied {
     size_t forwarded_bytes;              /* Bytes of the manifest forwarded so far. */
 };
 
-static const char *header(const struct http_exchange *exchange, const char *name)
-{
-    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
-}
-
 static struct image_registry *registry_of(const struct http_exchange *exchange)
 {
     return exchange->settings->gateway.images;
@@ -154,7 +149,7 @@ static void check_login(void *context)
 static char *password_of(const struct http_exchange *exchange)
 {
     static const char scheme[] = "Basic ", user[] = "AWS:";
-    const char *value = header(exchange, MHD_HTTP_HEADER_AUTHORIZATION);
+    const char *value = exchange_header(exchange, MHD_HTTP_HEADER_AUTHORIZATION);
     scope(buffer_fini) struct buffer pair = {0};
     const char *text;
 
@@ -201,7 +196,7 @@ static bool admit(struct http_exchange *exchange, const struct registry_request 
     scope(problem_free) Command__Problem *problem = NULL;
     unsigned status = MHD_HTTP_UNAUTHORIZED;
 
-    if (!header(exchange, MHD_HTTP_HEADER_AUTHORIZATION)) {
+    if (!exchange_header(exchange, MHD_HTTP_HEADER_AUTHORIZATION)) {
         *out = refuse(exchange, status, "UNAUTHORIZED", "no basic auth credentials");
         return false;
     }
@@ -318,9 +313,9 @@ static enum MHD_Result add_header(void *context, enum MHD_ValueKind kind, const 
 
 static int64_t length_of(const struct http_exchange *exchange)
 {
-    const char *length = header(exchange, MHD_HTTP_HEADER_CONTENT_LENGTH);
+    const char *length = exchange_header(exchange, MHD_HTTP_HEADER_CONTENT_LENGTH);
 
-    if (header(exchange, MHD_HTTP_HEADER_TRANSFER_ENCODING))
+    if (exchange_header(exchange, MHD_HTTP_HEADER_TRANSFER_ENCODING))
         return RELAY_LENGTH_UNKNOWN;
     return length ? strtoll(length, NULL, 10) : 0;
 }
@@ -493,7 +488,7 @@ static enum MHD_Result record(struct http_exchange *exchange)
 {
     const struct proxied *proxied = exchange->service_state;
     const struct registry_request *request = &proxied->request;
-    const char *type = header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
+    const char *type = exchange_header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE);
     Ecr__RecordImageRequest *image = mem_new(Ecr__RecordImageRequest);
 
     ecr__record_image_request__init(image);

@@ -2,15 +2,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/manager/services/gateway/upstream.h"
-
-static size_t min_size(size_t one, size_t other)
-{
-    return one < other ? one : other;
-}
 
 void ring_fini(struct ring *ring)
 {
@@ -26,7 +22,7 @@ size_t ring_space(const struct ring *ring)
 void ring_put(struct ring *ring, const void *data, size_t len)
 {
     size_t at = (ring->begin + ring->len) % RELAY_FLOW_BYTES;
-    size_t first = min_size(len, RELAY_FLOW_BYTES - at);
+    size_t first = MIN(len, RELAY_FLOW_BYTES - at);
 
     must(len <= ring_space(ring));
     if (len == 0)
@@ -40,8 +36,8 @@ void ring_put(struct ring *ring, const void *data, size_t len)
 
 size_t ring_take(struct ring *ring, void *out, size_t max_len)
 {
-    size_t len = min_size(max_len, ring->len);
-    size_t first = min_size(len, RELAY_FLOW_BYTES - ring->begin);
+    size_t len = MIN(max_len, ring->len);
+    size_t first = MIN(len, RELAY_FLOW_BYTES - ring->begin);
 
     if (len == 0)
         return 0;

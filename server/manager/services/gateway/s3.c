@@ -48,8 +48,7 @@ struct proxied {
 static enum MHD_Result answer_error(struct http_exchange *exchange, unsigned status,
                                     const char *code, const char *text)
 {
-    bool is_control =
-        MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "x-amz-account-id");
+    bool is_control = exchange_header(exchange, "x-amz-account-id");
     struct buffer body = {0};
 
     record_answer(exchange, code, text);
@@ -125,8 +124,7 @@ struct auth_check {
 static void read_signing(const struct http_exchange *exchange, struct s3_signing *out)
 {
     static const uint8_t none[SIGNATURE_KEY_BYTES];
-    const char *date =
-        MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, "X-Amz-Date");
+    const char *date = exchange_header(exchange, "X-Amz-Date");
     char error[SIGV4_WHY_CHARS];
     struct sigv4 parts;
 
@@ -432,8 +430,7 @@ static bool forward_buffered(struct http_exchange *exchange, struct proxied *pro
 /* Return whether the body matches its Content-MD5 header, if it has one. */
 static bool md5_matches(const struct http_exchange *exchange, struct bytes body)
 {
-    const char *expected = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
-                                                       MHD_HTTP_HEADER_CONTENT_MD5);
+    const char *expected = exchange_header(exchange, MHD_HTTP_HEADER_CONTENT_MD5);
     scope(buffer_fini) struct buffer md5 = {0};
 
     s3_append_md5(body, &md5);

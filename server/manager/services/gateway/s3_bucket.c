@@ -324,8 +324,7 @@ static int tag_new_bucket(struct s3_steps *s)
 
 static const char *minimum_size_of(const struct s3_steps *s)
 {
-    return text_or(MHD_lookup_connection_value(s->exchange->connection, MHD_HEADER_KIND,
-                                               S3_MINIMUM_SIZE_HEADER),
+    return text_or(exchange_header(s->exchange, S3_MINIMUM_SIZE_HEADER),
                    "all_storage_classes_128K");
 }
 

@@ -5,11 +5,6 @@
 #include "server/api/s3/settings.h"
 #include "server/manager/consensus/core/visibility.h"
 
-static const char *header(const struct http_exchange *exchange, const char *name)
-{
-    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
-}
-
 static bool is_preflight(const struct http_exchange *exchange)
 {
     return text_equals(exchange->method, MHD_HTTP_METHOD_OPTIONS);
@@ -54,13 +49,13 @@ bool s3_web_may_be_public(const struct http_exchange *exchange, const char *buck
 
 static bool evaluate_cors(const struct http_exchange *exchange, s3_header_sink *sink, void *context)
 {
-    struct s3_cors_request request = {.origin = header(exchange, "Origin"),
+    struct s3_cors_request request = {.origin = exchange_header(exchange, "Origin"),
                                       .method = exchange->method};
     scope(text_free) char *rules = request.origin ? read_setting(exchange, S3_CORS) : NULL;
 
     if (is_preflight(exchange)) {
-        request.method = header(exchange, "Access-Control-Request-Method");
-        request.headers = header(exchange, "Access-Control-Request-Headers");
+        request.method = exchange_header(exchange, "Access-Control-Request-Method");
+        request.headers = exchange_header(exchange, "Access-Control-Request-Headers");
     }
     return rules && request.method && s3_cors_allows(rules, &request, sink, context);
 }

@@ -6,6 +6,7 @@
 #include "proto/base/err.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/task/service_connect.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/cloudmap/tables.h"
@@ -188,7 +189,7 @@ static void each_task(struct usages_walk *walk, const char *worker, const Worker
     char id[2 * USAGES_ID_BYTES + 1];
 
     (void)worker, (void)rate;
-    if (!container && task->proxy && strncmp(group->name, "service:", strlen("service:")) == 0)
+    if (!container && task->proxy && text_starts_with(group->name, "service:"))
         add_proxy((struct sampling *)walk, group, hex_put(task->id.data, USAGES_ID_BYTES, id),
                   task->proxy);
 }

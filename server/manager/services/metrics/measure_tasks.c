@@ -4,6 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/task/quantity.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/render.h"
@@ -108,7 +109,7 @@ static struct group *add_group(struct sampling *sampling, struct cluster *cluste
     struct group *group = mem_new(struct group);
 
     group->cluster = cluster;
-    group->is_service = strncmp(name, "service:", strlen("service:")) == 0;
+    group->is_service = text_starts_with(name, "service:");
     snprintf(group->key, sizeof group->key, "%s %s", cluster->name, name);
     group->name = strchr(group->key, ':') ? strchr(group->key, ':') + 1 : group->key;
     sampling->groups =
@@ -221,7 +222,7 @@ static struct group *group_of(struct sampling *sampling, const Worker__Group *re
     group = textmap_get(&sampling->by_key, key);
     if (group)
         return group;
-    cluster = strncmp(reported->name, "family:", strlen("family:")) == 0
+    cluster = text_starts_with(reported->name, "family:")
                   ? cluster_named(sampling, reported->cluster)
                   : NULL;
     return cluster ? add_family(sampling, cluster, reported->name) : NULL;

@@ -6,6 +6,7 @@
 #include "proto/base/base64.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/text.h"
 #include "proto/base/timestamp.h"
 #include "proto/codec/json.h"
 #include "server/api/sns/attributes.h"
@@ -157,7 +158,7 @@ static void put_encoded_word(struct buffer *out, const char *text)
 {
     scope(buffer_fini) struct buffer encoded = {0};
 
-    base64_append((struct bytes){text, strlen(text)}, &encoded);
+    base64_append(text_bytes(text), &encoded);
     buffer_append_format(out, "=?UTF-8?B?%s?=", buffer_text(&encoded));
 }
 

@@ -5,6 +5,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/sorted.h"
 #include "proto/base/utf8.h"
 #include "proto/codec/message.h"
 #include "proto/limits/sns.h"
@@ -495,13 +496,6 @@ void outbox_note_undelivered(struct outbox *outbox, uint64_t message_seq, const 
     outbox->undelivered[outbox->undelivered_count++] = note;
 }
 
-static int by_seq(const void *one, const void *other)
-{
-    uint64_t a = *(const uint64_t *)one, b = *(const uint64_t *)other;
-
-    return (a > b) - (a < b);
-}
-
 /* Return the sorted messages that subscriptions have set aside. The caller frees the result. */
 static uint64_t *aside_of(const struct topic_box *topic_box, size_t *out_count)
 {
@@ -515,7 +509,7 @@ static uint64_t *aside_of(const struct topic_box *topic_box, size_t *out_count)
     for (size_t i = 0; i < topic_box->subscriber_count; i++)
         for (size_t j = 0; j < topic_box->subscribers[i].count; j++)
             aside[(*out_count)++] = topic_box->subscribers[i].waiting[j].seq;
-    qsort(aside, count, sizeof *aside, by_seq);
+    qsort(aside, count, sizeof *aside, numbers_compare);
     return aside;
 }
 
@@ -539,7 +533,7 @@ static void report_messages(struct topic_box *topic_box, Command__EndDeliveries 
         uint64_t seq = topic_box->messages[i];
 
         if (seq > min_passed || out->n_messages >= REPORT_MAX ||
-            bsearch(&seq, aside, aside_count, sizeof seq, by_seq)) {
+            bsearch(&seq, aside, aside_count, sizeof seq, numbers_compare)) {
             topic_box->messages[kept++] = seq;
             continue;
         }

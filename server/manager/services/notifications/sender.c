@@ -10,6 +10,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/text.h"
 #include "server/api/sns/attributes.h"
 #include "server/manager/services/gateway/curl_library.h"
 
@@ -213,7 +214,7 @@ static void set_mail(struct transfer *transfer, const State__Subscription *to)
                       (long)(config->smtp_login ? CURLUSESSL_ALL : CURLUSESSL_TRY));
     if (config->smtp_login)
         curl->easy_setopt(easy, CURLOPT_USERPWD, config->smtp_login);
-    else if (config->smtp && strncmp(config->smtp, "smtp://", strlen("smtp://")) == 0) {
+    else if (config->smtp && text_starts_with(config->smtp, "smtp://")) {
         /* Opportunistic TLS, as between mail servers: the alternative is plaintext, so the
          * certificate is not verified. */
         curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "server/api/cloudwatch/query.h"
 #include "server/api/sqs/metric_names.h"
 #include "server/api/sqs/tables.h"
@@ -34,15 +35,10 @@ static bool is_queue_metric(enum kind kind)
     return kind == VISIBLE || kind == IN_FLIGHT || kind == DELAYED;
 }
 
-static bool is_text(const char *text, const char *other)
-{
-    return text && strcmp(text, other) == 0;
-}
-
 static const char *dimension(const Cloudwatch__Metric *metric, const char *name)
 {
     for (size_t i = 0; i < metric->n_dimensions; i++)
-        if (is_text(metric->dimensions[i]->name, name))
+        if (text_equals(metric->dimensions[i]->name, name))
             return metric->dimensions[i]->value;
     return NULL;
 }
@@ -54,15 +50,15 @@ static enum kind kind_of(const Cloudwatch__Metric *metric, const struct backlog_
         [DELAYED] = QUEUE_METRIC_DELAYED, [RUNNING] = "RunningTaskCount",
         [DESIRED] = "DesiredTaskCount",   [PENDING] = "PendingTaskCount",
     };
-    bool is_for_queue = is_text(metric->namespace_, QUEUE_METRICS) && metric->n_dimensions == 1;
-    bool is_for_service = is_text(metric->namespace_, METRICS_INSIGHTS) &&
+    bool is_for_queue = text_equals(metric->namespace_, QUEUE_METRICS) && metric->n_dimensions == 1;
+    bool is_for_service = text_equals(metric->namespace_, METRICS_INSIGHTS) &&
                           metric->n_dimensions == 2 &&
-                          is_text(dimension(metric, "ClusterName"), service->cluster) &&
-                          is_text(dimension(metric, "ServiceName"), service->name);
+                          text_equals(dimension(metric, "ClusterName"), service->cluster) &&
+                          text_equals(dimension(metric, "ServiceName"), service->name);
 
     for (enum kind kind = VISIBLE; kind < KINDS; kind++)
         if ((is_queue_metric(kind) ? is_for_queue : is_for_service) &&
-            is_text(metric->metric_name, names[kind]))
+            text_equals(metric->metric_name, names[kind]))
             return kind;
     return OTHER;
 }

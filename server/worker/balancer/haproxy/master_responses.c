@@ -1,4 +1,5 @@
 #include "server/worker/balancer/haproxy/master_responses.h"
+#include "proto/base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -37,11 +38,11 @@ bool processes_read(const char *text, struct processes *out)
     bool is_old = false;
 
     *out = (struct processes){0};
-    if (strncmp(text, "#<PID>", strlen("#<PID>")) != 0)
+    if (!text_starts_with(text, "#<PID>"))
         return false;
     for (const char *line = text; line && *line; line = next_line(line)) {
         if (*line == '#')
-            is_old = strncmp(line, "# old", strlen("# old")) == 0;
+            is_old = text_starts_with(line, "# old");
         else
             read_process(line, is_old, out);
     }
@@ -148,7 +149,7 @@ static bool read_server(const struct line *line, struct server_row *out)
         sscanf(line->fields[SERVER], "s%zu", &out->slot) != 1)
         return false;
     out->sessions = (uint32_t)strtoul(line->fields[SESSIONS], NULL, 10);
-    out->is_open = strncmp(line->fields[STATUS], "MAINT", strlen("MAINT")) != 0;
+    out->is_open = !text_starts_with(line->fields[STATUS], "MAINT");
     return read_address(line->fields[ADDRESS], out);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 
@@ -126,8 +127,7 @@ static void append_part(struct buffer *out, const struct actions *actions, const
         char one[2] = {*part, '\0'};
         size_t i = 0;
 
-        while (i < sizeof known / sizeof *known &&
-               strncmp(part, known[i].name, strlen(known[i].name)) != 0)
+        while (i < sizeof known / sizeof *known && !text_starts_with(part, known[i].name))
             i++;
         if (i < sizeof known / sizeof *known) {
             buffer_append_text(out, known[i].text);

@@ -4,6 +4,7 @@
 
 #include "proto/balancing/ssl_policies.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
 #include "server/worker/balancer/haproxy/proxy_conditions.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
@@ -30,7 +31,7 @@ static void append_ciphers(struct buffer *out, const char *ciphers, bool for_tls
 
     for (size_t len; *ciphers; ciphers += len + (ciphers[len] == ' ')) {
         len = strcspn(ciphers, " ");
-        if ((strncmp(ciphers, "TLS_", strlen("TLS_")) == 0) != for_tls_1_3)
+        if (text_starts_with(ciphers, "TLS_") != for_tls_1_3)
             continue;
         buffer_append_format(out, "%s%.*s", before, (int)len, ciphers);
         before = ":";
