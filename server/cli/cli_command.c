@@ -61,7 +61,7 @@ static int run(const struct cli_command *command, const char *program, int argc,
     return code;
 }
 
-static bool asks_for_help(const char *arg)
+static bool is_help_flag(const char *arg)
 {
     return strcmp(arg, "--help") == 0 || strcmp(arg, "-?") == 0 || strcmp(arg, "-h") == 0 ||
            strcmp(arg, "help") == 0;
@@ -108,7 +108,7 @@ bool cli_command_is_omitted(int argc, char **argv)
 {
     int at = command_index(argc, argv);
 
-    return at >= argc || (argv[at][0] == '-' && !asks_for_help(argv[at]));
+    return at >= argc || (argv[at][0] == '-' && !is_help_flag(argv[at]));
 }
 
 bool cli_command_is(const char *name, int argc, char **argv)
@@ -202,7 +202,7 @@ int cli_dispatch(const char *program, const char *summary, const struct cli_comm
         print_help(stderr, program, summary, commands, count);
         return EXIT_USAGE;
     }
-    if (!asks_for_help(argv[1])) {
+    if (!is_help_flag(argv[1])) {
         command = find(commands, count, argv[1]);
         return command ? run(command, program, argc, argv)
                        : refuse_unknown(program, commands, count, argv[1]);

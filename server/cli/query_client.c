@@ -32,7 +32,7 @@ static char *user_name(void)
     return user && *user ? mem_string(user) : mem_format("uid %u", (unsigned)getuid());
 }
 
-static void send_question(struct query_client *client, Ask__Question *question)
+static void send_query(struct query_client *client, Ask__Question *question)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
     scope(text_free) char *by = user_name();
@@ -116,7 +116,7 @@ bool query_client_open(const char *program, struct contact *contact, Ask__Questi
     if (r < 0 && program)
         cli_failed(program, "%s", contact_problem(contact));
     if (r == 0 && is_local)
-        send_question(out, question);
+        send_query(out, question);
     return r == 0;
 }
 

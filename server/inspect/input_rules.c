@@ -174,7 +174,7 @@ struct walk {
 };
 
 /* If *at selects a known field, advance it past those words. */
-static const struct field *take_field(const struct walk *walk, char *const **at)
+static const struct field *parse_field(const struct walk *walk, char *const **at)
 {
     for (const struct field *field = walk->fields; field->match; field++) {
         size_t count = 0;
@@ -190,7 +190,7 @@ static const struct field *take_field(const struct walk *walk, char *const **at)
 }
 
 /* Evaluate the comparison that follows a field, and advance *at past it. */
-static enum truth take_comparison(const struct field *field, char *const **at)
+static enum truth evaluate_comparison(const struct field *field, char *const **at)
 {
     bool is_negated = text_equals(**at, "!=") && (*at)[1];
     const char *operand = (*at)[is_negated];
@@ -210,7 +210,7 @@ static bool is_absent_header(const struct walk *walk, const char *word)
 }
 
 /* Advance *at past a statement that has no effect on the verdict, if there is one. */
-static bool take_bookkeeping(char *const **at)
+static bool skip_bookkeeping(char *const **at)
 {
     static const char *const with_value[] = {"packets", "bytes", "prefix", "level", NULL};
 
@@ -291,14 +291,14 @@ static unsigned run_rule(struct walk *walk, char *const *at)
     bool is_lost = false;
 
     while (*at && matches != NO && !fates && !(fates = run_verdict(walk, at))) {
-        const struct field *field = is_lost ? NULL : take_field(walk, &at);
+        const struct field *field = is_lost ? NULL : parse_field(walk, &at);
         enum truth next = YES;
 
         if (field && text_equals(*at, "vmap") && at[1]) {
             fates = run_map(walk, field, at[1]);
         } else if (field && !text_equals(*at, ".")) {
-            next = take_comparison(field, &at);
-        } else if (!take_bookkeeping(&at)) {
+            next = evaluate_comparison(field, &at);
+        } else if (!skip_bookkeeping(&at)) {
             next = !is_lost && is_absent_header(walk, *at) ? NO : MAYBE;
             is_lost = true;
             at++;

@@ -12,7 +12,7 @@
 
 /* Build the address. *out_dir is a descriptor that must stay open while the address is used, or -1
  * if the path is short enough. */
-static int make_address(const char *dir, const char *name, struct sockaddr_un *out, int *out_dir)
+static int build_address(const char *dir, const char *name, struct sockaddr_un *out, int *out_dir)
 {
     size_t path_size = sizeof out->sun_path;
     int fd = -1;
@@ -62,7 +62,7 @@ static int open_socket(const char *dir, const char *name,
 {
     struct sockaddr_un address;
     int dir_fd = -1, fd;
-    int r = make_address(dir, name, &address, &dir_fd);
+    int r = build_address(dir, name, &address, &dir_fd);
 
     if (r < 0)
         return err_up(r);
@@ -92,7 +92,7 @@ void local_remove(const char *dir, const char *name)
     struct sockaddr_un address;
     int dir_fd = -1;
 
-    if (make_address(dir, name, &address, &dir_fd) < 0)
+    if (build_address(dir, name, &address, &dir_fd) < 0)
         return;
     unlink(address.sun_path);
     if (dir_fd >= 0)

@@ -215,7 +215,7 @@ static bool has_networks(const struct worker_options *options)
     return options->oci && network_offers(ECS__NETWORK_MODE__VALUE__awsvpc, &reason);
 }
 
-static uint64_t make_seed(void)
+static uint64_t generate_seed(void)
 {
     uint64_t seed;
 
@@ -283,7 +283,7 @@ int worker_main(int argc, char **argv)
             .overlay = options.overlay,
             .overlay_port = options.overlay_port,
             .reboot_command = *options.reboot_command ? options.reboot_command : NULL,
-            .seed = make_seed(),
+            .seed = generate_seed(),
         };
 
         r = unlock_and_run(&options, &config);

@@ -38,7 +38,7 @@ void store_add_to_memory(struct metric_store *store, struct metric_series *serie
     store->fresh_bytes += series->fresh.len - before;
 }
 
-static bool has_room_for(const struct metric_store *store, struct bytes key)
+static bool has_space_for(const struct metric_store *store, struct bytes key)
 {
     const struct series_table *table = &store->series;
 
@@ -53,7 +53,7 @@ static int add_sample(struct metric_store *store, struct bytes key, const struct
     struct metric_series *series = series_find(&store->series, key);
     bool is_new = !series;
 
-    if (store->fresh_bytes > FRESH_MAX_BYTES || (is_new && !has_room_for(store, key))) {
+    if (store->fresh_bytes > FRESH_MAX_BYTES || (is_new && !has_space_for(store, key))) {
         store->dropped++;
         return METRIC_STORE_FULL;
     }

@@ -258,7 +258,7 @@ static int run_session(struct session *session)
     return session->code;
 }
 
-static bool make_id(struct session *session)
+static bool generate_id(struct session *session)
 {
     uint8_t secret[SESSION_BYTES];
 
@@ -285,7 +285,7 @@ static int run(const char *program, const struct options *options)
     exec.n_argv = options->arg_count - 1;
     exec.terminal = session.terminal ? &size : NULL;
     exec.term = (char *)(term ? term : "");
-    if (!make_id(&session))
+    if (!generate_id(&session))
         return cli_failed(program, "cannot create a session id: no random bytes are available");
     exec.session = session.id;
     question.what_case = ASK__QUESTION__WHAT_EXEC;

@@ -311,7 +311,7 @@ static bool note_failure(struct contact *contact, struct call *call, int r)
 }
 
 /* Return 0 or CONTACT_REFUSED, both with call->response set, or -errno. */
-static int make_call(struct contact *contact, struct call *call)
+static int perform_call(struct contact *contact, struct call *call)
 {
     int r = 0;
 
@@ -341,7 +341,7 @@ int contact_call(struct contact *contact, const char *target, const json_t *requ
 {
     struct call call = {
         .target = target, .request = request, .headers = "", .timeout_ms = timeout_ms};
-    int r = make_call(contact, &call);
+    int r = perform_call(contact, &call);
 
     drop_stream(&call);
     if (r < 0)
@@ -368,7 +368,7 @@ json_t *contact_request(const char *program, struct contact *contact, const char
 /* May return an enum contact_outcome. */
 static int open_stream(struct contact *contact, struct call *call, struct contact_stream *out)
 {
-    int r = make_call(contact, call);
+    int r = perform_call(contact, call);
 
     json_decref(call->response.body);
     if (r == 0)

@@ -43,7 +43,7 @@ static int deploy(const struct named_service *named, const char *member, json_t 
     if (response && !primary)
         return cli_failed(named->program, "%s is deployed by another controller, not by ECS",
                           named->name);
-    return response ? service_settle(named, &goal) : EXIT_FAILED;
+    return response ? service_wait_for_goal(named, &goal) : EXIT_FAILED;
 }
 
 int service_scale(const struct named_service *named, json_int_t count)
@@ -53,7 +53,7 @@ int service_scale(const struct named_service *named, json_int_t count)
     const struct goal goal = {
         .count = count, .only_stops = count == 0 || count < reply_number(service, "runningCount")};
 
-    return response ? service_settle(named, &goal) : EXIT_FAILED;
+    return response ? service_wait_for_goal(named, &goal) : EXIT_FAILED;
 }
 
 int service_restart(const struct named_service *named)
@@ -144,7 +144,7 @@ static int roll_back_by_history(const struct named_service *named, const char *c
         return deploy(named, "taskDefinition", json_string(target));
     if (is_deploying && !stop_deployment(named, newest))
         return EXIT_FAILED;
-    return service_settle(named, &(struct goal){.count = -1, .task_definition = target});
+    return service_wait_for_goal(named, &(struct goal){.count = -1, .task_definition = target});
 }
 
 int service_roll_back(const struct named_service *named, uint32_t revision)

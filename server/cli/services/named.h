@@ -39,7 +39,7 @@ int service_restart(const struct named_service *named);
 int service_roll_back(const struct named_service *named, uint32_t revision);
 int service_remove(const struct named_service *named);
 
-/* ---- settle.c */
+/* ---- wait.c */
 
 /* The state that a change should lead to. */
 struct goal {
@@ -50,4 +50,4 @@ struct goal {
 };
 
 /* Wait for the goal, with progress on standard error, and print the outcome. */
-int service_settle(const struct named_service *named, const struct goal *goal);
+int service_wait_for_goal(const struct named_service *named, const struct goal *goal);

@@ -33,7 +33,8 @@ static const json_t *named_copy(const json_t *described, const char *worker)
     return count == 1 ? found : NULL;
 }
 
-static bool ask(const struct volume_ref *volume, const json_t *described, const json_t *copy)
+static bool confirm_removal(const struct volume_ref *volume, const json_t *described,
+                            const json_t *copy)
 {
     scope(text_free) char *size = reply_size((uint64_t)reply_number(copy, "sizeBytes"));
     char answer[16];
@@ -67,7 +68,7 @@ static bool confirm(const struct volume_ref *volume, const char *worker, json_t 
                    reply_number(described, "copyCount"));
         return false;
     }
-    if (!ask(volume, described, copy)) {
+    if (!confirm_removal(volume, described, copy)) {
         cli_failed(volume->program, "nothing was deleted");
         return false;
     }

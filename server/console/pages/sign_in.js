@@ -3,7 +3,7 @@ import { ApiError, cais, send, useSigner } from '../api/client.js';
 import { storeKey } from '../api/keys.js';
 import { manager, now } from '../api/manager.js';
 import { keyOf, signerOf } from '../api/signature.js';
-import { field } from '../ui/ask.js';
+import { field } from '../ui/dialog.js';
 import { h, mount, redraw } from '../ui/dom.js';
 import { callout } from '../ui/parts.js';
 

@@ -1,6 +1,6 @@
 // One task: what it waits for or why it has stopped, its containers, and its logs.
 import { ecs, send } from '../api/client.js';
-import { actionButton } from '../ui/ask.js';
+import { actionButton } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { nameIn, sentenceCase, shortId } from '../ui/format.js';
 import { age, badge, callout, card, empty, facts, groupLink, heading, loaded, table } from '../ui/parts.js';

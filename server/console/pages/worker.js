@@ -1,7 +1,7 @@
 // One worker, with its tasks.
 import { cais } from '../api/client.js';
 import { watchOverview } from '../live/overview.js';
-import { actionButton } from '../ui/ask.js';
+import { actionButton } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { bytes, counted, number } from '../ui/format.js';
 import { badge, callout, empty, heading, loaded, tile } from '../ui/parts.js';

@@ -1,5 +1,5 @@
 // The faults of docs/reference/faults.md: a form to inject any kind, and the active ones.
-import { field } from '../ui/ask.js';
+import { field } from '../ui/dialog.js';
 import { h, redraw } from '../ui/dom.js';
 import { badge, card, empty } from '../ui/parts.js';
 import { runCommand } from './faults.js';

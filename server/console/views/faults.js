@@ -2,7 +2,7 @@
 // only the loss of a whole zone needs confirmation.
 import { order } from '../api/lab.js';
 import { noteChange } from '../live/pulse.js';
-import { ask, field } from '../ui/ask.js';
+import { field, openDialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { counted } from '../ui/format.js';
 import { notify } from '../ui/notice.js';
@@ -36,7 +36,7 @@ function nodeRow({ name, state, role, tasks }, isOff) {
 function powerButton(zone, isOff) {
     if (isOff)
         return h('button', { 'aria-label': `Restore the power of ${zone}`, onclick: () => runCommand('restore-zone', [zone]) }, 'Restore the power');
-    return h('button', { 'aria-label': `Cut the power of ${zone}`, onclick: () => ask({
+    return h('button', { 'aria-label': `Cut the power of ${zone}`, onclick: () => openDialog({
         title: `Cut the power of ${zone}?`, label: 'Cut the power', isDestructive: true,
         text: 'Its managers, workers and tasks stop immediately, and stay off until you restore it.',
         act: () => order('fail-zone', [zone]).then(() => `${zone} has no power.`),

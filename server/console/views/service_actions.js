@@ -1,6 +1,6 @@
 // Scale, deploy, and roll back.
 import { ecs, send } from '../api/client.js';
-import { actionButton, allowedButton, ask, field } from '../ui/ask.js';
+import { actionButton, allowedButton, field, openDialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { counted, nameIn, number } from '../ui/format.js';
 import { pauseOf } from './rollouts.js';
@@ -10,7 +10,7 @@ import { pauseOf } from './rollouts.js';
 
 /** @type {(service: Service, update: Update) => Child} */
 function scaleButton({ serviceName, desiredCount }, update) {
-    return allowedButton('Scale', update({ desiredCount: 1 }), () => ask({
+    return allowedButton('Scale', update({ desiredCount: 1 }), () => openDialog({
         title: `Scale ${serviceName}`, label: 'Scale',
         text: `Its desired count is ${number(desiredCount)}. Lowering it stops tasks; at 0, it serves no requests.`,
         fields: field('Desired tasks', h('input', { name: 'count', type: 'number', min: 0, required: true, value: desiredCount })),
@@ -35,7 +35,7 @@ function deployButton(name, current, update) {
     return allowedButton('Deploy', update({ taskDefinition: current, forceNewDeployment: true }), async () => {
         const revisions = await revisionsOf(current.split(':')[0]);
 
-        ask({
+        openDialog({
             title: `Deploy ${name}`, label: 'Deploy',
             text: `It runs ${current} now. All its tasks are replaced, even if you choose the same revision.`,
             fields: field('Task definition', revisions?.length

@@ -1,6 +1,6 @@
 // Zones side by side, each with its managers and workers, and a square for each task.
 import { cais } from '../api/client.js';
-import { actionButton } from '../ui/ask.js';
+import { actionButton } from '../ui/dialog.js';
 import { COLOURS } from '../ui/chart.js';
 import { h } from '../ui/dom.js';
 import { counted, number } from '../ui/format.js';

@@ -181,7 +181,7 @@ static bool is_up_to_date(const struct dispatch *dispatch, const Worker__Registe
             gets_files(dispatch, request));
 }
 
-static Ecs__Attribute *make_attribute(const char *name, const char *value)
+static Ecs__Attribute *attribute_new(const char *name, const char *value)
 {
     Ecs__Attribute *attribute = mem_new(Ecs__Attribute);
 
@@ -238,9 +238,9 @@ static void propose_worker(struct dispatch *dispatch, struct rpc *rpc)
     body->attributes = mem_new_array(Ecs__Attribute *, request->n_attributes + 1);
     for (size_t i = 0; i < request->n_attributes; i++)
         body->attributes[body->n_attributes++] =
-            make_attribute(request->attributes[i]->name, request->attributes[i]->value);
+            attribute_new(request->attributes[i]->name, request->attributes[i]->value);
     if (gets_files(dispatch, request))
-        body->attributes[body->n_attributes++] = make_attribute(env_files_attribute, "");
+        body->attributes[body->n_attributes++] = attribute_new(env_files_attribute, "");
     body->n_resources = request->n_resources;
     body->resources = quantities_copy(request->resources, request->n_resources);
     command->body_case = COMMAND__COMMAND__BODY_REGISTER_WORKER;

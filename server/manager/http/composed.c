@@ -98,7 +98,7 @@ static enum MHD_Result answer_read_failed(struct http_exchange *exchange, int r)
                           "The state of this manager could not be read.");
 }
 
-static bool take_step(struct http_exchange *exchange, enum MHD_Result *out)
+static bool run_step(struct http_exchange *exchange, enum MHD_Result *out)
 {
     struct next_step next_step = {.exchange = exchange};
 
@@ -139,7 +139,7 @@ bool composed_continue(struct http_exchange *exchange, enum MHD_Result *out)
         return true;
     }
     if (call->outcome == CALL_DONE || call->outcome == CALL_STALE)
-        return take_step(exchange, out);
+        return run_step(exchange, out);
     if (exchange->steps > 0)
         call->outcome = CALL_UNKNOWN; /* The operation is partly done. */
     return false;

@@ -17,7 +17,7 @@ struct search {
 static int refuse(struct search *search, char *problem)
 {
     search->problem = problem;
-    return ASK_FIND_REFUSED;
+    return REMOTE_FIND_REFUSED;
 }
 
 /* ---- finding a task */
@@ -152,19 +152,19 @@ static int find_named_worker(struct search *search, State__Worker **out)
     return 0;
 }
 
-bool ask_is_about_machine(const Ask__Question *question)
+bool remote_is_about_machine(const Ask__Question *question)
 {
     return question->what_case == ASK__QUESTION__WHAT_DESCRIBE ||
            question->what_case == ASK__QUESTION__WHAT_REBOOT;
 }
 
-bool ask_is_about_worker(const Ask__Question *question)
+bool remote_is_about_worker(const Ask__Question *question)
 {
-    return question->what_case == ASK__QUESTION__WHAT_CHECK || ask_is_about_machine(question);
+    return question->what_case == ASK__QUESTION__WHAT_CHECK || remote_is_about_machine(question);
 }
 
-int ask_find(struct env *env, Ask__Question *question, char **out_worker, char **out_name,
-             char **out_problem)
+int remote_find(struct env *env, Ask__Question *question, char **out_worker, char **out_name,
+                char **out_problem)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -174,12 +174,12 @@ int ask_find(struct env *env, Ask__Question *question, char **out_worker, char *
     if (r < 0)
         return err_up(r);
     search.txn = txn;
-    r = ask_is_about_worker(question) ? 0 : read_task(&search);
+    r = remote_is_about_worker(question) ? 0 : read_task(&search);
     if (r == 0)
-        r = *question->worker || ask_is_about_worker(question)
+        r = *question->worker || remote_is_about_worker(question)
                 ? find_named_worker(&search, &worker)
                 : find_tasks_worker(&search, &worker);
-    if (r == ASK_FIND_REFUSED)
+    if (r == REMOTE_FIND_REFUSED)
         *out_problem = search.problem;
     if (r != 0)
         return render_up(r);

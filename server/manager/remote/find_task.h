@@ -8,20 +8,21 @@
 #include "proto/state.pb-c.h"
 #include "server/manager/consensus/core/visibility.h"
 
-enum ask_find_outcome {
-    ASK_FIND_REFUSED = 1,
+enum remote_find_outcome {
+    REMOTE_FIND_REFUSED = 1,
 };
 
 /* Set question->task to the task's id, *out_worker to the worker's id and *out_name to its name. On
- * ASK_FIND_REFUSED, set *out_problem to an error message instead. The caller frees the strings. */
-int ask_find(struct env *env, Ask__Question *question, char **out_worker, char **out_name,
-             char **out_problem);
+ * REMOTE_FIND_REFUSED, set *out_problem to an error message instead. The caller frees the strings.
+ */
+int remote_find(struct env *env, Ask__Question *question, char **out_worker, char **out_name,
+                char **out_problem);
 
 /* Return whether the request is addressed to a worker, and names no task. */
-bool ask_is_about_worker(const Ask__Question *question);
+bool remote_is_about_worker(const Ask__Question *question);
 
 /* Return whether it is Describe or Reboot, whose `worker` may also be a manager's id. */
-bool ask_is_about_machine(const Ask__Question *question);
+bool remote_is_about_machine(const Ask__Question *question);
 
 /* Return whether `session` is the number of the worker's current registration. */
 bool is_current_worker_session(struct env *env, const char *worker_id, uint64_t session);

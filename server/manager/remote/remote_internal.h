@@ -47,7 +47,7 @@ struct remote_session {
     struct worker_listener *listener;
     uint64_t session; /* The worker's registration when it received the request. */
 
-    struct ask_top *top;       /* Set while top.h computes the response. */
+    struct remote_top *top;    /* Set while top.h computes the response. */
     struct machine_job *job;   /* For a request about this manager's machine. */
     struct byte_stream *relay; /* To the manager whose response is awaited, or NULL. */
 

@@ -25,7 +25,7 @@ void remote_session_free(struct remote_session *remote)
     if (remote->listener)
         remote->listener->count--;
     if (remote->top)
-        ask_top_cancel(remote->top);
+        remote_top_cancel(remote->top);
     if (remote->relay)
         remote->relay->ops->close(remote->relay);
     machine_job_close(remote->job);
@@ -97,7 +97,7 @@ static void log_request(const struct remote_session *remote)
     const Ask__Question *question = remote->question;
     scope(buffer_fini) struct buffer by = {0}, container = {0}, command = {0};
     /* A request to a worker has no task, so that string has not been validated. */
-    const char *task = ask_is_about_worker(question) ? "" : question->task;
+    const char *task = remote_is_about_worker(question) ? "" : question->task;
 
     add_quoted(&by, question->by);
     if (question->what_case == ASK__QUESTION__WHAT_DESCRIBE) /* It is polled. */
@@ -139,8 +139,8 @@ static void route_to_worker(struct remote_session *remote, uint64_t now_ms)
 {
     scope(text_free) char *worker = NULL;
     char *problem = NULL;
-    int r = ask_find(remote->sessions->config.env, remote->question, &worker, &remote->worker,
-                     &problem);
+    int r = remote_find(remote->sessions->config.env, remote->question, &worker, &remote->worker,
+                        &problem);
 
     if (r == 0 && remote->question->what_case == ASK__QUESTION__WHAT_CHECK)
         r = set_plan(&remote->sessions->config, worker, remote->question->check);
@@ -172,7 +172,7 @@ static void on_top_done(void *context, int r, struct bytes frames)
     remote->top = NULL;
     if (r < 0)
         remote_session_give_up(remote, mem_format("the tables cannot be read: %s", strerror(-r)));
-    else if (r == ASK_TOP_NONE)
+    else if (r == REMOTE_TOP_NONE)
         route_to_worker(remote, uv_now(remote->sessions->config.loop));
     else
         remote_session_notify(remote, frames, true);
@@ -181,7 +181,7 @@ static void on_top_done(void *context, int r, struct bytes frames)
 static void start_top(struct remote_session *remote, uint64_t now_ms)
 {
     const struct remote_sessions_config *config = &remote->sessions->config;
-    const struct ask_top_config top = {
+    const struct remote_top_config top = {
         .loop = config->loop,
         .env = config->env,
         .usages = config->usages,
@@ -193,7 +193,7 @@ static void start_top(struct remote_session *remote, uint64_t now_ms)
 
     if (remote->question->what_case == ASK__QUESTION__WHAT_TOP)
         remote->sessions->watched_ms = now_ms;
-    remote->top = ask_top_begin(&top);
+    remote->top = remote_top_begin(&top);
 }
 
 /* Return whether top.h answers this: `cais top`, or the list of a service's tasks for their
@@ -221,7 +221,7 @@ static void route(struct remote_session *remote)
     const Ask__Question *question = remote->question;
     struct member manager;
     const bool is_for_manager =
-        ask_is_about_machine(question) && remote_session_find_manager(remote, &manager);
+        remote_is_about_machine(question) && remote_session_find_manager(remote, &manager);
     const bool leads = sessions->config.is_leader(sessions->config.context);
     const char *refusal = NULL;
 
@@ -329,7 +329,7 @@ static void on_stream_sent(void *context)
 void remote_session_notify(struct remote_session *remote, struct bytes bytes, bool last)
 {
     must(!remote->is_sending);
-    if (remote->question && ask_is_about_machine(remote->question))
+    if (remote->question && remote_is_about_machine(remote->question))
         reboot_lock_observe(&remote->sessions->reboot_lock, remote->question, bytes);
     remote->is_sending = true;
     remote->is_last = last;

@@ -139,7 +139,7 @@ static int list_tasks(struct search *search, struct txn *txn)
 
 /* ---- the service */
 
-/* As in ask_find(), a name that abbreviates a task's id means that task. */
+/* As in remote_find(), a name that abbreviates a task's id means that task. */
 static int find_service(struct txn *txn, const Ask__Question *question, State__Service **out)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
@@ -149,14 +149,14 @@ static int find_service(struct txn *txn, const Ask__Question *question, State__S
     if (r < 0)
         return err_up(r);
     if (r != TABLE_ABSENT)
-        return ASK_TASKS_NONE;
+        return REMOTE_TASKS_NONE;
     r = table_cluster_by_name(txn, *question->cluster ? question->cluster : "default", &cluster);
     if (r == 0)
         r = table_service_by_name(txn, cluster->seq, question->task, out);
-    return r > 0 ? ASK_TASKS_NONE : err_up(r);
+    return r > 0 ? REMOTE_TASKS_NONE : err_up(r);
 }
 
-int ask_tasks(struct env *env, const Ask__Question *question, Ask__Tasks **out)
+int remote_tasks(struct env *env, const Ask__Question *question, Ask__Tasks **out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(service_record_free) State__Service *service = NULL;
@@ -176,5 +176,5 @@ int ask_tasks(struct env *env, const Ask__Question *question, Ask__Tasks **out)
         return 0;
     }
     ask__tasks__free_unpacked(search.out, NULL);
-    return r < 0 ? err_up(r) : ASK_TASKS_NONE;
+    return r < 0 ? err_up(r) : REMOTE_TASKS_NONE;
 }

@@ -7,9 +7,9 @@
 #include "proto/ask.pb-c.h"
 #include "storage/env/env.h"
 
-enum ask_tasks_outcome {
-    ASK_TASKS_NONE = 1, /* Not about a service with tasks; use ask_find() instead. */
+enum remote_tasks_outcome {
+    REMOTE_TASKS_NONE = 1, /* Not about a service with tasks; use remote_find() instead. */
 };
 
-/* The caller frees *out. Return 0, ASK_TASKS_NONE or -errno. */
-int ask_tasks(struct env *env, const Ask__Question *question, Ask__Tasks **out);
+/* The caller frees *out. Return 0, REMOTE_TASKS_NONE or -errno. */
+int remote_tasks(struct env *env, const Ask__Question *question, Ask__Tasks **out);

@@ -13,8 +13,8 @@
 
 enum { LINES = 1000 };
 
-struct ask_top {
-    struct ask_top_config config;
+struct remote_top {
+    struct remote_top_config config;
     uv_work_t work;
     Ask__Question *question;
     struct buffer frames;
@@ -89,13 +89,13 @@ static void pack_not_found(const Ask__Question *question, struct buffer *out)
 
 /* ---- on a pool thread */
 
-static int list_service_tasks(struct ask_top *top)
+static int list_service_tasks(struct remote_top *top)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
-    int r = ask_tasks(top->config.env, top->question, &frame.tasks);
+    int r = remote_tasks(top->config.env, top->question, &frame.tasks);
 
     if (r != 0)
-        return r > 0 ? ASK_TOP_NONE : err_up(r);
+        return r > 0 ? REMOTE_TOP_NONE : err_up(r);
     frame.body_case = ASK__FRAME__BODY_TASKS;
     ask__frame__pack(&frame, frame_open(&top->frames, ask__frame__get_packed_size(&frame)));
     ask__tasks__free_unpacked(frame.tasks, NULL);
@@ -104,7 +104,7 @@ static int list_service_tasks(struct ask_top *top)
 
 static void run_job(uv_work_t *work)
 {
-    struct ask_top *top = work->data;
+    struct remote_top *top = work->data;
     Ask__Usages *usages;
 
     if (top->question->what_case == ASK__QUESTION__WHAT_LOGS) {
@@ -124,7 +124,7 @@ static void run_job(uv_work_t *work)
 
 static void on_job_done(uv_work_t *work, int status)
 {
-    struct ask_top *top = work->data;
+    struct remote_top *top = work->data;
 
     (void)status;
     if (top->config.found)
@@ -135,9 +135,9 @@ static void on_job_done(uv_work_t *work, int status)
     free(top);
 }
 
-struct ask_top *ask_top_begin(const struct ask_top_config *config)
+struct remote_top *remote_top_begin(const struct remote_top_config *config)
 {
-    struct ask_top *top = mem_new(struct ask_top);
+    struct remote_top *top = mem_new(struct remote_top);
 
     top->config = *config;
     top->question = (Ask__Question *)message_copy(&config->question->base);
@@ -146,7 +146,7 @@ struct ask_top *ask_top_begin(const struct ask_top_config *config)
     return top;
 }
 
-void ask_top_cancel(struct ask_top *top)
+void remote_top_cancel(struct remote_top *top)
 {
     top->config.found = NULL;
 }

@@ -11,13 +11,13 @@
 #include "proto/base/bytes.h"
 #include "server/manager/remote/usage.h"
 
-struct ask_top;
+struct remote_top;
 
-enum ask_top_outcome {
-    ASK_TOP_NONE = 1, /* For logs: the request is about a single task. */
+enum remote_top_outcome {
+    REMOTE_TOP_NONE = 1, /* For logs: the request is about a single task. */
 };
 
-struct ask_top_config {
+struct remote_top_config {
     uv_loop_t *loop;
     struct env *env; /* This and `usages` are borrowed until the loop has nothing left to do. */
     struct usages *usages;
@@ -29,7 +29,7 @@ struct ask_top_config {
 };
 
 /* Start the work. `found` is called once, later; the returned handle is valid until then. */
-struct ask_top *ask_top_begin(const struct ask_top_config *config);
+struct remote_top *remote_top_begin(const struct remote_top_config *config);
 
 /* Cancel the call to `found`. */
-void ask_top_cancel(struct ask_top *top);
+void remote_top_cancel(struct remote_top *top);

@@ -153,7 +153,7 @@ static int fetch_in_slot(const struct pull *pull, const char *hex, int lock, cha
 }
 
 /* An image's blobs take up to as much space again as its files. */
-static int fetch_if_room(const struct pull *pull, const char *hex, int lock, char **out_problem)
+static int fetch_if_space(const struct pull *pull, const char *hex, int lock, char **out_problem)
 {
     struct image_room *room = pull->request->room;
     uint64_t *limit = &pull->store.settings->unpacked_limit;
@@ -192,7 +192,7 @@ static int resolve_and_fetch(const struct pull *pull, char hex[IMAGE_HEX_CHARS +
         r = image_use(store, hex, pull->request->task_id, out);
     if (r != IMAGE_ABSENT)
         return r < 0 ? err_up(r) : r;
-    r = (pull->request->room ? fetch_if_room : fetch_in_slot)(pull, hex, lock, out_problem);
+    r = (pull->request->room ? fetch_if_space : fetch_in_slot)(pull, hex, lock, out_problem);
     if (r == 0)
         r = image_use(store, hex, pull->request->task_id, out);
     if (r == IMAGE_ABSENT) /* The image was just built, but cannot be read. */

@@ -81,9 +81,10 @@ static int compare_digests(const void *left, const void *right)
     return strcmp((*a)->digest, (*b)->digest);
 }
 
-/* Fill in the other deployments' images, and the room that they leave. The caller frees the array
+/* Fill in the other deployments' images, and the space that they leave. The caller frees the array
  * job->kept, which borrows the digests. */
-static void set_room(const struct prefetch *prefetch, const struct entry *own, Prefetch__Job *job)
+static void set_space_limits(const struct prefetch *prefetch, const struct entry *own,
+                             Prefetch__Job *job)
 {
     const Prefetch__Stored **images = NULL;
     size_t count = 0;
@@ -121,7 +122,7 @@ static void start_job(struct prefetch *prefetch, Prefetch__Order *order)
     job.dir = (char *)config->dir;
     job.secrets_dir = (char *)(config->secrets_dir ? config->secrets_dir : "");
     job.api = (char *)(config->api ? config->api : "");
-    set_room(prefetch, entry, &job);
+    set_space_limits(prefetch, entry, &job);
     job.refused_bytes = entry->result ? entry->result->refused_bytes : 0;
     prefetch->job_deployment = order->deployment;
     prefetch->job_service = mem_string(order->service);

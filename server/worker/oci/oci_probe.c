@@ -47,7 +47,7 @@ struct probe {
 
 /* ---- the task */
 
-static Oci__Image *make_image(const struct probe *probe)
+static Oci__Image *create_image(const struct probe *probe)
 {
     Oci__Image *image = mem_new(Oci__Image);
 
@@ -99,7 +99,7 @@ static char *write_spec(const struct probe *probe, const char *oci)
     if (r < 0)
         problem = mem_format("control groups are not available: %s", strerror(-r));
     if (!problem && build_spec(probe, oci, base.path, &spec, &problem) == 0) {
-        spec->containers[0]->image = make_image(probe);
+        spec->containers[0]->image = create_image(probe);
         r = task_dir_write_spec(probe->task, spec);
         supervise__spec__free_unpacked(spec, NULL);
         if (r < 0)
@@ -205,7 +205,7 @@ static void sweep(const char *parent)
     }
 }
 
-static int make_files(const struct probe *probe)
+static int create_files(const struct probe *probe)
 {
     scope(text_free) char *files = mem_format("%s/files", probe->dir);
     scope(text_free) char *file = mem_format("%s" PROGRAM, files);
@@ -218,7 +218,7 @@ static int make_files(const struct probe *probe)
     return err_up(r < 0 ? r : probe_program_write(file));
 }
 
-static int make_id(char out[ARN_ID_CHARS + 1])
+static int generate_id(char out[ARN_ID_CHARS + 1])
 {
     uint8_t bytes[ARN_ID_CHARS / 2];
 
@@ -235,13 +235,13 @@ char *oci_probe_run(const char *dir, const char *oci, int stop)
     scope(text_free) char *task = NULL;
     struct probe probe = {.dir = probe_dir};
     char *problem;
-    int r = make_id(probe.id);
+    int r = generate_id(probe.id);
 
     sweep(parent);
     if (r == 0 && !mkdtemp(probe_dir))
         return mem_format("cannot test it: %s: %s", parent, strerror(errno));
     probe.task = task = task_dir_path(probe_dir, probe.id);
-    r = r < 0 ? r : make_files(&probe);
+    r = r < 0 ? r : create_files(&probe);
     problem = r < 0 ? mem_format("cannot test it: %s: %s", probe_dir, strerror(-r))
                     : run(&probe, oci, stop);
     tree_remove(probe_dir);

@@ -62,8 +62,8 @@ static char *pull_images(const Supervise__Spec *spec, const char *dir,
     return problem;
 }
 
-static char *make_network(const Supervise__Spec *spec, const char *dir,
-                          const struct task_users *users, Supervise__Network **out)
+static char *create_network(const Supervise__Spec *spec, const char *dir,
+                            const struct task_users *users, Supervise__Network **out)
 {
     const Ecs__RegisterTaskDefinitionRequest *definition = spec->definition;
     Ecs__ContainerDefinition *containers[LIMIT_CONTAINERS];
@@ -93,8 +93,8 @@ static char *make_network(const Supervise__Spec *spec, const char *dir,
     return problem;
 }
 
-static char *make_bundles(const Supervise__Spec *spec, const struct task_users *users,
-                          Supervise__Prepared *prepared)
+static char *create_bundles(const Supervise__Spec *spec, const struct task_users *users,
+                            Supervise__Prepared *prepared)
 {
     char *problem = NULL;
 
@@ -131,11 +131,11 @@ static char *create_sandbox(const Supervise__Spec *spec, const char *dir,
         return mem_format("user namespace: %s (%s)", strerror(-r), err_trace());
     problem = start_pause_process(spec, &users);
     if (!problem)
-        problem = make_network(spec, dir, &users, &prepared->network);
+        problem = create_network(spec, dir, &users, &prepared->network);
     if (!problem)
         problem = connect_prepare(spec, prepared->network);
     if (!problem)
-        problem = make_bundles(spec, &users, prepared);
+        problem = create_bundles(spec, &users, prepared);
     task_users_close(&users);
     return problem;
 }

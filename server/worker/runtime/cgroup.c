@@ -177,7 +177,7 @@ static int try_base(const char *dir)
 
 /* Create the group `cais` with CPU shares for all of the host's cores; within it, tasks share in
  * proportion to their reservations. Replaces *dir with the group's path. */
-static int make_top(char **dir)
+static int create_top_group(char **dir)
 {
     char *top = mem_format("%s" TOP, *dir);
     int r;
@@ -205,7 +205,7 @@ static int find_version_1(struct cgroup_base *out, bool shared)
             free(out->dirs[i]);
             out->dirs[i] = steal(point);
         }
-        r = make_top(&out->dirs[i]);
+        r = create_top_group(&out->dirs[i]);
         if (r == 0)
             r = try_base(out->dirs[i]);
         if (r < 0)

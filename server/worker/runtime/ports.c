@@ -13,8 +13,8 @@
 
 enum { ADDRESS_BYTES = 16 };
 
-static bool make_address(const char *text, uint32_t port, struct sockaddr_storage *out,
-                         socklen_t *out_len)
+static bool build_address(const char *text, uint32_t port, struct sockaddr_storage *out,
+                          socklen_t *out_len)
 {
     struct sockaddr_in *v4 = (struct sockaddr_in *)out;
     struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)out;
@@ -39,7 +39,7 @@ bool port_is_free(const char *address, uint32_t port, bool udp)
     scope(file_close) int fd = -1;
     int yes = 1;
 
-    if (port > UINT16_MAX || !make_address(address, port, &at, &len))
+    if (port > UINT16_MAX || !build_address(address, port, &at, &len))
         return false;
     fd = socket(at.ss_family, (udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
     if (fd < 0)

@@ -126,8 +126,8 @@ static bool choose_gpu(void *context, uint32_t *out)
 
 /* ---- starting */
 
-static int make_cgroups(struct process_runtime *process, const struct spec_source *spec_source,
-                        Supervise__Spec *spec)
+static int create_cgroups(struct process_runtime *process, const struct spec_source *spec_source,
+                          Supervise__Spec *spec)
 {
     struct cgroup_limits limits;
     char *dirs[CGROUP_DIRS_MAX];
@@ -185,7 +185,7 @@ static int start_task(struct process_runtime *process, const struct spec_source 
     r = chown_work_dir(task->path, task->spec);
     if (r < 0)
         return err_up(r);
-    r = make_cgroups(process, spec_source, task->spec);
+    r = create_cgroups(process, spec_source, task->spec);
     if (r < 0)
         return err_up(r);
     r = supervised_start(task);
@@ -248,7 +248,7 @@ static void start_spec(struct process_runtime *process, const struct spec_source
 }
 
 /* Returns false if getrandom() fails. The task then has no metadata endpoint. */
-static bool make_secret(char out[2 * SECRET_BYTES + 1])
+static bool generate_secret(char out[2 * SECRET_BYTES + 1])
 {
     uint8_t bytes[SECRET_BYTES];
 
@@ -295,7 +295,7 @@ void process_start_now(struct runtime *runtime, const Worker__Assignment *assign
         .metadata = process->metadata,
         .credentials = process->credentials,
         .api = process->api,
-        .secret = make_secret(secret) ? secret : NULL,
+        .secret = generate_secret(secret) ? secret : NULL,
         .secrets = {.dir = process->secrets,
                     .given = *secrets,
                     .execution_role = task_execution_role(definition, assignment->overrides)},

@@ -427,7 +427,7 @@ static int read_meta(struct store *store, bool *out_new)
     return r < 0 ? err_up(r) : 0;
 }
 
-static int make_meta(struct store *store, uint64_t seed)
+static int create_meta(struct store *store, uint64_t seed)
 {
     static const uint8_t format = FORMAT;
     struct rng rng;
@@ -489,7 +489,7 @@ int store_open_sealed(const char *dir, uint64_t seed, struct encryption *encrypt
         return err_up(r);
     r = read_meta(store, &is_new);
     if (r == 0 && is_new)
-        r = make_meta(store, seed);
+        r = create_meta(store, seed);
     if (r < 0)
         return err_up(r);
     *out = steal(store);

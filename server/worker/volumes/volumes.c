@@ -80,7 +80,7 @@ static char *copy_from_image(const Supervise__Container *container, const char *
 }
 
 /* A plain process has no image, and its user owns the directory. */
-static char *make_empty(const Supervise__Container *container, const char *volume)
+static char *create_empty(const Supervise__Container *container, const char *volume)
 {
     const Supervise__User *user = container->user;
 
@@ -103,14 +103,14 @@ static char *flush_copy(const char *volume)
 
 /* Create a volume under a temporary name and rename it, so that it appears atomically. If another
  * task was faster, its volume is kept. */
-static char *make_volume(const Supervise__Spec *spec, const Supervise__Container *container,
-                         const char *path, const char *volume, bool lasts)
+static char *create_volume(const Supervise__Spec *spec, const Supervise__Container *container,
+                           const char *path, const char *volume, bool lasts)
 {
     scope(text_free) char *temp_path = mem_format("%s.%s", volume, spec->task_id);
     char *problem;
 
     if (!container->image)
-        return make_empty(container, volume);
+        return create_empty(container, volume);
     make_path(temp_path);
     problem = copy_from_image(container, path, temp_path);
     if (!problem && lasts)
@@ -122,8 +122,8 @@ static char *make_volume(const Supervise__Spec *spec, const Supervise__Container
 }
 
 /* A tmpfs is only left partly filled if its task has failed. */
-static char *make_in_memory(const Supervise__Container *container, const char *path,
-                            const char *options, const char *volume)
+static char *create_in_memory(const Supervise__Container *container, const char *path,
+                              const char *options, const char *volume)
 {
     const char *const argv[] = {"mount", "-t",   "tmpfs", "-o", *options ? options : "rw",
                                 "cais",  volume, NULL};
@@ -131,7 +131,7 @@ static char *make_in_memory(const Supervise__Container *container, const char *p
     char *problem = NULL;
 
     if (!container->image)
-        return make_empty(container, volume);
+        return create_empty(container, volume);
     make_path(volume);
     if (program_run(&program, NULL, &problem) != 0)
         return problem;
@@ -217,7 +217,7 @@ static char *provide_shared(const Supervise__Spec *spec, const Supervise__Contai
     if (!volume->docker_volume_configuration->autoprovision)
         return mem_format("volume %s: it does not exist on this worker, and autoprovision is off",
                           volume->name);
-    problem = make_volume(spec, container, point->container_path, path, true);
+    problem = create_volume(spec, container, point->container_path, path, true);
     return problem ? problem : make_durable(path);
 }
 
@@ -262,8 +262,8 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
         return NULL;
     }
     if (options)
-        return make_in_memory(container, point->container_path, options, *out);
-    return make_volume(spec, container, point->container_path, *out, false);
+        return create_in_memory(container, point->container_path, options, *out);
+    return create_volume(spec, container, point->container_path, *out, false);
 }
 
 /* Call when no container uses the volume any more. */
@@ -405,7 +405,7 @@ static char *add_anonymous(struct collector *collector, const Supervise__Contain
         return NULL;
     source = anonymous_path(container, index);
     if (access(source, F_OK) < 0)
-        problem = make_volume(collector->spec, container, path, source, false);
+        problem = create_volume(collector->spec, container, path, source, false);
     append(collector->out, source, path, read_only);
     return problem;
 }

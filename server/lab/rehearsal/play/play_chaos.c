@@ -163,7 +163,7 @@ static char *draw(const struct chaos *chaos, size_t index, struct rng *rng, stru
 }
 
 /* Build the deck. The step fails if a kind that was requested by name is unavailable. */
-static void make_deck(struct chaos *chaos)
+static void build_deck(struct chaos *chaos)
 {
     struct chaos_choice choice = chaos->step->chaos;
     char *problems[CHAOS_MENU_MAX] = {0};
@@ -398,7 +398,7 @@ void play_chaos(struct rehearsal *rehearsal, const struct scenario_step *step)
     int64_t end_ms;
 
     rng_seed(&chaos.rng, rng_next(&rehearsal->rng));
-    make_deck(&chaos);
+    build_deck(&chaos);
     chaos.was_running = nodes_in_state(&chaos, "running");
     chaos.start_ms = timeline_now_ms();
     end_ms = chaos.start_ms + step->ms;

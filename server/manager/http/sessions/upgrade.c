@@ -74,16 +74,16 @@ static int resolve(struct env *env, struct session_target *session_target)
 {
     Ask__Question *question = session_target->question;
     scope(text_free) char *worker_id = NULL, *worker = NULL;
-    int r = ASK_TASKS_NONE;
+    int r = REMOTE_TASKS_NONE;
 
-    if (question->what_case == ASK__QUESTION__WHAT_TOP || ask_is_about_machine(question))
+    if (question->what_case == ASK__QUESTION__WHAT_TOP || remote_is_about_machine(question))
         return 0;
     if (question->what_case == ASK__QUESTION__WHAT_LOGS && question->logs->list &&
         !*question->worker)
-        r = ask_tasks(env, question, &session_target->tasks);
-    if (r != ASK_TASKS_NONE)
+        r = remote_tasks(env, question, &session_target->tasks);
+    if (r != REMOTE_TASKS_NONE)
         return r < 0 ? err_up(r) : 0;
-    r = ask_find(env, question, &worker_id, &worker, &session_target->problem);
+    r = remote_find(env, question, &worker_id, &worker, &session_target->problem);
     if (r == 0 && question->what_case == ASK__QUESTION__WHAT_LOGS)
         r = complete_ids(env, session_target);
     return r < 0 ? err_up(r) : 0;

@@ -248,8 +248,8 @@ static void share_udp_port(const struct dns_server *server, int shares)
 
 /* A server at all addresses already gets the queries, but would answer those over UDP from the
  * machine's own address. So it shares its port for a moment. */
-static int listen_beside(struct dns_server *server, const struct dns_server *first,
-                         const struct sockaddr_storage *at)
+static int listen_on_same_port(struct dns_server *server, const struct dns_server *first,
+                               const struct sockaddr_storage *at)
 {
     int fd, r;
 
@@ -292,7 +292,7 @@ static int try_to_open(const struct dns_server_config *config, const struct dns_
     must_succeed(uv_timer_init(&server->loop, &server->sweep));
     server->stop.data = server->udp.data = server->sweep.data = server;
     must_succeed(uv_timer_start(&server->sweep, sweep, SWEEP_MS, SWEEP_MS));
-    r = first ? listen_beside(server, first, config->at) : listen_at(server, config->at);
+    r = first ? listen_on_same_port(server, first, config->at) : listen_at(server, config->at);
     if (r == 0)
         r = uv_thread_create(&server->thread, run, server);
     if (r < 0) {

@@ -114,7 +114,7 @@ static void schedule(struct listed_volume *item, uint64_t now_ms, uint64_t took_
         item->interval_ms = MAX_INTERVAL_MS;
 }
 
-static struct listed_volume *most_due(const struct listing *listing)
+static struct listed_volume *next_to_measure(const struct listing *listing)
 {
     struct listed_volume *first = NULL;
 
@@ -168,7 +168,7 @@ bool listing_poll(struct listing *listing, uint64_t now_ms)
             chore_kill(&listing->chore);
         return false;
     }
-    next = most_due(listing);
+    next = next_to_measure(listing);
     if (next && now_ms >= next->due_ms)
         start_measuring(listing, next, now_ms);
     return has_ended && !listing->chore.pid;
@@ -176,7 +176,7 @@ bool listing_poll(struct listing *listing, uint64_t now_ms)
 
 uint64_t listing_due_ms(const struct listing *listing)
 {
-    const struct listed_volume *next = most_due(listing);
+    const struct listed_volume *next = next_to_measure(listing);
 
     if (listing->chore.pid)
         return 0;

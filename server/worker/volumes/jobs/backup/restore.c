@@ -40,7 +40,7 @@ static char *find_snapshot(struct restic *restic, char **out_snapshot)
 }
 
 /* Make the only directory in `tree` the incoming copy. */
-static char *take_directory(const struct step *step, const char *tree)
+static char *adopt_directory(const struct step *step, const char *tree)
 {
     scope(directory_close) DIR *dir = NULL;
     scope(text_free) char *incoming = incoming_path(step);
@@ -66,7 +66,7 @@ static char *extract(struct restic *restic, const char *snapshot)
         return mem_format("cannot delete %s: %s", tree, strerror(-r));
     if (RESTIC_RUN(restic, "restore", "--no-lock", "--target", tree, snapshot) != 0)
         return steal(restic->problem);
-    return take_directory(restic->step, tree);
+    return adopt_directory(restic->step, tree);
 }
 
 char *volume_backup_restore(const struct step *step, char **out_snapshot)

@@ -269,7 +269,7 @@ char *link_connect(struct link *link)
 /* ---- relaying */
 
 /* Return false at the end of the input. */
-static bool take_input(struct link *link, int in)
+static bool read_input(struct link *link, int in)
 {
     ssize_t len = read(in, link->chunk, CHUNK_BYTES);
 
@@ -302,7 +302,7 @@ char *link_relay(struct link *link, int in, int out)
         if (poll(fds, 2, -1) < 0)
             continue;
         if (fds[0].revents && link->to_send.len == 0)
-            has_input = take_input(link, in);
+            has_input = read_input(link, in);
         if (fds[1].revents && link->received.len == 0)
             problem = receive_some(link);
         if (!write_some(out, &link->received))

@@ -159,7 +159,7 @@ static const char *poll_until_settled(struct settling *settling)
     return "did not settle within the --timeout; the change remains in effect";
 }
 
-int service_settle(const struct named_service *named, const struct goal *goal)
+int service_wait_for_goal(const struct named_service *named, const struct goal *goal)
 {
     struct settling settling = {.named = named, .goal = goal};
     const char *error = NULL;

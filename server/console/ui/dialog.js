@@ -19,7 +19,7 @@ import { notify } from './notice.js';
  * The dialog stays open, with the reason, if the action is refused.
  * @param {Question} question
  */
-export function ask({ title, text, label, isDestructive, fields, act }) {
+export function openDialog({ title, text, label, isDestructive, fields, act }) {
     const dialog = document.body.appendChild(document.createElement('dialog'));
     let problem = '', isBusy = false;
 
@@ -77,4 +77,4 @@ export const allowedButton = (label, call, open, name) =>
  * @param {Omit<Question, 'act'> & {done: string, name?: string}} question
  */
 export const actionButton = (call, question) => allowedButton(question.label, call,
-    () => ask({ ...question, act: () => send(call).then(() => question.done) }), question.name);
+    () => openDialog({ ...question, act: () => send(call).then(() => question.done) }), question.name);
