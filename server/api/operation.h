@@ -131,6 +131,17 @@ struct error_row {
     const char *name;
 };
 
+/* The rows for failed authentication that IAM and similar query APIs share. */
+/* clang-format off */
+#define QUERY_AUTHENTICATION_ERRORS                                                                \
+    {NULL, COMMAND__ERROR_CODE__ERROR_MISSING_AUTHENTICATION_TOKEN, "MissingAuthenticationToken"}, \
+    {NULL, COMMAND__ERROR_CODE__ERROR_INCOMPLETE_SIGNATURE, "IncompleteSignature"},                \
+    {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_SIGNATURE, "SignatureDoesNotMatch"},                 \
+    {NULL, COMMAND__ERROR_CODE__ERROR_UNRECOGNIZED_CLIENT, "InvalidClientTokenId"},                \
+    {NULL, COMMAND__ERROR_CODE__ERROR_EXPIRED_TOKEN, "ExpiredToken"},                              \
+    {NULL, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED, "AccessDenied"}
+/* clang-format on */
+
 /* An error whose code in the query protocol differs from its name. */
 struct query_error {
     const char *name; /* "QueueDoesNotExist" */

@@ -6,6 +6,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/bytes.h"
+#include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
@@ -15,6 +16,7 @@
 #include "proto/limits/names.h"
 #include "proto/task/listen_variables.h"
 #include "server/api/ecs/task/task_tags.h"
+#include "server/api/kit/fields.h"
 
 void check_refuse(struct check *check, Command__ErrorCode code, const char *format, ...)
 {
@@ -27,6 +29,21 @@ void check_refuse(struct check *check, Command__ErrorCode code, const char *form
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
     check->problem = problem_new(code, "%s", text);
+}
+
+void check_named(struct check *check, const char *name, const char *format, ...)
+{
+    char text[512];
+    va_list args;
+
+    if (check->problem)
+        return;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    check_parameter(check, "%s", text);
+    must(check->problem);
+    message_set_text(&check->problem->name, mem_string(name));
 }
 
 void check_unsupported(struct check *check, bool is_requested, const char *member)
@@ -91,22 +108,10 @@ static bool is_tag_text(const char *text)
     for (; *text; text++) {
         unsigned char c = (unsigned char)*text;
 
-        if (c < 0x80 && !strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                                " _.:/=+-@",
-                                c))
+        if (c < 0x80 && !strchr(ALPHANUMERIC " _.:/=+-@", c))
             return false;
     }
     return true;
-}
-
-/* Count code points, which is what ECS limits. */
-static size_t count_characters(const char *text)
-{
-    size_t count = 0;
-
-    for (; *text; text++)
-        count += ((unsigned char)*text & 0xc0) != 0x80;
-    return count;
 }
 
 void check_tag_key(struct check *check, const char *key)
@@ -145,8 +150,9 @@ void check_tags(struct check *check, size_t count, Ecs__Tag *const *tags)
         check_parameter(check, "The tag " LISTEN_VARIABLES_TAG " must be on or off.");
 }
 
-void check_plain_tags(struct check *check, size_t count, Secrets__Tag *const *tags)
+void check_plain_tags(struct check *check, size_t count, const void *tags)
 {
+    const ProtobufCMessage *const *entries = tags;
     Ecs__Tag plain[LIMIT_TAGS], *list[LIMIT_TAGS];
 
     check_count(check, "Tags", count, LIMIT_TAGS);
@@ -154,11 +160,16 @@ void check_plain_tags(struct check *check, size_t count, Secrets__Tag *const *ta
         return;
     for (size_t i = 0; i < count; i++) {
         ecs__tag__init(&plain[i]);
-        plain[i].key = tags[i]->key;
-        plain[i].value = tags[i]->value;
+        plain[i].key = (char *)(uintptr_t)field_text(entries[i], "key");
+        plain[i].value = (char *)(uintptr_t)field_text(entries[i], "value");
         list[i] = &plain[i];
     }
     check_tags(check, count, list);
+}
+
+void check_tag_entry(struct check *check, const void *entry)
+{
+    check_plain_tags(check, 1, (const ProtobufCMessage *[]){entry});
 }
 
 void check_client_token(struct check *check, const char *token, size_t max)

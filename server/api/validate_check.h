@@ -14,6 +14,7 @@
 
 #include "proto/command.pb-c.h"
 #include "proto/ecs.pb-c.h"
+#include "server/api/text.h"
 
 struct check {
     Command__Problem *problem;
@@ -26,6 +27,10 @@ struct check {
 #define QUOTED "%.64s"
 
 void check_refuse(struct check *check, Command__ErrorCode code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Refuse with an error that has a name but no code of its own, as most of EC2's and SQS's. */
+void check_named(struct check *check, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* ECS's two codes for a bad request. Task definitions mostly get the first, and everything else the
@@ -54,8 +59,10 @@ void check_name(struct check *check, const char *member, const char *name);
 /* Checks that users may write this key. */
 void check_tag_key(struct check *check, const char *key);
 void check_tags(struct check *check, size_t count, Ecs__Tag *const *tags);
-/* check_tags() for secrets and parameters, whose tags have their own type. */
-void check_plain_tags(struct check *check, size_t count, Secrets__Tag *const *tags);
+/* check_tags() for the other APIs. `tags` points to messages of any type with a key and a value. */
+void check_plain_tags(struct check *check, size_t count, const void *tags);
+/* Check one such message. */
+void check_tag_entry(struct check *check, const void *entry);
 void check_client_token(struct check *check, const char *token, size_t max);
 
 /* An operation's validator, called with that operation's request. */

@@ -291,19 +291,24 @@ static void assert_fits(const struct field_rule *rule, const ProtobufCFieldDescr
 {
     bool is_list = field->label == PROTOBUF_C_LABEL_REPEATED;
     bool is_text = field->type == PROTOBUF_C_TYPE_STRING;
-    bool is_number = field->type == PROTOBUF_C_TYPE_INT32 || field->type == PROTOBUF_C_TYPE_INT64;
+    bool has_size = is_list || is_text || field->type == PROTOBUF_C_TYPE_BYTES ||
+                    field->type == PROTOBUF_C_TYPE_BOOL || field->type == PROTOBUF_C_TYPE_INT32 ||
+                    field->type == PROTOBUF_C_TYPE_INT64 || field->type == PROTOBUF_C_TYPE_SFIXED64;
 
     ck_assert_msg(is_text || (!rule->text && !rule->valid && !rule->is_name && !rule->is_owner),
                   "%s is no string", rule->field);
+    ck_assert(is_text || (!rule->charset && !rule->max_each && !rule->in_chars));
+    ck_assert(rule->choices || !rule->unsupported_choices);
     ck_assert(is_text || field->type == PROTOBUF_C_TYPE_ENUM || !rule->choices);
     for (const char *const *choice = rule->choices; !is_text && choice && *choice; choice++)
         ck_assert_msg(json_name_value(field->descriptor, *choice), "no value %s", *choice);
     ck_assert_msg(is_list || (!rule->pair && !rule->list), "%s is no list", rule->field);
     ck_assert_msg(field->type == PROTOBUF_C_TYPE_MESSAGE || (!rule->rules && !rule->check),
                   "%s is no message", rule->field);
-    ck_assert_msg(is_list || is_text || is_number || rule->max == 0, "%s has no size", rule->field);
+    ck_assert_msg(has_size || rule->max == 0, "%s has no size", rule->field);
     ck_assert_msg(rule->min <= rule->max, "%s needs a max", rule->field);
     ck_assert(!rule->tags || (is_list && (field->descriptor == &secrets__tag__descriptor ||
+                                          field->descriptor == &ecs__map_entry__descriptor ||
                                           field->descriptor == &ecs__tag__descriptor)));
 }
 
@@ -318,52 +323,71 @@ static void assert_operations_exist(const struct api_definition *api, const char
     }
 }
 
-/* Returns whether the row applies to this message. */
-static bool check_row(const struct field_rule *rule, const struct operation *operation,
-                      const ProtobufCMessageDescriptor *type)
+/* Each row that an operation reaches, and whether it has applied to some message. */
+static struct row_use {
+    const struct field_rule *rule;
+    const struct operation *operation;
+    bool applies;
+} row_uses[4096];
+
+static struct row_use *use_of(const struct field_rule *rule, const struct operation *operation)
 {
-    const ProtobufCFieldDescriptor *field;
+    struct row_use *use = row_uses;
 
-    if (!field_rule_applies(rule, operation, type))
-        return false;
-    if (rule->field) {
-        field = protobuf_c_message_descriptor_get_field_by_name(type, rule->field);
-        assert_fits(rule, field);
-        type = field->descriptor;
+    while (use->rule && use->rule != rule)
+        use++;
+    if (!use->rule) {
+        ck_assert(use + 1 < row_uses + sizeof row_uses / sizeof *row_uses);
+        assert_operations_exist(operation->api, rule->only);
+        assert_operations_exist(operation->api, rule->except);
+        *use = (struct row_use){rule, operation, false};
     }
-    for (const struct field_rule *inner = rule->rules; inner && !field_rule_is_end(inner);
-         inner++) {
-        const struct field_rule filter = {.only = inner->only, .except = inner->except};
-
-        assert_operations_exist(operation->api, inner->only);
-        assert_operations_exist(operation->api, inner->except);
-        if (field_rule_applies(&filter, operation, type))
-            ck_assert_msg(check_row(inner, operation, type), "no field %s", inner->field);
-    }
-    return true;
+    return use;
 }
 
-/* Each row must apply to one of the operations that use the table. */
-static void assert_rules_apply(const struct api_definition *api, const struct field_rule *rules)
+static void visit_rows(const struct field_rule *rules, const struct operation *operation,
+                       const ProtobufCMessageDescriptor *type)
 {
     for (const struct field_rule *rule = rules; rule && !field_rule_is_end(rule); rule++) {
-        size_t uses = 0;
+        struct row_use *use = use_of(rule, operation);
+        const ProtobufCFieldDescriptor *field =
+            rule->field ? protobuf_c_message_descriptor_get_field_by_name(type, rule->field) : NULL;
 
-        assert_operations_exist(api, rule->only);
-        assert_operations_exist(api, rule->except);
-        for (size_t i = 0; i < api->operation_count; i++)
-            if (rules == api->rules || rules == api->operations[i].rules)
-                uses += check_row(rule, &api->operations[i], api->operations[i].request);
-        ck_assert_msg(uses > 0, "%s: no request has %s", api->service, rule->field);
+        if (!field_rule_applies(rule, operation, type))
+            continue;
+        use->applies = true;
+        if (field)
+            assert_fits(rule, field);
+        visit_rows(rule->rules, operation, field ? field->descriptor : type);
     }
 }
 
 TEST(every_rule_applies_to_some_operation)
 {
-    for (size_t i = 0; i < api_count; i++)
-        assert_rules_apply(apis[i], apis[i]->rules);
-    for (size_t i = 0; i < operation_count(); i++)
-        assert_rules_apply(operation_at(i)->api, operation_at(i)->rules);
+    for (size_t i = 0; i < operation_count(); i++) {
+        const struct operation *operation = operation_at(i);
+
+        visit_rows(operation->api->rules, operation, operation->request);
+        visit_rows(operation->rules, operation, operation->request);
+    }
+    for (const struct row_use *use = row_uses; use->rule; use++)
+        ck_assert_msg(use->applies, "%s: no message has %s", use->operation->name,
+                      use->rule->field);
+}
+
+TEST(a_row_fills_in_its_message_but_not_the_text_of_the_client)
+{
+    Sns__CreateTopicRequest request = SNS__CREATE_TOPIC_REQUEST__INIT;
+    const struct field_rule *rules =
+        RULES({"name", .min = 1, .max = 9, .choices = CHOICES("a", "b"), .error_name = "BadName",
+               .error = "{name} of {owner}: {value}, {min}-{max}, {choices}, {other}"});
+    struct check check = {.owner = "{value}"};
+
+    request.name = "{max}";
+    check_rules(&check, NULL, rules, &request.base);
+    ck_assert_str_eq(check.problem->name, "BadName");
+    ck_assert_str_eq(check.problem->text, "Name of {value}: {max}, 1-9, a b, {other}");
+    problem_free(check.problem);
 }
 
 TEST(every_operation_is_validated)

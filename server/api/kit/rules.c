@@ -6,7 +6,6 @@
 #include "proto/base/text.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
-#include "server/api/kit/fields.h"
 #include "server/api/operation.h"
 
 /* One row, applied to one field of a message. */
@@ -103,20 +102,53 @@ static const void *element(const struct subject *s, size_t index)
     return value ? json_name_of_value(value) : "";
 }
 
+static bool skip(const char **text, const char *prefix)
+{
+    if (!text_starts_with(*text, prefix))
+        return false;
+    *text += strlen(prefix);
+    return true;
+}
+
+/* One pass, because the client's text may itself look like a placeholder. */
+static void fill_placeholders(struct subject *s, const char *at, const char *value,
+                              struct buffer *out)
+{
+    while (*at) {
+        if (skip(&at, "{name}"))
+            buffer_append_text(out, name_of(s));
+        else if (skip(&at, "{min}"))
+            buffer_append_format(out, "%" PRId64, s->rule->min);
+        else if (skip(&at, "{max}"))
+            buffer_append_format(out, "%" PRId64, s->rule->max);
+        else if (skip(&at, "{value}"))
+            buffer_append_format(out, QUOTED, value);
+        else if (skip(&at, "{owner}"))
+            buffer_append_format(out, "%.255s", text_or(s->check->owner, ""));
+        else if (skip(&at, "{choices}"))
+            for (size_t i = 0; s->rule->choices && s->rule->choices[i]; i++)
+                buffer_append_format(out, "%s%s", i > 0 ? " " : "", s->rule->choices[i]);
+        else
+            buffer_append(out, at++, 1);
+    }
+}
+
 /* Refuse with one of the row's own messages. Returns false if `error` is NULL. */
 static bool refuse_custom(struct subject *s, const char *error, const char *value)
 {
-    scope(text_free) char *with_min = NULL, *with_max = NULL, *with_owner = NULL, *text = NULL;
+    scope(buffer_fini) struct buffer text = {0};
     const struct field_rule *rule = s->rule;
 
     if (!error)
         return false;
-    with_min = placeholder_fill(error, "{min}", "%" PRId64, rule->min);
-    with_max = placeholder_fill(with_min, "{max}", "%" PRId64, rule->max);
-    with_owner =
-        placeholder_fill(with_max, "{owner}", "%s", s->check->owner ? s->check->owner : "");
-    text = placeholder_fill(with_owner, "{value}", QUOTED, value);
-    check_refuse(s->check, rule->code ? rule->code : s->operation->api->invalid, "%s", text);
+    fill_placeholders(s, error, value, &text);
+    if (rule->error_name)
+        check_named(s->check, rule->error_name, "%s", buffer_text(&text));
+    else if (rule->code || s->operation)
+        check_refuse(s->check, rule->code ? rule->code : s->operation->api->invalid, "%s",
+                     buffer_text(&text));
+    else
+        check_parameter(s->check, "%s", buffer_text(&text));
     return true;
 }
 
@@ -126,7 +158,10 @@ static int64_t size_of(const struct subject *s)
     if (is_list(s))
         return (int64_t)count_of(s);
     if (s->field->type == PROTOBUF_C_TYPE_STRING)
-        return (int64_t)strlen(element(s, 0));
+        return (int64_t)(s->rule->in_chars ? count_characters(element(s, 0))
+                                           : strlen(element(s, 0)));
+    if (s->field->type == PROTOBUF_C_TYPE_BYTES)
+        return (int64_t)message_const_member(s->message, ProtobufCBinaryData, s->field->offset).len;
     return message_value_size(s->field->type) == sizeof(int64_t)
                ? message_const_member(s->message, int64_t, s->field->offset)
                : message_const_member(s->message, int32_t, s->field->offset);
@@ -155,6 +190,7 @@ static void check_bounds(struct subject *s)
 static bool is_allowed(const struct field_rule *rule, const char *text)
 {
     return (!rule->choices || text_in_list(text, rule->choices)) &&
+           (!rule->charset || !text[strspn(text, rule->charset)]) &&
            (!rule->valid || rule->valid(text));
 }
 
@@ -163,9 +199,13 @@ static void check_element(struct subject *s, size_t index)
     const struct field_rule *rule = s->rule;
     const void *value = element(s, index);
 
-    if (value && !is_allowed(rule, value) && !refuse_custom(s, rule->error, value))
-        check_refuse(s->check, s->operation->api->invalid, "%s cannot have the value '" QUOTED "'.",
-                     name_of(s), (const char *)value);
+    if (rule->max_each && value && strlen(value) > rule->max_each)
+        check_length(s->check, name_of(s), value, rule->max_each);
+    if (rule->unsupported_choices && value && text_in_list(value, rule->unsupported_choices))
+        check_refuse(s->check, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
+                     "%s %s is not supported by Cais.", name_of(s), (const char *)value);
+    if (value && !is_allowed(rule, value))
+        refuse_custom(s, text_or(rule->error, "{name} cannot have the value '{value}'."), value);
     if (rule->text && (value || !rule->optional))
         rule->text(s->check, value);
     if (rule->rules && value)
@@ -202,8 +242,8 @@ static void check_presence(struct subject *s)
 static void check_field(struct subject *s)
 {
     const struct field_rule *rule = s->rule;
-    bool has_elements =
-        rule->choices || rule->valid || rule->text || rule->rules || rule->check || rule->pair;
+    bool has_elements = rule->max_each || rule->choices || rule->charset || rule->valid ||
+                        rule->text || rule->rules || rule->check || rule->pair;
 
     if (rule->missing || rule->required || rule->present)
         check_presence(s);

@@ -32,12 +32,16 @@ struct field_rule {
     bool present;          /* The field must be set, but may be empty or false. */
     bool defaults_to_zero; /* `min` and `max` also apply to an absent number. */
     int64_t min, max;      /* A number's value, a string's bytes or a list's length. */
+    bool in_chars;         /* `min` and `max` count a string's characters instead. */
     bool unsupported;      /* Refuse a request that uses the field (message_has_non_default()). */
     bool is_name;          /* The field is the name of a new resource (check_name()). */
     bool tags;             /* The field is a list of tags. */
 
     /* These check the value, or each element of a list. */
-    const char *const *choices; /* Allowed values of a string or an enum. */
+    size_t max_each;                        /* Bytes of each string in a list. */
+    const char *const *unsupported_choices; /* Values that only AWS supports. */
+    const char *const *choices;             /* Allowed values of a string or an enum. */
+    const char *charset;                    /* The characters that a string may have. */
     bool (*valid)(const char *text);
     void (*text)(struct check *check, const char *text); /* Gets NULL if the string is absent, */
     bool optional;                                       /* unless this is set. */
@@ -49,10 +53,11 @@ struct field_rule {
     /* Checks a list as a whole, after its elements have passed. */
     void (*list)(struct check *check, size_t count, const void *elements);
 
-    /* Replaces the standard messages of `required`, `present`, the bounds, `choices` and `valid`.
-     * May contain {min}, {max}, {value} and {owner}. */
+    /* Replaces the standard messages of `required`, `present`, the bounds, `choices`, `charset` and
+     * `valid`. May contain {name}, {min}, {max}, {choices}, {value} and {owner}. */
     const char *error;
     Command__ErrorCode code; /* For `error` and `missing`. The default is the API's `invalid`. */
+    const char *error_name;  /* Instead of `code`, for an error that has none (check_named()). */
     bool is_owner;           /* This string is the {owner} in later rows' messages. */
 };
 
@@ -68,6 +73,7 @@ static inline bool field_rule_is_end(const struct field_rule *rule)
 bool field_rule_applies(const struct field_rule *rule, const struct operation *operation,
                         const ProtobufCMessageDescriptor *type);
 
-/* Check a request of this operation, or a message within one. */
+/* Check a request of this operation, or a message within one. `operation` may be NULL if no row
+ * names operations; the default error code is then INVALID_PARAMETER. */
 void check_rules(struct check *check, const struct operation *operation,
                  const struct field_rule *rules, const ProtobufCMessage *message);

@@ -1,7 +1,5 @@
 #include "server/api/ec2/inventory/kinds.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -53,21 +51,6 @@ enum kind kind_of(const char *id)
         if (strncmp(id, kinds[kind].prefix, strlen(kinds[kind].prefix)) == 0)
             return kind;
     return KIND_NONE;
-}
-
-void check_named(struct check *check, const char *name, const char *format, ...)
-{
-    char text[512];
-    va_list args;
-
-    if (check->problem)
-        return;
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    check_parameter(check, "%s", text);
-    must(check->problem);
-    message_set_text(&check->problem->name, mem_string(name));
 }
 
 void check_not_found(struct check *check, enum kind kind, const char *id)

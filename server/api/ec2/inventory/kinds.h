@@ -45,10 +45,6 @@ extern const struct kind_row kinds[KIND_COUNT];
 /* Return KIND_NONE if `id` has no known prefix. */
 enum kind kind_of(const char *id);
 
-/* Refuse with an EC2 error name, such as "DependencyViolation". */
-void check_named(struct check *check, const char *name, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
 /* Refuse an id that names no resource of this kind. */
 void check_not_found(struct check *check, enum kind kind, const char *id);
 void check_name_not_found(struct check *check, enum kind kind, const char *name);
