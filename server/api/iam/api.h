@@ -4,12 +4,12 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition identity_api;
 
-/* Validate a request of any IAM operation (validate_check.h). */
-validate_operation validate_iam;
+extern const struct field_rule identity_rules[];
 
 /* Build the command, including the id of the new resource (command_build.h). */
 command_builder build_change_identity;
@@ -44,7 +44,7 @@ int render_policy_tags(struct render *render);
 access_collector access_iam;
 
 /* Policy simulation (simulate.c). */
-validate_operation validate_simulation;
+extern const struct field_rule simulation_rules[];
 int render_simulation(struct render *render);
 
 /* Apply a Raft command to the tables (state/apply_internal.h). */

@@ -6,85 +6,66 @@
 
 #define OPERATION(Name, name)                                                                      \
     &identity_api, "iam." #Name, &iam__##name##_request__descriptor,                               \
-        &iam__##name##_response__descriptor, validate_iam
-
-/* Table rows for a change, a change that grows the state, and a read. */
+        &iam__##name##_response__descriptor
+#define CHANGES .kind = OPERATION_CHANGES, .render = render_managed
 #define CHANGE(Name, name)                                                                         \
-    {                                                                                              \
-        OPERATION(Name, name), render_managed, .kind = OPERATION_CHANGES,                          \
-                                               .build = build_change_identity                      \
-    }
-#define CREATION(Name, name)                                                                       \
-    {                                                                                              \
-        OPERATION(Name, name), render_managed, .kind = OPERATION_CHANGES, .grows = true,           \
-                                               .build = build_change_identity                      \
-    }
-#define READ(Name, name, render)                                                                   \
-    {                                                                                              \
-        OPERATION(Name, name), render, .kind = OPERATION_READS                                     \
-    }
-
+    OPERATION(Name, name), CHANGES, .rules = identity_rules, .build = build_change_identity
+#define CREATION(Name, name) CHANGE(Name, name), .grows = true
+#define READ(Name, name, renderer)                                                                 \
+    OPERATION(Name, name), .kind = OPERATION_READS, .rules = identity_rules, .render = renderer
 #define SIMULATION(Name, name)                                                                     \
-    {                                                                                              \
-        &identity_api, "iam." #Name, &iam__##name##_request__descriptor,                           \
-            &iam__##name##_response__descriptor, validate_simulation, render_simulation,           \
-            .kind = OPERATION_READS                                                                \
-    }
-
+    OPERATION(Name, name), .kind = OPERATION_READS, .rules = simulation_rules,                     \
+                           .render = render_simulation
 #define OIDC(Name, name)                                                                           \
-    &identity_api, "iam." #Name, &iam__##name##_request__descriptor,                               \
-        &iam__##name##_response__descriptor, validate_oidc_provider,                               \
-        .access = access_oidc_provider
-#define OIDC_CHANGE(Name, name)                                                                    \
-    OIDC(Name, name), .kind = OPERATION_CHANGES, .render = render_managed
+    OPERATION(Name, name), .rules = oidc_provider_rules, .access = access_oidc_provider
+#define OIDC_CHANGE(Name, name) OIDC(Name, name), CHANGES
 
 static const struct operation operations[] = {
-    CREATION(CreateUser, create_user),
-    CREATION(CreateGroup, create_group),
-    CREATION(CreateRole, create_role),
-    CHANGE(UpdateUser, update_user),
-    CHANGE(UpdateGroup, update_group),
-    CHANGE(UpdateRole, update_role),
-    CHANGE(UpdateRoleDescription, update_role_description),
-    CREATION(UpdateAssumeRolePolicy, update_assume_role_policy),
-    CHANGE(DeleteUser, delete_user),
-    CHANGE(DeleteGroup, delete_group),
-    CHANGE(DeleteRole, delete_role),
-    CREATION(TagUser, tag_user),
-    CREATION(TagRole, tag_role),
-    CHANGE(UntagUser, untag_user),
-    CHANGE(UntagRole, untag_role),
-    CREATION(CreateServiceLinkedRole, create_service_linked_role),
-    CHANGE(DeleteServiceLinkedRole, delete_service_linked_role),
-    CREATION(AddUserToGroup, add_user_to_group),
-    CHANGE(RemoveUserFromGroup, remove_user_from_group),
-    {OPERATION(CreateAccessKey, create_access_key), render_managed, .kind = OPERATION_CHANGES,
-     .grows = true, .build = build_change_identity, .prepare = prepare_user_key},
-    CHANGE(UpdateAccessKey, update_access_key),
-    CHANGE(DeleteAccessKey, delete_access_key),
-    CREATION(PutUserPolicy, put_user_policy),
-    CREATION(PutGroupPolicy, put_group_policy),
-    CREATION(PutRolePolicy, put_role_policy),
-    CHANGE(DeleteUserPolicy, delete_user_policy),
-    CHANGE(DeleteGroupPolicy, delete_group_policy),
-    CHANGE(DeleteRolePolicy, delete_role_policy),
-    CREATION(AttachUserPolicy, attach_user_policy),
-    CREATION(AttachGroupPolicy, attach_group_policy),
-    CREATION(AttachRolePolicy, attach_role_policy),
-    CHANGE(DetachUserPolicy, detach_user_policy),
-    CHANGE(DetachGroupPolicy, detach_group_policy),
-    CHANGE(DetachRolePolicy, detach_role_policy),
-    CREATION(PutUserPermissionsBoundary, put_user_permissions_boundary),
-    CREATION(PutRolePermissionsBoundary, put_role_permissions_boundary),
-    CHANGE(DeleteUserPermissionsBoundary, delete_user_permissions_boundary),
-    CHANGE(DeleteRolePermissionsBoundary, delete_role_permissions_boundary),
-    CREATION(CreatePolicy, create_policy),
-    CHANGE(DeletePolicy, delete_policy),
-    CREATION(CreatePolicyVersion, create_policy_version),
-    CHANGE(DeletePolicyVersion, delete_policy_version),
-    CHANGE(SetDefaultPolicyVersion, set_default_policy_version),
-    CREATION(TagPolicy, tag_policy),
-    CHANGE(UntagPolicy, untag_policy),
+    {CREATION(CreateUser, create_user)},
+    {CREATION(CreateGroup, create_group)},
+    {CREATION(CreateRole, create_role)},
+    {CHANGE(UpdateUser, update_user)},
+    {CHANGE(UpdateGroup, update_group)},
+    {CHANGE(UpdateRole, update_role)},
+    {CHANGE(UpdateRoleDescription, update_role_description)},
+    {CREATION(UpdateAssumeRolePolicy, update_assume_role_policy)},
+    {CHANGE(DeleteUser, delete_user)},
+    {CHANGE(DeleteGroup, delete_group)},
+    {CHANGE(DeleteRole, delete_role)},
+    {CREATION(TagUser, tag_user)},
+    {CREATION(TagRole, tag_role)},
+    {CHANGE(UntagUser, untag_user)},
+    {CHANGE(UntagRole, untag_role)},
+    {CREATION(CreateServiceLinkedRole, create_service_linked_role)},
+    {CHANGE(DeleteServiceLinkedRole, delete_service_linked_role)},
+    {CREATION(AddUserToGroup, add_user_to_group)},
+    {CHANGE(RemoveUserFromGroup, remove_user_from_group)},
+    {CREATION(CreateAccessKey, create_access_key), .prepare = prepare_user_key},
+    {CHANGE(UpdateAccessKey, update_access_key)},
+    {CHANGE(DeleteAccessKey, delete_access_key)},
+    {CREATION(PutUserPolicy, put_user_policy)},
+    {CREATION(PutGroupPolicy, put_group_policy)},
+    {CREATION(PutRolePolicy, put_role_policy)},
+    {CHANGE(DeleteUserPolicy, delete_user_policy)},
+    {CHANGE(DeleteGroupPolicy, delete_group_policy)},
+    {CHANGE(DeleteRolePolicy, delete_role_policy)},
+    {CREATION(AttachUserPolicy, attach_user_policy)},
+    {CREATION(AttachGroupPolicy, attach_group_policy)},
+    {CREATION(AttachRolePolicy, attach_role_policy)},
+    {CHANGE(DetachUserPolicy, detach_user_policy)},
+    {CHANGE(DetachGroupPolicy, detach_group_policy)},
+    {CHANGE(DetachRolePolicy, detach_role_policy)},
+    {CREATION(PutUserPermissionsBoundary, put_user_permissions_boundary)},
+    {CREATION(PutRolePermissionsBoundary, put_role_permissions_boundary)},
+    {CHANGE(DeleteUserPermissionsBoundary, delete_user_permissions_boundary)},
+    {CHANGE(DeleteRolePermissionsBoundary, delete_role_permissions_boundary)},
+    {CREATION(CreatePolicy, create_policy)},
+    {CHANGE(DeletePolicy, delete_policy)},
+    {CREATION(CreatePolicyVersion, create_policy_version)},
+    {CHANGE(DeletePolicyVersion, delete_policy_version)},
+    {CHANGE(SetDefaultPolicyVersion, set_default_policy_version)},
+    {CREATION(TagPolicy, tag_policy)},
+    {CHANGE(UntagPolicy, untag_policy)},
     {OIDC_CHANGE(CreateOpenIDConnectProvider, create_open_id_connect_provider), .grows = true},
     {OIDC_CHANGE(DeleteOpenIDConnectProvider, delete_open_id_connect_provider)},
     {OIDC_CHANGE(AddClientIDToOpenIDConnectProvider, add_client_id_to_open_id_connect_provider),
@@ -100,53 +81,53 @@ static const struct operation operations[] = {
      .render = render_oidc_providers},
     {OIDC(ListOpenIDConnectProviderTags, list_open_id_connect_provider_tags),
      .render = render_oidc_provider_tags},
-    READ(GetUser, get_user, render_get_user),
-    READ(GetGroup, get_group, render_get_group),
-    READ(GetRole, get_role, render_get_role),
-    READ(ListUsers, list_users, render_list_users),
-    READ(ListGroups, list_groups, render_list_groups),
-    READ(ListGroupsForUser, list_groups_for_user, render_list_groups_for_user),
-    READ(ListRoles, list_roles, render_list_roles),
-    READ(ListUserTags, list_user_tags, render_identity_tags),
-    READ(ListRoleTags, list_role_tags, render_identity_tags),
-    READ(ListAccessKeys, list_access_keys, render_list_user_keys),
-    READ(GetAccessKeyLastUsed, get_access_key_last_used, render_key_last_used),
-    READ(GetUserPolicy, get_user_policy, render_inline_policy),
-    READ(GetGroupPolicy, get_group_policy, render_inline_policy),
-    READ(GetRolePolicy, get_role_policy, render_inline_policy),
-    READ(ListUserPolicies, list_user_policies, render_inline_policies),
-    READ(ListGroupPolicies, list_group_policies, render_inline_policies),
-    READ(ListRolePolicies, list_role_policies, render_inline_policies),
-    READ(ListAttachedUserPolicies, list_attached_user_policies, render_attached_policies),
-    READ(ListAttachedGroupPolicies, list_attached_group_policies, render_attached_policies),
-    READ(ListAttachedRolePolicies, list_attached_role_policies, render_attached_policies),
-    READ(GetPolicy, get_policy, render_get_policy),
-    READ(ListPolicies, list_policies, render_list_policies),
-    READ(GetPolicyVersion, get_policy_version, render_policy_version),
-    READ(ListPolicyVersions, list_policy_versions, render_policy_versions),
-    READ(ListEntitiesForPolicy, list_entities_for_policy, render_policy_entities),
-    READ(ListPolicyTags, list_policy_tags, render_policy_tags),
-    READ(ListInstanceProfilesForRole, list_instance_profiles_for_role, render_list_profiles),
-    READ(ListInstanceProfiles, list_instance_profiles, render_list_profiles),
-    READ(GetInstanceProfile, get_instance_profile, render_get_profile),
-    READ(ListInstanceProfileTags, list_instance_profile_tags, render_profile_tags),
-    CREATION(CreateInstanceProfile, create_instance_profile),
-    CHANGE(DeleteInstanceProfile, delete_instance_profile),
-    CHANGE(AddRoleToInstanceProfile, add_role_to_instance_profile),
-    CHANGE(RemoveRoleFromInstanceProfile, remove_role_from_instance_profile),
-    CREATION(TagInstanceProfile, tag_instance_profile),
-    CHANGE(UntagInstanceProfile, untag_instance_profile),
-    READ(ListMFADevices, list_mfa_devices, render_none),
-    READ(ListVirtualMFADevices, list_virtual_mfa_devices, render_none),
-    READ(ListSigningCertificates, list_signing_certificates, render_none),
-    READ(ListSSHPublicKeys, list_ssh_public_keys, render_none),
-    READ(ListServiceSpecificCredentials, list_service_specific_credentials, render_none),
-    READ(GetLoginProfile, get_login_profile, render_no_login),
-    READ(DeleteLoginProfile, delete_login_profile, render_no_login),
-    SIMULATION(SimulatePrincipalPolicy, simulate_principal_policy),
-    SIMULATION(SimulateCustomPolicy, simulate_custom_policy),
-    READ(GetServiceLinkedRoleDeletionStatus, get_service_linked_role_deletion_status,
-         render_linked_role_status),
+    {READ(GetUser, get_user, render_get_user)},
+    {READ(GetGroup, get_group, render_get_group)},
+    {READ(GetRole, get_role, render_get_role)},
+    {READ(ListUsers, list_users, render_list_users)},
+    {READ(ListGroups, list_groups, render_list_groups)},
+    {READ(ListGroupsForUser, list_groups_for_user, render_list_groups_for_user)},
+    {READ(ListRoles, list_roles, render_list_roles)},
+    {READ(ListUserTags, list_user_tags, render_identity_tags)},
+    {READ(ListRoleTags, list_role_tags, render_identity_tags)},
+    {READ(ListAccessKeys, list_access_keys, render_list_user_keys)},
+    {READ(GetAccessKeyLastUsed, get_access_key_last_used, render_key_last_used)},
+    {READ(GetUserPolicy, get_user_policy, render_inline_policy)},
+    {READ(GetGroupPolicy, get_group_policy, render_inline_policy)},
+    {READ(GetRolePolicy, get_role_policy, render_inline_policy)},
+    {READ(ListUserPolicies, list_user_policies, render_inline_policies)},
+    {READ(ListGroupPolicies, list_group_policies, render_inline_policies)},
+    {READ(ListRolePolicies, list_role_policies, render_inline_policies)},
+    {READ(ListAttachedUserPolicies, list_attached_user_policies, render_attached_policies)},
+    {READ(ListAttachedGroupPolicies, list_attached_group_policies, render_attached_policies)},
+    {READ(ListAttachedRolePolicies, list_attached_role_policies, render_attached_policies)},
+    {READ(GetPolicy, get_policy, render_get_policy)},
+    {READ(ListPolicies, list_policies, render_list_policies)},
+    {READ(GetPolicyVersion, get_policy_version, render_policy_version)},
+    {READ(ListPolicyVersions, list_policy_versions, render_policy_versions)},
+    {READ(ListEntitiesForPolicy, list_entities_for_policy, render_policy_entities)},
+    {READ(ListPolicyTags, list_policy_tags, render_policy_tags)},
+    {READ(ListInstanceProfilesForRole, list_instance_profiles_for_role, render_list_profiles)},
+    {READ(ListInstanceProfiles, list_instance_profiles, render_list_profiles)},
+    {READ(GetInstanceProfile, get_instance_profile, render_get_profile)},
+    {READ(ListInstanceProfileTags, list_instance_profile_tags, render_profile_tags)},
+    {CREATION(CreateInstanceProfile, create_instance_profile)},
+    {CHANGE(DeleteInstanceProfile, delete_instance_profile)},
+    {CHANGE(AddRoleToInstanceProfile, add_role_to_instance_profile)},
+    {CHANGE(RemoveRoleFromInstanceProfile, remove_role_from_instance_profile)},
+    {CREATION(TagInstanceProfile, tag_instance_profile)},
+    {CHANGE(UntagInstanceProfile, untag_instance_profile)},
+    {READ(ListMFADevices, list_mfa_devices, render_none)},
+    {READ(ListVirtualMFADevices, list_virtual_mfa_devices, render_none)},
+    {READ(ListSigningCertificates, list_signing_certificates, render_none)},
+    {READ(ListSSHPublicKeys, list_ssh_public_keys, render_none)},
+    {READ(ListServiceSpecificCredentials, list_service_specific_credentials, render_none)},
+    {READ(GetLoginProfile, get_login_profile, render_no_login)},
+    {READ(DeleteLoginProfile, delete_login_profile, render_no_login)},
+    {SIMULATION(SimulatePrincipalPolicy, simulate_principal_policy)},
+    {SIMULATION(SimulateCustomPolicy, simulate_custom_policy)},
+    {READ(GetServiceLinkedRoleDeletionStatus, get_service_linked_role_deletion_status,
+          render_linked_role_status)},
 };
 
 static const struct error_row errors[] = {
@@ -156,12 +137,7 @@ static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED, "LimitExceeded"},
     {NULL, COMMAND__ERROR_CODE__ERROR_UNMODIFIABLE_ENTITY, "UnmodifiableEntity"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "ValidationException"},
-    {NULL, COMMAND__ERROR_CODE__ERROR_MISSING_AUTHENTICATION_TOKEN, "MissingAuthenticationToken"},
-    {NULL, COMMAND__ERROR_CODE__ERROR_INCOMPLETE_SIGNATURE, "IncompleteSignature"},
-    {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_SIGNATURE, "SignatureDoesNotMatch"},
-    {NULL, COMMAND__ERROR_CODE__ERROR_UNRECOGNIZED_CLIENT, "InvalidClientTokenId"},
-    {NULL, COMMAND__ERROR_CODE__ERROR_EXPIRED_TOKEN, "ExpiredToken"},
-    {NULL, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED, "AccessDenied"},
+    QUERY_AUTHENTICATION_ERRORS,
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "ServiceFailure"},
 };
 

@@ -75,55 +75,56 @@ static void check_documents(struct check *check, const char *member, char *const
     }
 }
 
-static void check_actions(struct check *check, const struct input *input)
+static bool is_action(const char *text)
 {
-    if (input->action_count == 0)
-        check_input(check, "ActionNames is missing.");
-    for (size_t i = 0; i < input->action_count; i++)
-        if (!strchr(input->actions[i], ':') || strpbrk(input->actions[i], "*?") ||
-            strlen(input->actions[i]) > ACTION_CHARS)
-            check_input(check,
-                        "ActionNames has '" QUOTED "', which is not an action such as ecs:RunTask.",
-                        input->actions[i]);
+    return strchr(text, ':') && !strpbrk(text, "*?") && strlen(text) <= ACTION_CHARS;
 }
 
-static void check_principals(struct check *check, const void *request, const struct input *input)
+static void check_principals(struct check *check, const void *request)
 {
     const ProtobufCMessage *message = request;
+    struct input input = input_of(request);
     struct iam_arn parts;
-    bool is_user = iam_arn_parse(input->source, "user", &parts);
+    bool is_user = iam_arn_parse(input.source, "user", &parts);
 
     if (message->descriptor == &iam__simulate_principal_policy_request__descriptor && !is_user &&
-        !iam_arn_parse(input->source, "group", &parts) &&
-        !iam_arn_parse(input->source, "role", &parts))
+        !iam_arn_parse(input.source, "group", &parts) &&
+        !iam_arn_parse(input.source, "role", &parts))
         check_input(check, "PolicySourceArn must be the ARN of a user, group or role.");
-    if (input->caller && !iam_arn_parse(input->caller, "user", &parts))
+    if (input.caller && !iam_arn_parse(input.caller, "user", &parts))
         check_input(check, "CallerArn must be the ARN of a user.");
-    if (input->resource_policy && !input->caller && !is_user)
+    if (input.resource_policy && !input.caller && !is_user)
         check_input(check, "ResourcePolicy needs a CallerArn.");
 }
 
-void validate_simulation(struct check *check, const void *request)
+static void check_policies(struct check *check, const void *request)
 {
     struct input input = input_of(request);
     char *resource_policy = (char *)(uintptr_t)input.resource_policy;
 
-    check_principals(check, request, &input);
-    check_actions(check, &input);
-    if (!input.source && input.document_count == 0)
-        check_input(check, "PolicyInputList is missing.");
-    if (input.boundary_count > 1)
-        check_input(check, "PermissionsBoundaryPolicyInputList must have at most one policy.");
     check_documents(check, "PolicyInputList", input.documents, input.document_count,
                     POLICY_IDENTITY);
     check_documents(check, "PermissionsBoundaryPolicyInputList", input.boundaries,
                     input.boundary_count, POLICY_IDENTITY);
     check_documents(check, "ResourcePolicy", &resource_policy, resource_policy != NULL,
                     POLICY_RESOURCE);
-    for (size_t i = 0; i < input.key_count; i++)
-        if (!input.keys[i]->context_key_name)
-            check_input(check, "Each of ContextEntries must have a ContextKeyName.");
 }
+
+#define INPUT .code = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT
+
+const struct field_rule simulation_rules[] = {
+    {.check = check_principals},
+    {"action_names", INPUT, .missing = "ActionNames is missing.", .valid = is_action,
+     .error = "ActionNames has '{value}', which is not an action such as ecs:RunTask."},
+    {"policy_input_list", .only = "SimulateCustomPolicy", INPUT, .missing = "{name} is missing."},
+    {"permissions_boundary_policy_input_list", INPUT, .max = 1,
+     .error = "{name} must have at most one policy."},
+    {.check = check_policies},
+    {"context_entries",
+     .rules = RULES({"context_key_name", INPUT, .present = true,
+                     .error = "Each of ContextEntries must have a ContextKeyName."})},
+    {0},
+};
 
 /* ---- the policies */
 

@@ -1,16 +1,10 @@
-/* Validates AWS Identity and Access Management requests (iam.proto). A member name has the same
- * format in every request, so one walk over the members validates any of them. */
-#include <ctype.h>
+/* Validates AWS Identity and Access Management requests (iam.proto). */
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
-#include "proto/codec/json_name.h"
-#include "proto/codec/message.h"
-#include "proto/codec/problem.h"
 #include "proto/iam.pb-c.h"
 #include "proto/limits/ecs.h"
 #include "server/api/iam/api.h"
@@ -23,37 +17,7 @@
 #include "server/policy/managed.h"
 #include "server/policy/policy.h"
 
-#define check_valid(check, ...)                                                                    \
-    check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
-
-/* A string member. */
-struct member {
-    const char *name; /* As clients write it, such as "UserName". */
-    const char *text; /* Never NULL. */
-    const ProtobufCMessage *request;
-    size_t max_chars; /* Maximum length. */
-};
-
-typedef void check_member(struct check *check, const struct member *member);
-
-/* ---- names and paths */
-
-static void check_length_of(struct check *check, const struct member *member)
-{
-    if (!*member->text || strlen(member->text) > member->max_chars)
-        check_valid(check, "%s must have 1 to %zu characters.", member->name, member->max_chars);
-}
-
-static void check_iam_name(struct check *check, const struct member *member)
-{
-    check_length_of(check, member);
-    for (const char *at = member->text; *at; at++)
-        if (!isalnum((unsigned char)*at) && !strchr("_+=,.@-", *at))
-            check_valid(check,
-                        "The specified value for %s is invalid: '" QUOTED "'. It must contain only "
-                        "alphanumeric characters and/or the following: +=,.@_-",
-                        member->name, member->text);
-}
+/* ---- paths */
 
 static bool is_printable(const char *text)
 {
@@ -63,70 +27,60 @@ static bool is_printable(const char *text)
     return true;
 }
 
-static void check_path(struct check *check, const struct member *member)
+static bool is_path_prefix(const char *text)
 {
-    size_t len = strlen(member->text);
-
-    check_length_of(check, member);
-    if (len == 0 || member->text[0] != '/' || member->text[len - 1] != '/' ||
-        !is_printable(member->text))
-        check_valid(check,
-                    "The specified value for %s is invalid: '" QUOTED "'. It must begin and end "
-                    "with / and contain only alphanumeric characters and punctuation.",
-                    member->name, member->text);
-    if (text_starts_with(member->text, LINKED_ROLE_PATH))
-        check_valid(check,
-                    "The path " LINKED_ROLE_PATH " is reserved for CreateServiceLinkedRole.");
+    return *text == '/' && is_printable(text);
 }
 
-static void check_path_prefix(struct check *check, const struct member *member)
+static bool is_path(const char *text)
 {
-    check_length_of(check, member);
-    if (member->text[0] != '/' || !is_printable(member->text))
-        check_valid(check, "%s must begin with / and contain no spaces: '" QUOTED "'.",
-                    member->name, member->text);
+    return is_path_prefix(text) && text_ends_with(text, "/");
+}
+
+static void check_not_reserved(struct check *check, const char *path)
+{
+    if (path && text_starts_with(path, LINKED_ROLE_PATH))
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                     "The path " LINKED_ROLE_PATH " is reserved for CreateServiceLinkedRole.");
 }
 
 /* ---- policies */
 
 /* Accept an account's policy, or an AWS-managed policy that Cais has. */
-static void check_policy_arn(struct check *check, const struct member *member)
+static void check_policy_arn(struct check *check, const char *text)
 {
     struct iam_arn parts;
 
-    check_length_of(check, member);
-    if (!iam_arn_parse(member->text, "policy", &parts)) {
+    if (!iam_arn_parse(text, "policy", &parts)) {
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
                      "ARN " QUOTED
                      " is not valid: a policy ARN must be arn:aws:iam::ACCOUNT:policy/NAME.",
-                     member->text);
-    } else if (is_aws_policy(member->text) && !managed_policy_find(member->text)) {
+                     text);
+    } else if (is_aws_policy(text) && !managed_policy_find(text)) {
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                      "Policy %.200s does not exist or is not attachable. `aws iam list-policies "
                      "--scope AWS` lists those that Cais has.",
-                     member->text);
+                     text);
     }
 }
 
-static void check_version_id(struct check *check, const struct member *member)
+static bool is_version(const char *text)
 {
-    if (version_number(member->text) == 0)
-        check_valid(check, "%s '" QUOTED "' is not valid: versions are v1, v2 and so on.",
-                    member->name, member->text);
+    return version_number(text) != 0;
 }
 
-static void check_document_of(struct check *check, const struct member *member,
-                              enum policy_kind kind)
+static void check_document(struct check *check, const char *member, const char *text,
+                           enum policy_kind kind, size_t max_chars)
 {
     scope(policy_free) struct policy *policy = NULL;
     scope(text_free) char *error = NULL;
 
-    if (policy_parse(text_bytes(member->text), kind, &policy, &error) != 0)
+    if (policy_parse(text_bytes(text), kind, &policy, &error) != 0)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "%s", error);
-    else if (policy_chars(policy) > member->max_chars)
+    else if (policy_chars(policy) > max_chars)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
-                     "Cannot exceed quota for %s: %zu characters, excluding whitespace.",
-                     member->name, member->max_chars);
+                     "Cannot exceed quota for %s: %zu characters, excluding whitespace.", member,
+                     max_chars);
 }
 
 /* Iterate over a policy member that is either a single value or an array. Return NULL past the
@@ -179,13 +133,13 @@ static void check_shared_issuer(struct check *check, const json_t *statement)
 }
 
 /* Actions are checked here rather than in the parser, which must also accept stored policies. */
-static void check_trust(struct check *check, const struct member *member)
+static void check_trust(struct check *check, const char *member, const char *text)
 {
     const json_t *statement, *action;
     json_t *document;
 
-    check_document_of(check, member, POLICY_TRUST);
-    document = check->problem ? NULL : json_loads(member->text, 0, NULL);
+    check_document(check, member, text, POLICY_TRUST, QUOTA_TRUST_CHARS);
+    document = check->problem ? NULL : json_loads(text, 0, NULL);
     for (size_t i = 0; (statement = item_of(json_object_get(document, "Statement"), i)); i++) {
         check_shared_issuer(check, statement);
         for (size_t j = 0; (action = item_of(json_object_get(statement, "Action"), j)); j++)
@@ -194,214 +148,121 @@ static void check_trust(struct check *check, const struct member *member)
     json_decref(document);
 }
 
-static void check_document(struct check *check, const struct member *member)
+static void check_new_trust(struct check *check, const char *text)
 {
-    const ProtobufCMessageDescriptor *type = member->request->descriptor;
-    struct member sized = *member;
+    check_trust(check, "AssumeRolePolicyDocument", text);
+}
 
-    if (type == &iam__update_assume_role_policy_request__descriptor) {
-        sized.max_chars = QUOTA_TRUST_CHARS;
-        check_trust(check, &sized);
-        return;
-    }
-    if (type != &iam__create_policy_request__descriptor &&
-        type != &iam__create_policy_version_request__descriptor)
-        sized.max_chars = inline_quota(iam_subject(member->request).kind);
-    check_document_of(check, &sized, POLICY_IDENTITY);
+static void check_updated_trust(struct check *check, const char *text)
+{
+    check_trust(check, "PolicyDocument", text);
+}
+
+static void check_permissions_policy(struct check *check, const char *text)
+{
+    struct iam_subject holder = iam_subject(check->request);
+
+    check_document(check, "PolicyDocument", text, POLICY_IDENTITY,
+                   holder.name ? inline_quota(holder.kind) : QUOTA_POLICY_CHARS);
 }
 
 /* ---- other members */
 
-static void check_any(struct check *check, const struct member *member)
-{
-    size_t count = 0;
-
-    for (const char *at = member->text; *at; at++)
-        count += (*at & 0xc0) != 0x80;
-    if (count > member->max_chars)
-        check_valid(check, "%s must have at most %zu characters.", member->name, member->max_chars);
-}
-
-static void check_one_of(struct check *check, const struct member *member,
-                         const char *const *choices)
-{
-    if (!text_in_list(member->text, choices))
-        check_valid(check, "%s cannot have the value '" QUOTED "'.", member->name, member->text);
-}
-
-static void check_status(struct check *check, const struct member *member)
-{
-    check_one_of(check, member, CHOICES("Active", "Inactive"));
-}
-
-static void check_scope(struct check *check, const struct member *member)
-{
-    check_one_of(check, member, CHOICES("All", "AWS", "Local"));
-}
-
-static void check_usage(struct check *check, const struct member *member)
-{
-    check_one_of(check, member, CHOICES("PermissionsPolicy", "PermissionsBoundary"));
-}
-
-static void check_entity(struct check *check, const struct member *member)
-{
-    check_one_of(check, member,
-                 CHOICES("User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy"));
-}
-
-static void check_assignment(struct check *check, const struct member *member)
-{
-    check_one_of(check, member, CHOICES("Assigned", "Unassigned", "Any"));
-}
-
-static void check_service_name(struct check *check, const struct member *member)
+static void check_service_name(struct check *check, const char *text)
 {
     scope(buffer_fini) struct buffer known = {0};
 
     for (size_t i = 0; linked_role_service(i); i++)
         buffer_append_format(&known, "%s%s", i > 0 ? ", " : "", linked_role_service(i));
-    if (!linked_role_of(member->text))
+    if (!linked_role_of(text))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "Cais has no service-linked role for '" QUOTED "', only for %s.", member->text,
+                     "Cais has no service-linked role for '" QUOTED "', only for %s.", text,
                      buffer_text(&known));
 }
 
-/* ---- whole requests */
-
-static const struct {
-    const char *member;
-    check_member *check;
-    size_t max_chars;
-    bool is_optional;
-} formats[] = {
-    {"user_name", check_iam_name, 64, false},
-    {"group_name", check_iam_name, 128, false},
-    {"role_name", check_iam_name, 64, false},
-    {"policy_name", check_iam_name, 128, false},
-    {"instance_profile_name", check_iam_name, 128, false},
-    {"new_user_name", check_iam_name, 64, true},
-    {"new_group_name", check_iam_name, 128, true},
-    {"path", check_path, 512, true},
-    {"new_path", check_path, 512, true},
-    {"path_prefix", check_path_prefix, 512, true},
-    {"policy_arn", check_policy_arn, IAM_ARN_CHARS, false},
-    {"permissions_boundary", check_policy_arn, IAM_ARN_CHARS, false},
-    {"policy_document", check_document, QUOTA_POLICY_CHARS, false},
-    {"assume_role_policy_document", check_trust, QUOTA_TRUST_CHARS, false},
-    {"version_id", check_version_id, 0, false},
-    {"description", check_any, 1000, true},
-    {"access_key_id", check_iam_name, 128, false},
-    {"status", check_status, 0, false},
-    {"scope", check_scope, 0, true},
-    {"policy_usage_filter", check_usage, 0, true},
-    {"entity_filter", check_entity, 0, true},
-    {"assignment_status", check_assignment, 0, true},
-    {"service_name", check_any, 200, true},
-    {"aws_service_name", check_service_name, 0, false},
-    {"deletion_task_id", check_any, 1000, false},
-    {"marker", check_any, 1000, true},
-};
-
-/* Return whether a normally required member is optional in this request type: the user name of
- * requests that default to the caller, and the boundary of a new user or role. */
-static bool is_optional(const ProtobufCMessageDescriptor *type, const char *member)
-{
-    static const ProtobufCMessageDescriptor *const types[] = {
-        &iam__create_user_request__descriptor,
-        &iam__create_role_request__descriptor,
-        &iam__get_user_request__descriptor,
-        &iam__create_access_key_request__descriptor,
-        &iam__update_access_key_request__descriptor,
-        &iam__delete_access_key_request__descriptor,
-        &iam__list_access_keys_request__descriptor,
-        &iam__list_mfa_devices_request__descriptor,
-        &iam__list_signing_certificates_request__descriptor,
-        &iam__list_ssh_public_keys_request__descriptor,
-        &iam__list_service_specific_credentials_request__descriptor,
-        &iam__get_login_profile_request__descriptor,
-        &iam__delete_login_profile_request__descriptor,
-    };
-
-    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
-        if (types[i] == type)
-            return strcmp(member, i < 2 ? "permissions_boundary" : "user_name") == 0;
-    return false;
-}
-
-static void check_text(struct check *check, const ProtobufCMessage *request,
-                       const ProtobufCFieldDescriptor *field)
-{
-    scope(buffer_fini) struct buffer name = {0};
-    struct member member = {.text = message_const_member(request, char *, field->offset),
-                            .request = request};
-    size_t at = 0;
-
-    while (at < sizeof formats / sizeof *formats && strcmp(formats[at].member, field->name) != 0)
-        at++;
-    if (at == sizeof formats / sizeof *formats)
-        return; /* The secret of a new key, which does not come from the client. */
-    json_name_append(request->descriptor, field->name, &name);
-    member.name = buffer_text(&name);
-    member.max_chars = formats[at].max_chars;
-    if (member.text)
-        formats[at].check(check, &member);
-    else if (!formats[at].is_optional && !is_optional(request->descriptor, field->name))
-        check_valid(check, "%s is missing.", member.name);
-}
-
-static void check_number(struct check *check, const ProtobufCMessage *request,
-                         const ProtobufCFieldDescriptor *field)
-{
-    bool has = message_const_member(request, protobuf_c_boolean, field->quantifier_offset);
-    int32_t value = message_const_member(request, int32_t, field->offset);
-
-    if (strcmp(field->name, "max_items") == 0)
-        check_range(check, "MaxItems", has, value, 1, IAM_PAGE_MAX);
-    else
-        check_range(check, "MaxSessionDuration", has, value, SESSION_MIN_S, SESSION_MAX_S);
-}
-
 /* Tag keys are case-insensitive for users and roles, and case-sensitive for policies. */
-static void check_iam_tags(struct check *check, const ProtobufCMessage *request)
+static void check_key_case(struct check *check, const void *earlier, const void *element)
 {
-    size_t count;
-    Secrets__Tag *const *tags = iam_tags(request, &count);
+    const Secrets__Tag *a = earlier, *b = element;
 
-    check_plain_tags(check, count, tags);
-    for (size_t i = 0; iam_subject(request).name && i < count && !check->problem; i++)
-        for (size_t other = 0; other < i; other++)
-            if (strcasecmp(tags[i]->key, tags[other]->key) == 0)
-                check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                             "Duplicate tag keys found. Please note that Tag keys are case "
-                             "insensitive.");
+    if (iam_subject(check->request).name && strcasecmp(a->key, b->key) == 0)
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+                     "Duplicate tag keys found. Please note that Tag keys are case insensitive.");
 }
 
-/* Check a request's tags or tag keys. */
-static void check_list(struct check *check, const ProtobufCMessage *request,
-                       const ProtobufCFieldDescriptor *field)
-{
-    size_t count = message_const_member(request, size_t, field->quantifier_offset);
+/* ---- the rows, in the order of the requests' fields */
 
-    if (field->type == PROTOBUF_C_TYPE_MESSAGE)
-        check_iam_tags(check, request);
-    else if (count == 0 || count > LIMIT_TAGS)
-        check_valid(check, "TagKeys must have 1 to %u items.", LIMIT_TAGS);
-}
+#define PRESENT       .present = true, .missing = "{name} is missing."
+#define LENGTH(chars) .min = 1, .max = (chars), .error = "{name} must have 1 to {max} characters."
+#define AT_MOST(chars)                                                                             \
+    .max = (chars), .in_chars = true, .error = "{name} must have at most {max} characters."
+#define INVALID "The specified value for {name} is invalid: '{value}'. It must "
+#define NAME                                                                                       \
+    .charset = ALPHANUMERIC "_+=,.@-",                                                             \
+    .error = INVALID "contain only alphanumeric characters and/or the following: +=,.@_-"
+#define PATH                                                                                       \
+    .valid = is_path, .text = check_not_reserved,                                                  \
+    .error =                                                                                       \
+        INVALID "begin and end with / and contain only alphanumeric characters and punctuation."
+#define POLICY_ARN LENGTH(IAM_ARN_CHARS), .optional = true, .text = check_policy_arn
+#define DEFAULT_TO_CALLER                                                                          \
+    "GetUser CreateAccessKey UpdateAccessKey DeleteAccessKey ListAccessKeys ListMFADevices "       \
+    "ListSigningCertificates ListSSHPublicKeys ListServiceSpecificCredentials GetLoginProfile "    \
+    "DeleteLoginProfile"
 
-void validate_iam(struct check *check, const void *message)
-{
-    const ProtobufCMessage *request = message;
-    const ProtobufCMessageDescriptor *type = request->descriptor;
+static const struct field_rule path_rules[] = {{"path", LENGTH(512)}, {"path", PATH}, {0}};
 
-    for (unsigned i = 0; i < type->n_fields && !check->problem; i++) {
-        const ProtobufCFieldDescriptor *field = &type->fields[i];
+const struct field_rule identity_rules[] = {
+    {.only = "CreateUser CreateGroup CreateRole", .rules = path_rules},
+    {"instance_profile_name", PRESENT, LENGTH(128)},
+    {"instance_profile_name", NAME},
+    {"group_name", PRESENT, LENGTH(128)},
+    {"group_name", NAME},
+    {"user_name", .except = DEFAULT_TO_CALLER, PRESENT},
+    {"user_name", LENGTH(64)},
+    {"user_name", NAME},
+    {"role_name", PRESENT, LENGTH(64)},
+    {"role_name", NAME},
+    {"policy_name", PRESENT, LENGTH(128)},
+    {"policy_name", NAME},
+    {.only = "CreatePolicy CreateInstanceProfile", .rules = path_rules},
+    {"new_path", LENGTH(512)},
+    {"new_path", PATH},
+    {"new_user_name", LENGTH(64)},
+    {"new_user_name", NAME},
+    {"new_group_name", LENGTH(128)},
+    {"new_group_name", NAME},
 
-        if (field->label == PROTOBUF_C_LABEL_REPEATED)
-            check_list(check, request, field);
-        else if (field->type == PROTOBUF_C_TYPE_STRING)
-            check_text(check, request, field);
-        else if (field->type == PROTOBUF_C_TYPE_INT32)
-            check_number(check, request, field);
-    }
-}
+    {"policy_arn", PRESENT, POLICY_ARN},
+    {"assume_role_policy_document", PRESENT, .text = check_new_trust},
+    {"policy_document", .only = "UpdateAssumeRolePolicy", PRESENT, .text = check_updated_trust},
+    {"policy_document", .except = "UpdateAssumeRolePolicy", PRESENT,
+     .text = check_permissions_policy},
+    {"version_id", PRESENT, .valid = is_version,
+     .error = "VersionId '{value}' is not valid: versions are v1, v2 and so on."},
+    {"aws_service_name", PRESENT, .text = check_service_name},
+    {"description", AT_MOST(1000)},
+    {"max_session_duration", .min = SESSION_MIN_S, .max = SESSION_MAX_S},
+    {"permissions_boundary", .except = "CreateUser CreateRole", PRESENT},
+    {"permissions_boundary", POLICY_ARN},
+    {"tags", .tags = true, .pair = check_key_case},
+    {"tag_keys", .required = true, .max = LIMIT_TAGS,
+     .error = "TagKeys must have 1 to {max} items."},
+    {"access_key_id", PRESENT, LENGTH(128)},
+    {"access_key_id", NAME},
+    {"status", PRESENT, .choices = CHOICES("Active", "Inactive")},
+    {"deletion_task_id", PRESENT, AT_MOST(1000)},
+
+    {"scope", .choices = CHOICES("All", "AWS", "Local")},
+    {"entity_filter",
+     .choices = CHOICES("User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy")},
+    {"path_prefix", LENGTH(512)},
+    {"path_prefix", .valid = is_path_prefix,
+     .error = "PathPrefix must begin with / and contain no spaces: '{value}'."},
+    {"policy_usage_filter", .choices = CHOICES("PermissionsPolicy", "PermissionsBoundary")},
+    {"assignment_status", .choices = CHOICES("Assigned", "Unassigned", "Any")},
+    {"service_name", AT_MOST(200)},
+    {"marker", AT_MOST(1000)},
+    {"max_items", .min = 1, .max = IAM_PAGE_MAX},
+    {0},
+};

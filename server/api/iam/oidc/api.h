@@ -5,6 +5,7 @@
 #pragma once
 
 #include "server/api/kit/resource.h"
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 /* Takes the account and the provider's name. */
@@ -20,7 +21,7 @@ extern const struct api_resource oidc_provider_kind; /* Finds by ARN. */
 /* Return the provider's name within an issuer's URL, or NULL if that is NULL or invalid. */
 const char *oidc_name_of_url(const char *url);
 
-validate_operation validate_oidc_provider;
+extern const struct field_rule oidc_provider_rules[];
 access_collector access_oidc_provider;
 
 int render_oidc_provider(struct render *render);

@@ -43,7 +43,7 @@ static void check_thumbprint(struct check *check, const char *thumbprint)
         check_parameter(check, "A thumbprint must have %d characters.", THUMBPRINT_CHARS);
 }
 
-static const struct field_rule rules[] = {
+const struct field_rule oidc_provider_rules[] = {
     {"url", .text = check_url},
     {"provider_arn", .required = true, .max = IAM_ARN_CHARS},
     {"client_id", .text = check_client_id},
@@ -54,10 +54,3 @@ static const struct field_rule rules[] = {
     {"max_items", .min = 1, .max = IAM_PAGE_MAX},
     {0},
 };
-
-void validate_oidc_provider(struct check *check, const void *message)
-{
-    const ProtobufCMessage *request = message;
-
-    check_rules(check, operation_of_request(request->descriptor), rules, request);
-}
