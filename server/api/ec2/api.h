@@ -9,17 +9,15 @@
 #pragma once
 
 #include "proto/ec2.pb-c.h"
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition ec2_api;
 
-/* Request validators (validate_check.h). */
-validate_operation validate_listing, validate_describe_addresses_attribute; /* In describe/. */
-validate_operation validate_change;                                         /* In change/. */
-validate_operation validate_describe_vpc_attribute;
-validate_operation validate_describe_vpc_endpoint_services, validate_describe_prefix_lists;
-validate_operation validate_describe_availability_zones, validate_describe_regions;
-validate_operation validate_describe_network_interfaces;
+#define BAD_ATTRIBUTE "Value ({value}) for parameter attribute is invalid."
+
+extern const struct field_rule ec2_rules[], ec2_listing_rules[], interface_rules[],
+    endpoint_service_rules[], prefix_list_rules[];
 
 /* Renderers: fill the response from the tables (render.h). */
 int render_listing(struct render *render);

@@ -8,11 +8,11 @@
 #define OPERATION(Name, name)                                                                      \
     &ec2_api, "ec2." #Name, &ec2__##name##_request__descriptor, &ec2__##name##_response__descriptor
 
-#define LISTING(Name, name)                                                                        \
-    OPERATION(Name, name), validate_listing, render_listing, .kind = OPERATION_READS
-#define CHANGE(Name, name, check, makes, adds)                                                     \
-    {OPERATION(Name, name),          validate_change, render_managed,                              \
-     .kind = OPERATION_CHANGES,      .grows = (adds), .build = build_change_network,               \
+#define READ(Name, name)    OPERATION(Name, name), .kind = OPERATION_READS
+#define LISTING(Name, name) READ(Name, name), .rules = ec2_listing_rules, .render = render_listing
+#define CHANGE(Name, name, table, makes, adds)                                                     \
+    {OPERATION(Name, name),          .rules = (table), .render = render_managed,                   \
+     .kind = OPERATION_CHANGES,      .grows = (adds),  .build = build_change_network,              \
      .access = access_network_change},
 
 static const struct operation operations[] = {
@@ -26,39 +26,32 @@ static const struct operation operations[] = {
     {LISTING(DescribeVpcEndpoints, describe_vpc_endpoints)},
     {LISTING(DescribeRouteTables, describe_route_tables)},
     {LISTING(DescribeLaunchTemplates, describe_launch_templates)},
-    {OPERATION(DescribeLaunchTemplateVersions, describe_launch_template_versions),
-     validate_describe_template_versions, render_describe_template_versions,
-     .kind = OPERATION_READS},
+    {READ(DescribeLaunchTemplateVersions, describe_launch_template_versions),
+     .rules = template_version_rules, .render = render_describe_template_versions},
     {LISTING(DescribeKeyPairs, describe_key_pairs)},
-    {OPERATION(DescribeImages, describe_images), validate_machine_images, render_machine_images,
-     .kind = OPERATION_READS},
+    {READ(DescribeImages, describe_images), .rules = machine_image_rules,
+     .render = render_machine_images},
     {LISTING(DescribeInstances, describe_instances)},
-    {OPERATION(DescribeInstanceAttribute, describe_instance_attribute),
-     validate_describe_instance_attribute, render_describe_instance_attribute,
-     .kind = OPERATION_READS, .access = access_network_change},
-    {OPERATION(DescribeInstanceTypes, describe_instance_types), validate_describe_instance_types,
-     render_describe_instance_types, .kind = OPERATION_READS},
+    {READ(DescribeInstanceAttribute, describe_instance_attribute), .rules = instance_rules,
+     .render = render_describe_instance_attribute, .access = access_network_change},
+    {READ(DescribeInstanceTypes, describe_instance_types), .rules = instance_rules,
+     .render = render_describe_instance_types},
     {LISTING(DescribeSecurityGroups, describe_security_groups)},
     {LISTING(DescribeSecurityGroupRules, describe_security_group_rules)},
     {LISTING(DescribeNetworkAcls, describe_network_acls)},
     {LISTING(DescribeTags, describe_tags)},
-    {OPERATION(DescribeAddressesAttribute, describe_addresses_attribute),
-     validate_describe_addresses_attribute, render_listing, .kind = OPERATION_READS},
-    {OPERATION(DescribeVpcAttribute, describe_vpc_attribute), validate_describe_vpc_attribute,
-     render_describe_vpc_attribute, .kind = OPERATION_READS, .access = access_network_change},
-    {OPERATION(DescribeAvailabilityZones, describe_availability_zones),
-     validate_describe_availability_zones, render_describe_availability_zones,
-     .kind = OPERATION_READS},
-    {OPERATION(DescribeVpcEndpointServices, describe_vpc_endpoint_services),
-     validate_describe_vpc_endpoint_services, render_describe_vpc_endpoint_services,
-     .kind = OPERATION_READS},
-    {OPERATION(DescribePrefixLists, describe_prefix_lists), validate_describe_prefix_lists,
-     render_describe_prefix_lists, .kind = OPERATION_READS},
-    {OPERATION(DescribeRegions, describe_regions), validate_describe_regions,
-     render_describe_regions, .kind = OPERATION_READS},
-    {OPERATION(DescribeNetworkInterfaces, describe_network_interfaces),
-     validate_describe_network_interfaces, render_describe_network_interfaces,
-     .kind = OPERATION_READS},
+    {LISTING(DescribeAddressesAttribute, describe_addresses_attribute)},
+    {READ(DescribeVpcAttribute, describe_vpc_attribute), .render = render_describe_vpc_attribute,
+     .access = access_network_change},
+    {READ(DescribeAvailabilityZones, describe_availability_zones),
+     .render = render_describe_availability_zones},
+    {READ(DescribeVpcEndpointServices, describe_vpc_endpoint_services),
+     .rules = endpoint_service_rules, .render = render_describe_vpc_endpoint_services},
+    {READ(DescribePrefixLists, describe_prefix_lists), .rules = prefix_list_rules,
+     .render = render_describe_prefix_lists},
+    {READ(DescribeRegions, describe_regions), .render = render_describe_regions},
+    {READ(DescribeNetworkInterfaces, describe_network_interfaces), .rules = interface_rules,
+     .render = render_describe_network_interfaces},
     NETWORK_CHANGES(CHANGE)};
 
 static const struct command_row commands[] = {
@@ -95,6 +88,7 @@ const struct api_definition ec2_api = {
     API_ROWS(commands, command_count),
     API_TABLES(&network_resource_table, &map_member_table, &map_peer_table, &map_change_table,
                &map_name_table, &map_virtual_table, &template_version_table),
+    .rules = ec2_rules,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
     .bad_token = "The token is invalid.",
     .check = check_resources,

@@ -1,33 +1,34 @@
-/* Validates EC2 requests (ec2.proto). */
-#include "proto/base/text.h"
+/* The rules for all EC2 requests (ec2.proto). Those of one resource are next to its operations. */
 #include "server/api/ec2/api.h"
+#include "server/api/ec2/change/change.h"
 
-enum { IDS_MAX = 1000 };
+enum { IDS_MAX = 1000, TOKEN_CHARS_MAX = 64 };
 
-void validate_describe_availability_zones(struct check *check, const void *message)
+static void check_token(struct check *check, const char *token)
 {
-    const Ec2__DescribeAvailabilityZonesRequest *request = message;
-
-    check_count(check, "ZoneNames", request->n_zone_name, IDS_MAX);
-    check_count(check, "ZoneIds", request->n_zone_id, IDS_MAX);
-    check_filters(check, &zone_filters, request->n_filter, request->filter);
+    check_client_token(check, token, TOKEN_CHARS_MAX);
 }
 
-void validate_describe_regions(struct check *check, const void *message)
+static void check_zone_filters(struct check *check, size_t count, const void *filters)
 {
-    const Ec2__DescribeRegionsRequest *request = message;
-
-    check_count(check, "RegionNames", request->n_region_name, IDS_MAX);
-    check_filters(check, &region_filters, request->n_filter, request->filter);
+    check_filters(check, &zone_filters, count, filters);
 }
 
-void validate_describe_vpc_attribute(struct check *check, const void *message)
+static void check_region_filters(struct check *check, size_t count, const void *filters)
 {
-    const Ec2__DescribeVpcAttributeRequest *request = message;
-    static const char *const known[] = {"enableDnsSupport", "enableDnsHostnames",
-                                        "enableNetworkAddressUsageMetrics", NULL};
-    const char *attribute = request->attribute ? request->attribute : "";
-
-    if (!text_in_list(attribute, known))
-        check_parameter(check, "Value (" QUOTED ") for parameter attribute is invalid.", attribute);
+    check_filters(check, &region_filters, count, filters);
 }
+
+const struct field_rule ec2_rules[] = {
+    {"client_token", .text = check_token},
+    {"tag_specification", .list = check_tag_specifications},
+    {"zone_name", .name = "ZoneNames", .max = IDS_MAX},
+    {"zone_id", .name = "ZoneIds", .max = IDS_MAX},
+    {"region_name", .name = "RegionNames", .max = IDS_MAX},
+    {"filter", .only = "DescribeAvailabilityZones", .list = check_zone_filters},
+    {"filter", .only = "DescribeRegions", .list = check_region_filters},
+    {"attribute", .only = "DescribeVpcAttribute", .required = true, .error = BAD_ATTRIBUTE,
+     .choices =
+         CHOICES("enableDnsSupport", "enableDnsHostnames", "enableNetworkAddressUsageMetrics")},
+    {0},
+};

@@ -55,19 +55,23 @@ static const struct filter_path filters[] = {
 
 static const struct listing_row row = {.filters = filters};
 
-void validate_describe_network_interfaces(struct check *check, const void *message)
+static void check_selection(struct check *check, const void *message)
 {
     const Ec2__DescribeNetworkInterfacesRequest *request = message;
 
-    check_range(check, "MaxResults", request->has_max_results, request->max_results, PAGE_MIN,
-                PAGE_MAX);
-    check_count(check, "NetworkInterfaceIds", request->n_network_interface_id, IDS_MAX);
     check_listing_filters(check, &row, request->n_filter, request->filter);
     if (request->n_network_interface_id > 0 && (request->has_max_results || request->next_token))
         check_named(
             check, "InvalidParameterCombination",
             "The parameter NetworkInterfaceIds cannot be used with MaxResults or NextToken");
 }
+
+const struct field_rule interface_rules[] = {
+    {"max_results", .min = PAGE_MIN, .max = PAGE_MAX},
+    {"network_interface_id", .name = "NetworkInterfaceIds", .max = IDS_MAX},
+    {.check = check_selection},
+    {0},
+};
 
 /* ---- views */
 

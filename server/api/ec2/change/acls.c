@@ -105,25 +105,19 @@ static void ports_of(const struct entry_params *params, const int32_t **out_from
     }
 }
 
-static void check_entry_key(struct check *check, const int32_t *number,
-                            const protobuf_c_boolean *egress)
-{
-    check_present(check, number != NULL, "RuleNumber");
-    check_present(check, egress != NULL, "Egress");
-    if (number)
-        check_range(check, "RuleNumber", true, *number, 1, RULE_NUMBER_MAX);
-}
-
-void check_entry(struct check *check, const void *message)
+static void check_entry_protocol(struct check *check, const void *message)
 {
     struct entry_params params = entry_params_of(message);
     const int32_t *from, *to;
 
-    check_entry_key(check, params.number, params.egress);
     ports_of(&params, &from, &to);
     check_protocol(check, params.protocol, from, to);
-    if (!params.action || (!same(params.action, "allow") && !same(params.action, "deny")))
-        check_parameter(check, "RuleAction must be allow or deny.");
+}
+
+static void check_entry_block(struct check *check, const void *message)
+{
+    struct entry_params params = entry_params_of(message);
+
     if (params.cidr_ipv4 && params.cidr_ipv6)
         check_named(check, "InvalidParameterCombination",
                     "Specify CidrBlock or Ipv6CidrBlock, but not both.");
@@ -133,12 +127,16 @@ void check_entry(struct check *check, const void *message)
         check_block(check, "CidrBlock", params.cidr_ipv4, false);
 }
 
-void check_delete_network_acl_entry(struct check *check, const void *message)
-{
-    const Ec2__DeleteNetworkAclEntryRequest *request = message;
-
-    check_entry_key(check, OPTIONAL(request, rule_number), OPTIONAL(request, egress));
-}
+const struct field_rule acl_entry_rules[] = {
+    {"rule_number", REQUIRED},
+    {"egress", REQUIRED, .present = true},
+    {"rule_number", .min = 1, .max = RULE_NUMBER_MAX},
+    {.except = "DeleteNetworkAclEntry", .check = check_entry_protocol},
+    {"rule_action", .required = true, .choices = CHOICES("allow", "deny"),
+     .error = "RuleAction must be allow or deny."},
+    {.except = "DeleteNetworkAclEntry", .check = check_entry_block},
+    {0},
+};
 
 static Vpc__Entry *entry_new(struct inventory *inventory, const struct entry_params *params)
 {

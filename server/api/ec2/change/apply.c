@@ -17,11 +17,10 @@ enum {
     /* Workers receive the layout in one message with the rest of the map. */
     LAYOUT_BYTES_MAX = 1 << 20,
     INVENTORY_BYTES_MAX = 4 << 20, /* Every request reads the whole inventory. */
-    TOKEN_CHARS_MAX = 64,
 };
 
-#define ROW(Name, name, check, makes, grows)                                                       \
-    {&ec2__##name##_request__descriptor, change_##name, check, makes},
+#define ROW(Name, name, rules, makes, grows)                                                       \
+    {&ec2__##name##_request__descriptor, change_##name, makes},
 static const struct change_row rows[] = {NETWORK_CHANGES(ROW)};
 
 const struct change_row *change_row_of(const ProtobufCMessage *request)
@@ -32,16 +31,6 @@ const struct change_row *change_row_of(const ProtobufCMessage *request)
         i++;
     must(i < sizeof rows / sizeof *rows);
     return &rows[i];
-}
-
-void validate_change(struct check *check, const void *request)
-{
-    const struct change_row *row = change_row_of(request);
-
-    check_client_token(check, access_text_in(request, "client_token"), TOKEN_CHARS_MAX);
-    check_tag_specifications(check, request, row->created_kind);
-    if (row->check)
-        row->check(check, request);
 }
 
 void build_change_network(Command__Command *out, const ProtobufCMessage *request, struct rng *rng)
@@ -193,8 +182,7 @@ static int run_change(struct ec2_change *c)
 
     /* Validate again: the operations assume a well-formed request, and data from the Raft log must
      * never trigger an assertion. */
-    validate_change(&c->check, c->request);
-    if (c->check.problem)
+    if (validate_request(c->request, &c->check.problem) != 0)
         return APPLY_REFUSED;
     r = apply_settings(c->a, &settings);
     if (r == 0)

@@ -8,22 +8,21 @@
 #include "proto/ec2.pb-c.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/records.h"
+#include "server/api/kit/rules.h"
 #include "server/api/state/apply_internal.h"
 
-/* One row per operation: its names, its validator (tags and client token are checked separately),
+/* One row per operation: its names, its rules (tags and client token are checked separately),
  * the kind of resource that it creates, and whether it may grow the state. */
 #define NETWORK_CHANGES(X)                                                                         \
-    X(CreateVpc, create_vpc, check_create_vpc, KIND_VPC, true)                                     \
+    X(CreateVpc, create_vpc, vpc_rules, KIND_VPC, true)                                            \
     X(DeleteVpc, delete_vpc, NULL, KIND_NONE, false)                                               \
-    X(ModifyVpcAttribute, modify_vpc_attribute, check_modify_vpc_attribute, KIND_NONE, false)      \
-    X(AssociateVpcCidrBlock, associate_vpc_cidr_block, check_associate_vpc_cidr_block, KIND_NONE,  \
-      false)                                                                                       \
+    X(ModifyVpcAttribute, modify_vpc_attribute, vpc_rules, KIND_NONE, false)                       \
+    X(AssociateVpcCidrBlock, associate_vpc_cidr_block, vpc_rules, KIND_NONE, false)                \
     X(DisassociateVpcCidrBlock, disassociate_vpc_cidr_block, NULL, KIND_NONE, false)               \
-    X(CreateSubnet, create_subnet, check_create_subnet, KIND_SUBNET, true)                         \
+    X(CreateSubnet, create_subnet, subnet_rules, KIND_SUBNET, true)                                \
     X(DeleteSubnet, delete_subnet, NULL, KIND_NONE, false)                                         \
     X(ModifySubnetAttribute, modify_subnet_attribute, NULL, KIND_NONE, false)                      \
-    X(AssociateSubnetCidrBlock, associate_subnet_cidr_block, check_associate_subnet_cidr_block,    \
-      KIND_NONE, false)                                                                            \
+    X(AssociateSubnetCidrBlock, associate_subnet_cidr_block, subnet_rules, KIND_NONE, false)       \
     X(DisassociateSubnetCidrBlock, disassociate_subnet_cidr_block, NULL, KIND_NONE, false)         \
     X(CreateInternetGateway, create_internet_gateway, NULL, KIND_INTERNET_GATEWAY, true)           \
     X(AttachInternetGateway, attach_internet_gateway, NULL, KIND_NONE, false)                      \
@@ -33,63 +32,59 @@
       KIND_EGRESS_GATEWAY, true)                                                                   \
     X(DeleteEgressOnlyInternetGateway, delete_egress_only_internet_gateway, NULL, KIND_NONE,       \
       false)                                                                                       \
-    X(CreateVpnGateway, create_vpn_gateway, check_create_vpn_gateway, KIND_VPN_GATEWAY, true)      \
+    X(CreateVpnGateway, create_vpn_gateway, vpn_gateway_rules, KIND_VPN_GATEWAY, true)             \
     X(AttachVpnGateway, attach_vpn_gateway, NULL, KIND_NONE, false)                                \
     X(DetachVpnGateway, detach_vpn_gateway, NULL, KIND_NONE, false)                                \
     X(DeleteVpnGateway, delete_vpn_gateway, NULL, KIND_NONE, false)                                \
-    X(AllocateAddress, allocate_address, check_allocate_address, KIND_ADDRESS, true)               \
+    X(AllocateAddress, allocate_address, nat_rules, KIND_ADDRESS, true)                            \
     X(ReleaseAddress, release_address, NULL, KIND_NONE, false)                                     \
     X(DisassociateAddress, disassociate_address, NULL, KIND_NONE, false)                           \
-    X(CreateNatGateway, create_nat_gateway, check_create_nat_gateway, KIND_NAT_GATEWAY, true)      \
+    X(CreateNatGateway, create_nat_gateway, nat_rules, KIND_NAT_GATEWAY, true)                     \
     X(DeleteNatGateway, delete_nat_gateway, NULL, KIND_NONE, false)                                \
-    X(CreateVpcEndpoint, create_vpc_endpoint, check_create_vpc_endpoint, KIND_ENDPOINT, true)      \
-    X(ModifyVpcEndpoint, modify_vpc_endpoint, check_modify_vpc_endpoint, KIND_NONE, true)          \
-    X(DeleteVpcEndpoints, delete_vpc_endpoints, check_delete_vpc_endpoints, KIND_NONE, false)      \
+    X(CreateVpcEndpoint, create_vpc_endpoint, vpc_endpoint_rules, KIND_ENDPOINT, true)             \
+    X(ModifyVpcEndpoint, modify_vpc_endpoint, vpc_endpoint_rules, KIND_NONE, true)                 \
+    X(DeleteVpcEndpoints, delete_vpc_endpoints, vpc_endpoint_rules, KIND_NONE, false)              \
     X(CreateRouteTable, create_route_table, NULL, KIND_ROUTE_TABLE, true)                          \
     X(DeleteRouteTable, delete_route_table, NULL, KIND_NONE, false)                                \
-    X(CreateRoute, create_route, check_route, KIND_NONE, true)                                     \
-    X(ReplaceRoute, replace_route, check_route, KIND_NONE, false)                                  \
-    X(DeleteRoute, delete_route, check_delete_route, KIND_NONE, false)                             \
+    X(CreateRoute, create_route, route_rules, KIND_NONE, true)                                     \
+    X(ReplaceRoute, replace_route, route_rules, KIND_NONE, false)                                  \
+    X(DeleteRoute, delete_route, route_rules, KIND_NONE, false)                                    \
     X(AssociateRouteTable, associate_route_table, NULL, KIND_NONE, false)                          \
     X(DisassociateRouteTable, disassociate_route_table, NULL, KIND_NONE, false)                    \
     X(ReplaceRouteTableAssociation, replace_route_table_association, NULL, KIND_NONE, false)       \
-    X(CreateSecurityGroup, create_security_group, check_create_security_group, KIND_GROUP, true)   \
+    X(CreateSecurityGroup, create_security_group, new_group_rules, KIND_GROUP, true)               \
     X(DeleteSecurityGroup, delete_security_group, NULL, KIND_NONE, false)                          \
-    X(AuthorizeSecurityGroupIngress, authorize_security_group_ingress, check_permissions,          \
+    X(AuthorizeSecurityGroupIngress, authorize_security_group_ingress, permission_rules,           \
       KIND_RULE, true)                                                                             \
-    X(AuthorizeSecurityGroupEgress, authorize_security_group_egress, check_permissions, KIND_RULE, \
+    X(AuthorizeSecurityGroupEgress, authorize_security_group_egress, permission_rules, KIND_RULE,  \
       true)                                                                                        \
-    X(RevokeSecurityGroupIngress, revoke_security_group_ingress, check_permissions, KIND_NONE,     \
+    X(RevokeSecurityGroupIngress, revoke_security_group_ingress, permission_rules, KIND_NONE,      \
       false)                                                                                       \
-    X(RevokeSecurityGroupEgress, revoke_security_group_egress, check_permissions, KIND_NONE,       \
-      false)                                                                                       \
-    X(ModifySecurityGroupRules, modify_security_group_rules, check_modify_security_group_rules,    \
-      KIND_NONE, false)                                                                            \
+    X(RevokeSecurityGroupEgress, revoke_security_group_egress, permission_rules, KIND_NONE, false) \
+    X(ModifySecurityGroupRules, modify_security_group_rules, permission_rules, KIND_NONE, false)   \
     X(UpdateSecurityGroupRuleDescriptionsIngress, update_security_group_rule_descriptions_ingress, \
-      check_permissions, KIND_NONE, false)                                                         \
+      permission_rules, KIND_NONE, false)                                                          \
     X(UpdateSecurityGroupRuleDescriptionsEgress, update_security_group_rule_descriptions_egress,   \
-      check_permissions, KIND_NONE, false)                                                         \
-    X(CreateLaunchTemplate, create_launch_template, check_create_launch_template,                  \
-      KIND_LAUNCH_TEMPLATE, true)                                                                  \
-    X(CreateLaunchTemplateVersion, create_launch_template_version, check_create_template_version,  \
+      permission_rules, KIND_NONE, false)                                                          \
+    X(CreateLaunchTemplate, create_launch_template, launch_template_rules, KIND_LAUNCH_TEMPLATE,   \
+      true)                                                                                        \
+    X(CreateLaunchTemplateVersion, create_launch_template_version, launch_template_rules,          \
       KIND_NONE, true)                                                                             \
     X(ModifyLaunchTemplate, modify_launch_template, NULL, KIND_NONE, false)                        \
     X(DeleteLaunchTemplate, delete_launch_template, NULL, KIND_NONE, false)                        \
-    X(ImportKeyPair, import_key_pair, check_import_key_pair, KIND_KEY_PAIR, true)                  \
+    X(ImportKeyPair, import_key_pair, key_pair_rules, KIND_KEY_PAIR, true)                         \
     X(DeleteKeyPair, delete_key_pair, NULL, KIND_NONE, false)                                      \
-    X(RunInstances, run_instances, check_run_instances, KIND_INSTANCE, true)                       \
-    X(ModifyInstanceAttribute, modify_instance_attribute, check_modify_instance_attribute,         \
-      KIND_NONE, false)                                                                            \
-    X(TerminateInstances, terminate_instances, check_terminate_instances, KIND_NONE, false)        \
+    X(RunInstances, run_instances, run_instances_rules, KIND_INSTANCE, true)                       \
+    X(ModifyInstanceAttribute, modify_instance_attribute, instance_rules, KIND_NONE, false)        \
+    X(TerminateInstances, terminate_instances, instance_rules, KIND_NONE, false)                   \
     X(CreateNetworkAcl, create_network_acl, NULL, KIND_ACL, true)                                  \
     X(DeleteNetworkAcl, delete_network_acl, NULL, KIND_NONE, false)                                \
-    X(CreateNetworkAclEntry, create_network_acl_entry, check_entry, KIND_NONE, true)               \
-    X(ReplaceNetworkAclEntry, replace_network_acl_entry, check_entry, KIND_NONE, false)            \
-    X(DeleteNetworkAclEntry, delete_network_acl_entry, check_delete_network_acl_entry, KIND_NONE,  \
-      false)                                                                                       \
+    X(CreateNetworkAclEntry, create_network_acl_entry, acl_entry_rules, KIND_NONE, true)           \
+    X(ReplaceNetworkAclEntry, replace_network_acl_entry, acl_entry_rules, KIND_NONE, false)        \
+    X(DeleteNetworkAclEntry, delete_network_acl_entry, acl_entry_rules, KIND_NONE, false)          \
     X(ReplaceNetworkAclAssociation, replace_network_acl_association, NULL, KIND_NONE, false)       \
-    X(CreateTags, create_tags, check_create_tags, KIND_NONE, true)                                 \
-    X(DeleteTags, delete_tags, check_delete_tags, KIND_NONE, false)
+    X(CreateTags, create_tags, tagging_rules, KIND_NONE, true)                                     \
+    X(DeleteTags, delete_tags, tagging_rules, KIND_NONE, false)
 
 struct ec2_change {
     struct apply *a;
@@ -110,14 +105,13 @@ struct ec2_change {
 /* Perform a validated request. Return 0, APPLY_REFUSED with a problem in c->check, or -errno. */
 typedef int change_handler(struct ec2_change *c, const void *request);
 
-#define DECLARE_CHANGER(Name, name, check, makes, grows) change_handler change_##name;
+#define DECLARE_CHANGER(Name, name, rules, makes, grows) change_handler change_##name;
 NETWORK_CHANGES(DECLARE_CHANGER)
 #undef DECLARE_CHANGER
 
 struct change_row {
     const ProtobufCMessageDescriptor *request;
     change_handler *change;
-    validate_operation *check; /* May be NULL. */
     enum kind created_kind;
 };
 
@@ -183,11 +177,17 @@ int instance_remove(struct apply *a, const char *id, char *reason);
 
 /* Return the request's TagSpecification for this kind, or NULL. */
 const Ec2__TagSpecification *tags_requested(const ProtobufCMessage *request, enum kind kind);
-void check_tag_specifications(struct check *check, const ProtobufCMessage *request, enum kind kind);
+void check_tag_specifications(struct check *check, size_t count, const void *elements);
 /* Put the tags from the request's TagSpecifications on a new resource. */
 void change_tag_new(struct ec2_change *c, Vpc__Resource *resource);
 
 /* ---- request validation (forms.c, and the file of each kind) */
+
+/* Parts of rows. ONLY() allows the field to be absent, empty or this value. */
+#define REQUIRED                                                                                   \
+    .missing = "The request must contain the parameter {name}", .error_name = "MissingParameter"
+#define ONLY(value)                                                                                \
+    .error = "{name} other than " value " is not supported by Cais.", .choices = CHOICES("", value)
 
 void check_present(struct check *check, bool is_present, const char *member);
 /* Require a CIDR block of this address family. */
@@ -199,18 +199,10 @@ void check_protocol(struct check *check, const char *protocol, const int32_t *fr
 void check_description(struct check *check, const char *member, const char *text);
 /* Like check_unsupported(), but with EC2's error code. */
 void check_ec2_unsupported(struct check *check, bool is_requested, const char *what);
-/* Refuse a member, by name, unless it is absent or equals `value`. */
-void check_only(struct check *check, const char *member, const char *text, const char *value);
 
 /* Return the address of an optional number, or NULL if it is absent. */
 #define OPTIONAL(message, member) ((message)->has_##member ? &(message)->member : NULL)
 
-validate_operation check_create_vpc_endpoint, check_modify_vpc_endpoint, check_delete_vpc_endpoints;
-validate_operation check_create_launch_template, check_create_template_version,
-    check_import_key_pair; /* In launch/. */
-
-validate_operation check_create_vpc, check_modify_vpc_attribute, check_associate_vpc_cidr_block,
-    check_create_subnet, check_associate_subnet_cidr_block, check_create_vpn_gateway,
-    check_allocate_address, check_create_nat_gateway, check_route, check_delete_route,
-    check_create_security_group, check_permissions, check_modify_security_group_rules, check_entry,
-    check_delete_network_acl_entry, check_create_tags, check_delete_tags;
+extern const struct field_rule vpc_rules[], subnet_rules[], vpn_gateway_rules[], nat_rules[],
+    vpc_endpoint_rules[], route_rules[], new_group_rules[], permission_rules[], acl_entry_rules[],
+    tagging_rules[];

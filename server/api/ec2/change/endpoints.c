@@ -57,48 +57,36 @@ static bool allows_everything(const char *policy)
     return allows;
 }
 
-static void check_settings(struct check *check, const ProtobufCMessage *request,
-                           const Ec2__DnsOptions *dns)
+static bool is_default_policy(const char *policy)
 {
-    const char *policy = access_text_in(request, "policy_document");
-    char **ids;
-
-    for (size_t i = 0; i < sizeof id_lists / sizeof *id_lists; i++)
-        check_count(check, "A list of ids", request_list(request, id_lists[i].member, &ids),
-                    IDS_MAX);
-    check_only(check, "IpAddressType", access_text_in(request, "ip_address_type"), "ipv4");
-    check_only(check, "DnsOptions.DnsRecordIpType", dns ? dns->dns_record_ip_type : NULL, "ipv4");
-    if (is_given(policy) && (strlen(policy) > POLICY_BYTES_MAX || !allows_everything(policy)))
-        check_parameter(
-            check, "A PolicyDocument other than full access is not supported by Cais, because "
-                   "calls do not pass through the endpoint. Restrict the tasks' roles instead.");
+    return !*policy || allows_everything(policy);
 }
 
-void check_create_vpc_endpoint(struct check *check, const void *message)
-{
-    const Ec2__CreateVpcEndpointRequest *request = message;
-    const char *type = request->vpc_endpoint_type;
+#define IDS .name = "A list of ids", .max = IDS_MAX
 
-    check_present(check, is_given(request->service_name), "ServiceName");
-    check_ec2_unsupported(check, type && !same(type, "Gateway") && !same(type, "Interface"),
-                          "VpcEndpointType other than Gateway and Interface");
-    check_settings(check, message, request->dns_options);
-}
-
-void check_modify_vpc_endpoint(struct check *check, const void *message)
-{
-    const Ec2__ModifyVpcEndpointRequest *request = message;
-
-    check_settings(check, message, request->dns_options);
-}
-
-void check_delete_vpc_endpoints(struct check *check, const void *message)
-{
-    const Ec2__DeleteVpcEndpointsRequest *request = message;
-
-    check_present(check, request->n_vpc_endpoint_id > 0, "VpcEndpointId");
-    check_count(check, "VpcEndpointIds", request->n_vpc_endpoint_id, IDS_MAX);
-}
+const struct field_rule vpc_endpoint_rules[] = {
+    {"vpc_endpoint_id", .only = "DeleteVpcEndpoints", REQUIRED},
+    {"vpc_endpoint_id", .only = "DeleteVpcEndpoints", .name = "VpcEndpointIds", .max = IDS_MAX},
+    {"service_name", REQUIRED},
+    {"vpc_endpoint_type", .choices = CHOICES("Gateway", "Interface"),
+     .error = "VpcEndpointType other than Gateway and Interface is not supported by Cais."},
+    {"route_table_id", IDS},
+    {"subnet_id", IDS},
+    {"security_group_id", IDS},
+    {"add_route_table_id", IDS},
+    {"add_subnet_id", IDS},
+    {"add_security_group_id", IDS},
+    {"remove_route_table_id", IDS},
+    {"remove_subnet_id", IDS},
+    {"remove_security_group_id", IDS},
+    {"ip_address_type", ONLY("ipv4")},
+    {"dns_options",
+     .rules = RULES({"dns_record_ip_type", .name = "DnsOptions.DnsRecordIpType", ONLY("ipv4")})},
+    {"policy_document", .max = POLICY_BYTES_MAX, .valid = is_default_policy,
+     .error = "A PolicyDocument other than full access is not supported by Cais, because calls do "
+              "not pass through the endpoint. Restrict the tasks' roles instead."},
+    {0},
+};
 
 /* ---- changes */
 

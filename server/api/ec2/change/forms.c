@@ -16,12 +16,6 @@ void check_ec2_unsupported(struct check *check, bool is_requested, const char *w
         check_parameter(check, "%s is not supported by Cais.", what);
 }
 
-void check_only(struct check *check, const char *member, const char *text, const char *value)
-{
-    if (is_given(text) && !same(text, value))
-        check_parameter(check, "%s other than %s is not supported by Cais.", member, value);
-}
-
 void check_block(struct check *check, const char *member, const char *text, bool ipv6)
 {
     struct cidr cidr;
@@ -69,8 +63,7 @@ void check_protocol(struct check *check, const char *protocol, const int32_t *fr
 
 void check_description(struct check *check, const char *member, const char *text)
 {
-    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                                  " ._-:/()#,@[]+=&;{}!$*";
+    static const char allowed[] = ALPHANUMERIC " ._-:/()#,@[]+=&;{}!$*";
 
     check_length(check, member, text, DESCRIPTION_CHARS_MAX);
     if (text && text[strspn(text, allowed)])

@@ -113,12 +113,12 @@ static char *unused_address(struct inventory *inventory)
     }
 }
 
-void check_allocate_address(struct check *check, const void *message)
-{
-    const Ec2__AllocateAddressRequest *request = message;
-
-    check_only(check, "Domain", request->domain, "vpc");
-}
+const struct field_rule nat_rules[] = {
+    {"domain", ONLY("vpc")},
+    {"connectivity_type", ONLY("public")},
+    {"availability_mode", ONLY("zonal")},
+    {0},
+};
 
 int change_allocate_address(struct ec2_change *c, const void *message)
 {
@@ -173,14 +173,6 @@ int change_disassociate_address(struct ec2_change *c, const void *message)
 }
 
 /* ---- NAT gateways */
-
-void check_create_nat_gateway(struct check *check, const void *message)
-{
-    const Ec2__CreateNatGatewayRequest *request = message;
-
-    check_only(check, "ConnectivityType", request->connectivity_type, "public");
-    check_only(check, "AvailabilityMode", request->availability_mode, "zonal");
-}
 
 static Vpc__Resource *add_nat_gateway(struct ec2_change *c,
                                       const Ec2__CreateNatGatewayRequest *request)

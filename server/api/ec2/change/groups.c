@@ -36,13 +36,11 @@ void group_remove(struct inventory *inventory, const Vpc__Resource *group)
     inventory_remove(inventory, group);
 }
 
-void check_create_security_group(struct check *check, const void *message)
+static void check_new_group(struct check *check, const void *message)
 {
     const Ec2__CreateSecurityGroupRequest *request = message;
-    const char *name = request->group_name ? request->group_name : "";
+    const char *name = request->group_name;
 
-    check_present(check, *name, "GroupName");
-    check_present(check, is_given(request->group_description), "GroupDescription");
     check_description(check, "GroupName", name);
     check_description(check, "GroupDescription", request->group_description);
     if (kind_of(name) == KIND_GROUP)
@@ -50,6 +48,13 @@ void check_create_security_group(struct check *check, const void *message)
     if (strcasecmp(name, "default") == 0)
         check_named(check, "InvalidGroup.Reserved", "The security group 'default' is reserved.");
 }
+
+const struct field_rule new_group_rules[] = {
+    {"group_name", REQUIRED},
+    {"group_description", REQUIRED},
+    {.check = check_new_group},
+    {0},
+};
 
 int change_create_security_group(struct ec2_change *c, const void *message)
 {

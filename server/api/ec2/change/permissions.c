@@ -132,7 +132,7 @@ static void check_rule_count(struct check *check, size_t count)
                     GROUP_RULES_MAX);
 }
 
-void check_permissions(struct check *check, const void *request)
+static void check_permissions(struct check *check, const void *request)
 {
     struct validation validation = {check, 0};
     Ec2__RuleDescription *const *descriptions = NULL;
@@ -146,7 +146,7 @@ void check_permissions(struct check *check, const void *request)
                                 request_list(request, "security_group_rule_id", &ids));
 }
 
-void check_modify_security_group_rules(struct check *check, const void *message)
+static void check_modifications(struct check *check, const void *message)
 {
     const Ec2__ModifySecurityGroupRulesRequest *request = message;
     struct validation validation = {check, 0};
@@ -159,3 +159,9 @@ void check_modify_security_group_rules(struct check *check, const void *message)
     }
     check_rule_count(check, validation.count);
 }
+
+const struct field_rule permission_rules[] = {
+    {.except = "ModifySecurityGroupRules", .check = check_permissions},
+    {.only = "ModifySecurityGroupRules", .check = check_modifications},
+    {0},
+};

@@ -51,7 +51,7 @@ static const char *destination_of(const ProtobufCMessage *request, bool ipv6)
     return access_text_in(request, ipv6 ? "destination_ipv6_cidr_block" : "destination_cidr_block");
 }
 
-void check_delete_route(struct check *check, const void *request)
+static void check_destination(struct check *check, const void *request)
 {
     const char *ipv4 = destination_of(request, false), *ipv6 = destination_of(request, true);
 
@@ -64,7 +64,7 @@ void check_delete_route(struct check *check, const void *request)
         check_block(check, "DestinationCidrBlock", ipv4, false);
 }
 
-void check_route(struct check *check, const void *request)
+static void check_route(struct check *check, const void *request)
 {
     const char *gateway = access_text_in(request, "gateway_id");
     bool ipv6 = destination_of(request, true) != NULL;
@@ -77,12 +77,18 @@ void check_route(struct check *check, const void *request)
                               kind_of(gateway) != KIND_EGRESS_GATEWAY,
                           "A GatewayId other than an internet gateway");
     check_ec2_unsupported(check, ipv6 && nat, "An IPv6 route to a NAT gateway (NAT64)");
-    check_delete_route(check, request);
+    check_destination(check, request);
     if (count != 1)
         check_named(check, count ? "InvalidParameterCombination" : "MissingParameter",
                     "The request must contain exactly one of GatewayId, NatGatewayId and "
                     "EgressOnlyInternetGatewayId");
 }
+
+const struct field_rule route_rules[] = {
+    {.only = "DeleteRoute", .check = check_destination},
+    {.except = "DeleteRoute", .check = check_route},
+    {0},
+};
 
 /* The position of the route that a request names. */
 struct route_slot {

@@ -8,29 +8,24 @@ enum { RESOURCES_MAX = 1000 };
 
 /* ---- validation */
 
-static size_t utf8_char_count(const char *text)
+static void check_tag(struct check *check, const void *message)
 {
-    size_t count = 0;
+    const Ec2__Tag *tag = message;
 
-    for (; text && *text; text++)
-        count += (*text & 0xc0) != 0x80;
-    return count;
+    if (!is_given(tag->key) || count_characters(tag->key) > LIMIT_TAG_KEY_CHARS ||
+        count_characters(tag->value) > LIMIT_TAG_VALUE_CHARS)
+        check_parameter(check,
+                        "A tag key must have 1 to %u characters, and a tag value at most %u.",
+                        LIMIT_TAG_KEY_CHARS, LIMIT_TAG_VALUE_CHARS);
+    else
+        check_tag_key(check, tag->key);
 }
 
-static void check_tag_list(struct check *check, size_t count, Ec2__Tag *const *tags)
-{
-    if (count > LIMIT_TAGS)
-        check_named(check, "TagLimitExceeded", "A resource can have at most %u tags.", LIMIT_TAGS);
-    for (size_t i = 0; i < count && !check->problem; i++) {
-        if (!is_given(tags[i]->key) || utf8_char_count(tags[i]->key) > LIMIT_TAG_KEY_CHARS ||
-            utf8_char_count(tags[i]->value) > LIMIT_TAG_VALUE_CHARS)
-            check_parameter(check,
-                            "A tag key must have 1 to %u characters, and a tag value at most %u.",
-                            LIMIT_TAG_KEY_CHARS, LIMIT_TAG_VALUE_CHARS);
-        else
-            check_tag_key(check, tags[i]->key);
-    }
-}
+static const struct field_rule tag_list_rules[] = {
+    {"tag", .max = LIMIT_TAGS, .error = "A resource can have at most {max} tags.",
+     .error_name = "TagLimitExceeded", .check = check_tag},
+    {0},
+};
 
 static const Ec2__TagSpecification *specification_of(const ProtobufCMessage *request,
                                                      const char *type)
@@ -49,41 +44,29 @@ const Ec2__TagSpecification *tags_requested(const ProtobufCMessage *request, enu
     return specification_of(request, kinds[kind].type);
 }
 
-void check_tag_specifications(struct check *check, const ProtobufCMessage *request, enum kind kind)
+void check_tag_specifications(struct check *check, size_t count, const void *elements)
 {
+    const ProtobufCMessage *request = check->request;
+    enum kind kind = change_row_of(request)->created_kind;
     const Ec2__TagSpecification *tags = tags_requested(request, kind);
-    Ec2__TagSpecification *const *items = NULL;
-    size_t count = request_list(request, "tag_specification", &items);
 
+    (void)elements;
     if (kind == KIND_INSTANCE && specification_of(request, "volume"))
         count--; /* An instance has no volumes to put these on. */
     check_count(check, "TagSpecifications", count, 1);
     if (tags)
-        check_tag_list(check, tags->n_tag, tags->tag);
+        check_rules(check, NULL, tag_list_rules, &tags->base);
     else if (count > 0)
         check_parameter(check, "The ResourceType of this operation's tags must be %s.",
                         kinds[kind].type);
 }
 
-void check_delete_tags(struct check *check, const void *request)
-{
-    Ec2__Tag *const *tags = NULL;
-    char *const *ids;
-    size_t tag_count = request_list(request, "tag", &tags);
-    size_t id_count = request_list(request, "resource_id", &ids);
-
-    check_present(check, id_count > 0, "ResourceId");
-    check_count(check, "ResourceId", id_count, RESOURCES_MAX);
-    check_tag_list(check, tag_count, tags);
-}
-
-void check_create_tags(struct check *check, const void *message)
-{
-    const Ec2__CreateTagsRequest *request = message;
-
-    check_delete_tags(check, request);
-    check_present(check, request->n_tag > 0, "Tag");
-}
+const struct field_rule tagging_rules[] = {
+    {"resource_id", REQUIRED, .max = RESOURCES_MAX},
+    {"tag", .only = "CreateTags", REQUIRED},
+    {.rules = tag_list_rules},
+    {0},
+};
 
 /* ---- changes */
 

@@ -91,13 +91,6 @@ static Ec2__Ipv6Association *remove_ipv6_block(struct ec2_change *c, Vpc__Resour
     return view;
 }
 
-void check_associate_vpc_cidr_block(struct check *check, const void *message)
-{
-    const Ec2__AssociateVpcCidrBlockRequest *request = message;
-
-    check_present(check, request->amazon_provided_ipv6_cidr_block, "AmazonProvidedIpv6CidrBlock");
-}
-
 int change_associate_vpc_cidr_block(struct ec2_change *c, const void *message)
 {
     const Ec2__AssociateVpcCidrBlockRequest *request = message;
@@ -134,13 +127,19 @@ int change_disassociate_vpc_cidr_block(struct ec2_change *c, const void *message
 
 /* ---- VPCs */
 
-void check_create_vpc(struct check *check, const void *message)
+static void check_vpc_block(struct check *check, const char *text)
 {
-    const Ec2__CreateVpcRequest *request = message;
-
-    check_only(check, "InstanceTenancy", request->instance_tenancy, "default");
-    check_block_size(check, "InvalidVpc.Range", request->cidr_block, false);
+    check_block_size(check, "InvalidVpc.Range", text, false);
 }
+
+const struct field_rule vpc_rules[] = {
+    {"instance_tenancy", ONLY("default")},
+    {"cidr_block", .text = check_vpc_block},
+    {"amazon_provided_ipv6_cidr_block", .only = "AssociateVpcCidrBlock", REQUIRED},
+    {"enable_dns_support",
+     .rules = RULES({"value", .missing = "EnableDnsSupport false is not supported by Cais."})},
+    {0},
+};
 
 int change_create_vpc(struct ec2_change *c, const void *message)
 {
@@ -181,14 +180,6 @@ int change_delete_vpc(struct ec2_change *c, const void *message)
                        : change_refuse_dependency(c, vpc, part->id);
     }
     return out_up(change_check_unused(c, group));
-}
-
-void check_modify_vpc_attribute(struct check *check, const void *message)
-{
-    const Ec2__ModifyVpcAttributeRequest *request = message;
-
-    check_ec2_unsupported(check, request->enable_dns_support && !request->enable_dns_support->value,
-                          "EnableDnsSupport false");
 }
 
 int change_modify_vpc_attribute(struct ec2_change *c, const void *message)
@@ -263,7 +254,7 @@ static int assign_zone(struct ec2_change *c, Vpc__Resource *subnet,
     return 0;
 }
 
-void check_create_subnet(struct check *check, const void *message)
+static void check_new_subnet(struct check *check, const void *message)
 {
     const Ec2__CreateSubnetRequest *request = message;
 
@@ -274,6 +265,17 @@ void check_create_subnet(struct check *check, const void *message)
         check_named(check, "InvalidParameterCombination",
                     "Specify AvailabilityZone or AvailabilityZoneId, but not both.");
 }
+
+static void check_added_block(struct check *check, const char *text)
+{
+    check_block_size(check, "InvalidSubnet.Range", text, true);
+}
+
+const struct field_rule subnet_rules[] = {
+    {.only = "CreateSubnet", .check = check_new_subnet},
+    {"ipv6_cidr_block", .only = "AssociateSubnetCidrBlock", .text = check_added_block},
+    {0},
+};
 
 int change_create_subnet(struct ec2_change *c, const void *message)
 {
@@ -334,13 +336,6 @@ int change_modify_subnet_attribute(struct ec2_change *c, const void *message)
         return change_refuse(c, "InvalidParameterValue", "%s has no IPv6 block to assign from.",
                              subnet->id);
     return 0;
-}
-
-void check_associate_subnet_cidr_block(struct check *check, const void *message)
-{
-    const Ec2__AssociateSubnetCidrBlockRequest *request = message;
-
-    check_block_size(check, "InvalidSubnet.Range", request->ipv6_cidr_block, true);
 }
 
 int change_associate_subnet_cidr_block(struct ec2_change *c, const void *message)

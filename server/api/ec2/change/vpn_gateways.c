@@ -12,17 +12,21 @@ static bool asn_is_private(int64_t asn)
     return (asn >= 64512 && asn <= 65534) || (asn >= 4200000000 && asn <= 4294967294);
 }
 
-void check_create_vpn_gateway(struct check *check, const void *message)
+static void check_asn(struct check *check, const void *message)
 {
     const Ec2__CreateVpnGatewayRequest *request = message;
 
-    check_only(check, "Type", request->type, "ipsec.1");
-    if (request->availability_zone && strlen(request->availability_zone) > ZONE_BYTES_MAX)
-        check_parameter(check, "AvailabilityZone must have at most %d bytes.", ZONE_BYTES_MAX);
     if (request->has_amazon_side_asn && !asn_is_private(request->amazon_side_asn))
         check_parameter(check,
                         "AmazonSideAsn must be 64512 to 65534, or 4200000000 to 4294967294.");
 }
+
+const struct field_rule vpn_gateway_rules[] = {
+    {"type", ONLY("ipsec.1")},
+    {"availability_zone", .max = ZONE_BYTES_MAX, .error = "{name} must have at most {max} bytes."},
+    {.check = check_asn},
+    {0},
+};
 
 int change_create_vpn_gateway(struct ec2_change *c, const void *message)
 {

@@ -107,27 +107,23 @@ void check_listing_filters(struct check *check, const struct listing_row *row, s
     check_filters_by(check, has_path, row, count, filters);
 }
 
-void validate_listing(struct check *check, const void *message)
+/* The names of these fields depend on the kind of resource. */
+static void check_selection(struct check *check, const void *message)
 {
     struct list_params list_params = list_params_of(message);
 
-    if (list_params.max_results)
-        check_range(check, "MaxResults", true, *list_params.max_results, PAGE_MIN, PAGE_MAX);
     check_count(check, "The list of ids", list_params.ids.count, IDS_MAX);
     check_count(check, "The list of names", list_params.names.count, IDS_MAX);
     check_count(check, "PublicIps", list_params.addresses.count, IDS_MAX);
     check_listing_filters(check, list_params.row, list_params.filter_count, list_params.filters);
 }
 
-void validate_describe_addresses_attribute(struct check *check, const void *message)
-{
-    const Ec2__DescribeAddressesAttributeRequest *request = message;
-
-    validate_listing(check, message);
-    if (request->attribute && !same(request->attribute, "domain-name"))
-        check_parameter(check, "Value (" QUOTED ") for parameter attribute is invalid.",
-                        request->attribute);
-}
+const struct field_rule ec2_listing_rules[] = {
+    {"max_results", .min = PAGE_MIN, .max = PAGE_MAX},
+    {.check = check_selection},
+    {"attribute", .choices = CHOICES("domain-name"), .error = BAD_ATTRIBUTE},
+    {0},
+};
 
 /* ---- filters */
 

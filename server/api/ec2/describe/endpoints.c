@@ -61,13 +61,16 @@ static const struct filter_path service_filters[] = {
 };
 static const struct listing_row services = {.filters = service_filters};
 
-void validate_describe_vpc_endpoint_services(struct check *check, const void *message)
+static void check_service_filters(struct check *check, size_t count, const void *filters)
 {
-    const Ec2__DescribeVpcEndpointServicesRequest *request = message;
-
-    check_count(check, "ServiceNames", request->n_service_name, NAMES_MAX);
-    check_listing_filters(check, &services, request->n_filter, request->filter);
+    check_listing_filters(check, &services, count, filters);
 }
+
+const struct field_rule endpoint_service_rules[] = {
+    {"service_name", .name = "ServiceNames", .max = NAMES_MAX},
+    {"filter", .list = check_service_filters},
+    {0},
+};
 
 static Ec2__ServiceDetail *service_view(struct inventory *inventory, const char *service,
                                         const char *type)
@@ -124,14 +127,16 @@ static const struct filter_path prefix_list_filters[] = {
 };
 static const struct listing_row prefix_lists = {.filters = prefix_list_filters};
 
-void validate_describe_prefix_lists(struct check *check, const void *message)
+static void check_list_filters(struct check *check, size_t count, const void *filters)
 {
-    const Ec2__DescribePrefixListsRequest *request = message;
-
-    for (size_t i = 0; i < request->n_prefix_list_id; i++)
-        check_prefix_list(check, request->prefix_list_id[i]);
-    check_listing_filters(check, &prefix_lists, request->n_filter, request->filter);
+    check_listing_filters(check, &prefix_lists, count, filters);
 }
+
+const struct field_rule prefix_list_rules[] = {
+    {"prefix_list_id", .text = check_prefix_list},
+    {"filter", .list = check_list_filters},
+    {0},
+};
 
 int render_describe_prefix_lists(struct render *render)
 {

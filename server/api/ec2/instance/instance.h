@@ -10,12 +10,12 @@
 #include "proto/ec2_instance.pb-c.h"
 #include "proto/network/worker_groups.h"
 #include "server/api/ec2/describe/views.h"
+#include "server/api/kit/rules.h"
 #include "server/api/render.h"
 
 /* ---- requests (request.c) */
 
-validate_operation check_run_instances, check_terminate_instances, check_modify_instance_attribute;
-validate_operation validate_describe_instance_attribute, validate_describe_instance_types;
+extern const struct field_rule run_instances_rules[], instance_rules[];
 
 /* Borrowed from the inventory. */
 struct instance_network {

@@ -24,17 +24,11 @@ static void check_script(struct check *check, const char *encoded)
                                "UserData must be empty, or contain ECS_CLUSTER=NAME.");
 }
 
-static void check_shutdown_behavior(struct check *check, const char *behavior)
+static void check_network(struct check *check, const void *message)
 {
-    if (behavior && !same(behavior, "stop") && !same(behavior, "terminate"))
-        check_parameter(check, "InstanceInitiatedShutdownBehavior must be stop or terminate.");
-}
-
-static void check_network(struct check *check, const Ec2__RunInstancesRequest *request)
-{
+    const Ec2__RunInstancesRequest *request = message;
     size_t group_count = request->n_security_group_id + request->n_security_group;
 
-    check_count(check, "NetworkInterfaces", request->n_network_interface, 1);
     if (request->n_network_interface > 0) {
         if (group_count > 0 || is_given(request->subnet_id))
             check_named(check, "InvalidParameterCombination",
@@ -44,68 +38,63 @@ static void check_network(struct check *check, const Ec2__RunInstancesRequest *r
     check_count(check, "SecurityGroups", group_count, LIMIT_SECURITY_GROUPS);
 }
 
-void check_run_instances(struct check *check, const void *message)
-{
-    const Ec2__RunInstancesRequest *request = message;
-
-    check_present(check, is_given(request->image_id), "ImageId");
-    check_ec2_unsupported(check, request->min_count != 1 || request->max_count != 1,
-                          "A MinCount or MaxCount other than 1");
-    check_image_id(check, request->image_id);
-    check_instance_type(check, request->instance_type);
-    check_script(check, request->user_data);
-    check_shutdown_behavior(check, request->instance_initiated_shutdown_behavior);
-    check_network(check, request);
-    check_ec2_unsupported(check,
-                          request->hibernation_options && request->hibernation_options->configured,
-                          "HibernationOptions.Configured");
-    if (request->placement) {
-        check_ec2_unsupported(check, is_given(request->placement->group_name),
-                              "Placement.GroupName");
-        check_only(check, "Placement.Tenancy", request->placement->tenancy, "default");
-    }
-    for (size_t i = 0; i < request->n_block_device_mapping; i++)
-        check_only(check, "BlockDeviceMapping.DeviceName",
-                   request->block_device_mapping[i]->device_name, ROOT_DEVICE);
-    check_launch_size(check, request);
-}
-
-void check_terminate_instances(struct check *check, const void *message)
-{
-    const Ec2__TerminateInstancesRequest *request = message;
-
-    check_present(check, request->n_instance_id > 0, "InstanceId");
-    check_count(check, "InstanceIds", request->n_instance_id, IDS_MAX);
-}
-
-void check_modify_instance_attribute(struct check *check, const void *message)
+static void check_one_attribute(struct check *check, const void *message)
 {
     const Ec2__ModifyInstanceAttributeRequest *request = message;
     const Ec2__AttributeValue *behavior = request->instance_initiated_shutdown_behavior;
 
     if (!!behavior + !!request->disable_api_termination + !!request->disable_api_stop != 1)
         check_named(check, "InvalidParameterCombination", "Exactly one attribute must be given.");
-    if (behavior)
-        check_shutdown_behavior(check, behavior->value);
 }
 
-void validate_describe_instance_attribute(struct check *check, const void *message)
+static void check_hibernation(struct check *check, const void *options)
 {
-    const Ec2__DescribeInstanceAttributeRequest *request = message;
-
-    check_present(check, is_given(request->instance_id), "InstanceId");
-    check_present(check, is_given(request->attribute), "Attribute");
+    check_ec2_unsupported(check, message_has_value(options, "configured"),
+                          "HibernationOptions.Configured");
 }
 
-void validate_describe_instance_types(struct check *check, const void *message)
-{
-    const Ec2__DescribeInstanceTypesRequest *request = message;
+#define ONE                                                                                        \
+    .required = true, .min = 1, .max = 1,                                                          \
+    .error = "A MinCount or MaxCount other than 1 is not supported by Cais."
+#define SHUTDOWN                                                                                   \
+    .choices = CHOICES("stop", "terminate"),                                                       \
+    .error = "InstanceInitiatedShutdownBehavior must be stop or terminate."
 
-    check_present(check, request->n_instance_type > 0, "InstanceType");
-    check_count(check, "InstanceTypes", request->n_instance_type, TYPES_MAX);
-    for (size_t i = 0; i < request->n_instance_type && !check->problem; i++)
-        check_instance_type(check, request->instance_type[i]);
-}
+static const struct field_rule placement_rules[] = {
+    {"group_name", .choices = CHOICES(""),
+     .error = "Placement.GroupName is not supported by Cais."},
+    {"tenancy", .name = "Placement.Tenancy", ONLY("default")},
+    {0},
+};
+
+const struct field_rule run_instances_rules[] = {
+    {"image_id", REQUIRED},
+    {"min_count", ONE},
+    {"max_count", ONE},
+    {"image_id", .text = check_image_id},
+    {"instance_type", .text = check_instance_type},
+    {"user_data", .text = check_script},
+    {"instance_initiated_shutdown_behavior", SHUTDOWN},
+    {"network_interface", .name = "NetworkInterfaces", .max = 1},
+    {.check = check_network},
+    {"hibernation_options", .check = check_hibernation},
+    {"placement", .rules = placement_rules},
+    {"block_device_mapping",
+     .rules = RULES({"device_name", .name = "BlockDeviceMapping.DeviceName", ONLY(ROOT_DEVICE)})},
+    {.check = check_launch_size},
+    {0},
+};
+
+const struct field_rule instance_rules[] = {
+    {"instance_id", .except = "ModifyInstanceAttribute", REQUIRED},
+    {"instance_id", .only = "TerminateInstances", .name = "InstanceIds", .max = IDS_MAX},
+    {"attribute", REQUIRED},
+    {.only = "ModifyInstanceAttribute", .check = check_one_attribute},
+    {"instance_initiated_shutdown_behavior", .rules = RULES({"value", SHUTDOWN})},
+    {"instance_type", REQUIRED},
+    {"instance_type", .name = "InstanceTypes", .max = TYPES_MAX, .text = check_instance_type},
+    {0},
+};
 
 /* ---- the network */
 

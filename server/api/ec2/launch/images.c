@@ -47,16 +47,18 @@ static const struct filter_path filters[] = {
 
 static const struct listing_row listing = {.filters = filters};
 
-void validate_machine_images(struct check *check, const void *message)
+static void check_image_filters(struct check *check, size_t count, const void *elements)
 {
-    const Ec2__DescribeImagesRequest *request = message;
-
-    check_count(check, "ImageIds", request->n_image_id, IDS_MAX);
-    check_count(check, "Owners", request->n_owner, IDS_MAX);
-    for (size_t i = 0; i < request->n_image_id && !check->problem; i++)
-        check_image_id(check, request->image_id[i]);
-    check_listing_filters(check, &listing, request->n_filter, request->filter);
+    check_listing_filters(check, &listing, count, elements);
 }
+
+const struct field_rule machine_image_rules[] = {
+    {"image_id", .name = "ImageIds", .max = IDS_MAX},
+    {"owner", .name = "Owners", .max = IDS_MAX},
+    {"image_id", .text = check_image_id},
+    {"filter", .list = check_image_filters},
+    {0},
+};
 
 static void add_if_matching(struct render *render, const char *id)
 {

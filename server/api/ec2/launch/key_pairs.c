@@ -14,13 +14,11 @@ static const char *key_type(const char *text)
     return text_starts_with(text, "ssh-ed25519 AAAA") ? "ed25519" : NULL;
 }
 
-void check_import_key_pair(struct check *check, const void *message)
+static void check_public_key(struct check *check, const void *message)
 {
     const Ec2__ImportKeyPairRequest *request = message;
     scope(buffer_fini) struct buffer key = {0};
 
-    check_present(check, is_given(request->key_name), "KeyName");
-    check_length(check, "KeyName", request->key_name, LIMIT_NAME_CHARS);
     if (request->public_key_material.len > 0)
         buffer_append(&key, request->public_key_material.data, request->public_key_material.len);
     if (key.len > PUBLIC_KEY_BYTES_MAX || !key_type(buffer_text(&key)) ||
@@ -30,6 +28,12 @@ void check_import_key_pair(struct check *check, const void *message)
                     "at most %d bytes.",
                     PUBLIC_KEY_BYTES_MAX);
 }
+
+const struct field_rule key_pair_rules[] = {
+    {"key_name", REQUIRED, .max = LIMIT_NAME_CHARS},
+    {.check = check_public_key},
+    {0},
+};
 
 void *key_pair_view(struct inventory *inventory, const Vpc__Resource *pair)
 {

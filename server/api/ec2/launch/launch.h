@@ -6,6 +6,7 @@
 #pragma once
 
 #include "server/api/ec2/describe/views.h"
+#include "server/api/kit/rules.h"
 #include "server/api/kit/table.h"
 #include "server/api/render.h"
 
@@ -43,6 +44,7 @@ void check_user_data(struct check *check, const char *encoded);
 /* Check the size of a message with such members. */
 validate_operation check_launch_size;
 
-validate_operation validate_describe_template_versions, validate_machine_images;
+extern const struct field_rule launch_template_rules[], template_version_rules[], key_pair_rules[],
+    machine_image_rules[];
 int render_describe_template_versions(struct render *render);
 int render_machine_images(struct render *render);

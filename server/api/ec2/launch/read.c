@@ -90,14 +90,11 @@ Ec2__LaunchTemplateVersion *template_version_view(struct inventory *inventory,
 
 /* ---- DescribeLaunchTemplateVersions */
 
-void validate_describe_template_versions(struct check *check, const void *message)
-{
-    const Ec2__DescribeLaunchTemplateVersionsRequest *request = message;
-
-    check_count(check, "Versions", request->n_launch_template_version, VERSIONS_PAGE_MAX);
-    check_range(check, "MaxResults", request->has_max_results, request->max_results, 1,
-                VERSIONS_PAGE_MAX);
-}
+const struct field_rule template_version_rules[] = {
+    {"launch_template_version", .name = "Versions", .max = VERSIONS_PAGE_MAX},
+    {"max_results", .min = 1, .max = VERSIONS_PAGE_MAX},
+    {0},
+};
 
 /* List the newest first. `requested` is indexed by version number. */
 static int list_versions(struct render *render, struct inventory *inventory,

@@ -4,8 +4,6 @@
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/launch/launch.h"
 
-#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-
 enum { USER_DATA_BYTES_MAX = 16384, NAME_CHARS_MIN = 3, NAME_CHARS_MAX = 128 };
 
 static bool is_word(const char *text, const char *allowed)
@@ -43,35 +41,20 @@ void check_launch_size(struct check *check, const void *message)
                         LAUNCH_DATA_BYTES_MAX);
 }
 
-static void check_version(struct check *check, const char *description,
-                          const Ec2__RequestLaunchTemplateData *data)
-{
-    check_length(check, "VersionDescription", description, LIMIT_NAME_CHARS);
-    check_present(check, data != NULL, "LaunchTemplateData");
-    if (!data)
-        return;
-    check_image_id(check, data->image_id);
-    check_instance_type(check, data->instance_type);
-    check_user_data(check, data->user_data);
-    check_count(check, "NetworkInterfaces", data->n_network_interface, 1);
-    check_launch_size(check, data);
-}
+static const struct field_rule data_rules[] = {
+    {"image_id", .text = check_image_id},
+    {"instance_type", .text = check_instance_type},
+    {"user_data", .text = check_user_data},
+    {"network_interface", .name = "NetworkInterfaces", .max = 1},
+    {0},
+};
 
-void check_create_launch_template(struct check *check, const void *message)
-{
-    const Ec2__CreateLaunchTemplateRequest *request = message;
-    const char *name = request->launch_template_name;
-
-    if (!name || strlen(name) < NAME_CHARS_MIN || !is_word(name, ALPHANUMERIC "().-/_"))
-        check_named(check, "InvalidLaunchTemplateName.MalformedException",
-                    "LaunchTemplateName must have %d to %d letters, digits and ().-/_",
-                    NAME_CHARS_MIN, NAME_CHARS_MAX);
-    check_version(check, request->version_description, request->launch_template_data);
-}
-
-void check_create_template_version(struct check *check, const void *message)
-{
-    const Ec2__CreateLaunchTemplateVersionRequest *request = message;
-
-    check_version(check, request->version_description, request->launch_template_data);
-}
+const struct field_rule launch_template_rules[] = {
+    {"launch_template_name", .only = "CreateLaunchTemplate", .required = true,
+     .min = NAME_CHARS_MIN, .max = NAME_CHARS_MAX, .charset = ALPHANUMERIC "().-/_",
+     .error = "LaunchTemplateName must have {min} to {max} letters, digits and ().-/_",
+     .error_name = "InvalidLaunchTemplateName.MalformedException"},
+    {"version_description", .max = LIMIT_NAME_CHARS},
+    {"launch_template_data", REQUIRED, .rules = data_rules, .check = check_launch_size},
+    {0},
+};
