@@ -6,25 +6,16 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition fis_api;
 
-/* Request validators (validate_check.h). */
-validate_operation validate_create_template;
-validate_operation validate_update_template;
-validate_operation validate_start_experiment;
-validate_operation validate_update_lever;
-validate_operation validate_fis_names; /* For requests with only names or paging members. */
-validate_operation validate_fis_tag;
-validate_operation validate_fis_untag;
-
-/* Check that a template is complete and consistent. All code that reads stored templates and
+extern const struct field_rule fis_rules[];
+/* These require a template to be complete and consistent. All code that reads stored templates and
  * experiments relies on this (validate_template.c). */
-void check_template(struct check *check, const Fis__ExperimentTemplate *template);
-/* Validate only the members that are present. */
-void check_template_members(struct check *check, const Fis__ExperimentTemplate *template);
-void check_fis_tags(struct check *check, Ecs__MapEntry *const *tags, size_t count);
+extern const struct field_rule template_rules[];
+extern const struct field_rule template_member_rules[]; /* Only for members that are present. */
 
 /* Renderers fill the response from the tables (render.h). */
 int render_get_template(struct render *render);

@@ -1,4 +1,5 @@
 /* ChangeExperiments: applies operations on templates and tags, and builds their responses. */
+#include "proto/limits/ecs.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/creation.h"
 #include "server/api/fis/run/advance.h"
@@ -53,7 +54,7 @@ static int store_template(struct apply *a, Experiment__Template *record)
 
     fill_in_defaults(record->shown);
     SET(record->shown, last_update_time, (int64_t)a->now_ms);
-    check_template(&check, record->shown);
+    check_rules(&check, NULL, template_rules, &record->shown->base);
     r = refuse_checked(a, &check);
     if (r == 0)
         r = table_put(a->txn, &experiment_template_table, record);
@@ -165,7 +166,9 @@ static int change_tags(struct apply *a, const void *request)
     (void)tags_edit(tagged.template ? &tagged.template->shown->base
                                     : &tagged.experiment->shown->base,
                     request, TAGS_APPEND);
-    check_fis_tags(&check, *tagged.tags, *tagged.count);
+    check_count(&check, "tags", *tagged.count, LIMIT_TAGS);
+    for (size_t i = 0; i < *tagged.count; i++)
+        check_tag_entry(&check, (*tagged.tags)[i]);
     r = refuse_checked(a, &check);
     if (r != 0)
         return out_up(r);

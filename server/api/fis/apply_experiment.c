@@ -143,7 +143,7 @@ int experiment_start(struct apply *a, const Command__ChangeExperiments *body)
     struct check check = {0};
     int r;
 
-    validate_start_experiment(&check, body->start_experiment);
+    validate_request(&body->start_experiment->base, &check.problem);
     r = refuse_checked(a, &check);
     if (r == 0)
         r = creation_find_repeated(a, &experiment_table, body->start_experiment->client_token,
@@ -203,7 +203,7 @@ int lever_update(struct apply *a, const Fis__UpdateSafetyLeverStateRequest *requ
     struct check check = {0};
     int r;
 
-    validate_update_lever(&check, request);
+    validate_request(&request->base, &check.problem);
     r = refuse_checked(a, &check);
     if (r == 0 && !text_same(request->id, LEVER_ID))
         r = refuse(a, RESOURCE_NOT_FOUND, LEVER_ABSENT, request->id);

@@ -28,29 +28,27 @@ static void build_creation(Command__Command *out, const ProtobufCMessage *reques
     &fis_api, "fis." #Name, &fis__##name##_request__descriptor,                                    \
         &fis__##answer##_response__descriptor
 #define OPERATION(Name, name) WITH_RESPONSE(Name, name, name)
-#define CHANGES               render_managed, .kind = OPERATION_CHANGES
+#define CHANGES               .render = render_managed, .kind = OPERATION_CHANGES
 #define CREATES               CHANGES, .grows = true, .build = build_creation
-#define READS(render)         validate_fis_names, render, .kind = OPERATION_READS
+#define READS(renderer)       .render = renderer, .kind = OPERATION_READS
 #define PAGE                  "?maxResults={maxResults}&nextToken={nextToken}"
 
 static const struct operation operations[] = {
     {WITH_RESPONSE(CreateExperimentTemplate, create_experiment_template, get_experiment_template),
-     validate_create_template, CREATES, .rest = "POST /experimentTemplates",
-     .access = access_create_template},
+     CREATES, .rest = "POST /experimentTemplates", .access = access_create_template},
     {WITH_RESPONSE(UpdateExperimentTemplate, update_experiment_template, get_experiment_template),
-     validate_update_template, CHANGES, .grows = true, .prepare = prepare_update,
-     .rest = "PATCH /experimentTemplates/{id}", .access = access_update_template},
+     CHANGES, .grows = true, .prepare = prepare_update, .rest = "PATCH /experimentTemplates/{id}",
+     .access = access_update_template},
     {WITH_RESPONSE(DeleteExperimentTemplate, delete_experiment_template, get_experiment_template),
-     validate_fis_names, CHANGES, .rest = "DELETE /experimentTemplates/{id}",
-     .access = access_template},
+     CHANGES, .rest = "DELETE /experimentTemplates/{id}", .access = access_template},
     {OPERATION(GetExperimentTemplate, get_experiment_template), READS(render_get_template),
      .rest = "GET /experimentTemplates/{id}", .access = access_template},
     {OPERATION(ListExperimentTemplates, list_experiment_templates), READS(render_list_templates),
      .rest = "GET /experimentTemplates" PAGE},
 
-    {WITH_RESPONSE(StartExperiment, start_experiment, get_experiment), validate_start_experiment,
-     CREATES, .rest = "POST /experiments", .access = access_start_experiment},
-    {WITH_RESPONSE(StopExperiment, stop_experiment, get_experiment), validate_fis_names, CHANGES,
+    {WITH_RESPONSE(StartExperiment, start_experiment, get_experiment), CREATES,
+     .rest = "POST /experiments", .access = access_start_experiment},
+    {WITH_RESPONSE(StopExperiment, stop_experiment, get_experiment), CHANGES,
      .rest = "DELETE /experiments/{id}", .access = access_experiment},
     {OPERATION(GetExperiment, get_experiment), READS(render_get_experiment),
      .rest = "GET /experiments/{id}", .access = access_experiment},
@@ -71,13 +69,12 @@ static const struct operation operations[] = {
 
     {OPERATION(GetSafetyLever, get_safety_lever), READS(render_get_lever),
      .rest = "GET /safetyLevers/{id}", .access = access_lever},
-    {WITH_RESPONSE(UpdateSafetyLeverState, update_safety_lever_state, get_safety_lever),
-     validate_update_lever, CHANGES, .rest = "PATCH /safetyLevers/{id}/state",
-     .access = access_lever},
+    {WITH_RESPONSE(UpdateSafetyLeverState, update_safety_lever_state, get_safety_lever), CHANGES,
+     .rest = "PATCH /safetyLevers/{id}/state", .access = access_lever},
 
-    {OPERATION(TagResource, tag_resource), validate_fis_tag, CHANGES, .grows = true,
+    {OPERATION(TagResource, tag_resource), CHANGES, .grows = true,
      .rest = "POST /tags/{resourceArn}", .access = access_fis_tagged},
-    {OPERATION(UntagResource, untag_resource), validate_fis_untag, CHANGES,
+    {OPERATION(UntagResource, untag_resource), CHANGES,
      .rest = "DELETE /tags/{resourceArn}?tagKeys={tagKeys}", .access = access_fis_tagged},
     {OPERATION(ListTagsForResource, list_tags_for_resource), READS(render_list_fis_tags),
      .rest = "GET /tags/{resourceArn}", .access = access_fis_tagged},
@@ -111,6 +108,7 @@ const struct api_definition fis_api = {
     API_ROWS(commands, command_count),
     API_TABLES(&experiment_template_table, &experiment_table, &experiment_targets_table,
                &experiment_run_table, &safety_lever_table, &injection_table),
+    .rules = fis_rules,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
     .bad_token = "NextToken is not valid for this listing.",
     .readable = true,

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/fis/api.h"
@@ -66,11 +67,25 @@ static void check_parameter_values(struct check *check, const char *owner,
                             text_or(target->parameters[i]->key, ""), owner);
 }
 
+static bool is_selection(const char *text)
+{
+    return selection_parse(text, &(struct selection){0});
+}
+
+static const struct field_rule target_rules[] = {
+    {"selection_mode", .present = true, .valid = is_selection,
+     .error = "The selectionMode of the target {owner} must be ALL, COUNT(n), or PERCENT(n) with n "
+              "from 1 to 100."},
+    {"resource_arns", .max = ARNS_MAX},
+    {"resource_tags", .max = LIMIT_TAGS},
+    {"filters", .max = FILTERS_MAX},
+    {0},
+};
+
 static void check_target(struct check *check, const char *name, const Fis__Target *target)
 {
     const struct resource_type *type = target ? resource_type_named(target->resource_type) : NULL;
     scope(text_free) char *owner = mem_format("target " QUOTED, name);
-    struct selection selection;
 
     if (!type) {
         check_parameter(check,
@@ -79,14 +94,8 @@ static void check_target(struct check *check, const char *name, const Fis__Targe
                         owner, target ? text_or(target->resource_type, "") : "");
         return;
     }
-    if (!selection_parse(target->selection_mode, &selection))
-        check_parameter(check,
-                        "The selectionMode of the %s must be ALL, COUNT(n), or PERCENT(n) with n "
-                        "from 1 to 100.",
-                        owner);
-    check_count(check, "resourceArns", target->n_resource_arns, ARNS_MAX);
-    check_count(check, "resourceTags", target->n_resource_tags, LIMIT_TAGS);
-    check_count(check, "filters", target->n_filters, FILTERS_MAX);
+    check->owner = name;
+    check_rules(check, NULL, target_rules, &target->base);
     if (target->n_resource_arns > 0 && target->n_resource_tags > 0)
         check_parameter(check, "The %s has both resourceArns and resourceTags: remove one.", owner);
     if (type->kind == RESOURCE_FOREIGN)
@@ -102,20 +111,27 @@ static void check_target(struct check *check, const char *name, const Fis__Targe
     check_parameter_values(check, owner, target);
 }
 
-static void check_targets(struct check *check, const Fis__ExperimentTemplate *template)
+static void check_targets(struct check *check, size_t count, const void *elements)
 {
-    check_count(check, "targets", template->n_targets, FIS_TARGETS);
-    for (size_t i = 0; i < template->n_targets && !check->problem; i++) {
-        const Fis__NamedTarget *target = template->targets[i];
+    Fis__NamedTarget *const *targets = elements;
 
-        check_part_name(check, "target", target->name);
-        if (target_named(template->targets, i, target->name))
-            check_parameter(check, "Two targets are called " QUOTED ".", text_or(target->name, ""));
-        check_target(check, text_or(target->name, ""), target->value);
+    for (size_t i = 0; i < count && !check->problem; i++) {
+        const char *name = text_or(targets[i]->name, "");
+
+        check_part_name(check, "target", name);
+        if (target_named(targets, i, name))
+            check_parameter(check, "Two targets are called " QUOTED ".", name);
+        check_target(check, name, targets[i]->value);
     }
 }
 
 /* ---- actions */
+
+static const struct field_rule action_rules[] = {
+    {"description", .max = DESCRIPTION_CHARS},
+    {"start_after", .max = FIS_ACTIONS},
+    {0},
+};
 
 static void check_action(struct check *check, const char *name, const Fis__TemplateAction *action)
 {
@@ -129,8 +145,7 @@ static void check_action(struct check *check, const char *name, const Fis__Templ
                         owner, action ? text_or(action->action_id, "") : "");
         return;
     }
-    check_length(check, "description", action->description, DESCRIPTION_CHARS);
-    check_count(check, "startAfter", action->n_start_after, FIS_ACTIONS);
+    check_rules(check, NULL, action_rules, &action->base);
     if (!type->resource_type && action->n_targets > 0)
         check_parameter(check, "The %s has targets, but %s takes none.", owner, type->id);
     if (type->resource_type &&
@@ -152,23 +167,26 @@ static size_t action_index(const Fis__ExperimentTemplate *template, const char *
     return i;
 }
 
-static void check_actions(struct check *check, const Fis__ExperimentTemplate *template)
+static void check_actions(struct check *check, size_t count, const void *elements)
 {
-    check_count(check, "actions", template->n_actions, FIS_ACTIONS);
-    for (size_t i = 0; i < template->n_actions && !check->problem; i++) {
-        const Fis__NamedTemplateAction *action = template->actions[i];
+    Fis__NamedTemplateAction *const *actions = elements;
 
-        check_part_name(check, "action", action->name);
-        if (action_index(template, action->name) < i)
-            check_parameter(check, "Two actions are called " QUOTED ".", text_or(action->name, ""));
-        check_action(check, text_or(action->name, ""), action->value);
+    for (size_t i = 0; i < count && !check->problem; i++) {
+        const char *name = text_or(actions[i]->name, "");
+
+        check_part_name(check, "action", name);
+        for (size_t other = 0; other < i; other++)
+            if (text_same(actions[other]->name, name))
+                check_parameter(check, "Two actions are called " QUOTED ".", name);
+        check_action(check, name, actions[i]->value);
     }
 }
 
 /* ---- the other members */
 
-static void check_stop_condition(struct check *check, const Fis__StopCondition *condition)
+static void check_stop_condition(struct check *check, const void *message)
 {
+    const Fis__StopCondition *condition = message;
     const char *value = text_or(condition->value, NULL);
 
     if (text_same(condition->source, SOURCE_ALARM)
@@ -178,27 +196,11 @@ static void check_stop_condition(struct check *check, const Fis__StopCondition *
                                "and an alarm's ARN as its value, or the source none and no value.");
 }
 
-static void check_logging(struct check *check, const Fis__LogConfiguration *logging)
+static bool is_log_group(const char *arn)
 {
-    const Fis__CloudWatchLogsConfiguration *logs = logging->cloud_watch_logs_configuration;
-    scope(text_free) char *group =
-        logs && logs->log_group_arn ? log_group_of(logs->log_group_arn) : NULL;
+    scope(text_free) char *group = log_group_of(arn);
 
-    if (logs && !group)
-        check_parameter(check, "logGroupArn must be the ARN of a log group.");
-    check_range(check, "logSchemaVersion", logging->has_log_schema_version,
-                logging->log_schema_version, 1, 2);
-}
-
-static void check_options(struct check *check, const Fis__TemplateOptions *options)
-{
-    const char *mode = options->empty_target_resolution_mode;
-
-    if (options->account_targeting && !text_same(options->account_targeting, SINGLE_ACCOUNT))
-        check_parameter(check,
-                        "accountTargeting must be single-account: a cluster has one account.");
-    if (mode && !text_same(mode, EMPTY_FAILS) && !text_same(mode, EMPTY_SKIPS))
-        check_parameter(check, "emptyTargetResolutionMode must be fail or skip.");
+    return group != NULL;
 }
 
 static void check_role(struct check *check, const char *arn)
@@ -209,22 +211,32 @@ static void check_role(struct check *check, const char *arn)
         check_parameter(check, "roleArn must be the ARN of the role that the experiment assumes.");
 }
 
-void check_template_members(struct check *check, const Fis__ExperimentTemplate *template)
-{
-    check_length(check, "description", template->description, DESCRIPTION_CHARS);
-    if (template->role_arn)
-        check_role(check, template->role_arn);
-    check_targets(check, template);
-    check_actions(check, template);
-    check_count(check, "stopConditions", template->n_stop_conditions, FIS_STOP_CONDITIONS);
-    for (size_t i = 0; i < template->n_stop_conditions; i++)
-        check_stop_condition(check, template->stop_conditions[i]);
-    if (template->log_configuration)
-        check_logging(check, template->log_configuration);
-    if (template->experiment_options)
-        check_options(check, template->experiment_options);
-    check_fis_tags(check, template->tags, template->n_tags);
-}
+static const struct field_rule logging_rules[] = {
+    {"cloud_watch_logs_configuration",
+     .rules = RULES({"log_group_arn", .present = true, .valid = is_log_group,
+                     .error = "logGroupArn must be the ARN of a log group."})},
+    {"log_schema_version", .min = 1, .max = 2},
+    {0},
+};
+
+static const struct field_rule option_rules[] = {
+    {"account_targeting", .choices = CHOICES(SINGLE_ACCOUNT),
+     .error = "accountTargeting must be single-account: a cluster has one account."},
+    {"empty_target_resolution_mode", .choices = CHOICES(EMPTY_FAILS, EMPTY_SKIPS),
+     .error = "emptyTargetResolutionMode must be fail or skip."},
+    {0},
+};
+
+const struct field_rule template_member_rules[] = {
+    {"description", .max = DESCRIPTION_CHARS},
+    {"role_arn", .optional = true, .text = check_role},
+    {"targets", .max = FIS_TARGETS, .list = check_targets},
+    {"actions", .max = FIS_ACTIONS, .list = check_actions},
+    {"stop_conditions", .max = FIS_STOP_CONDITIONS, .check = check_stop_condition},
+    {"log_configuration", .rules = logging_rules},
+    {"experiment_options", .rules = option_rules},
+    {0},
+};
 
 /* ---- references between members */
 
@@ -274,16 +286,13 @@ static void check_order(struct check *check, const Fis__ExperimentTemplate *temp
                             template->actions[i]->name);
 }
 
-void check_template(struct check *check, const Fis__ExperimentTemplate *template)
+/* `message` is a template, or the request that creates one. */
+static void check_whole(struct check *check, const void *message)
 {
-    check_template_members(check, template);
-    check_role(check, template->role_arn);
-    if (!template->description)
-        check_parameter(check, "description is required.");
-    if (template->n_actions == 0)
-        check_parameter(check, ACTIONS_EMPTY);
-    if (template->n_stop_conditions == 0)
-        check_parameter(check, STOP_CONDITIONS_EMPTY);
+    scope(message_free) ProtobufCMessage *copy =
+        message_copy_as(&fis__experiment_template__descriptor, message);
+    const Fis__ExperimentTemplate *template = (const void *)copy;
+
     if (protobuf_c_message_get_packed_size(&template->base) > FIS_TEMPLATE_BYTES)
         check_parameter(check, "The template is larger than %d bytes.", FIS_TEMPLATE_BYTES);
     for (size_t i = 0; i < template->n_actions && !check->problem; i++)
@@ -291,3 +300,14 @@ void check_template(struct check *check, const Fis__ExperimentTemplate *template
     if (!check->problem)
         check_order(check, template);
 }
+
+const struct field_rule template_rules[] = {
+    {.rules = template_member_rules},
+    {"tags", .max = LIMIT_TAGS, .check = check_tag_entry},
+    {"role_arn", .text = check_role},
+    {"description", .present = true, .error = "description is required."},
+    {"actions", .missing = ACTIONS_EMPTY},
+    {"stop_conditions", .missing = STOP_CONDITIONS_EMPTY},
+    {.check = check_whole},
+    {0},
+};
