@@ -9,24 +9,11 @@
 extern const struct api_definition balancing_api;
 extern const struct field_rule balancing_rules[];
 
-/* The checks that span fields, for balancing_rules. */
-validate_operation validate_create_load_balancer;
-validate_operation validate_describe_load_balancers;
-validate_operation validate_set_subnets;
-validate_operation validate_set_security_groups;
-validate_operation validate_set_ip_address_type;
-validate_operation validate_create_target_group;
-validate_operation validate_describe_target_groups;
-validate_operation validate_target;
-validate_operation validate_create_listener;
-validate_operation validate_modify_listener;
-validate_operation validate_describe_listeners;
-validate_operation validate_listener_certificates;
-validate_operation validate_remove_listener_certificates;
-validate_operation validate_create_rule;
-validate_operation validate_modify_rule;
-validate_operation validate_describe_rules;
-validate_operation validate_set_rule_priorities;
+/* The parts of balancing_rules. */
+extern const struct field_rule load_balancer_rules[], target_group_rules[],
+    registered_target_rules[], listener_rules[], listener_certificate_rules[], routing_rules[];
+validate_operation check_balancer_selection, check_group_selection, check_listener_selection,
+    check_rule_selection;
 
 /* Renderers fill the response from the tables (render.h). They look up a changed resource by the
  * names in the request. */

@@ -4,28 +4,9 @@
 
 #include "proto/codec/message.h"
 
-void check_word(struct check *check, const char *member, const char *value, const char *words,
-                const char *unsupported)
-{
-    if (!value || word_is_among(value, words))
-        return;
-    if (word_is_among(value, unsupported))
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-                     "%s %s is not supported by Cais.", member, value);
-    else
-        check_invalid(check, "'" QUOTED "' is not a valid %s. It must be one of: %s", value, member,
-                      words);
-}
-
-void check_given(struct check *check, const char *member, bool is_given)
-{
-    if (!is_given)
-        check_invalid(check, "%s is missing.", member);
-}
-
 void check_balancing_name(struct check *check, const char *name)
 {
-    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-";
+    static const char letters[] = ALPHANUMERIC "-";
     size_t len = name ? strlen(name) : 0;
 
     if (len == 0 || len > BALANCING_NAME_CHARS || strspn(name, letters) < len || name[0] == '-' ||
@@ -36,7 +17,7 @@ void check_balancing_name(struct check *check, const char *name)
                       name ? name : "", BALANCING_NAME_CHARS);
 }
 
-void check_arn(struct check *check, const char *member, const char *arn, enum balancing_kind kind)
+static void check_arn(struct check *check, const char *arn, enum balancing_kind kind)
 {
     static const char *const names[] = {
         [BALANCING_NONE] = "resource",      [BALANCING_BALANCER] = "load balancer",
@@ -45,22 +26,33 @@ void check_arn(struct check *check, const char *member, const char *arn, enum ba
     };
     enum balancing_kind found = balancing_arn_parse(arn).kind;
 
-    check_given(check, member, arn != NULL);
     if (kind == BALANCING_NONE ? found == BALANCING_NONE : found != kind)
-        check_invalid(check, "'%.200s' is not a valid %s ARN", arn ? arn : "", names[kind]);
+        check_invalid(check, "'%.200s' is not a valid %s ARN", arn, names[kind]);
 }
 
-void check_arns(struct check *check, const char *member, size_t count, char *const *arns,
-                enum balancing_kind kind)
+void check_balancer_arn(struct check *check, const char *arn)
 {
-    for (size_t i = 0; i < count && !check->problem; i++)
-        check_arn(check, member, arns[i], kind);
+    check_arn(check, arn, BALANCING_BALANCER);
 }
 
-void check_balancing_port(struct check *check, bool has_port, int32_t port)
+void check_target_group_arn(struct check *check, const char *arn)
 {
-    if (has_port && (port < 1 || port > BALANCING_PORT_MAX))
-        check_invalid(check, "Port must be between 1 and %d", BALANCING_PORT_MAX);
+    check_arn(check, arn, BALANCING_GROUP);
+}
+
+void check_listener_arn(struct check *check, const char *arn)
+{
+    check_arn(check, arn, BALANCING_LISTENER);
+}
+
+void check_rule_arn(struct check *check, const char *arn)
+{
+    check_arn(check, arn, BALANCING_RULE);
+}
+
+void check_balancing_arn(struct check *check, const char *arn)
+{
+    check_arn(check, arn, BALANCING_NONE);
 }
 
 /* ---- empty strings */

@@ -6,7 +6,7 @@
 #include "proto/base/random.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/words.h"
-#include "server/api/validate_check.h"
+#include "server/api/kit/rules.h"
 
 enum {
     BALANCING_PAGE_MAX = 400,
@@ -17,18 +17,26 @@ enum {
 #define check_invalid(check, ...)                                                                  \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
 
-/* Require `value` to be absent or one of `words`. `unsupported` lists the values that AWS supports
- * and Cais does not. */
-void check_word(struct check *check, const char *member, const char *value, const char *words,
-                const char *unsupported);
-void check_given(struct check *check, const char *member, bool is_given);
+/* Parts of rows. */
+#define REQUIRED .missing = "{name} is missing."
+#define PRESENT  .present = true, REQUIRED
+#define ONE_OF(...)                                                                                \
+    .choices = CHOICES(__VA_ARGS__),                                                               \
+    .error = "'{value}' is not a valid {name}. It must be one of: {choices}"
+#define BUT_NOT(...) .unsupported_choices = CHOICES(__VA_ARGS__)
+#define BETWEEN(low, high)                                                                         \
+    .min = (low), .max = (high), .error = "{name} must be between {min} and {max}"
+#define NUMBER(low, high)                                                                          \
+    .min = (low), .max = (high), .error = "{name} must be a number from {min} to {max}."
+
 /* Check the name of a load balancer or target group. */
 void check_balancing_name(struct check *check, const char *name);
-/* Check a required ARN. */
-void check_arn(struct check *check, const char *member, const char *arn, enum balancing_kind kind);
-void check_arns(struct check *check, const char *member, size_t count, char *const *arns,
-                enum balancing_kind kind);
-void check_balancing_port(struct check *check, bool has_port, int32_t port);
+/* Check an ARN, which must not be NULL. */
+void check_balancer_arn(struct check *check, const char *arn);
+void check_target_group_arn(struct check *check, const char *arn);
+void check_listener_arn(struct check *check, const char *arn);
+void check_rule_arn(struct check *check, const char *arn);
+void check_balancing_arn(struct check *check, const char *arn);
 
 /* An operation's `prepare` hook: remove empty strings that mean the same as an absent member.
  * Terraform sends them for unset arguments. */

@@ -78,37 +78,35 @@ static bool is_port(const char *text)
             strtol(text, NULL, 10) <= BALANCING_PORT_MAX);
 }
 
-void check_group_health(struct check *check, const void *message)
+static bool is_path(const char *path)
 {
-    const Elbv2__ModifyTargetGroupRequest *requested = message;
-    const char *path = requested->health_check_path;
-
-    check_word(check, "HealthCheckProtocol", requested->health_check_protocol, "HTTP HTTPS TCP",
-               "TLS UDP TCP_UDP");
-    if (requested->health_check_port && !is_port(requested->health_check_port))
-        check_invalid(check, "HealthCheckPort must be " TRAFFIC_PORT ", or a number from 1 to %d.",
-                      BALANCING_PORT_MAX);
-    if (path && (path[0] != '/' || !text_is_plain(path, PATH_CHARS) || strchr(path, ' ')))
-        check_invalid(check,
-                      "HealthCheckPath must start with a slash and have at most %d printable "
-                      "characters, without spaces.",
-                      PATH_CHARS);
-    if (requested->has_health_check_enabled && !requested->health_check_enabled)
-        check_invalid(check, "HealthCheckEnabled: health checks must be enabled for target groups "
-                             "with target type 'instance' or 'ip'");
-#define RANGE(Member, member, low, high)                                                           \
-    if (requested->has_##member && (requested->member < (low) || requested->member > (high)))      \
-    check_invalid(check, Member " must be between %d and %d", low, high)
-    RANGE("HealthCheckIntervalSeconds", health_check_interval_seconds, INTERVAL_MIN, INTERVAL_MAX);
-    RANGE("HealthCheckTimeoutSeconds", health_check_timeout_seconds, TIMEOUT_MIN, TIMEOUT_MAX);
-    RANGE("HealthyThresholdCount", healthy_threshold_count, COUNT_MIN, COUNT_MAX);
-    RANGE("UnhealthyThresholdCount", unhealthy_threshold_count, COUNT_MIN, COUNT_MAX);
-#undef RANGE
-    if (requested->matcher && requested->matcher->grpc_code &&
-        !codes_are_valid(requested->matcher->grpc_code, 0, GRPC_CODE_MAX))
-        check_invalid(check, "GrpcCode must list codes from 0 to %d, such as 0,12 or 0-5.",
-                      GRPC_CODE_MAX);
+    return path[0] == '/' && text_is_plain(path, PATH_CHARS) && !strchr(path, ' ');
 }
+
+static bool are_grpc_codes(const char *text)
+{
+    return codes_are_valid(text, 0, GRPC_CODE_MAX);
+}
+
+const struct field_rule group_health_rules[] = {
+    {"health_check_protocol", ONE_OF("HTTP", "HTTPS", "TCP"), BUT_NOT("TLS", "UDP", "TCP_UDP")},
+    {"health_check_port", .valid = is_port,
+     .error = "HealthCheckPort must be " TRAFFIC_PORT ", or a number from 1 to 65535."},
+    {"health_check_path", .max = PATH_CHARS, .valid = is_path,
+     .error = "HealthCheckPath must start with a slash and have at most {max} printable "
+              "characters, without spaces."},
+    {"health_check_enabled", .min = true, .max = true,
+     .error = "HealthCheckEnabled: health checks must be enabled for target groups with target "
+              "type 'instance' or 'ip'"},
+    {"health_check_interval_seconds", BETWEEN(INTERVAL_MIN, INTERVAL_MAX)},
+    {"health_check_timeout_seconds", BETWEEN(TIMEOUT_MIN, TIMEOUT_MAX)},
+    {"healthy_threshold_count", BETWEEN(COUNT_MIN, COUNT_MAX)},
+    {"unhealthy_threshold_count", BETWEEN(COUNT_MIN, COUNT_MAX)},
+    {"matcher",
+     .rules = RULES({"grpc_code", .valid = are_grpc_codes,
+                     .error = "GrpcCode must list codes from 0 to 99, such as 0,12 or 0-5."})},
+    {0},
+};
 
 /* ---- settings */
 

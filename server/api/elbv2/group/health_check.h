@@ -5,9 +5,10 @@
 #pragma once
 
 #include "server/api/elbv2/checks.h"
+#include "server/api/kit/rules.h"
 
-/* Validate each health check setting of a create or modify request on its own. */
-void check_group_health(struct check *check, const void *message);
+/* These check each health check setting of a create or modify request on its own. */
+extern const struct field_rule group_health_rules[];
 
 /* Return the health check of a create request in the form of a modify request. The result borrows
  * from `spec`. */

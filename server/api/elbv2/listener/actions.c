@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/codec/message.h"
 
 enum {
     ORDER_MAX = 50000,
@@ -12,52 +13,52 @@ enum {
     PART_CHARS = 128,
 };
 
-#define check_action(check, ...)                                                                   \
-    check_refuse((check), COMMAND__ERROR_CODE__ERROR_INVALID_ACTION, __VA_ARGS__)
-
 /* ---- forward */
 
-static void check_sticky(struct check *check, const Elbv2__TargetGroupStickinessConfig *sticky)
+static bool is_enabled(const void *stickiness)
 {
-    if (!sticky)
-        return;
-    if (sticky->enabled && !sticky->has_duration_seconds)
-        check_invalid(check, "TargetGroupStickinessConfig: DurationSeconds is missing.");
-    if (sticky->has_duration_seconds &&
-        (sticky->duration_seconds < 1 || sticky->duration_seconds > STICKY_MAX_S))
-        check_invalid(check, "DurationSeconds must be a number from 1 to %d.", STICKY_MAX_S);
+    return message_has_value(stickiness, "enabled");
 }
 
-static void check_forward(struct check *check, const Elbv2__Action *action)
+static void check_groups_differ(struct check *check, const void *earlier, const void *element)
 {
+    const Elbv2__TargetGroupTuple *a = earlier, *b = element;
+
+    if (text_equals(a->target_group_arn, b->target_group_arn))
+        check_invalid(check, "A target group can appear only once in an action.");
+}
+
+static void check_forward(struct check *check, const void *message)
+{
+    const Elbv2__Action *action = message;
     const Elbv2__ForwardActionConfig *config = action->forward_config;
     size_t count = config ? config->n_target_groups : 0;
 
-    if (!action->target_group_arn && count == 0)
+    if (text_equals(action->type, "forward") && !action->target_group_arn && count == 0)
         check_invalid(
             check,
             "A forward action must have a TargetGroupArn, or a ForwardConfig with TargetGroups.");
-    if (action->target_group_arn)
-        check_arn(check, "TargetGroupArn", action->target_group_arn, BALANCING_GROUP);
-    if (count > ACTION_TARGET_GROUPS_MAX)
-        check_invalid(check, "A forward action can have at most %d target groups.",
-                      ACTION_TARGET_GROUPS_MAX);
-    for (size_t i = 0; i < count && !check->problem; i++) {
-        const Elbv2__TargetGroupTuple *tuple = config->target_groups[i];
-
-        check_arn(check, "TargetGroupArn", tuple->target_group_arn, BALANCING_GROUP);
-        if (tuple->has_weight && (tuple->weight < 0 || tuple->weight > WEIGHT_MAX))
-            check_invalid(check, "Weight must be a number from 0 to %d.", WEIGHT_MAX);
-        for (size_t j = 0; j < i; j++)
-            if (text_equals(tuple->target_group_arn, config->target_groups[j]->target_group_arn))
-                check_invalid(check, "A target group can appear only once in an action.");
-    }
-    if (!check->problem && count > 0 && action->target_group_arn &&
+    if (count > 0 && action->target_group_arn &&
         (count > 1 ||
          !text_equals(action->target_group_arn, config->target_groups[0]->target_group_arn)))
         check_invalid(check, "TargetGroupArn and ForwardConfig name different target groups.");
-    check_sticky(check, config ? config->target_group_stickiness_config : NULL);
 }
+
+static const struct field_rule forward_rules[] = {
+    {"target_groups", .max = ACTION_TARGET_GROUPS_MAX,
+     .error = "A forward action can have at most {max} target groups."},
+    {"target_groups", .pair = check_groups_differ,
+     .rules = RULES({"target_group_arn", PRESENT, .text = check_target_group_arn},
+                    {"weight", NUMBER(0, WEIGHT_MAX)})},
+    {0},
+};
+
+static const struct field_rule sticky_rules[] = {
+    {"duration_seconds", .when = is_enabled,
+     .missing = "TargetGroupStickinessConfig: DurationSeconds is missing."},
+    {"duration_seconds", NUMBER(1, STICKY_MAX_S)},
+    {0},
+};
 
 static void set_forward_defaults(Elbv2__Action *action)
 {
@@ -138,15 +139,10 @@ static bool differs_from(const char *text, const char *same)
     return text && strcmp(text, same) != 0;
 }
 
-static void check_redirect(struct check *check, const Elbv2__RedirectActionConfig *config)
+static void check_redirect_url(struct check *check, const void *message)
 {
-    if (!config) {
-        check_invalid(check, "A redirect action must have a RedirectConfig.");
-        return;
-    }
-    check_given(check, "RedirectConfig.StatusCode", config->status_code != NULL);
-    check_word(check, "StatusCode", config->status_code, "HTTP_301 HTTP_302", "");
-    check_word(check, "Protocol", config->protocol, "HTTP HTTPS #{protocol}", "");
+    const Elbv2__RedirectActionConfig *config = message;
+
     if (config->port && !text_equals(config->port, "#{port}") && !is_port(config->port))
         check_invalid(check, "RedirectConfig: Port must be #{port}, or a number from 1 to %d.",
                       BALANCING_PORT_MAX);
@@ -157,9 +153,17 @@ static void check_redirect(struct check *check, const Elbv2__RedirectActionConfi
         check_invalid(check, "RedirectConfig: Path must start with a slash.");
     if (!differs_from(config->protocol, "#{protocol}") && !differs_from(config->port, "#{port}") &&
         !differs_from(config->host, "#{host}") && !differs_from(config->path, "/#{path}"))
-        check_action(check,
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_ACTION,
                      "The redirect would loop: it must change Protocol, Port, Host or Path.");
 }
+
+static const struct field_rule redirect_rules[] = {
+    {"status_code", .name = "RedirectConfig.StatusCode", PRESENT},
+    {"status_code", ONE_OF("HTTP_301", "HTTP_302")},
+    {"protocol", ONE_OF("HTTP", "HTTPS", "#{protocol}")},
+    {.check = check_redirect_url},
+    {0},
+};
 
 static void set_default(char **text, const char *value)
 {
@@ -180,37 +184,31 @@ static void set_redirect_defaults(Elbv2__RedirectActionConfig *config)
 
 static bool is_status(const char *text)
 {
-    return text && strlen(text) == 3 && strspn(text, "0123456789") == 3 &&
-           strchr("245", text[0]) != NULL;
+    return strlen(text) == 3 && strspn(text, "0123456789") == 3 && strchr("245", text[0]) != NULL;
 }
 
-static void check_fixed(struct check *check, const Elbv2__FixedResponseActionConfig *config)
-{
-    if (!config) {
-        check_invalid(check, "A fixed-response action must have a FixedResponseConfig.");
-        return;
-    }
-    if (!is_status(config->status_code))
-        check_action(check, "FixedResponseConfig: StatusCode must be 2XX, 4XX or 5XX.");
-    if (config->message_body && strlen(config->message_body) > BODY_CHARS)
-        check_action(check, "FixedResponseConfig: MessageBody must have at most %d bytes.",
-                     BODY_CHARS);
-    if (config->content_type &&
-        !word_is_among(config->content_type, "text/plain text/css text/html application/javascript "
-                                             "application/json"))
-        check_action(check,
-                     "FixedResponseConfig: ContentType '" QUOTED
-                     "' must be text/plain, text/css, text/html, application/javascript or "
-                     "application/json.",
-                     config->content_type);
-}
+#define FIXED(text)                                                                                \
+    .code = COMMAND__ERROR_CODE__ERROR_INVALID_ACTION, .error = "FixedResponseConfig: "            \
+                                                                "{name} " text
+
+static const struct field_rule fixed_rules[] = {
+    {"status_code", .required = true, .valid = is_status, FIXED("must be 2XX, 4XX or 5XX.")},
+    {"message_body", .max = BODY_CHARS, FIXED("must have at most {max} bytes.")},
+    {"content_type",
+     .choices = CHOICES("text/plain", "text/css", "text/html", "application/javascript",
+                        "application/json"),
+     FIXED("'{value}' must be text/plain, text/css, text/html, application/javascript or "
+           "application/json.")},
+    {0},
+};
 
 /* ---- all action types */
 
-/* Refuse members that belong to a different action type. */
-static void check_foreign_members(struct check *check, const Elbv2__Action *action,
-                                  const char *type)
+static void check_members_fit_type(struct check *check, const void *message)
 {
+    const Elbv2__Action *action = message;
+    const char *type = action->type;
+
     if (strcmp(type, "forward") != 0 && (action->target_group_arn || action->forward_config))
         check_invalid(check,
                       "TargetGroupArn and ForwardConfig are only valid for forward actions.");
@@ -218,34 +216,32 @@ static void check_foreign_members(struct check *check, const Elbv2__Action *acti
         check_invalid(check, "RedirectConfig is only valid for redirect actions.");
     if (strcmp(type, "fixed-response") != 0 && action->fixed_response_config)
         check_invalid(check, "FixedResponseConfig is only valid for fixed-response actions.");
+    if (strcmp(type, "redirect") == 0 && !action->redirect_config)
+        check_invalid(check, "A redirect action must have a RedirectConfig.");
+    if (strcmp(type, "fixed-response") == 0 && !action->fixed_response_config)
+        check_invalid(check, "A fixed-response action must have a FixedResponseConfig.");
 }
 
-void check_actions(struct check *check, const char *member, size_t count,
-                   Elbv2__Action *const *actions, bool is_network)
-{
-    for (size_t i = 0; i < count && !check->problem; i++) {
-        const Elbv2__Action *action = actions[i];
-        const char *type = action->type ? action->type : "";
+#define NO_AUTHENTICATION BUT_NOT("authenticate-oidc", "authenticate-cognito", "jwt-validation")
 
-        check_given(check, "Type", action->type != NULL);
-        check_word(check, "Type", type, is_network ? "forward" : "forward redirect fixed-response",
-                   "authenticate-oidc authenticate-cognito jwt-validation");
-        if (action->has_order && (action->order < 1 || action->order > ORDER_MAX))
-            check_invalid(check, "Order must be a number from 1 to %d.", ORDER_MAX);
-        check_foreign_members(check, action, type);
-        if (check->problem)
-            return;
-        if (strcmp(type, "forward") == 0)
-            check_forward(check, action);
-        else if (strcmp(type, "redirect") == 0)
-            check_redirect(check, action->redirect_config);
-        else
-            check_fixed(check, action->fixed_response_config);
-    }
-    if (count != 1)
-        check_invalid(
-            check, "%s must have exactly one action: forward, redirect or fixed-response.", member);
-}
+const struct field_rule application_action_rules[] = {
+    {"type", PRESENT, ONE_OF("forward", "redirect", "fixed-response"), NO_AUTHENTICATION},
+    {"order", NUMBER(1, ORDER_MAX)},
+    {.check = check_members_fit_type},
+    {"target_group_arn", .optional = true, .text = check_target_group_arn},
+    {"forward_config", .rules = forward_rules},
+    {.check = check_forward},
+    {"forward_config", .rules = RULES({"target_group_stickiness_config", .rules = sticky_rules})},
+    {"redirect_config", .rules = redirect_rules},
+    {"fixed_response_config", .rules = fixed_rules},
+    {0},
+};
+
+const struct field_rule network_action_rules[] = {
+    {"type", ONE_OF("forward"), NO_AUTHENTICATION},
+    {.rules = application_action_rules},
+    {0},
+};
 
 void action_set_defaults(Elbv2__Action *action)
 {

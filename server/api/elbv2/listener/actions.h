@@ -7,11 +7,10 @@
 
 #include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/quotas.h"
+#include "server/api/kit/rules.h"
 
-/* Validate the actions of a listener or rule. There must be exactly one, because Cais has no
- * authentication actions. */
-void check_actions(struct check *check, const char *member, size_t count,
-                   Elbv2__Action *const *actions, bool is_network);
+/* The rules for one action, by the type of its load balancer. */
+extern const struct field_rule application_action_rules[], network_action_rules[];
 
 /* Fill in the defaults of a validated action. Target group ARNs are unchanged. */
 void action_set_defaults(Elbv2__Action *action);

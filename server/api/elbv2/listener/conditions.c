@@ -223,8 +223,9 @@ static void check_structures(struct check *check, const Elbv2__RuleCondition *co
                           condition->field ? condition->field : "nothing", configs[i].field);
 }
 
-void check_conditions(struct check *check, size_t count, Elbv2__RuleCondition *const *conditions)
+void check_conditions(struct check *check, size_t count, const void *elements)
 {
+    Elbv2__RuleCondition *const *conditions = elements;
     struct seen seen = {0};
 
     for (size_t i = 0; i < count && !check->problem; i++) {

@@ -6,7 +6,7 @@
 
 #include "server/api/elbv2/checks.h"
 
-void check_conditions(struct check *check, size_t count, Elbv2__RuleCondition *const *conditions);
+void check_conditions(struct check *check, size_t count, const void *elements);
 
 /* Fill in both forms of a validated condition. */
 void condition_normalize(Elbv2__RuleCondition *condition);
