@@ -10,7 +10,7 @@ extern const struct api_definition registry_api;
 
 /* Request validation rules (kit/rules.h). */
 extern const struct field_rule repository_rules[];
-validate_operation validate_record_image; /* RecordImage is an operation of the operator. */
+extern const struct field_rule record_image_rules[]; /* For an operation of the operator. */
 
 /* Renderers: fill the response from the tables (render.h). */
 int render_get_authorization_token(struct render *render);

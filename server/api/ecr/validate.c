@@ -54,24 +54,17 @@ static void check_lifecycle(struct check *check, const char *document)
 
 /* ---- images */
 
-void validate_record_image(struct check *check, const void *message)
-{
-    const Ecr__RecordImageRequest *request = message;
-
-    check_repository(check, request->repository_name);
-    if (!request->image_digest || !image_digest_is_valid(request->image_digest))
-        check_parameter(check, "An image digest must be sha256: followed by 64 hex digits.");
-    if (request->image_tag && !image_tag_is_valid(request->image_tag))
-        check_parameter(check, "'" QUOTED "' is not a valid image tag.", request->image_tag);
-    check_length(check, "imageManifestMediaType", request->image_manifest_media_type,
-                 LIMIT_NAME_CHARS);
-    check_count(check, "children", request->n_children, LIMIT_IMAGE_CHILDREN);
-    for (size_t i = 0; i < request->n_children; i++)
-        check_length(check, "children", request->children[i], IMAGE_DIGEST_CHARS);
-    check_length(check, "subject", request->subject, IMAGE_DIGEST_CHARS);
-    check_range(check, "imageSizeInBytes", request->has_image_size_in_bytes,
-                request->image_size_in_bytes, 0, INT64_MAX);
-}
+const struct field_rule record_image_rules[] = {
+    {"repository_name", .text = check_repository},
+    {"image_digest", .present = true, .valid = image_digest_is_valid,
+     .error = "An image digest must be sha256: followed by 64 hex digits."},
+    {"image_tag", .valid = image_tag_is_valid, .error = "'{value}' is not a valid image tag."},
+    {"image_manifest_media_type", .max = LIMIT_NAME_CHARS},
+    {"children", .max = LIMIT_IMAGE_CHILDREN, .max_each = IMAGE_DIGEST_CHARS},
+    {"subject", .max = IMAGE_DIGEST_CHARS},
+    {"image_size_in_bytes", .max = INT64_MAX},
+    {0},
+};
 
 static void check_image(struct check *check, const void *message)
 {

@@ -15,18 +15,7 @@ extern const struct field_rule log_group_rules[];
 
 /* Return whether AWS allows this retention period for a log group. */
 bool retention_is_valid(int32_t days);
-
-/* Request validators, which run after the rules (validate_check.h). */
-validate_operation validate_log_stream; /* For requests with only a group and a stream name. */
-validate_operation validate_describe_log_streams;
-validate_operation validate_put_log_events;
-validate_operation validate_get_log_events;
-validate_operation validate_filter_log_events;
-validate_operation validate_put_metric_filter;
-validate_operation validate_delete_metric_filter;
-validate_operation validate_describe_metric_filters;
-validate_operation validate_test_metric_filter;
-validate_operation validate_find_task_logs; /* Its row is in the operator API. */
+extern const struct field_rule log_stream_rules[], metric_filter_rules[];
 
 /* Renderers fill the response from the tables (render.h). */
 int render_describe_log_groups(struct render *render);

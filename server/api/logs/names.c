@@ -6,11 +6,11 @@
 #include "proto/base/mem.h"
 #include "proto/limits/names.h"
 #include "proto/logs/firelens.h"
+#include "server/api/text.h"
 
 static bool is_valid(const char *name, size_t len)
 {
-    static const char allowed[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_/#";
+    static const char allowed[] = ALPHANUMERIC ".-_/#";
 
     return len > 0 && len <= LIMIT_NAME_CHARS && strspn(name, allowed) >= len;
 }

@@ -7,15 +7,6 @@
 #include "proto/task/short_id.h"
 #include "server/api/logs/api.h"
 
-void validate_find_task_logs(struct check *check, const void *message)
-{
-    const char *task = ((const Operator__FindTaskLogsRequest *)message)->task;
-    size_t len = task ? strlen(task) : 0;
-
-    if (len == 0 || len > 32 || strspn(task, "0123456789abcdef") != len)
-        check_parameter(check, "task must be a task id, or a prefix of one.");
-}
-
 static int compare(const void *a, const void *b)
 {
     const Operator__TaskLog *first = *(Operator__TaskLog *const *)a;

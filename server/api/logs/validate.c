@@ -34,36 +34,12 @@ static void check_resource(struct check *check, const char *arn)
             arn ? arn : "");
 }
 
-static void check_class(struct check *check, const char *class)
-{
-    if (class && *class && strcmp(class, "STANDARD") != 0)
-        check_parameter(check,
-                        "logGroupClass '" QUOTED "' is not supported by Cais: it must be STANDARD.",
-                        class);
-}
-
-static void check_tag(struct check *check, const void *message)
-{
-    const Ecs__MapEntry *entry = message;
-    Ecs__Tag tag = ECS__TAG__INIT, *const one = &tag;
-
-    tag.key = entry->key;
-    tag.value = entry->value;
-    check_tags(check, 1, &one);
-}
-
 /* ---- members of one request */
 
 static void check_new_group(struct check *check, const char *name)
 {
     if (name && text_starts_with(name, "aws/"))
         check_parameter(check, "A log group's name may not begin with aws/.");
-}
-
-static void check_optional_group(struct check *check, const char *name)
-{
-    if (name)
-        check_group(check, name);
 }
 
 bool retention_is_valid(int32_t days)
@@ -108,19 +84,20 @@ static void check_name_filters(struct check *check, const void *message)
 const struct field_rule log_group_rules[] = {
     {"apply_on_transformed_logs", .unsupported = true},
     {"log_group_name", .except = "DescribeMetricFilters " STREAM_OPERATIONS, .text = check_group},
-    {"log_group_name", .only = "DescribeMetricFilters", .text = check_optional_group},
+    {"log_group_name", .only = "DescribeMetricFilters", .optional = true, .text = check_group},
     {"log_group_name", .only = "CreateLogGroup", .text = check_new_group},
     {"resource_arn", .text = check_resource},
     {.only = "PutRetentionPolicy", .check = check_retention},
     {.only = "DescribeLogGroups", .check = check_name_filters},
     {"log_group_name_pattern", .max = LIMIT_NAME_CHARS},
-    {"log_group_class", .text = check_class},
+    {"log_group_class", .choices = CHOICES("", "STANDARD"),
+     .error = "logGroupClass '{value}' is not supported by Cais: it must be STANDARD."},
     {"limit", .only = "DescribeLogGroups", .min = 1, .max = GROUPS_PAGE},
     {"log_group_identifiers", .max = GROUPS_PAGE},
     {"tags", .only = "UntagLogGroup", .required = true,
      .error = "tags must list at least one tag to remove."},
     {"tags", .max = LIMIT_TAGS},
-    {"tags", .except = "UntagLogGroup", .check = check_tag},
+    {"tags", .except = "UntagLogGroup", .check = check_tag_entry},
     {"tag_keys", .required = true, .error = "tagKeys must list at least one tag to remove."},
     {"tag_keys", .max = LIMIT_TAGS},
     {0},

@@ -1,7 +1,9 @@
 /* Validates CloudWatch Logs requests about streams and their events (logs.proto). */
 #include <string.h>
 
+#include "proto/codec/message.h"
 #include "proto/logs.pb-c.h"
+#include "server/api/kit/fields.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/events.h"
 #include "server/api/logs/names.h"
@@ -19,8 +21,9 @@ enum {
 
 /* Check a group given by name or, where the operation allows it, by an identifier, which may be an
  * ARN. */
-static void check_group(struct check *check, const char *name, const char *identifier)
+static void check_group(struct check *check, const char *identifier)
 {
+    const char *name = field_text(check->request, "log_group_name");
     scope(text_free) char *group = log_group_of(name ? name : identifier);
 
     if (name && identifier)
@@ -31,6 +34,12 @@ static void check_group(struct check *check, const char *name, const char *ident
                         name         ? name
                         : identifier ? identifier
                                      : "");
+}
+
+static void check_group_by_name(struct check *check, const void *request)
+{
+    (void)request;
+    check_group(check, NULL);
 }
 
 static void check_stream(struct check *check, const char *name)
@@ -45,6 +54,12 @@ static void check_stream(struct check *check, const char *name)
             name ? name : "", LOG_STREAM_CHARS);
 }
 
+static void check_prefix(struct check *check, const char *prefix)
+{
+    if (prefix && *prefix)
+        check_stream(check, prefix);
+}
+
 static void refuse_token(struct check *check)
 {
     check_parameter(check, "%s", logs_api.bad_token);
@@ -52,24 +67,10 @@ static void refuse_token(struct check *check)
 
 /* ---- streams */
 
-void validate_log_stream(struct check *check, const void *message)
+static void check_streams_query(struct check *check, const void *request)
 {
-    check_group(check, access_text_in(message, "log_group_name"), NULL);
-    check_stream(check, access_text_in(message, "log_stream_name"));
-}
-
-void validate_describe_log_streams(struct check *check, const void *message)
-{
-    const Logs__DescribeLogStreamsRequest *request = message;
-    const char *order = request->order_by && *request->order_by ? request->order_by : NULL;
     struct streams_query query;
 
-    check_group(check, request->log_group_name, request->log_group_identifier);
-    if (request->log_stream_name_prefix && *request->log_stream_name_prefix)
-        check_stream(check, request->log_stream_name_prefix);
-    if (order && strcmp(order, "LogStreamName") != 0 && strcmp(order, "LastEventTime") != 0)
-        check_parameter(check, "orderBy must be LogStreamName or LastEventTime.");
-    check_range(check, "limit", request->has_limit, request->limit, 1, STREAMS_PAGE);
     if (!streams_query_of(request, &query))
         refuse_token(check);
     else if (query.by_time && *query.prefix)
@@ -78,8 +79,9 @@ void validate_describe_log_streams(struct check *check, const void *message)
 
 /* ---- events */
 
-static void check_events(struct check *check, const Logs__PutLogEventsRequest *request)
+static void check_events(struct check *check, const void *message)
 {
+    const Logs__PutLogEventsRequest *request = message;
     size_t bytes = 0;
     int64_t before = 0;
 
@@ -102,17 +104,6 @@ static void check_events(struct check *check, const Logs__PutLogEventsRequest *r
         check_parameter(check, "Upload too large: %zu bytes exceeds limit of %d", bytes, PUT_BYTES);
 }
 
-void validate_put_log_events(struct check *check, const void *message)
-{
-    const Logs__PutLogEventsRequest *request = message;
-
-    validate_log_stream(check, message);
-    if (request->n_log_events == 0 || request->n_log_events > EVENTS_PAGE)
-        check_parameter(check, "logEvents must have 1 to %d events.", EVENTS_PAGE);
-    else
-        check_events(check, request);
-}
-
 int prepare_put_log_events(ProtobufCMessage *message, random_source *random_fill, char *secret)
 {
     Logs__PutLogEventsRequest *request = (Logs__PutLogEventsRequest *)message;
@@ -122,42 +113,52 @@ int prepare_put_log_events(ProtobufCMessage *message, random_source *random_fill
     return err_up(random_fill(&request->put_id, sizeof request->put_id));
 }
 
-void validate_get_log_events(struct check *check, const void *message)
+static void check_get_query(struct check *check, const void *request)
 {
-    const Logs__GetLogEventsRequest *request = message;
     struct events_query query;
 
-    check_group(check, request->log_group_name, request->log_group_identifier);
-    check_stream(check, request->log_stream_name);
-    check_range(check, "startTime", request->has_start_time, request->start_time, 0, INT64_MAX);
-    check_range(check, "endTime", request->has_end_time, request->end_time, 0, INT64_MAX);
-    check_range(check, "limit", request->has_limit, request->limit, 1, EVENTS_PAGE);
     if (!events_query_from_get(request, &query))
         refuse_token(check);
 }
 
-void validate_filter_log_events(struct check *check, const void *message)
+static void check_stream_selection(struct check *check, const void *message)
+{
+    if (message_has_value(message, "log_stream_name_prefix") &&
+        message_has_value(message, "log_stream_names"))
+        check_parameter(check, "logStreamNames and logStreamNamePrefix cannot be used together.");
+}
+
+static void check_filter_query(struct check *check, const void *message)
 {
     const Logs__FilterLogEventsRequest *request = message;
     scope(log_pattern_free) struct log_pattern *pattern = NULL;
     scope(text_free) char *problem = NULL;
     struct events_query query;
 
-    check_group(check, request->log_group_name, request->log_group_identifier);
-    check_count(check, "logStreamNames", request->n_log_stream_names, STREAM_NAMES_MAX);
-    for (size_t i = 0; i < request->n_log_stream_names && !check->problem; i++)
-        check_stream(check, request->log_stream_names[i]);
-    if (request->log_stream_name_prefix && *request->log_stream_name_prefix) {
-        check_stream(check, request->log_stream_name_prefix);
-        if (request->n_log_stream_names > 0)
-            check_parameter(check,
-                            "logStreamNames and logStreamNamePrefix cannot be used together.");
-    }
-    check_range(check, "startTime", request->has_start_time, request->start_time, 0, INT64_MAX);
-    check_range(check, "endTime", request->has_end_time, request->end_time, 0, INT64_MAX);
-    check_range(check, "limit", request->has_limit, request->limit, 1, EVENTS_PAGE);
     if (log_pattern_parse(request->filter_pattern, &pattern, &problem) != 0)
         check_parameter(check, "%s", problem);
     if (!events_query_from_filter(request, &query))
         refuse_token(check);
 }
+
+const struct field_rule log_stream_rules[] = {
+    {"log_group_identifier", .text = check_group},
+    {.only = "CreateLogStream DeleteLogStream PutLogEvents", .check = check_group_by_name},
+    {"log_stream_name", .text = check_stream},
+    {"log_stream_names", .max = STREAM_NAMES_MAX, .text = check_stream},
+    {"log_stream_name_prefix", .text = check_prefix},
+    {.only = "FilterLogEvents", .check = check_stream_selection},
+    {"order_by", .choices = CHOICES("", "LogStreamName", "LastEventTime"),
+     .error = "orderBy must be LogStreamName or LastEventTime."},
+    {"start_time", .max = INT64_MAX},
+    {"end_time", .max = INT64_MAX},
+    {"limit", .only = "DescribeLogStreams", .min = 1, .max = STREAMS_PAGE},
+    {"limit", .except = "DescribeLogStreams", .min = 1, .max = EVENTS_PAGE},
+    {"log_events", .required = true, .max = EVENTS_PAGE,
+     .error = "logEvents must have 1 to {max} events."},
+    {.only = "DescribeLogStreams", .check = check_streams_query},
+    {.only = "PutLogEvents", .check = check_events},
+    {.only = "GetLogEvents", .check = check_get_query},
+    {.only = "FilterLogEvents", .check = check_filter_query},
+    {0},
+};

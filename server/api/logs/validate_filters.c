@@ -14,14 +14,9 @@ enum {
     TEST_MESSAGES_MAX = 50,
 };
 
-static void check_filter_name(struct check *check, const char *member, const char *name)
+static bool is_filter_name(const char *name)
 {
-    if (!name || !*name || strlen(name) > FILTER_NAME_CHARS || strpbrk(name, ":*"))
-        check_parameter(
-            check,
-            "Value '" QUOTED
-            "' at '%s' is invalid: a filter name must have 1 to %d characters, without : or *.",
-            name ? name : "", member, FILTER_NAME_CHARS);
+    return !strpbrk(name, ":*");
 }
 
 /* Return the parsed pattern, or NULL if it is refused. The caller frees the result. */
@@ -107,42 +102,46 @@ static void check_transformation(struct check *check, const struct log_pattern *
 
 /* ---- requests */
 
-void validate_put_metric_filter(struct check *check, const void *message)
+static void check_filter(struct check *check, const void *message)
 {
     const Logs__PutMetricFilterRequest *request = message;
-    scope(log_pattern_free) struct log_pattern *pattern = NULL;
+    scope(log_pattern_free) struct log_pattern *pattern =
+        check_pattern(check, request->filter_pattern);
 
-    check_filter_name(check, "filterName", request->filter_name);
-    pattern = check_pattern(check, request->filter_pattern);
     if (request->n_metric_transformations != 1)
         check_parameter(check, "metricTransformations must have exactly one member.");
     else if (pattern)
         check_transformation(check, pattern, request->metric_transformations[0]);
 }
 
-void validate_delete_metric_filter(struct check *check, const void *message)
-{
-    check_filter_name(check, "filterName", access_text_in(message, "filter_name"));
-}
-
-void validate_describe_metric_filters(struct check *check, const void *message)
+static void check_metric_selection(struct check *check, const void *message)
 {
     const Logs__DescribeMetricFiltersRequest *request = message;
 
-    if (request->filter_name_prefix && *request->filter_name_prefix)
-        check_filter_name(check, "filterNamePrefix", request->filter_name_prefix);
-    check_range(check, "limit", request->has_limit, request->limit, 1, FILTERS_PAGE);
-    check_length(check, "metricName", request->metric_name, METRIC_NAME_CHARS);
-    check_length(check, "metricNamespace", request->metric_namespace, METRIC_NAME_CHARS);
     if (!request->metric_name != !request->metric_namespace)
         check_parameter(check, "metricName and metricNamespace must be specified together.");
 }
 
-void validate_test_metric_filter(struct check *check, const void *message)
+static void check_tested_pattern(struct check *check, const char *text)
 {
-    const Logs__TestMetricFilterRequest *request = message;
-
-    log_pattern_free(check_pattern(check, request->filter_pattern));
-    if (request->n_log_event_messages == 0 || request->n_log_event_messages > TEST_MESSAGES_MAX)
-        check_parameter(check, "logEventMessages must have 1 to %d messages.", TEST_MESSAGES_MAX);
+    log_pattern_free(check_pattern(check, text));
 }
+
+#define FILTER_NAME                                                                                \
+    .max = FILTER_NAME_CHARS, .valid = is_filter_name,                                             \
+    .error = "Value '{value}' at '{name}' is invalid: a filter name must have 1 to {max} "         \
+             "characters, without : or *."
+
+const struct field_rule metric_filter_rules[] = {
+    {"filter_name", .required = true, FILTER_NAME},
+    {"filter_name_prefix", FILTER_NAME},
+    {"limit", .min = 1, .max = FILTERS_PAGE},
+    {"metric_name", .max = METRIC_NAME_CHARS},
+    {"metric_namespace", .max = METRIC_NAME_CHARS},
+    {.only = "PutMetricFilter", .check = check_filter},
+    {.only = "DescribeMetricFilters", .check = check_metric_selection},
+    {"filter_pattern", .only = "TestMetricFilter", .text = check_tested_pattern},
+    {"log_event_messages", .required = true, .max = TEST_MESSAGES_MAX,
+     .error = "logEventMessages must have 1 to {max} messages."},
+    {0},
+};

@@ -11,6 +11,7 @@
 #pragma once
 
 #include "proto/wire/rest.h"
+#include "server/api/kit/rules.h"
 #include "server/api/kit/table.h"
 #include "server/api/operation.h"
 
@@ -139,7 +140,7 @@ int access_s3_file(struct access *access, const char *object);
 
 /* The operator API's RecordBucketSetting, with which the gateway stores a setting. */
 extern const struct record_table bucket_setting_table;
-validate_operation validate_bucket_setting;
+extern const struct field_rule bucket_setting_rules[];
 command_applier apply_change_bucket;
 
 /* names.c */

@@ -256,12 +256,10 @@ int s3_public_access_flag(struct txn *txn, const char *bucket, const char *flag,
     return err_up(r);
 }
 
-void validate_bucket_setting(struct check *check, const void *request)
-{
-    const Bucket__Setting *setting = request;
-
-    if (!setting->bucket || !s3_bucket_is_valid(setting->bucket))
-        check_parameter(check, "Bucket must be a valid bucket name.");
-    check_name(check, "Name", setting->name);
-    check_length(check, "Document", setting->document, S3_SETTING_BYTES);
-}
+const struct field_rule bucket_setting_rules[] = {
+    {"bucket", .present = true, .valid = s3_bucket_is_valid,
+     .error = "Bucket must be a valid bucket name."},
+    {"name", .is_name = true},
+    {"document", .max = S3_SETTING_BYTES},
+    {0},
+};

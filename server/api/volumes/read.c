@@ -18,23 +18,13 @@ enum {
     PAGE_RECORDS = 10000,   /* A page ends after the volume with which it has read this many. */
 };
 
-void validate_list_volumes(struct check *check, const void *request)
-{
-    const Operator__ListVolumesRequest *body = request;
-
-    check_name(check, "cluster", body->cluster);
-    check_length(check, "worker", body->worker, LIMIT_NAME_CHARS);
-    check_range(check, "maxResults", body->has_max_results, body->max_results, 1, LIMIT_PAGE);
-}
-
-void validate_describe_volume(struct check *check, const void *request)
-{
-    const Operator__DescribeVolumeRequest *body = request;
-
-    if (!body->name || !*body->name)
-        check_parameter(check, "Volume name is missing.");
-    check_name(check, "cluster", body->cluster);
-}
+const struct field_rule volume_read_rules[] = {
+    {"name", .missing = "Volume name is missing."},
+    {"cluster", .is_name = true},
+    {"worker", .max = LIMIT_NAME_CHARS},
+    {"max_results", .min = 1, .max = LIMIT_PAGE},
+    {0},
+};
 
 int render_describe_volume(struct render *render)
 {

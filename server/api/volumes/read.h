@@ -3,10 +3,10 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/render.h"
-#include "server/api/validate_check.h"
 
-validate_operation validate_list_volumes, validate_describe_volume;
+extern const struct field_rule volume_read_rules[], volume_job_rules[];
 
 int render_list_volumes(struct render *render);
 int render_describe_volume(struct render *render);

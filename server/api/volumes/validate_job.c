@@ -1,5 +1,4 @@
-#include "server/api/volumes/validate_job.h"
-
+/* Validates the requests that start or cancel a volume's job. */
 #include <string.h>
 
 #include "proto/limits/names.h"
@@ -7,19 +6,12 @@
 #include "proto/operator.pb-c.h"
 #include "proto/task/repository.h"
 #include "proto/task/volume_name.h"
-
-static void check_volume(struct check *check, const char *name, const char *cluster)
-{
-    if (!name || !volume_name_is_valid(name))
-        check_parameter(check, "Volume name is missing or invalid: see `cais volumes list`.");
-    check_length(check, "cluster", cluster, LIMIT_NAME_CHARS);
-}
+#include "server/api/volumes/read.h"
 
 static void check_repository(struct check *check, const char *repository)
 {
     const char *problem = repository && *repository ? repository_problem(repository) : NULL;
 
-    check_length(check, "plan.repository", repository, LIMIT_BACKUP_REPOSITORY_CHARS);
     if (problem)
         check_parameter(check, "plan.repository %s.", problem);
 }
@@ -31,61 +23,39 @@ static bool is_snapshot_id(const char *text)
     return len >= 4 && len <= LIMIT_SNAPSHOT_CHARS && strspn(text, "0123456789abcdef") == len;
 }
 
-static void check_plan(struct check *check, const Operator__VolumeBackupPlan *plan)
-{
-    if (!plan)
-        return;
-    check_repository(check, plan->repository);
-    check_length(check, "plan.secret", plan->secret, LIMIT_BACKUP_SECRET_CHARS);
-    check_range(check, "plan.everySeconds", plan->has_every_seconds, plan->every_seconds, 0,
-                LIMIT_BACKUP_EVERY_S);
-    check_range(check, "plan.keep", plan->has_keep, plan->keep, 0, LIMIT_BACKUP_KEEP);
-    check_length(check, "plan.before", plan->before, LIMIT_BACKUP_COMMAND_CHARS);
-    check_length(check, "plan.after", plan->after, LIMIT_BACKUP_COMMAND_CHARS);
-    check_length(check, "plan.container", plan->container, LIMIT_NAME_CHARS);
-    check_count(check, "plan.forget", plan->n_forget, LIMIT_BACKUP_FORGET);
-    for (size_t i = 0; i < plan->n_forget; i++)
-        if (!is_snapshot_id(plan->forget[i]))
-            check_parameter(check, "plan.forget must have ids of snapshots.");
-}
-
-void validate_move_volume(struct check *check, const void *message)
-{
-    const Operator__MoveVolumeRequest *request = message;
-
-    check_volume(check, request->name, request->cluster);
-    check_length(check, "worker", request->worker, LIMIT_NAME_CHARS);
-}
-
-void validate_backup_volume(struct check *check, const void *message)
+static void check_plan_only(struct check *check, const void *message)
 {
     const Operator__BackupVolumeRequest *request = message;
 
-    check_volume(check, request->name, request->cluster);
-    check_plan(check, request->plan);
     if (request->plan_only && !request->plan)
         check_parameter(check, "planOnly requires a plan with the members to change.");
     if (request->plan_only && request->create_repository)
         check_parameter(check, "createRepository requires a backup, so omit planOnly.");
 }
 
-void validate_restore_volume(struct check *check, const void *message)
-{
-    const Operator__RestoreVolumeRequest *request = message;
+static const struct field_rule plan_rules[] = {
+    {"repository", .name = "plan.repository", .max = LIMIT_BACKUP_REPOSITORY_CHARS,
+     .text = check_repository},
+    {"secret", .name = "plan.secret", .max = LIMIT_BACKUP_SECRET_CHARS},
+    {"every_seconds", .name = "plan.everySeconds", .max = LIMIT_BACKUP_EVERY_S},
+    {"keep", .name = "plan.keep", .max = LIMIT_BACKUP_KEEP},
+    {"before", .name = "plan.before", .max = LIMIT_BACKUP_COMMAND_CHARS},
+    {"after", .name = "plan.after", .max = LIMIT_BACKUP_COMMAND_CHARS},
+    {"container", .name = "plan.container", .max = LIMIT_NAME_CHARS},
+    {"forget", .name = "plan.forget", .max = LIMIT_BACKUP_FORGET},
+    {"forget", .valid = is_snapshot_id, .error = "plan.forget must have ids of snapshots."},
+    {0},
+};
 
-    check_volume(check, request->name, request->cluster);
-    check_length(check, "worker", request->worker, LIMIT_NAME_CHARS);
-    check_plan(check, request->plan);
-    if (request->snapshot && !is_snapshot_id(request->snapshot))
-        check_parameter(check,
-                        "snapshot must be an id of 4 to %u hex digits, as `restic snapshots` shows "
-                        "it. Omit it for the newest.",
-                        LIMIT_SNAPSHOT_CHARS);
-}
-
-void validate_cancel_volume_job(struct check *check, const void *message)
-{
-    const Operator__CancelVolumeJobRequest *request = message;
-
-    check_volume(check, request->name, request->cluster);
-}
+const struct field_rule volume_job_rules[] = {
+    {"name", .present = true, .valid = volume_name_is_valid,
+     .error = "Volume name is missing or invalid: see `cais volumes list`."},
+    {"cluster", .max = LIMIT_NAME_CHARS},
+    {"worker", .max = LIMIT_NAME_CHARS},
+    {"plan", .rules = plan_rules},
+    {.only = "BackupVolume", .check = check_plan_only},
+    {"snapshot", .max = LIMIT_SNAPSHOT_CHARS, .valid = is_snapshot_id,
+     .error = "snapshot must be an id of 4 to {max} hex digits, as `restic snapshots` shows it. "
+              "Omit it for the newest."},
+    {0},
+};

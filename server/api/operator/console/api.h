@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 enum {
@@ -17,10 +18,7 @@ enum {
     OUTPUT_TASKS_MAX = 10,
 };
 
-validate_operation validate_get_overview;
-validate_operation validate_list_task_summaries;
-validate_operation validate_check_access;
-validate_operation validate_get_task_output;
+extern const struct field_rule console_rules[];
 
 int render_get_overview(struct render *render);
 int render_list_task_summaries(struct render *render);

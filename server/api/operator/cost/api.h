@@ -6,9 +6,10 @@
 #pragma once
 
 #include "proto/operator.pb-c.h"
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
-validate_operation validate_get_cost;
+extern const struct field_rule cost_rules[];
 validate_operation validate_put_prices;
 
 int render_get_cost(struct render *render);

@@ -3,42 +3,40 @@
 
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/prices.h"
-#include "server/api/operator/cost/range.h"
 
 #define RATE_MAX 1e9 /* Keeps sums finite. */
 
+static const char *const dimensions[] = {"cluster", "service", "launchType", "spot", "zone", NULL};
+
 unsigned cost_dimension_named(const char *name)
 {
-    static const char *const names[] = {"cluster", "service", "launchType", "spot", "zone"};
-
-    for (unsigned i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcmp(names[i], name) == 0)
+    for (unsigned i = 0; dimensions[i]; i++)
+        if (strcmp(dimensions[i], name) == 0)
             return 1u << i;
     return 0;
 }
 
-void validate_get_cost(struct check *check, const void *request)
+static void check_times(struct check *check, const void *request)
 {
     const Operator__GetCostRequest *body = request;
 
-    if (body->period && cost_period_named(body->period) == COST_WHOLE)
-        check_parameter(check, "the period must be hour, day or month, not \"" QUOTED "\"",
-                        body->period);
-    for (size_t i = 0; i < body->n_group_by; i++)
-        if (!cost_dimension_named(body->group_by[i]))
-            check_parameter(
-                check,
-                "groupBy must be cluster, service, launchType, spot or zone, not \"" QUOTED "\"",
-                body->group_by[i]);
     if (body->since < 0 || body->until < 0)
         check_parameter(check, "since and until cannot be before 1970");
     if (body->has_since && body->has_until && body->since >= body->until)
         check_parameter(check, "since must be before until");
-    check_name(check, "cluster", body->cluster);
-    check_name(check, "service", body->service);
-    check_range(check, "adviceAfterSeconds", body->has_advice_after_seconds,
-                body->advice_after_seconds, 0, INT32_MAX);
 }
+
+const struct field_rule cost_rules[] = {
+    {"period", .choices = CHOICES("hour", "day", "month"),
+     .error = "the period must be hour, day or month, not \"{value}\""},
+    {"group_by", .choices = dimensions,
+     .error = "groupBy must be cluster, service, launchType, spot or zone, not \"{value}\""},
+    {.check = check_times},
+    {"cluster", .is_name = true},
+    {"service", .is_name = true},
+    {"advice_after_seconds", .max = INT32_MAX},
+    {0},
+};
 
 static void check_rate(struct check *check, const char *member, double rate)
 {
@@ -46,25 +44,34 @@ static void check_rate(struct check *check, const char *member, double rate)
         check_parameter(check, "%s must be from 0 to %.0f", member, RATE_MAX);
 }
 
-static void check_price(struct check *check, const Operator__Price *price)
+static void check_spot(struct check *check, const void *message)
 {
-    const char *type = price->launch_type;
-    bool may_be_spot = !type || strcmp(type, "FARGATE") == 0;
+    const Operator__Price *price = message;
 
-    if (!may_be_spot && strcmp(type, "EC2") != 0 && strcmp(type, "EXTERNAL") != 0)
-        check_parameter(
-            check, "the launch type must be EC2, FARGATE or EXTERNAL, not \"" QUOTED "\"", type);
-    if (!may_be_spot && price->has_spot && price->spot)
+    if (price->spot && price->launch_type && strcmp(price->launch_type, "FARGATE") != 0)
         check_parameter(check, "only tasks of the launch type FARGATE run on Spot");
-    if (price->zone && !*price->zone)
-        check_parameter(check, "the zone of a price cannot be empty");
-    check_length(check, "zone", price->zone, LIMIT_NAME_CHARS);
+}
+
+static void check_rates(struct check *check, const void *message)
+{
+    const Operator__Price *price = message;
+
     if (!price->has_vcpu_hour && !price->has_gb_hour && !price->has_gpu_hour)
         check_parameter(check, "a price needs one of vcpuHour, gbHour and gpuHour");
     check_rate(check, "vcpuHour", price->vcpu_hour);
     check_rate(check, "gbHour", price->gb_hour);
     check_rate(check, "gpuHour", price->gpu_hour);
 }
+
+static const struct field_rule price_rules[] = {
+    {"launch_type", .choices = CHOICES("EC2", "FARGATE", "EXTERNAL"),
+     .error = "the launch type must be EC2, FARGATE or EXTERNAL, not \"{value}\""},
+    {.check = check_spot},
+    {"zone", .min = 1, .max = INT64_MAX, .error = "the zone of a price cannot be empty"},
+    {"zone", .max = LIMIT_NAME_CHARS},
+    {.check = check_rates},
+    {0},
+};
 
 static bool are_equal(const char *a, const char *b)
 {
@@ -90,7 +97,7 @@ void validate_put_prices(struct check *check, const void *request)
         check_parameter(check, "prices need a currency of three capital letters, such as EUR");
     check_count(check, "prices", body->n_prices, PRICES_MAX);
     for (size_t i = 0; i < body->n_prices && !check->problem; i++) {
-        check_price(check, body->prices[i]);
+        check_rules(check, NULL, price_rules, &body->prices[i]->base);
         for (size_t n = 0; n < i; n++)
             if (have_same_conditions(body->prices[i], body->prices[n]))
                 check_parameter(check, "prices %zu and %zu have the same conditions", n + 1, i + 1);

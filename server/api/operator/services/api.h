@@ -4,7 +4,8 @@
 #pragma once
 
 #include "proto/operator_services.pb-c.h"
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
-validate_operation validate_list_service_conditions;
+extern const struct field_rule service_condition_rules[];
 int render_list_service_conditions(struct render *render);

@@ -19,15 +19,13 @@ struct listing {
     State__Cluster *cluster;       /* The last one read. */
 };
 
-void validate_list_service_conditions(struct check *check, const void *request)
-{
-    const Operator__ListServiceConditionsRequest *body = request;
-
-    check_name(check, "cluster", body->cluster);
-    check_name(check, "loadBalancer", body->load_balancer);
-    check_count(check, "names", body->n_names, NAMES_MAX);
-    check_range(check, "after", body->has_after, body->after, 0, INT64_MAX);
-}
+const struct field_rule service_condition_rules[] = {
+    {"cluster", .is_name = true},
+    {"load_balancer", .is_name = true},
+    {"names", .max = NAMES_MAX},
+    {"after", .max = INT64_MAX},
+    {0},
+};
 
 /* ---- filters */
 
