@@ -14,8 +14,7 @@ extern const struct api_definition scheduler_api;
 
 /* Request validation (kit/rules.h). */
 extern const struct field_rule schedule_rules[];
-validate_operation validate_create_schedule;
-validate_operation validate_update_schedule;
+extern const struct field_rule schedule_spec_rules[];
 
 /* Renderers fill the response from the tables (render.h). */
 int render_get_schedule(struct render *render);

@@ -9,11 +9,10 @@
 #define READS(renderer)       .kind = OPERATION_READS, .render = (renderer)
 
 static const struct operation operations[] = {
-    {OPERATION(CreateSchedule, create_schedule), .validate = validate_create_schedule, CHANGES,
+    {OPERATION(CreateSchedule, create_schedule), .rules = schedule_spec_rules, CHANGES,
      .grows = true, .rest = "POST /schedules/{Name}", .access = access_schedule},
-    {WITH_RESPONSE(UpdateSchedule, update_schedule, create_schedule),
-     .validate = validate_update_schedule, CHANGES, .grows = true, .rest = "PUT /schedules/{Name}",
-     .access = access_schedule},
+    {WITH_RESPONSE(UpdateSchedule, update_schedule, create_schedule), .rules = schedule_spec_rules,
+     CHANGES, .grows = true, .rest = "PUT /schedules/{Name}", .access = access_schedule},
     {OPERATION(DeleteSchedule, delete_schedule), CHANGES,
      .rest = "DELETE /schedules/{Name}?groupName={GroupName}&clientToken={ClientToken}",
      .access = access_schedule},

@@ -47,14 +47,16 @@ const struct field_rule schedule_rules[] = {
 
 /* ---- schedules */
 
-static void check_times(struct check *check, const Scheduler__CreateScheduleRequest *request)
+static void check_times(struct check *check, const void *message)
 {
+    scope(message_free) ProtobufCMessage *copy =
+        message_copy_as(&scheduler__create_schedule_request__descriptor, message);
+    const Scheduler__CreateScheduleRequest *request = (const void *)copy;
     scope(time_zone_free) struct time_zone *zone =
         time_zone_open(request->schedule_expression_timezone);
     const char *expression = text_or(request->schedule_expression, ""), *error;
     struct schedule schedule;
 
-    check_length(check, "ScheduleExpression", expression, EVENTS_EXPRESSION_CHARS);
     if (!schedule_parse(expression, &schedule, &error))
         check_parameter(check, "Invalid Schedule Expression " QUOTED ": %s.", expression, error);
     if (!zone)
@@ -68,20 +70,24 @@ static void check_times(struct check *check, const Scheduler__CreateScheduleRequ
         check_parameter(check, "The StartDate you specify must come before the EndDate.");
 }
 
-static void check_window(struct check *check, const Scheduler__FlexibleTimeWindow *window)
+static void check_window(struct check *check, const void *message)
 {
-    bool is_flexible = window && text_same(window->mode, "FLEXIBLE");
+    const Scheduler__FlexibleTimeWindow *window = message;
 
-    if (!is_flexible && !(window && text_same(window->mode, "OFF")))
-        check_parameter(check, "FlexibleTimeWindow needs a Mode: OFF or FLEXIBLE.");
-    else if (is_flexible != !!window->has_maximum_window_in_minutes)
+    if (text_same(window->mode, "FLEXIBLE") != !!window->has_maximum_window_in_minutes)
         check_parameter(
             check,
             "MaximumWindowInMinutes is required with the Mode FLEXIBLE, and not allowed with OFF.");
-    else
-        check_range(check, "MaximumWindowInMinutes", is_flexible, window->maximum_window_in_minutes,
-                    1, WINDOW_MAX_MINUTES);
 }
+
+#define NEEDS_MODE .required = true, .error = "FlexibleTimeWindow needs a Mode: OFF or FLEXIBLE."
+
+static const struct field_rule window_rules[] = {
+    {"mode", NEEDS_MODE, .choices = CHOICES("OFF", "FLEXIBLE")},
+    {.check = check_window},
+    {"maximum_window_in_minutes", .min = 1, .max = WINDOW_MAX_MINUTES},
+    {0},
+};
 
 static void check_bus_target(struct check *check, const Scheduler__Target *target)
 {
@@ -103,22 +109,23 @@ static void check_bus_target(struct check *check, const Scheduler__Target *targe
                                "fewer than 2,048 levels deep.");
 }
 
-static void check_schedule_target(struct check *check, const Scheduler__Target *target)
+#define BAD_TARGET(arn)                                                                            \
+    "Cais does not support the target \"" arn "\". A schedule's target must be an ECS cluster, "   \
+    "SQS queue, SNS topic or the default event bus."
+
+static void check_schedule_target(struct check *check, const void *message)
 {
+    const Scheduler__Target *target = message;
     scope(event_target_free) Events__Target *common = target_of_schedule(target);
     enum target_kind kind = target_kind_of(common->arn);
 
-    if (!target || kind == TARGET_UNKNOWN || kind == TARGET_LOG_GROUP ||
-        kind == TARGET_DESTINATION) {
-        check_parameter(check,
-                        "Cais does not support the target \"%.128s\". A schedule's target must be "
-                        "an ECS cluster, SQS queue, SNS topic or the default event bus.",
-                        text_or(common->arn, ""));
+    if (kind == TARGET_UNKNOWN || kind == TARGET_LOG_GROUP || kind == TARGET_DESTINATION) {
+        check_parameter(check, BAD_TARGET("%.128s"), text_or(common->arn, ""));
         return;
     }
     if (!text_or(target->role_arn, NULL))
         check_parameter(check, "Target.RoleArn is required.");
-    check_event_target(check, common);
+    check_rules(check, NULL, event_target_rules, &common->base);
     if (kind == TARGET_BUS)
         check_bus_target(check, target);
     else if (target->event_bridge_parameters)
@@ -126,24 +133,14 @@ static void check_schedule_target(struct check *check, const Scheduler__Target *
                         "EventBridgeParameters are only valid if the target is the event bus.");
 }
 
-void validate_create_schedule(struct check *check, const void *message)
-{
-    const Scheduler__CreateScheduleRequest *request = message;
-    const char *action = text_or(request->action_after_completion, "NONE");
-
-    check_times(check, request);
-    check_window(check, request->flexible_time_window);
-    check_enabled_state(check, request->state);
-    if (!text_same(action, "NONE") && !text_same(action, "DELETE"))
-        check_parameter(check, "ActionAfterCompletion must be NONE or DELETE.");
-    check_length(check, "Description", request->description, EVENTS_DESCRIPTION_CHARS);
-    check_schedule_target(check, request->target);
-}
-
-void validate_update_schedule(struct check *check, const void *message)
-{
-    scope(message_free) ProtobufCMessage *request =
-        message_copy_as(&scheduler__create_schedule_request__descriptor, message);
-
-    validate_create_schedule(check, request);
-}
+const struct field_rule schedule_spec_rules[] = {
+    {"schedule_expression", .max = EVENTS_EXPRESSION_CHARS},
+    {.check = check_times},
+    {"flexible_time_window", NEEDS_MODE, .rules = window_rules},
+    {"state", .text = check_enabled_state},
+    {"action_after_completion", .choices = CHOICES("", "NONE", "DELETE"),
+     .error = "ActionAfterCompletion must be NONE or DELETE."},
+    {"description", .max = EVENTS_DESCRIPTION_CHARS},
+    {"target", .missing = BAD_TARGET(""), .check = check_schedule_target},
+    {0},
+};

@@ -9,10 +9,9 @@
 #include "server/api/events/content/pattern.h"
 #include "server/api/events/names.h"
 #include "server/api/events/targets/target.h"
-#include "server/api/kit/fields.h"
 #include "server/api/sns/attributes.h"
 
-enum { IDS_MAX = 100, PARAMETERS_MAX = 100, PARAMETER_CHARS = 512, RATE_MAX = 100000 };
+enum { IDS_MAX = 100, PARAMETER_CHARS = 512, RATE_MAX = 100000 };
 
 #define LAST_TIME_MS INT64_C(253402300799999) /* The end of the year 9999. */
 
@@ -107,43 +106,41 @@ static void check_trigger(struct check *check, const void *message)
 
 /* ---- targets */
 
-static bool is_json(const char *text)
+static bool is_json_or_empty(const char *text)
 {
     scope(document_free) json_t *value =
         json_loads(text, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL, NULL);
 
-    return value != NULL;
+    return value || !*text;
 }
 
-static void check_rule_target(struct check *check, const Events__Target *target)
+static void check_target_kind(struct check *check, const char *arn)
 {
-    enum target_kind kind = target_kind_of(target->arn);
+    enum target_kind kind = target_kind_of(arn);
 
-    check_events_name(check, "Id", target->id);
     if (kind == TARGET_UNKNOWN || kind == TARGET_BUS)
         check_parameter(check,
                         "Cais does not support the target \"%.128s\". A rule's target must be an "
                         "ECS cluster, SQS queue, SNS topic, log group or API destination.",
-                        text_or(target->arn, ""));
-    check_event_target(check, target);
-    if (text_or(target->input, NULL) && !check->problem && !is_json(target->input))
-        check_parameter(check,
-                        "The Input of the target %s is not valid JSON. Strings must be quoted.",
-                        target->id);
+                        text_or(arn, ""));
 }
 
-static void check_targets(struct check *check, const void *message)
+static void check_ids_differ(struct check *check, const void *earlier, const void *element)
 {
-    const Events__PutTargetsRequest *request = message;
+    const Events__Target *a = earlier, *b = element;
 
-    for (size_t i = 0; i < request->n_targets && !check->problem; i++) {
-        check_rule_target(check, request->targets[i]);
-        for (size_t j = 0; j < i; j++)
-            if (text_same(request->targets[i]->id, request->targets[j]->id))
-                check_parameter(check, "Two targets have the Id " QUOTED ".",
-                                request->targets[j]->id);
-    }
+    if (text_same(a->id, b->id))
+        check_parameter(check, "Two targets have the Id " QUOTED ".", a->id);
 }
+
+static const struct field_rule target_rules[] = {
+    {"id", .text = check_id_member, .is_owner = true},
+    {"arn", .text = check_target_kind},
+    {.rules = event_target_rules},
+    {"input", .valid = is_json_or_empty,
+     .error = "The Input of the target {owner} is not valid JSON. Strings must be quoted."},
+    {0},
+};
 
 /* ---- events */
 
@@ -160,26 +157,26 @@ static size_t entry_bytes(const Events__PutEventsEntry *entry)
     return strings.len + entry->n_resources + strlen(text_or(entry->detail, ""));
 }
 
-static void check_entries(struct check *check, const void *message)
+static void check_total_bytes(struct check *check, size_t count, const void *elements)
 {
-    const Events__PutEventsRequest *request = message;
+    Events__PutEventsEntry *const *entries = elements;
     size_t bytes = 0;
 
-    for (size_t i = 0; i < request->n_entries && !check->problem; i++) {
-        const Events__PutEventsEntry *entry = request->entries[i];
-
-        check_length(check, "EventBusName", entry->event_bus_name, EVENTS_ARN_CHARS);
-        if (entry->has_time && (entry->time < 0 || entry->time > LAST_TIME_MS))
-            check_parameter(check,
-                            "Time must be in seconds since 1970, and before the year 10000.");
-        bytes += entry_bytes(entry);
-    }
+    for (size_t i = 0; i < count; i++)
+        bytes += entry_bytes(entries[i]);
     if (bytes > EVENTS_EVENT_BYTES)
         check_parameter(check,
                         "Total size of the entries in the request is over the limit of %d "
                         "bytes.",
                         EVENTS_EVENT_BYTES);
 }
+
+static const struct field_rule entry_rules[] = {
+    {"event_bus_name", .max = EVENTS_ARN_CHARS},
+    {"time", .max = LAST_TIME_MS,
+     .error = "Time must be in seconds since 1970, and before the year 10000."},
+    {0},
+};
 
 static void check_event(struct check *check, const char *text)
 {
@@ -190,21 +187,6 @@ static void check_event(struct check *check, const char *text)
 }
 
 /* ---- connections */
-
-static void check_http_parameters(struct check *check, const Events__ConnectionHttpParameters *http)
-{
-    check_count(check, "HeaderParameters", http->n_header_parameters, PARAMETERS_MAX);
-    check_count(check, "QueryStringParameters", http->n_query_string_parameters, PARAMETERS_MAX);
-    for (size_t i = 0; i < http->n_header_parameters; i++)
-        check_http_header(check, http->header_parameters[i]->key,
-                          http->header_parameters[i]->value);
-    for (size_t i = 0; i < http->n_query_string_parameters; i++) {
-        const Events__ConnectionParameter *parameter = http->query_string_parameters[i];
-
-        check_length(check, "QueryStringParameters", parameter->key, PARAMETER_CHARS);
-        check_length(check, "QueryStringParameters", parameter->value, PARAMETER_CHARS);
-    }
-}
 
 /* Apply checks that the type matches its parameters, because only apply sees the stored values. */
 static void check_auth(struct check *check, const void *message)
@@ -217,22 +199,30 @@ static void check_auth(struct check *check, const void *message)
         check_parameter(
             check,
             "A connection can have BasicAuthParameters or ApiKeyAuthParameters, but not both.");
-    if (basic) {
-        check_length(check, "Username", basic->username, PARAMETER_CHARS);
-        check_length(check, "Password", basic->password, PARAMETER_CHARS);
-        if (strchr(text_or(basic->username, ""), ':'))
-            check_parameter(check, "Username cannot contain a colon.");
-    }
     if (key)
         check_http_header(check, text_or(key->api_key_name, "ApiKeyValue"), key->api_key_value);
-    if (auth->invocation_http_parameters)
-        check_http_parameters(check, auth->invocation_http_parameters);
 }
+
+static bool has_no_colon(const char *text)
+{
+    return !strchr(text, ':');
+}
+
+static const struct field_rule auth_rules[] = {
+    {.check = check_auth},
+    {"basic_auth_parameters",
+     .rules =
+         RULES({"username", .max = PARAMETER_CHARS}, {"password", .max = PARAMETER_CHARS},
+               {"username", .valid = has_no_colon, .error = "Username cannot contain a colon."})},
+    {"invocation_http_parameters", .rules = http_parameter_rules},
+    {0},
+};
 
 /* ---- API destinations */
 
-static void check_endpoint(struct check *check, const char *url)
+static void check_endpoint(struct check *check, const char *text)
 {
+    const char *url = text_or(text, "");
     scope(text_free) char *error =
         strchr(url, '#') ? mem_string("Endpoint cannot contain a #")
                          : endpoint_problem(text_starts_with(url, "http:") ? "http" : "https", url);
@@ -242,27 +232,19 @@ static void check_endpoint(struct check *check, const char *url)
             check, "InvocationEndpoint must be a URL such as https://example.com/hook: %s.", error);
 }
 
-/* An update may omit the connection, the endpoint and the method. */
-static void check_destination(struct check *check, const void *message)
+static void check_connection(struct check *check, const char *arn)
 {
-    const ProtobufCMessage *request = message;
-    bool is_new = request->descriptor == &events__create_api_destination_request__descriptor;
-    const char *arn = field_text(request, "connection_arn");
-    const char *endpoint = field_text(request, "invocation_endpoint");
-    const char *method = field_text(request, "http_method");
-    char connection[EVENTS_NAME_CHARS + 1];
+    char name[EVENTS_NAME_CHARS + 1];
 
-    check_length(check, "ConnectionArn", arn, EVENTS_ARN_CHARS);
-    if ((is_new || arn) && !events_arn_name(arn, "events", "connection", connection))
+    if (!events_arn_name(arn, "events", "connection", name))
         check_parameter(check, "ConnectionArn must be an ARN returned by create-connection.");
-    if (is_new || endpoint)
-        check_endpoint(check, text_or(endpoint, ""));
-    if ((is_new || method) &&
-        !text_in_list(text_or(method, ""),
-                      CHOICES("POST", "GET", "HEAD", "OPTIONS", "PUT", "PATCH", "DELETE")))
-        check_parameter(check,
-                        "HttpMethod must be POST, GET, HEAD, OPTIONS, PUT, PATCH or DELETE.");
 }
+
+#define CREATE .only = "CreateApiDestination"
+#define UPDATE .only = "UpdateApiDestination", .optional = true
+#define METHOD                                                                                     \
+    .choices = CHOICES("POST", "GET", "HEAD", "OPTIONS", "PUT", "PATCH", "DELETE"),                \
+    .error = "HttpMethod must be POST, GET, HEAD, OPTIONS, PUT, PATCH or DELETE."
 
 /* ---- the rows */
 
@@ -283,23 +265,25 @@ const struct field_rule event_rules[] = {
     {"tags", .tags = true},
     {"tag_keys", .max = LIMIT_TAGS, .text = check_tag_key},
 
-    {"targets", .required = true, .error = "Targets cannot be empty."},
-    {"targets", .max = IDS_MAX},
-    {.only = "PutTargets", .check = check_targets},
-    {"ids", .required = true, .error = "Ids cannot be empty."},
-    {"ids", .max = IDS_MAX, .text = check_id_member},
+    {"targets", .missing = "Targets cannot be empty.", .max = IDS_MAX, .rules = target_rules,
+     .pair = check_ids_differ},
+    {"ids", .missing = "Ids cannot be empty.", .max = IDS_MAX, .text = check_id_member},
 
-    {"entries", .required = true, .error = "Entries cannot be empty."},
-    {"entries", .max = EVENTS_PUT_ENTRIES},
-    {.only = "PutEvents", .check = check_entries},
+    {"entries", .missing = "Entries cannot be empty.", .max = EVENTS_PUT_ENTRIES,
+     .rules = entry_rules, .list = check_total_bytes},
     {"event_pattern", .only = "TestEventPattern", .text = check_pattern},
     {"event", .max = EVENTS_EVENT_BYTES, .text = check_event},
 
     {"authorization_type", .choices = CHOICES("", "BASIC", "API_KEY"),
      .error =
          "Cais does not support the AuthorizationType \"{value}\": it must be BASIC or API_KEY."},
-    {"auth_parameters", .check = check_auth},
-    {.only = "CreateApiDestination UpdateApiDestination", .check = check_destination},
+    {"auth_parameters", .rules = auth_rules},
+    {"connection_arn", CREATE, .max = EVENTS_ARN_CHARS, .text = check_connection},
+    {"connection_arn", UPDATE, .max = EVENTS_ARN_CHARS, .text = check_connection},
+    {"invocation_endpoint", CREATE, .text = check_endpoint},
+    {"invocation_endpoint", UPDATE, .text = check_endpoint},
+    {"http_method", CREATE, .required = true, METHOD},
+    {"http_method", UPDATE, METHOD},
     {"invocation_rate_limit_per_second", .min = 1, .max = RATE_MAX},
     {0},
 };

@@ -10,10 +10,9 @@
 #include "server/api/events/names.h"
 #include "server/api/events/targets/run_task.h"
 #include "server/api/iam/names.h"
+#include "server/api/kit/fields.h"
 #include "server/api/logs/names.h"
 #include "server/api/sns/names.h"
-
-#define LETTERS_AND_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 
 enum {
     PATH_CHARS = 256,
@@ -99,42 +98,36 @@ void check_role_arn(struct check *check, const char *arn)
         check_parameter(check, "RoleArn \"" QUOTED "\" is not the ARN of a role.", arn);
 }
 
-static void check_path(struct check *check, const char *member, const char *path)
+static bool is_path_or_empty(const char *path)
 {
-    check_length(check, member, path, PATH_CHARS);
-    if (!json_path_is_valid(path))
-        check_parameter(
-            check, "%s \"" QUOTED "\" must be a JSON path such as $.detail.containers[0].name.",
-            member, text_or(path, ""));
+    return !*path || json_path_is_valid(path);
 }
 
-static void check_transformer(struct check *check, const Events__InputTransformer *transformer)
-{
-    if (!text_or(transformer->input_template, NULL))
-        check_parameter(check, "InputTransformer needs an InputTemplate.");
-    check_length(check, "InputTemplate", transformer->input_template, EVENTS_INPUT_CHARS);
-    check_count(check, "InputPathsMap", transformer->n_input_paths_map, PATHS_MAX);
-    for (size_t i = 0; i < transformer->n_input_paths_map; i++) {
-        const char *name = text_or(transformer->input_paths_map[i]->key, "");
+#define BAD_PATH                                                                                   \
+    .error = "{name} \"{value}\" must be a JSON path such as $.detail.containers[0].name."
 
-        if (!*name || strlen(name) > PATH_CHARS || name[strspn(name, LETTERS_AND_DIGITS "_-")])
-            check_parameter(check,
-                            "A name in InputPathsMap must have only letters, digits, _ and -.");
-        check_path(check, "InputPathsMap", transformer->input_paths_map[i]->value);
-    }
-}
+static const struct field_rule path_rules[] = {
+    {"key", .required = true, .max = PATH_CHARS, .charset = ALPHANUMERIC "_-",
+     .error = "A name in InputPathsMap must have only letters, digits, _ and -."},
+    {"value", .name = "InputPathsMap", .max = PATH_CHARS},
+    {"value", .name = "InputPathsMap", .present = true, .valid = json_path_is_valid, BAD_PATH},
+    {0},
+};
 
-static void check_input(struct check *check, const Events__Target *target)
+static const struct field_rule transformer_rules[] = {
+    {"input_template", .missing = "InputTransformer needs an InputTemplate.",
+     .max = EVENTS_INPUT_CHARS},
+    {"input_paths_map", .max = PATHS_MAX, .rules = path_rules},
+    {0},
+};
+
+static void check_one_input(struct check *check, const void *message)
 {
+    const Events__Target *target = message;
     bool has_input = text_or(target->input, NULL), has_path = text_or(target->input_path, NULL);
 
     if (has_input + has_path + (target->input_transformer != NULL) > 1)
         check_parameter(check, "Only one of Input, InputPath and InputTransformer may be given.");
-    check_length(check, "Input", target->input, EVENTS_INPUT_CHARS);
-    if (has_path)
-        check_path(check, "InputPath", target->input_path);
-    if (target->input_transformer)
-        check_transformer(check, target->input_transformer);
 }
 
 /* The HTTP client sets these itself. User values would change where the request goes or where it
@@ -155,7 +148,7 @@ void check_http_header(struct check *check, const char *name, const char *value)
     name = text_or(name, "");
     check_length(check, "A header's name", name, PARAMETER_CHARS);
     check_length(check, "A header's value", value, PARAMETER_CHARS);
-    if (!*name || name[strspn(name, LETTERS_AND_DIGITS "!#$%&'*+-.^_`|~")])
+    if (!*name || name[strspn(name, ALPHANUMERIC "!#$%&'*+-.^_`|~")])
         check_parameter(check, "\"" QUOTED "\" is not a valid HTTP header name.", name);
     if (is_reserved_header(name))
         check_parameter(check, "The header %s cannot be set.", name);
@@ -165,29 +158,27 @@ void check_http_header(struct check *check, const char *name, const char *value)
                             name);
 }
 
-static void check_http_parameters(struct check *check, const Events__HttpParameters *http)
+static void check_header_entry(struct check *check, const void *entry)
 {
-    check_count(check, "PathParameterValues", http->n_path_parameter_values, PARAMETERS_MAX);
-    check_count(check, "HeaderParameters", http->n_header_parameters, PARAMETERS_MAX);
-    check_count(check, "QueryStringParameters", http->n_query_string_parameters, PARAMETERS_MAX);
-    for (size_t i = 0; i < http->n_path_parameter_values; i++)
-        check_length(check, "PathParameterValues", http->path_parameter_values[i], PARAMETER_CHARS);
-    for (size_t i = 0; i < http->n_header_parameters; i++)
-        check_http_header(check, http->header_parameters[i]->key,
-                          http->header_parameters[i]->value);
-    for (size_t i = 0; i < http->n_query_string_parameters; i++) {
-        const Ecs__MapEntry *entry = http->query_string_parameters[i];
-
-        check_length(check, "QueryStringParameters", entry->key, PARAMETER_CHARS);
-        check_length(check, "QueryStringParameters", entry->value, PARAMETER_CHARS);
-    }
+    check_http_header(check, field_text(entry, "key"), field_text(entry, "value"));
 }
+
+#define QUERY .name = "QueryStringParameters", .max = PARAMETER_CHARS
+
+const struct field_rule http_parameter_rules[] = {
+    {"path_parameter_values", .max = PARAMETERS_MAX},
+    {"header_parameters", .max = PARAMETERS_MAX},
+    {"query_string_parameters", .max = PARAMETERS_MAX},
+    {"path_parameter_values", .max_each = PARAMETER_CHARS},
+    {"header_parameters", .check = check_header_entry},
+    {"query_string_parameters", .rules = RULES({"key", QUERY}, {"value", QUERY})},
+    {0},
+};
 
 static void check_queue(struct check *check, const Events__Target *target)
 {
     const char *group = target->sqs_parameters ? target->sqs_parameters->message_group_id : NULL;
 
-    check_length(check, "MessageGroupId", group, GROUP_ID_CHARS);
     if (target_is_fifo(target->arn) && !text_or(group, NULL))
         check_parameter(check, "A FIFO queue target must have SqsParameters.MessageGroupId.");
 }
@@ -208,30 +199,17 @@ static void check_cluster_target(struct check *check, const Events__Target *targ
         check_parameter(check, "%s", error);
 }
 
-static void check_retries(struct check *check, const Events__Target *target)
+static void check_dead_letter_queue(struct check *check, const char *queue)
 {
-    const Events__RetryPolicy *policy = target->retry_policy;
-    const char *queue = target_dead_letter_arn(target);
-
-    check_length(check, "DeadLetterConfig.Arn", queue, EVENTS_ARN_CHARS);
-    if (queue && (target_kind_of(queue) != TARGET_QUEUE || target_is_fifo(queue)))
+    if (text_or(queue, NULL) && (target_kind_of(queue) != TARGET_QUEUE || target_is_fifo(queue)))
         check_parameter(check, "DeadLetterConfig.Arn must be the ARN of a standard queue.");
-    if (!policy)
-        return;
-    check_range(check, "MaximumRetryAttempts", policy->has_maximum_retry_attempts,
-                policy->maximum_retry_attempts, 0, RETRY_ATTEMPTS);
-    check_range(check, "MaximumEventAgeInSeconds", policy->has_maximum_event_age_in_seconds,
-                policy->maximum_event_age_in_seconds, RETRY_AGE_MIN_S, RETRY_AGE_S);
 }
 
-void check_event_target(struct check *check, const Events__Target *target)
+static void check_members_fit_kind(struct check *check, const void *message)
 {
+    const Events__Target *target = message;
     enum target_kind kind = target_kind_of(target->arn);
 
-    check_length(check, "Arn", target->arn, EVENTS_ARN_CHARS);
-    check_role_arn(check, target->role_arn);
-    check_input(check, target);
-    check_retries(check, target);
     if (kind != TARGET_CLUSTER && target->ecs_parameters)
         check_parameter(check, "EcsParameters are only valid if the target's Arn is a cluster.");
     if (kind != TARGET_QUEUE && message_has_non_default(&target->base, "sqs_parameters"))
@@ -239,10 +217,28 @@ void check_event_target(struct check *check, const Events__Target *target)
     if (kind != TARGET_DESTINATION && message_has_non_default(&target->base, "http_parameters"))
         check_parameter(check,
                         "HttpParameters are only valid if the target is an API destination.");
-    if (target->http_parameters)
-        check_http_parameters(check, target->http_parameters);
     if (kind == TARGET_QUEUE)
         check_queue(check, target);
     if (kind == TARGET_CLUSTER && !check->problem)
         check_cluster_target(check, target);
 }
+
+const struct field_rule event_target_rules[] = {
+    {"arn", .max = EVENTS_ARN_CHARS},
+    {"role_arn", .text = check_role_arn},
+    {.check = check_one_input},
+    {"input", .max = EVENTS_INPUT_CHARS},
+    {"input_path", .max = PATH_CHARS},
+    {"input_path", .valid = is_path_or_empty, BAD_PATH},
+    {"input_transformer", .rules = transformer_rules},
+    {"dead_letter_config",
+     .rules = RULES({"arn", .name = "DeadLetterConfig.Arn", .max = EVENTS_ARN_CHARS,
+                     .text = check_dead_letter_queue})},
+    {"retry_policy",
+     .rules = RULES({"maximum_retry_attempts", .max = RETRY_ATTEMPTS},
+                    {"maximum_event_age_in_seconds", .min = RETRY_AGE_MIN_S, .max = RETRY_AGE_S})},
+    {.check = check_members_fit_kind},
+    {"http_parameters", .rules = http_parameter_rules},
+    {"sqs_parameters", .rules = RULES({"message_group_id", .max = GROUP_ID_CHARS})},
+    {0},
+};

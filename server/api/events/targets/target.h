@@ -6,6 +6,7 @@
 #include "proto/base/scope.h"
 #include "proto/events.pb-c.h"
 #include "proto/scheduler.pb-c.h"
+#include "server/api/kit/rules.h"
 #include "server/api/validate_check.h"
 
 enum target_kind {
@@ -40,8 +41,10 @@ uint64_t target_retry_age_ms(const Events__Target *target);
 /* Return the borrowed ARN of the target's dead letter queue, or NULL if it has none. */
 const char *target_dead_letter_arn(const Events__Target *target);
 
-/* Validate everything that rule targets and schedule targets have in common. */
-void check_event_target(struct check *check, const Events__Target *target);
+/* The rules for everything that rule targets and schedule targets have in common. */
+extern const struct field_rule event_target_rules[];
+/* For the HTTP parameters of a target or a connection. */
+extern const struct field_rule http_parameter_rules[];
 
 /* Validate an optional IAM role ARN. */
 void check_role_arn(struct check *check, const char *arn);
