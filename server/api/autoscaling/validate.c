@@ -35,44 +35,10 @@ static void check_resource(struct check *check, const char *resource_id)
                     resource_id ? resource_id : "");
 }
 
-static void check_resource_filter(struct check *check, const char *resource_id)
-{
-    if (resource_id)
-        check_resource(check, resource_id);
-}
-
 /* ---- write operations */
 
-static void check_tag_map(struct check *check, size_t count, Ecs__MapEntry *const *tags)
-{
-    Secrets__Tag plain[LIMIT_TAGS], *list[LIMIT_TAGS];
-
-    check_count(check, "Tags", count, LIMIT_TAGS);
-    for (size_t i = 0; i < count && count <= LIMIT_TAGS; i++) {
-        secrets__tag__init(&plain[i]);
-        plain[i].key = tags[i]->key;
-        plain[i].value = tags[i]->value;
-        list[i] = &plain[i];
-    }
-    if (!check->problem)
-        check_plain_tags(check, count, list);
-}
-
-static void check_capacity(struct check *check, const char *member, bool has, int32_t value)
-{
-    if (has && (value < 0 || value > (int32_t)LIMIT_DESIRED_COUNT))
-        check_valid(check, "%s must be from 0 to %u.", member, LIMIT_DESIRED_COUNT);
-}
-
-static void check_registration(struct check *check, const void *message)
-{
-    const Scaling__RegisterScalableTargetRequest *request = message;
-
-    check_capacity(check, "MinCapacity", request->has_min_capacity, request->min_capacity);
-    check_capacity(check, "MaxCapacity", request->has_max_capacity, request->max_capacity);
-    check_length(check, "RoleARN", request->role_arn, LIMIT_REASON_CHARS);
-    check_tag_map(check, request->n_tags, request->tags);
-}
+#define CAPACITY .max = LIMIT_DESIRED_COUNT, .error = "{name} must be from 0 to {max}."
+#define COOLDOWN .max = LIMIT_SCALING_COOLDOWN_S, .error = "{name} must be from 0 to {max} seconds."
 
 static void check_label(struct check *check, const Scaling__PredefinedMetricSpecification *metric)
 {
@@ -141,9 +107,9 @@ static void check_customized(struct check *check,
     check_queries(check, metric);
 }
 
-static void check_metric(struct check *check,
-                         const Scaling__TargetTrackingScalingPolicyConfiguration *configuration)
+static void check_metric(struct check *check, const void *message)
 {
+    const Scaling__TargetTrackingScalingPolicyConfiguration *configuration = message;
     const Scaling__PredefinedMetricSpecification *metric =
         configuration->predefined_metric_specification;
     const char *type = metric ? metric->predefined_metric_type : NULL;
@@ -166,10 +132,9 @@ static void check_metric(struct check *check,
 }
 
 /* For a predefined metric, the value is a percentage or requests per minute. */
-static void
-check_target_value(struct check *check,
-                   const Scaling__TargetTrackingScalingPolicyConfiguration *configuration)
+static void check_target_value(struct check *check, const void *message)
 {
+    const Scaling__TargetTrackingScalingPolicyConfiguration *configuration = message;
     const Scaling__PredefinedMetricSpecification *metric =
         configuration->predefined_metric_specification;
     bool is_request_count = metric && text_equals(metric->predefined_metric_type, SCALING_REQUESTS);
@@ -187,26 +152,13 @@ check_target_value(struct check *check,
                     is_request_count ? "requests per minute" : "percent", max);
 }
 
-static void check_cooldown(struct check *check, const char *member, bool has, int32_t value)
-{
-    if (has && (value < 0 || value > (int32_t)LIMIT_SCALING_COOLDOWN_S))
-        check_valid(check, "%s must be from 0 to %u seconds.", member, LIMIT_SCALING_COOLDOWN_S);
-}
-
-static void check_tracking(struct check *check,
-                           const Scaling__TargetTrackingScalingPolicyConfiguration *configuration)
-{
-    if (!configuration) {
-        check_valid(check, "TargetTrackingScalingPolicyConfiguration is missing.");
-        return;
-    }
-    check_metric(check, configuration);
-    check_target_value(check, configuration);
-    check_cooldown(check, "ScaleOutCooldown", configuration->has_scale_out_cooldown,
-                   configuration->scale_out_cooldown);
-    check_cooldown(check, "ScaleInCooldown", configuration->has_scale_in_cooldown,
-                   configuration->scale_in_cooldown);
-}
+static const struct field_rule tracking_rules[] = {
+    {.check = check_metric},
+    {.check = check_target_value},
+    {"scale_out_cooldown", COOLDOWN},
+    {"scale_in_cooldown", COOLDOWN},
+    {0},
+};
 
 static int compare_lower_bounds(const void *a, const void *b)
 {
@@ -237,30 +189,23 @@ static void check_intervals(struct check *check, struct step *steps, size_t coun
             "If a step adjustment has a positive upper bound, one must have no upper bound.");
 }
 
-static void check_steps(struct check *check,
-                        const Scaling__StepScalingPolicyConfiguration *configuration)
+static void check_magnitude(struct check *check, const void *message)
 {
-    struct step_rules rules = {0};
-    const char *aggregation = configuration ? configuration->metric_aggregation_type : NULL;
+    const Scaling__StepScalingPolicyConfiguration *configuration = message;
 
-    if (!configuration) {
-        check_valid(check, "StepScalingPolicyConfiguration is missing.");
-        return;
-    }
-    if (!step_rules_read(configuration, &rules))
-        check_valid(
-            check,
-            "AdjustmentType must be ChangeInCapacity, PercentChangeInCapacity or ExactCapacity.");
-    if (aggregation && !text_in_list(aggregation, CHOICES("Average", "Minimum", "Maximum")))
-        check_valid(check, "MetricAggregationType must be Average, Minimum or Maximum.");
     if (configuration->has_min_adjustment_magnitude &&
-        (configuration->min_adjustment_magnitude < 0 || rules.kind != STEP_PERCENT))
+        (configuration->min_adjustment_magnitude < 0 ||
+         !text_equals(configuration->adjustment_type, "PercentChangeInCapacity")))
         check_valid(check, "MinAdjustmentMagnitude must not be negative, and is only valid with "
                            "PercentChangeInCapacity.");
-    check_cooldown(check, "Cooldown", configuration->has_cooldown, configuration->cooldown);
-    if (configuration->n_step_adjustments == 0 ||
-        configuration->n_step_adjustments > LIMIT_STEP_ADJUSTMENTS)
-        check_valid(check, "StepAdjustments must have 1 to %u members.", LIMIT_STEP_ADJUSTMENTS);
+}
+
+static void check_steps(struct check *check, const void *message)
+{
+    const Scaling__StepScalingPolicyConfiguration *configuration = message;
+    struct step_rules rules = {0};
+
+    step_rules_read(configuration, &rules);
     for (size_t i = 0; i < configuration->n_step_adjustments && !check->problem; i++)
         if (!configuration->step_adjustments[i]->has_scaling_adjustment ||
             (rules.kind == STEP_EXACT &&
@@ -271,6 +216,20 @@ static void check_steps(struct check *check,
     if (!check->problem)
         check_intervals(check, rules.steps, rules.count);
 }
+
+static const struct field_rule step_policy_rules[] = {
+    {"adjustment_type", .required = true,
+     .choices = CHOICES("ChangeInCapacity", "PercentChangeInCapacity", "ExactCapacity"),
+     .error = "AdjustmentType must be ChangeInCapacity, PercentChangeInCapacity or ExactCapacity."},
+    {"metric_aggregation_type", .choices = CHOICES("Average", "Minimum", "Maximum"),
+     .error = "MetricAggregationType must be Average, Minimum or Maximum."},
+    {.check = check_magnitude},
+    {"cooldown", COOLDOWN},
+    {"step_adjustments", .required = true, .max = LIMIT_STEP_ADJUSTMENTS,
+     .error = "StepAdjustments must have 1 to {max} members."},
+    {.check = check_steps},
+    {0},
+};
 
 static void check_predictive_metric(struct check *check, struct predictive_metric metric)
 {
@@ -298,58 +257,49 @@ static void check_predictive_metric(struct check *check, struct predictive_metri
     check_length(check, "ResourceLabel", metric.resource_label, LIMIT_NAME_CHARS);
 }
 
-static void check_predictive(struct check *check,
-                             const Scaling__PredictiveScalingPolicyConfiguration *configuration)
+static void check_predictive(struct check *check, const void *message)
 {
-    const Scaling__PredictiveMetrics *metrics;
+    const Scaling__PredictiveMetrics *metrics = message;
 
-    if (!configuration || configuration->n_metric_specifications != 1) {
-        check_valid(
-            check,
-            "PredictiveScalingPolicyConfiguration must have one element in MetricSpecifications.");
-        return;
-    }
-    metrics = configuration->metric_specifications[0];
     if (!isfinite(metrics->target_value) || metrics->target_value <= 0)
         check_valid(check, "TargetValue must be greater than 0.");
     for (enum predictive_role role = 0; role < PREDICTIVE_ROLES; role++)
         check_predictive_metric(check, predictive_metric_of(metrics, role));
-    if (configuration->mode &&
-        !text_in_list(configuration->mode, CHOICES("ForecastOnly", PREDICTIVE_SCALES)))
-        check_valid(check, "Mode must be ForecastOnly or " PREDICTIVE_SCALES ".");
-    check_range(check, "SchedulingBufferTime", true, configuration->scheduling_buffer_time, 0,
-                BUFFER_MAX_S);
-    if (configuration->max_capacity_breach_behavior &&
-        !text_equals(configuration->max_capacity_breach_behavior, "HonorMaxCapacity"))
-        check_valid(
-            check,
-            "MaxCapacityBreachBehavior other than HonorMaxCapacity is not supported by Cais.");
 }
+
+#define ONE_METRIC                                                                                 \
+    "PredictiveScalingPolicyConfiguration must have one element in MetricSpecifications."
+
+static const struct field_rule predictive_rules[] = {
+    {"metric_specifications", .required = true, .max = 1, .error = ONE_METRIC,
+     .check = check_predictive},
+    {"mode", .choices = CHOICES("ForecastOnly", PREDICTIVE_SCALES),
+     .error = "Mode must be ForecastOnly or " PREDICTIVE_SCALES "."},
+    {"scheduling_buffer_time", .max = BUFFER_MAX_S},
+    {"max_capacity_breach_behavior", .choices = CHOICES("HonorMaxCapacity"),
+     .error = "{name} other than HonorMaxCapacity is not supported by Cais."},
+    {0},
+};
 
 static void check_policy(struct check *check, const void *message)
 {
     const Scaling__PutScalingPolicyRequest *request = message;
-    const char *type = request->policy_type ? request->policy_type : "";
+    const char *type = request->policy_type;
     bool tracks = strcmp(type, SCALING_TRACKING) == 0;
     bool has_steps = strcmp(type, SCALING_STEPS) == 0;
     bool predicts = strcmp(type, SCALING_PREDICTIVE) == 0;
 
-    if (!tracks && !has_steps && !predicts)
-        check_valid(check,
-                    "PolicyType must be " SCALING_TRACKING ", " SCALING_STEPS
-                    " or " SCALING_PREDICTIVE "; '" QUOTED "' is not supported.",
-                    type);
     if ((!tracks && request->target_tracking_scaling_policy_configuration) ||
         (!has_steps && request->step_scaling_policy_configuration) ||
         (!predicts && request->predictive_scaling_policy_configuration))
         check_valid(check,
                     "A policy must have only the configuration that matches its PolicyType.");
-    if (has_steps)
-        check_steps(check, request->step_scaling_policy_configuration);
-    else if (predicts)
-        check_predictive(check, request->predictive_scaling_policy_configuration);
-    else
-        check_tracking(check, request->target_tracking_scaling_policy_configuration);
+    if (tracks && !request->target_tracking_scaling_policy_configuration)
+        check_valid(check, "TargetTrackingScalingPolicyConfiguration is missing.");
+    if (has_steps && !request->step_scaling_policy_configuration)
+        check_valid(check, "StepScalingPolicyConfiguration is missing.");
+    if (predicts && !request->predictive_scaling_policy_configuration)
+        check_valid(check, ONE_METRIC);
 }
 
 static void check_forecast(struct check *check, const void *message)
@@ -378,11 +328,9 @@ static void check_action_name(struct check *check, const char *name)
                     LIMIT_SCHEDULE_CHARS);
 }
 
-static void check_schedule(struct check *check, const char *expression, const char *zone)
+static void check_zone(struct check *check, const char *zone)
 {
     struct time_zone *found = time_zone_open(zone);
-    struct schedule schedule;
-    const char *error;
 
     if (!found)
         check_valid(check,
@@ -390,45 +338,38 @@ static void check_schedule(struct check *check, const char *expression, const ch
                     "' is not known on this manager's machine (package tzdata).",
                     zone);
     time_zone_free(found);
-    if (!expression)
-        return;
-    if (strlen(expression) > LIMIT_SCHEDULE_CHARS)
-        check_valid(check, "Schedule must have at most %u bytes.", LIMIT_SCHEDULE_CHARS);
-    else if (!schedule_parse(expression, &schedule, &error))
+}
+
+static void check_schedule(struct check *check, const char *expression)
+{
+    struct schedule schedule;
+    const char *error;
+
+    if (expression && !schedule_parse(expression, &schedule, &error))
         check_valid(check, "Schedule '" QUOTED "' is not valid: %s.", expression, error);
 }
 
-static void check_bounds(struct check *check, const Scaling__ScalableTargetAction *action)
+static void check_bounds(struct check *check, const void *message)
 {
+    const Scaling__ScalableTargetAction *action = message;
+
     if (!action->has_min_capacity && !action->has_max_capacity)
         check_valid(check, "ScalableTargetAction must have a MinCapacity, a MaxCapacity, or both.");
-    check_capacity(check, "MinCapacity", action->has_min_capacity, action->min_capacity);
-    check_capacity(check, "MaxCapacity", action->has_max_capacity, action->max_capacity);
     if (action->has_min_capacity && action->has_max_capacity &&
         action->min_capacity > action->max_capacity)
         check_valid(check, "Maximum capacity cannot be less than minimum capacity.");
 }
 
-static void check_scheduled_action(struct check *check, const void *message)
+static void check_action_times(struct check *check, const void *message)
 {
     const Scaling__PutScheduledActionRequest *request = message;
 
-    check_schedule(check, request->schedule, request->timezone);
-    if (request->scalable_target_action)
-        check_bounds(check, request->scalable_target_action);
     if ((request->has_start_time && request->start_time < 0) ||
         (request->has_end_time && request->end_time < 0))
         check_valid(check, "StartTime and EndTime must not be before 1970.");
     else if (request->has_start_time && request->has_end_time &&
              request->start_time >= request->end_time)
         check_valid(check, "StartTime must be before EndTime.");
-}
-
-static void check_new_tags(struct check *check, const void *message)
-{
-    const Scaling__TagResourceRequest *request = message;
-
-    check_tag_map(check, request->n_tags, request->tags);
 }
 
 /* ---- all requests. An unknown ARN is refused later, as not found. */
@@ -449,14 +390,30 @@ const struct field_rule scaling_rules[] = {
 
     {"scalable_dimension", .except = LISTINGS, .required = true, DIMENSION},
     {"resource_id", .except = LISTINGS, .text = check_resource},
-    {.only = "RegisterScalableTarget", .check = check_registration},
+    {"min_capacity", CAPACITY},
+    {"max_capacity", CAPACITY},
+    {"role_arn", .max = LIMIT_REASON_CHARS},
+
+    {"policy_type", .required = true,
+     .choices = CHOICES(SCALING_TRACKING, SCALING_STEPS, SCALING_PREDICTIVE),
+     .error = "PolicyType must be " SCALING_TRACKING ", " SCALING_STEPS " or " SCALING_PREDICTIVE
+              "; '{value}' is not supported."},
     {.only = "PutScalingPolicy", .check = check_policy},
-    {.only = "PutScheduledAction", .check = check_scheduled_action},
+    {"target_tracking_scaling_policy_configuration", .rules = tracking_rules},
+    {"step_scaling_policy_configuration", .rules = step_policy_rules},
+    {"predictive_scaling_policy_configuration", .rules = predictive_rules},
+
+    {"timezone", .text = check_zone},
+    {"schedule", .max = LIMIT_SCHEDULE_CHARS, .error = "Schedule must have at most {max} bytes.",
+     .text = check_schedule},
+    {"scalable_target_action", .check = check_bounds,
+     .rules = RULES({"min_capacity", CAPACITY}, {"max_capacity", CAPACITY})},
+    {.only = "PutScheduledAction", .check = check_action_times},
     {.only = "GetPredictiveScalingForecast", .check = check_forecast},
-    {.only = "TagResource", .check = check_new_tags},
+    {"tags", .tags = true},
     {"tag_keys", .max = LIMIT_TAGS},
 
-    {"resource_id", .only = LISTINGS, .text = check_resource_filter},
+    {"resource_id", .only = LISTINGS, .optional = true, .text = check_resource},
     {"scalable_dimension", .only = LISTINGS, DIMENSION},
     {"max_results", .min = 1, .max = PAGE_MAX, .error = "MaxResults must be from 1 to {max}."},
     {"resource_ids", .max = PAGE_MAX},

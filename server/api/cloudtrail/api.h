@@ -4,12 +4,11 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition trail_api;
-
-/* Request validator (validate_check.h). */
-validate_operation validate_lookup_events;
+extern const struct field_rule trail_rules[];
 
 /* render_lookup_events() merges the managers' responses (render.h). For each manager that did not
  * respond, it prepends a MISSING_MANAGER event, even beyond MaxResults, because AWS's response has

@@ -7,7 +7,7 @@
         &cloudtrail__##name##_response__descriptor
 
 static const struct operation operations[] = {
-    {OPERATION(LookupEvents, lookup_events), validate_lookup_events, render_lookup_events,
+    {OPERATION(LookupEvents, lookup_events), .render = render_lookup_events,
      .kind = OPERATION_READS_LOCAL},
 };
 
@@ -26,4 +26,6 @@ const struct api_definition trail_api = {
     .prefix = "cloudtrail.",
     API_ROWS(operations, operation_count),
     API_ROWS(errors, error_count),
+    .rules = trail_rules,
+    .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
 };

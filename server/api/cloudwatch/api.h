@@ -10,11 +10,13 @@
 
 extern const struct api_definition cloudwatch_api;
 
-/* Request validators (validate_check.h) for metrics, and the rules for alarms. */
-validate_operation validate_put_metric_data;
-validate_operation validate_list_metrics;
-validate_operation validate_get_metric_statistics;
-validate_operation validate_get_metric_data;
+/* Parts of rows, with the errors of the operations on metrics. */
+#define METRIC_REQUIRED                                                                            \
+    .missing = "The parameter {name} is required.",                                                \
+    .code = COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST
+#define METRIC_ERROR(text) .error = text, .code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER
+
+extern const struct field_rule metric_rules[], metric_statistics_rules[], metric_data_rules[];
 extern const struct field_rule alarm_rules[];
 
 /* Merge the managers' responses (render.h). */

@@ -93,50 +93,50 @@ static void check_datum(struct check *check, const char *prefix,
         check_parameter(check, "The parameter %sStorageResolution must be 1 or 60.", prefix);
 }
 
-void validate_put_metric_data(struct check *check, const void *request)
+static void check_data(struct check *check, const void *request)
 {
     const Cloudwatch__PutMetricDataRequest *params = request;
     char prefix[48];
 
-    if (!params->namespace_)
-        check_missing(check, "", "Namespace");
-    check_metric_namespace(check, params->namespace_);
-    if (params->namespace_ && strncmp(params->namespace_, "AWS/", 4) == 0)
-        check_parameter(
-            check,
-            "The value " QUOTED
-            " for parameter Namespace is invalid: AWS/ is reserved for Cais's own metrics.",
-            params->namespace_);
-    if (params->n_metric_data == 0)
-        check_missing(check, "", "MetricData");
-    if (params->n_metric_data > DATA_MAX)
-        check_parameter(check, "The parameter MetricData must not have more than %d members.",
-                        DATA_MAX);
     for (size_t i = 0; i < params->n_metric_data && !check->problem; i++) {
         snprintf(prefix, sizeof prefix, "MetricData.member.%zu.", i + 1);
         check_datum(check, prefix, params->metric_data[i]);
     }
 }
 
+static bool is_custom(const char *namespace)
+{
+    return strncmp(namespace, "AWS/", 4) != 0;
+}
+
 /* ---- ListMetrics */
 
-void validate_list_metrics(struct check *check, const void *request)
+static void check_listed_name(struct check *check, const char *name)
 {
-    const Cloudwatch__ListMetricsRequest *params = request;
-    uint64_t after;
-
-    check_metric_namespace(check, params->namespace_);
-    check_metric_name(check, "", params->metric_name);
-    if (params->n_dimensions > FILTERS_MAX)
-        check_parameter(check, "The parameter Dimensions must not have more than %d members.",
-                        FILTERS_MAX);
-    for (size_t i = 0; i < params->n_dimensions; i++)
-        if (!params->dimensions[i]->name || !*params->dimensions[i]->name)
-            check_missing(check, "", "Dimensions.member.Name");
-    if (params->recently_active && strcmp(params->recently_active, "PT3H") != 0)
-        check_parameter(
-            check, "The value " QUOTED " for parameter RecentlyActive is invalid: it must be PT3H.",
-            params->recently_active);
-    if (params->next_token && !metric_list_position(params->next_token, &after))
-        check_parameter(check, "The parameter NextToken is not a valid ListMetrics token.");
+    check_metric_name(check, "", name);
 }
+
+static bool is_token(const char *text)
+{
+    return metric_list_position(text, &(uint64_t){0});
+}
+
+#define TOO_MANY     METRIC_ERROR("The parameter {name} must not have more than {max} members.")
+#define INVALID(why) METRIC_ERROR("The value {value} for parameter {name} is invalid: " why)
+
+const struct field_rule metric_rules[] = {
+    {"namespace", .only = "PutMetricData", .present = true, METRIC_REQUIRED},
+    {"namespace", .text = check_metric_namespace},
+    {"namespace", .only = "PutMetricData", .valid = is_custom,
+     INVALID("AWS/ is reserved for Cais's own metrics.")},
+    {"metric_data", METRIC_REQUIRED},
+    {"metric_data", .max = DATA_MAX, TOO_MANY},
+    {.only = "PutMetricData", .check = check_data},
+    {"metric_name", .text = check_listed_name},
+    {"dimensions", .max = FILTERS_MAX, TOO_MANY,
+     .rules = RULES({"name", .name = "Dimensions.member.Name", METRIC_REQUIRED})},
+    {"recently_active", .choices = CHOICES("PT3H"), INVALID("it must be PT3H.")},
+    {"next_token", .valid = is_token,
+     METRIC_ERROR("The parameter NextToken is not a valid ListMetrics token.")},
+    {0},
+};

@@ -1,6 +1,4 @@
 /* Validates GetMetricStatistics and GetMetricData requests (cloudwatch.proto). */
-#include <string.h>
-
 #include "server/api/cloudwatch/api.h"
 #include "server/api/cloudwatch/data_page.h"
 #include "server/api/cloudwatch/metric.h"
@@ -65,15 +63,10 @@ static void check_size(struct check *check, const Cloudwatch__GetMetricStatistic
                      (long long)(span_s / params->period), DATAPOINTS_MAX);
 }
 
-void validate_get_metric_statistics(struct check *check, const void *request)
+static void check_query(struct check *check, const void *request)
 {
     const Cloudwatch__GetMetricStatisticsRequest *params = request;
 
-    if (!params->namespace_)
-        check_missing(check, "", "Namespace");
-    if (!params->metric_name)
-        check_missing(check, "", "MetricName");
-    check_metric_namespace(check, params->namespace_);
     check_metric_name(check, "", params->metric_name);
     check_dimensions(check, "", params->n_dimensions, params->dimensions);
     check_times(check, params->has_start_time, params->start_time, params->has_end_time,
@@ -86,30 +79,43 @@ void validate_get_metric_statistics(struct check *check, const void *request)
     check_size(check, params);
 }
 
+const struct field_rule metric_statistics_rules[] = {
+    {"namespace", .present = true, METRIC_REQUIRED},
+    {"metric_name", .present = true, METRIC_REQUIRED},
+    {"namespace", .text = check_metric_namespace},
+    {.check = check_query},
+    {0},
+};
+
 /* ---- GetMetricData */
 
-void validate_get_metric_data(struct check *check, const void *request)
+static void check_data_times(struct check *check, const void *request)
 {
     const Cloudwatch__GetMetricDataRequest *params = request;
-    uint64_t number;
 
-    if (params->n_metric_data_queries == 0)
-        check_missing(check, "", "MetricDataQueries");
     check_times(check, params->has_start_time, params->start_time, params->has_end_time,
                 params->end_time);
-    if (params->scan_by && strcmp(params->scan_by, "TimestampDescending") != 0 &&
-        strcmp(params->scan_by, "TimestampAscending") != 0)
-        check_parameter(check,
-                        "The value " QUOTED " for parameter ScanBy is neither "
-                        "TimestampDescending nor TimestampAscending.",
-                        params->scan_by);
-    check_range(check, "MaxDatapoints", params->has_max_datapoints, params->max_datapoints, 1,
-                POINTS_MAX);
-    if (params->next_token && !data_page_number(params->next_token, &number))
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                     "The parameter NextToken is not a valid GetMetricData token.");
-    if (!check->problem)
-        check_metric_queries(
-            check, "MetricDataQueries",
-            (struct metric_queries){params->metric_data_queries, params->n_metric_data_queries});
 }
+
+static bool is_token(const char *text)
+{
+    return data_page_number(text, &(uint64_t){0});
+}
+
+static void check_queries(struct check *check, size_t count, const void *queries)
+{
+    check_metric_queries(check, "MetricDataQueries", (struct metric_queries){queries, count});
+}
+
+const struct field_rule metric_data_rules[] = {
+    {"metric_data_queries", METRIC_REQUIRED},
+    {.check = check_data_times},
+    {"scan_by", .choices = CHOICES("TimestampDescending", "TimestampAscending"),
+     METRIC_ERROR("The value {value} for parameter ScanBy is neither TimestampDescending nor "
+                  "TimestampAscending.")},
+    {"max_datapoints", .min = 1, .max = POINTS_MAX},
+    {"next_token", .valid = is_token, .code = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+     .error = "The parameter NextToken is not a valid GetMetricData token."},
+    {"metric_data_queries", .list = check_queries},
+    {0},
+};

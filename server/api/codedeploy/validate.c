@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "proto/base/text.h"
-#include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/limits/code_deploy.h"
 #include "server/api/codedeploy/api.h"
@@ -48,22 +47,6 @@ static void check_deployment_id(struct check *check, const char *id)
                      id ? id : "");
 }
 
-/* Each BatchGet request has one list. */
-static void check_batch(struct check *check, const void *message)
-{
-    const ProtobufCMessage *request = message;
-    const ProtobufCFieldDescriptor *list = request->descriptor->fields;
-    scope(buffer_fini) struct buffer name = {0};
-
-    while (list->label != PROTOBUF_C_LABEL_REPEATED)
-        list++;
-    if (message_const_member(request, size_t, list->quantifier_offset) <= LIMIT_CODE_BATCH)
-        return;
-    json_name_append(request->descriptor, list->name, &name);
-    check_refuse(check, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED, "%s can have at most %u items.",
-                 buffer_text(&name), LIMIT_CODE_BATCH);
-}
-
 static void check_arn(struct check *check, const char *arn)
 {
     struct code_arn ignored;
@@ -87,12 +70,6 @@ static void check_platform(struct check *check, const char *platform)
 static void check_new_group(struct check *check, const void *request)
 {
     deployment_group_check(check, request);
-}
-
-static void check_new_group_name(struct check *check, const char *name)
-{
-    if (name)
-        check_group_name(check, name);
 }
 
 /* ---- CreateDeployment */
@@ -169,18 +146,9 @@ static void check_deployments_filter(struct check *check, const void *message)
         check_application(check, NULL);
 }
 
-static void check_configuration_name(struct check *check, const char *name)
-{
-    if (!name || !*name)
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_CONFIG_NOT_FOUND,
-                     "deploymentConfigName is missing.");
-}
-
-static void check_target_id(struct check *check, const char *id)
-{
-    if (!id || !*id)
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_TARGET_NOT_FOUND, "targetId is missing.");
-}
+#define BATCH                                                                                      \
+    .max = LIMIT_CODE_BATCH, .code = COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,                    \
+    .error = "{name} can have at most {max} items."
 
 const struct field_rule code_deploy_rules[] = {
     {"application_name", .except = "ListDeployments", .text = check_application},
@@ -188,7 +156,7 @@ const struct field_rule code_deploy_rules[] = {
     {"compute_platform", .text = check_platform},
     {"deployment_group_name", .except = "ListDeployments", .text = check_group_name},
     {"current_deployment_group_name", .text = check_group_name},
-    {"new_deployment_group_name", .text = check_new_group_name},
+    {"new_deployment_group_name", .optional = true, .text = check_group_name},
     {.only = "CreateDeploymentGroup", .check = check_new_group},
     {"resource_arn", .text = check_arn},
     {"tags", .tags = true},
@@ -203,14 +171,14 @@ const struct field_rule code_deploy_rules[] = {
      .choices = CHOICES("Created", "Queued", "InProgress", "Baking", "Succeeded", "Failed",
                         "Stopped", "Ready"),
      .error = "includeOnlyStatuses has the invalid value '{value}'."},
-    {"deployment_config_name", .only = "GetDeploymentConfig", .text = check_configuration_name},
-    {"target_id", .text = check_target_id},
+    {"deployment_config_name", .only = "GetDeploymentConfig", .missing = "{name} is missing.",
+     .code = COMMAND__ERROR_CODE__ERROR_DEPLOYMENT_CONFIG_NOT_FOUND},
+    {"target_id", .missing = "{name} is missing.",
+     .code = COMMAND__ERROR_CODE__ERROR_TARGET_NOT_FOUND},
 
-    {.only = "BatchGetApplications BatchGetDeploymentGroups BatchGetDeployments "
-             "BatchGetDeploymentTargets",
-     .check = check_batch},
-    {"application_names", .text = check_application},
-    {"deployment_group_names", .text = check_group_name},
-    {"deployment_ids", .text = check_deployment_id},
+    {"target_ids", BATCH},
+    {"application_names", BATCH, .text = check_application},
+    {"deployment_group_names", BATCH, .text = check_group_name},
+    {"deployment_ids", BATCH, .text = check_deployment_id},
     {0},
 };

@@ -190,11 +190,6 @@ static void check_path(struct check *check, const char *path)
             check_parameter(check, "ResourcePath must be printable ASCII without spaces.");
 }
 
-static void check_region(struct check *check, const char *region)
-{
-    check_length(check, "Regions", region, ID_CHARS);
-}
-
 /* For the members that CreateHealthCheck and UpdateHealthCheck share. */
 static void check_probe(struct check *check, const void *message)
 {
@@ -205,7 +200,7 @@ static void check_probe(struct check *check, const void *message)
         {"fully_qualified_domain_name", .text = check_host},
         {"search_string", .max = PROBE_TEXT_CHARS},
         {"failure_threshold", .min = 1, .max = 10},
-        {"regions", .max = 8, .text = check_region},
+        {"regions", .max = 8, .max_each = ID_CHARS},
         {0},
     };
 

@@ -64,16 +64,6 @@ static void check_stage(struct check *check, const char *stage)
     check_length(check, "VersionStage", stage, LIMIT_SECRET_STAGE_CHARS);
 }
 
-static void check_secret_name(struct check *check, const char *name)
-{
-    if (!name || !*name ||
-        strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_+=.@!-") !=
-            strlen(name))
-        check_parameter(check, "Invalid name. Must be a valid name containing alphanumeric "
-                               "characters, or any of the following: -/_+=.@!");
-    check_length(check, "Name", name, LIMIT_NAME_CHARS);
-}
-
 static void check_move(struct check *check, const void *message)
 {
     const Secrets__UpdateSecretVersionStageRequest *request = message;
@@ -143,7 +133,10 @@ const struct field_rule secret_rules[] = {
     {"secret_id",
      .only = "PutSecretValue UpdateSecret UpdateSecretVersionStage DeleteSecret PutResourcePolicy",
      .text = check_not_of_rds},
-    {"name", .text = check_secret_name},
+    {"name", .required = true, .charset = ALPHANUMERIC "/_+=.@!-",
+     .error = "Invalid name. Must be a valid name containing alphanumeric characters, or any of "
+              "the following: -/_+=.@!"},
+    {"name", .max = LIMIT_NAME_CHARS},
     {"kms_key_id", .text = check_key},
     {"resource_policy", .required = true, .max = LIMIT_SECRET_POLICY_BYTES},
     {.only = "PutResourcePolicy", .check = check_policy},

@@ -4,8 +4,9 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "server/api/text.h"
 
-#define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+#define NAME_CHARS ALPHANUMERIC "-_"
 #define ID_CHARS   "0123456789abcdef-"
 
 bool topic_name_is_valid(const char *name)

@@ -198,29 +198,19 @@ static void check_publish(struct check *check, const void *message)
     check_content(check, &content);
 }
 
-/* Refuse a batch with the error `name`. */
-static void refuse_batch(struct check *check, const char *name, const char *text)
-{
-    if (check->problem)
-        return;
-    check->problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
-    message_set_text(&check->problem->name, mem_string(name));
-}
-
 static void check_batch_id(struct check *check, const Sns__PublishBatchRequest *request, size_t at)
 {
     const char *id = request->publish_batch_request_entries[at]->id;
     size_t len = id ? strlen(id) : 0;
 
-    if (len == 0 || len > BATCH_ID_CHARS ||
-        strspn(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != len)
-        refuse_batch(check, "InvalidBatchEntryId",
-                     "The Id of a batch entry in the batch request contains an impermissible "
-                     "character: it must have 1 to 80 letters, digits, hyphens and underscores.");
+    if (len == 0 || len > BATCH_ID_CHARS || strspn(id, ALPHANUMERIC "-_") != len)
+        check_named(check, "InvalidBatchEntryId",
+                    "The Id of a batch entry in the batch request contains an impermissible "
+                    "character: it must have 1 to 80 letters, digits, hyphens and underscores.");
     for (size_t i = 0; i < at && !check->problem; i++)
         if (strcmp(request->publish_batch_request_entries[i]->id, id) == 0)
-            refuse_batch(check, "BatchEntryIdsNotDistinct",
-                         "Two or more batch entries in the request have the same Id.");
+            check_named(check, "BatchEntryIdsNotDistinct",
+                        "Two or more batch entries in the request have the same Id.");
 }
 
 static void check_publish_batch(struct check *check, const void *message)
@@ -229,10 +219,10 @@ static void check_publish_batch(struct check *check, const void *message)
     size_t count = request->n_publish_batch_request_entries, bytes = 0;
 
     if (count == 0)
-        refuse_batch(check, "EmptyBatchRequest", "The batch request doesn't contain any entries.");
+        check_named(check, "EmptyBatchRequest", "The batch request doesn't contain any entries.");
     if (count > LIMIT_PUBLISH_BATCH)
-        refuse_batch(check, "TooManyEntriesInBatchRequest",
-                     "The batch request contains more entries than permissible: 10.");
+        check_named(check, "TooManyEntriesInBatchRequest",
+                    "The batch request contains more entries than permissible: 10.");
     for (size_t i = 0; i < count && !check->problem; i++) {
         const Sns__PublishBatchRequestEntry *entry = request->publish_batch_request_entries[i];
         const struct content content = {entry->message, entry->subject, entry->message_structure,
@@ -242,8 +232,8 @@ static void check_publish_batch(struct check *check, const void *message)
         bytes += check_content(check, &content);
     }
     if (bytes > LIMIT_TOPIC_MESSAGE_BYTES)
-        refuse_batch(check, "BatchRequestTooLong",
-                     "The length of all the messages put together is more than the limit.");
+        check_named(check, "BatchRequestTooLong",
+                    "The length of all the messages put together is more than the limit.");
 }
 
 const struct field_rule topic_rules[] = {

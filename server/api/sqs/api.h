@@ -11,17 +11,7 @@ extern const struct api_definition queue_api;
 /* Check that a request is well formed (validate_check.h). Checks that depend on the queue, or that
  * fail only one entry of a batch, are left to apply. */
 extern const struct field_rule queue_rules[];
-validate_operation validate_create_queue;
-validate_operation validate_set_queue_attributes;
-validate_operation validate_add_queue_permission;
-validate_operation validate_tag_queue;
-validate_operation validate_untag_queue;
-validate_operation validate_send_message;
-validate_operation validate_send_message_batch;
-validate_operation validate_receive_message;
-validate_operation validate_delete_message_batch;
-validate_operation validate_change_visibility;
-validate_operation validate_change_visibility_batch;
+extern const struct field_rule queue_url_rules[], queue_message_rules[], queue_receive_rules[];
 
 /* Fill in the fields that the receiving manager adds to a request. A form posted to a queue's URL
  * may omit the queue, so queue_request_locate() takes it from the path. */

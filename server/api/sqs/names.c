@@ -10,8 +10,9 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "server/api/kit/page_token.h"
+#include "server/api/text.h"
 
-#define NAME_CHARSET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+#define NAME_CHARSET ALPHANUMERIC "-_"
 #define FIFO         ".fifo"
 #define MOVE_TASKS   "MessageMoveTask"
 

@@ -6,40 +6,37 @@
 #define OPERATION(Name, name)                                                                      \
     &queue_api, "sqs." #Name, &sqs__##name##_request__descriptor,                                  \
         &sqs__##name##_response__descriptor
-#define READS      .kind = OPERATION_READS
-#define CHANGES    .kind = OPERATION_CHANGES
+#define READS       .kind = OPERATION_READS, .rules = queue_rules
+#define CHANGES     .kind = OPERATION_CHANGES, .rules = queue_rules
 /* Message operations are data events, which the audit trail does not record. */
-#define DATA_EVENT CHANGES, .record = RECORD_NEVER
+#define DATA_EVENT  .kind = OPERATION_CHANGES, .record = RECORD_NEVER
+#define ON_MESSAGES DATA_EVENT, .rules = queue_message_rules
 
 static const struct operation operations[] = {
-    {OPERATION(SendMessage, send_message), validate_send_message, render_managed, DATA_EVENT,
-     .grows = true, .complete = complete_send_message},
-    {OPERATION(SendMessageBatch, send_message_batch), validate_send_message_batch, render_managed,
-     DATA_EVENT, .grows = true, .complete = complete_send_message_batch},
-    {OPERATION(ReceiveMessage, receive_message), validate_receive_message, render_receive_message,
-     DATA_EVENT, .polls = true, .complete = complete_receive_message},
-    {OPERATION(DeleteMessage, delete_message), .render = render_managed, DATA_EVENT},
-    {OPERATION(DeleteMessageBatch, delete_message_batch), validate_delete_message_batch,
-     render_managed, DATA_EVENT},
-    {OPERATION(ChangeMessageVisibility, change_message_visibility), validate_change_visibility,
-     render_managed, DATA_EVENT},
+    {OPERATION(SendMessage, send_message), .render = render_managed, ON_MESSAGES, .grows = true,
+     .complete = complete_send_message},
+    {OPERATION(SendMessageBatch, send_message_batch), .render = render_managed, ON_MESSAGES,
+     .grows = true, .complete = complete_send_message_batch},
+    {OPERATION(ReceiveMessage, receive_message), .render = render_receive_message, DATA_EVENT,
+     .rules = queue_receive_rules, .polls = true, .complete = complete_receive_message},
+    {OPERATION(DeleteMessage, delete_message), .render = render_managed, ON_MESSAGES},
+    {OPERATION(DeleteMessageBatch, delete_message_batch), .render = render_managed, ON_MESSAGES},
+    {OPERATION(ChangeMessageVisibility, change_message_visibility), .render = render_managed,
+     ON_MESSAGES},
     {OPERATION(ChangeMessageVisibilityBatch, change_message_visibility_batch),
-     validate_change_visibility_batch, render_managed, DATA_EVENT},
-    {OPERATION(CreateQueue, create_queue), validate_create_queue, render_create_queue, CHANGES,
-     .grows = true},
+     .render = render_managed, ON_MESSAGES},
+    {OPERATION(CreateQueue, create_queue), .render = render_create_queue, CHANGES, .grows = true},
     {OPERATION(DeleteQueue, delete_queue), .render = render_managed, CHANGES},
     {OPERATION(PurgeQueue, purge_queue), .render = render_managed, CHANGES},
     {OPERATION(GetQueueUrl, get_queue_url), .render = render_get_queue_url, READS},
     {OPERATION(ListQueues, list_queues), .render = render_list_queues, READS},
     {OPERATION(GetQueueAttributes, get_queue_attributes), .render = render_get_queue_attributes,
      READS},
-    {OPERATION(SetQueueAttributes, set_queue_attributes), validate_set_queue_attributes,
-     render_managed, CHANGES},
-    {OPERATION(AddPermission, add_permission), validate_add_queue_permission, render_managed,
-     CHANGES, .grows = true},
+    {OPERATION(SetQueueAttributes, set_queue_attributes), .render = render_managed, CHANGES},
+    {OPERATION(AddPermission, add_permission), .render = render_managed, CHANGES, .grows = true},
     {OPERATION(RemovePermission, remove_permission), .render = render_managed, CHANGES},
-    {OPERATION(TagQueue, tag_queue), validate_tag_queue, render_managed, CHANGES, .grows = true},
-    {OPERATION(UntagQueue, untag_queue), validate_untag_queue, render_managed, CHANGES},
+    {OPERATION(TagQueue, tag_queue), .render = render_managed, CHANGES, .grows = true},
+    {OPERATION(UntagQueue, untag_queue), .render = render_managed, CHANGES},
     {OPERATION(ListQueueTags, list_queue_tags), .render = render_list_queue_tags, READS},
     {OPERATION(ListDeadLetterSourceQueues, list_dead_letter_source_queues),
      .render = render_list_source_queues, READS},
@@ -88,7 +85,7 @@ const struct api_definition queue_api = {
     API_ROWS(commands, command_count),
     API_TABLES(&queue_table, &queue_count_table, &queue_message_table, &queue_body_table,
                &queue_group_table, &queue_token_table),
-    .rules = queue_rules,
+    .rules = queue_url_rules,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
     .bad_token = "Invalid NextToken value.",
     .check = check_queues,

@@ -8,6 +8,7 @@
 #include "proto/base/text.h"
 #include "proto/limits/names.h"
 #include "server/api/ssm/public.h"
+#include "server/api/text.h"
 
 char *parameter_arn(const State__Settings *settings, const char *name)
 {
@@ -38,9 +39,7 @@ bool parameter_name_is_valid(const char *name)
 {
     size_t len = strlen(name);
 
-    return len > 0 && len <= LIMIT_NAME_CHARS &&
-           strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-/") ==
-               len &&
+    return len > 0 && len <= LIMIT_NAME_CHARS && strspn(name, ALPHANUMERIC "_.-/") == len &&
            (!strchr(name, '/') || *name == '/') && !strstr(name, "//") && name[len - 1] != '/';
 }
 

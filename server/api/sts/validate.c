@@ -46,9 +46,6 @@ static void check_policy(struct check *check, const char *document)
     scope(policy_free) struct policy *policy = NULL;
     scope(text_free) char *error = NULL;
 
-    if (!document)
-        return;
-    check_length(check, "Policy", document, POLICY_CHARS);
     if (policy_parse(text_bytes(document), POLICY_IDENTITY, &policy, &error))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "Policy: %s", error);
 }
@@ -74,6 +71,6 @@ const struct field_rule sts_rules[] = {
     {"policy_arns", .max = POLICY_ARNS, .check = check_policy_arn},
     {"web_identity_token", .required = true, .max = JWT_BYTES_MAX},
     {"tags", .tags = true},
-    {"policy", .text = check_policy},
+    {"policy", .max = POLICY_CHARS, .optional = true, .text = check_policy},
     {0},
 };

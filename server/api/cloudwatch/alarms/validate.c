@@ -31,27 +31,16 @@ enum { /* As in CloudWatch. */
 
 /* ---- members shared by several requests */
 
-static void check_name_of(struct check *check, const char *member, const char *name)
-{
-    if (!name || !*name || strlen(name) > LIMIT_NAME_CHARS)
-        check_valid(check, "%s must have 1 to %u bytes.", member, LIMIT_NAME_CHARS);
-}
-
 static void check_listed_name(struct check *check, const char *name)
 {
-    check_name_of(check, "An alarm name", name);
-}
-
-static void check_alarm_name(struct check *check, const char *name)
-{
-    check_name_of(check, "AlarmName", name);
+    if (!*name || strlen(name) > LIMIT_NAME_CHARS)
+        check_valid(check, "An alarm name must have 1 to %u bytes.", LIMIT_NAME_CHARS);
 }
 
 /* Control characters are refused only when an alarm is put, so that older alarms with such names
  * can still be deleted. */
 static void check_new_name(struct check *check, const char *name)
 {
-    check_alarm_name(check, name);
     for (; name && *name; name++)
         if (iscntrl((unsigned char)*name))
             check_valid(check, "AlarmName can't contain ASCII control characters.");
@@ -218,12 +207,6 @@ static void check_composite_alarm(struct check *check, const void *message)
 
 /* ---- other operations */
 
-static void check_state_reason(struct check *check, const char *reason)
-{
-    if (!reason || strlen(reason) > REASON_CHARS)
-        check_valid(check, "StateReason is required and must have at most %d bytes.", REASON_CHARS);
-}
-
 static void check_reason_data(struct check *check, const char *data)
 {
     json_t *json = data && *data ? json_loads(data, 0, NULL) : NULL;
@@ -232,12 +215,6 @@ static void check_reason_data(struct check *check, const char *data)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_SERIALIZATION,
                      "StateReasonData was not syntactically valid JSON.");
     json_decref(json);
-}
-
-static void check_resource_arn(struct check *check, const char *arn)
-{
-    if (!arn)
-        check_valid(check, "ResourceARN is required.");
 }
 
 static void check_name_filters(struct check *check, const void *message)
@@ -260,8 +237,9 @@ static void check_metric_filter(struct check *check, const void *message)
 #define BAD_STATE "StateValue must be OK, ALARM or INSUFFICIENT_DATA."
 
 const struct field_rule alarm_rules[] = {
+    {"alarm_name", .except = "DescribeAlarmHistory", .required = true, .max = LIMIT_NAME_CHARS,
+     .error = "AlarmName must have 1 to {max} bytes."},
     {"alarm_name", .only = "PutMetricAlarm PutCompositeAlarm", .text = check_new_name},
-    {"alarm_name", .only = "SetAlarmState", .text = check_alarm_name},
     {"alarm_description", .max = DESCRIPTION_CHARS,
      .error = "AlarmDescription must have at most {max} bytes."},
     {.only = "PutMetricAlarm", .check = check_metric_alarm},
@@ -277,7 +255,8 @@ const struct field_rule alarm_rules[] = {
     {.only = "DescribeAlarmsForMetric", .check = check_metric_filter},
     {"state_value", .only = "SetAlarmState", .required = true, .error = BAD_STATE},
     {"state_value", .choices = CHOICES("OK", "ALARM", "INSUFFICIENT_DATA"), .error = BAD_STATE},
-    {"state_reason", .text = check_state_reason},
+    {"state_reason", .present = true, .max = REASON_CHARS,
+     .error = "StateReason is required and must have at most {max} bytes."},
     {"state_reason_data", .max = REASON_DATA_CHARS,
      .error = "StateReasonData must have at most {max} bytes.", .text = check_reason_data},
     {"history_item_type", .choices = CHOICES("ConfigurationUpdate", "StateUpdate", "Action"),
@@ -285,7 +264,7 @@ const struct field_rule alarm_rules[] = {
     {"scan_by", .only = "DescribeAlarmHistory",
      .choices = CHOICES("TimestampDescending", "TimestampAscending"),
      .error = "ScanBy must be TimestampDescending or TimestampAscending."},
-    {"resource_arn", .text = check_resource_arn},
+    {"resource_arn", .present = true, .error = "ResourceARN is required."},
     {"tags", .tags = true},
     {"tag_keys", .max = LIMIT_TAGS},
     {0},

@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/kit/table.h"
 #include "server/api/operation.h"
 
@@ -12,7 +13,7 @@ extern const struct record_table dashboard_table;
 
 bool dashboard_name_is_valid(const char *name);
 
-validate_operation validate_put_dashboard, validate_get_dashboard, validate_delete_dashboards;
+extern const struct field_rule dashboard_rules[];
 /* Warn of the widgets that the console does not draw. */
 void complete_put_dashboard(const void *request, void *response);
 

@@ -14,7 +14,7 @@ SCOPED(json_t *, json_decref);
 bool dashboard_name_is_valid(const char *name)
 {
     return name && *name && strlen(name) <= LIMIT_NAME_CHARS &&
-           !name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_")];
+           !name[strspn(name, ALPHANUMERIC "-_")];
 }
 
 static void check_dashboard_name(struct check *check, const char *name)
@@ -39,16 +39,16 @@ static void check_widgets(struct check *check, const char *text)
             check_body(check, "must have an object at /widgets/%zu/properties.", i);
 }
 
-void validate_put_dashboard(struct check *check, const void *message)
-{
-    const Cloudwatch__PutDashboardRequest *request = message;
-
-    check_dashboard_name(check, request->dashboard_name);
-    if (request->dashboard_body && strlen(request->dashboard_body) <= LIMIT_DASHBOARD_BYTES)
-        check_widgets(check, request->dashboard_body);
-    else
-        check_body(check, "must have 1 to %u bytes.", LIMIT_DASHBOARD_BYTES);
-}
+const struct field_rule dashboard_rules[] = {
+    {"dashboard_name", .text = check_dashboard_name},
+    {"dashboard_body", .present = true, .max = LIMIT_DASHBOARD_BYTES, .text = check_widgets,
+     .code = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+     .error = "DashboardBody must have 1 to {max} bytes."},
+    {"dashboard_names", .required = true, .max = LIMIT_DASHBOARDS_PAGE,
+     .text = check_dashboard_name, .code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+     .error = "DashboardNames must have 1 to {max} names."},
+    {0},
+};
 
 void complete_put_dashboard(const void *request, void *response)
 {
@@ -68,19 +68,4 @@ void complete_put_dashboard(const void *request, void *response)
         warning->message = mem_string("The console only draws metric, text and alarm widgets.");
         ADD(out, dashboard_validation_messages, warning);
     }
-}
-
-void validate_get_dashboard(struct check *check, const void *message)
-{
-    check_dashboard_name(check, ((const Cloudwatch__GetDashboardRequest *)message)->dashboard_name);
-}
-
-void validate_delete_dashboards(struct check *check, const void *message)
-{
-    const Cloudwatch__DeleteDashboardsRequest *request = message;
-
-    if (request->n_dashboard_names == 0 || request->n_dashboard_names > LIMIT_DASHBOARDS_PAGE)
-        check_parameter(check, "DashboardNames must have 1 to %u names.", LIMIT_DASHBOARDS_PAGE);
-    for (size_t i = 0; i < request->n_dashboard_names && !check->problem; i++)
-        check_dashboard_name(check, request->dashboard_names[i]);
 }
