@@ -22,6 +22,18 @@ static void refused_as(const struct login *login, const char *name, const char *
 #define PASS(role)  "iam:PassRole on resource: " IAM_ARN "role/" role
 #define EXPRESS_WEB "'service_arn':'" ARN "service/default/shop'"
 
+#define INSTANCE             "'min_count':1,'max_count':1,'image_id':'ami-1'"
+#define FLEET                "'auto_scaling_group_name':'fleet','min_size':0,'max_size':1"
+#define WEB_VERSION(version) "{'launch_template_name':'web','version':'" version "'}"
+
+static const struct fixture profile_fixtures[] = {
+    {"iam:AddRoleToInstanceProfile",
+     .request = "{'instance_profile_name':'web','role_name':'fetch'}"},
+    {"ec2:CreateLaunchTemplateVersion",
+     .request = "{'launch_template_name':'web',"
+                "'launch_template_data':{'iam_instance_profile':{'name':'web'}}}"},
+};
+
 /* The definition app has the task role web and the execution role fetch; web:1 has none. */
 static const struct {
     const char *operation, *request;
@@ -49,11 +61,35 @@ static const struct {
      "web", true},
     {"ecs:UpdateExpressGatewayService", "{" EXPRESS_WEB ",'health_check_path':'/'}", "web", false},
     {"codedeploy:CreateDeployment", "{" DEPLOYMENT_GROUP "," REVISION "}", "fetch", true},
+    {"ec2:RunInstances", "{" INSTANCE ",'iam_instance_profile':{'name':'WEB'}}", "fetch", true},
+    {"ec2:RunInstances", "{" INSTANCE ",'iam_instance_profile':{'name':'web'}}", "web", false},
+    {"ec2:RunInstances",
+     "{" INSTANCE ",'iam_instance_profile':{'arn':'" IAM_ARN "instance-profile/a/web'}}", "fetch",
+     true},
+    {"ec2:RunInstances", "{" INSTANCE ",'iam_instance_profile':{'arn':'/'}}", "fetch", false},
+    {"autoscaling:CreateLaunchConfiguration",
+     "{" LAUNCH_CONFIGURATION ",'iam_instance_profile':'web'}", "fetch", true},
+    {"autoscaling:CreateAutoScalingGroup", "{" FLEET ",'launch_template':" WEB_VERSION("2") "}",
+     "fetch", true},
+    {"autoscaling:UpdateAutoScalingGroup", "{" FLEET ",'launch_template':" WEB_VERSION("1") "}",
+     "fetch", false},
+    {"autoscaling:UpdateAutoScalingGroup", "{" FLEET ",'launch_template':" WEB_VERSION("3") "}",
+     "fetch", false},
+    {"autoscaling:UpdateAutoScalingGroup",
+     "{" FLEET ",'mixed_instances_policy':{'launch_template':{"
+     "'launch_template_specification':" WEB_VERSION("2") "}}}",
+     "fetch", true},
+    {"autoscaling:UpdateAutoScalingGroup",
+     "{" FLEET ",'service_linked_role_arn':'" IAM_ARN "role/web'}", "web", true},
+    {"rds:ModifyDBInstance",
+     "{'db_instance_identifier':'db','monitoring_role_arn':'" IAM_ARN "role/web'}", "web", true},
 };
 
 TEST(who_starts_tasks_passes_their_roles)
 {
     open_access();
+    for (size_t i = 0; i < ROWS(profile_fixtures); i++)
+        add_fixture(&profile_fixtures[i]);
     for (size_t i = 0; i < ROWS(launches); i++) {
         scope(text_free) char *denial = mem_format(PASS("%s"), launches[i].denied);
         scope(json_decref) json_t *answer = NULL;

@@ -5,6 +5,7 @@
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
 #include "server/api/ec2/instance/instance.h"
+#include "server/api/iam/profiles/profiles.h"
 
 /* The condition key that holds the id of each kind of resource. */
 static const char *const id_keys[KIND_COUNT] = {
@@ -113,8 +114,9 @@ static void need_all(struct access *access, struct inventory *inventory, const c
         need_named(access, inventory, *ids);
 }
 
-/* A launch also needs its image, and the subnet and groups that it uses, however it names them. */
-static void need_launch(struct access *access, struct inventory *inventory)
+/* A launch also needs its image, its profile's role, and the subnet and groups that it uses,
+ * however it names them. */
+static int need_launch(struct access *access, struct inventory *inventory)
 {
     const Ec2__RunInstancesRequest *request = (const void *)access->request;
     struct check check = {0};
@@ -126,6 +128,7 @@ static void need_launch(struct access *access, struct inventory *inventory)
     need_named(access, inventory, network.subnet ? network.subnet->id : NULL);
     for (size_t i = 0; i < network.group_count; i++)
         need_named(access, inventory, network.group_ids[i]);
+    return err_up(access_pass_ec2_profile(access, request->iam_instance_profile));
 }
 
 int access_network_change(struct access *access)
@@ -146,7 +149,9 @@ int access_network_change(struct access *access)
     if (created_kind != KIND_NONE)
         need_new(access, created_kind);
     if (created_kind == KIND_INSTANCE)
-        need_launch(access, &inventory);
+        r = need_launch(access, &inventory);
+    if (r < 0)
+        return err_up(r);
     for (enum kind kind = KIND_VPC; kind < KIND_COUNT; kind++)
         if (!is_route_target(access, kind))
             need_all(access, &inventory, kinds[kind].id_member);

@@ -1,4 +1,5 @@
-/* Authorization for RDS: a call needs its action on every resource that it names. */
+/* Authorization for RDS: a call needs its action on every resource that it names, and
+ * iam:PassRole for a monitoring role. */
 #include "server/api/kit/fields.h"
 #include "server/api/rds/api.h"
 
@@ -37,5 +38,8 @@ int access_rds(struct access *access)
     }
     if (r == 0 && final)
         r = access_db(access, "rds:CreateDBSnapshot", &db_snapshots, final);
+    if (r == 0)
+        r = access_pass_role(access, access_member(access, "monitoring_role_arn"),
+                             "rds.amazonaws.com");
     return err_up(r < 0 || access->needs ? r : access_any(access));
 }

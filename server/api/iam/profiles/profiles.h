@@ -29,3 +29,9 @@ int render_profile_tags(struct render *render);
 
 /* For requests that name a profile. */
 access_collector access_profile;
+
+/* Require iam:PassRole for the role in the profile with this name or ARN, which may be NULL. */
+int access_pass_profile(struct access *access, const char *id);
+/* The same for EC2's reference to a profile. */
+int access_pass_ec2_profile(struct access *access,
+                            const Ec2__InstanceProfileSpecification *profile);

@@ -7,7 +7,8 @@
 #include "server/api/iam/request.h"
 #include "server/api/text.h"
 
-#define PROFILE_ARN "arn:aws:iam::%s:instance-profile%s%s"
+#define EC2_PRINCIPAL "ec2.amazonaws.com"
+#define PROFILE_ARN   "arn:aws:iam::%s:instance-profile%s%s"
 
 static struct key profile_key(const char *name)
 {
@@ -64,8 +65,28 @@ int access_profile(struct access *access)
         ACCESS_TAGS(access, need, profile);
     if (access->request->descriptor != &iam__add_role_to_instance_profile_request__descriptor)
         return 0;
-    return err_up(
-        access_pass_role(access, access_member(access, "role_name"), "ec2.amazonaws.com"));
+    return err_up(access_pass_role(access, access_member(access, "role_name"), EC2_PRINCIPAL));
+}
+
+int access_pass_profile(struct access *access, const char *id)
+{
+    scope(profile_free) Fleet__InstanceProfile *profile = NULL;
+    const char *slash = id ? strrchr(id, '/') : NULL;
+    int r = id ? find(access->txn, slash ? slash + 1 : id, &profile) : TABLE_ABSENT;
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    return err_up(access_pass_role(access, profile->role, EC2_PRINCIPAL));
+}
+
+int access_pass_ec2_profile(struct access *access, const Ec2__InstanceProfileSpecification *profile)
+{
+    int r;
+
+    if (!profile)
+        return 0;
+    r = access_pass_profile(access, profile->arn);
+    return err_up(r < 0 ? r : access_pass_profile(access, profile->name));
 }
 
 /* ---- responses */
