@@ -37,7 +37,7 @@ void zones_add(struct zones *zones, const char *name)
 {
     size_t at = index_of(zones, name);
 
-    if (zones_have(zones, name))
+    if (at < zones->count && strcmp(zones->names[at], name) == 0)
         return;
     zones->names = mem_resize(zones->names, zones->count + 1, sizeof *zones->names);
     memmove(zones->names + at + 1, zones->names + at, (zones->count - at) * sizeof *zones->names);

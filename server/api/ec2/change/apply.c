@@ -41,15 +41,44 @@ void build_change_network(Command__Command *out, const ProtobufCMessage *request
         command_digest(request, &out->change_network->digest);
 }
 
+/* ---- differences */
+
+/* Walks the resources that two inventories do not share (inventory_as_stored()), in order of id. */
+struct difference {
+    const struct inventory *before, *after;
+    size_t before_index, after_index;
+    const Vpc__Resource *old, *new; /* One is NULL if the resource was created or deleted. */
+};
+
+static bool difference_next(struct difference *d)
+{
+    do {
+        d->old = d->before_index < d->before->count ? d->before->items[d->before_index] : NULL;
+        d->new = d->after_index < d->after->count ? d->after->items[d->after_index] : NULL;
+        if (d->old && d->new && d->old != d->new && !same(d->old->id, d->new->id))
+            *(strcmp(d->old->id, d->new->id) < 0 ? &d->new : &d->old) = NULL;
+        d->before_index += d->old != NULL;
+        d->after_index += d->new != NULL;
+    } while (d->old && d->old == d->new);
+    return d->old || d->new;
+}
+
+static int write_difference(struct txn *txn, const struct inventory *stored,
+                            const struct inventory *after)
+{
+    int r = 0;
+
+    for (struct difference d = {.before = stored, .after = after}; r == 0 && difference_next(&d);)
+        r = d.new ? table_put(txn, &network_resource_table, d.new)
+                  : table_del(txn, &network_resource_table, d.old);
+    return err_up(r);
+}
+
 /* ---- quotas. A value that does not grow is accepted, whatever its size. */
 
-static size_t packed_size(const struct inventory *inventory)
+static size_t packed_size(const Vpc__Resource *resource)
 {
-    size_t size = 0;
-
-    for (size_t i = 0; i < inventory->count; i++)
-        size += vpc__resource__get_packed_size(inventory->items[i]);
-    return size;
+    return resource ? vpc__resource__get_packed_size(resource) : 0;
 }
 
 static bool grows_past_limit(size_t before, size_t after, size_t max)
@@ -60,21 +89,23 @@ static bool grows_past_limit(size_t before, size_t after, size_t max)
 static void check_quotas(struct check *check, const struct inventory *before,
                          const struct inventory *after)
 {
-    /* For packed rules, which are not among the items of either inventory. */
-    size_t counts[KIND_COUNT] = {0}, size = 0;
+    size_t counts[KIND_COUNT] = {0}; /* Packed rules are not among the items of either inventory. */
+    size_t old_size = 0, size;
 
-    packed_rules_each (rule, after) {
-        counts[KIND_RULE]++;
-        size += rule->bytes.len;
+    for (size_t i = 0; i < after->record_count; i++) {
+        counts[KIND_RULE] += after->records[i].is_packed;
+        old_size += after->records[i].bytes.len;
     }
+    size = old_size;
+    for (struct difference d = {.before = before, .after = after}; difference_next(&d);)
+        size = size + packed_size(d.new) - packed_size(d.old);
     for (enum kind kind = KIND_VPC; kind < KIND_COUNT; kind++)
         if (grows_past_limit(counts[kind] + inventory_count(before, kind),
                              counts[kind] + inventory_count(after, kind), kinds[kind].quota))
             check_named(check, kinds[kind].too_many,
                         "At most %u resources of the type %s are allowed. Delete one first.",
                         kinds[kind].quota, kinds[kind].type);
-    if (grows_past_limit(size + packed_size(before), size + packed_size(after),
-                         INVENTORY_BYTES_MAX))
+    if (grows_past_limit(old_size, size, INVENTORY_BYTES_MAX))
         check_named(check, "ResourceLimitExceeded",
                     "Network resources, with their tags and descriptions, can take at most %u MiB. "
                     "Delete some of these first.",
@@ -127,43 +158,26 @@ static void check_default_subnets(struct check *check, const Network__Layout *la
 
 /* ---- the command */
 
-static int write_difference(struct txn *txn, const struct inventory *stored,
-                            const struct inventory *after)
-{
-    int r = 0;
-
-    for (size_t i = 0; i < stored->count && r == 0; i++)
-        if (!inventory_find(after, stored->items[i]->id))
-            r = table_del(txn, &network_resource_table, stored->items[i]);
-    for (size_t i = 0; i < after->count && r == 0; i++) {
-        const Vpc__Resource *resource = after->items[i];
-        const Vpc__Resource *record = inventory_find(stored, resource->id);
-
-        if (!record || !message_equals(&record->base, &resource->base))
-            r = table_put(txn, &network_resource_table, resource);
-    }
-    return err_up(r);
-}
-
 static int commit(struct ec2_change *c)
 {
     scope(inventory_fini) struct inventory before = {0};
     const Network__Layout *old_layout, *layout = layout_of(c->inventory);
-    bool is_first;
-    int r = inventory_as_stored(c->inventory, &before);
+    const struct inventory none = {0}, *stored;
+    int r;
 
+    groups_update_openness(c->inventory);
+    r = inventory_as_stored(c->inventory, &before);
     if (r < 0)
         return err_up(r);
-    is_first = inventory_add_default_vpc(&before);
+    stored = inventory_add_default_vpc(&before) ? &none : &before;
     old_layout = layout_of(&before);
-    groups_update_openness(&before, c->inventory);
-    check_quotas(&c->check, &before, c->inventory);
+    check_quotas(&c->check, stored, c->inventory);
     check_layout(&c->check, c->inventory, old_layout, layout);
     check_default_subnets(&c->check, layout);
     check_dry_run(&c->check, c->request);
     if (c->check.problem)
         return APPLY_REFUSED;
-    r = write_difference(c->a->txn, is_first ? &(struct inventory){0} : &before, c->inventory);
+    r = write_difference(c->a->txn, stored, c->inventory);
     if (r == 0 && c->new_version)
         r = table_put(c->a->txn, &template_version_table, c->new_version);
     if (r == 0 && c->deleted_template)

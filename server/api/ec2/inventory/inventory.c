@@ -22,6 +22,8 @@ static size_t count_up_to(const struct inventory *inventory, const char *id)
 {
     size_t low = 0, high = inventory->count;
 
+    if (high > 0 && strcmp(inventory->items[high - 1]->id, id) <= 0)
+        return high; /* Records are read in order. */
     while (low < high) {
         size_t middle = low + (high - low) / 2;
 

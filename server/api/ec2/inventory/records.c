@@ -100,12 +100,44 @@ int inventory_read_records(struct inventory *inventory, struct txn *txn,
     return err_up(table_resources(txn, add_record, inventory));
 }
 
+struct comparison {
+    ProtobufCBuffer base;
+    struct bytes left;
+    bool differs;
+};
+
+static void compare_next(ProtobufCBuffer *buffer, size_t len, const uint8_t *data)
+{
+    struct comparison *c = (struct comparison *)buffer;
+
+    if (len > c->left.len || (len > 0 && memcmp(c->left.base, data, len) != 0))
+        c->differs = true;
+    else
+        c->left = (struct bytes){(const uint8_t *)c->left.base + len, c->left.len - len};
+}
+
+static bool packs_to(const Vpc__Resource *resource, struct bytes packed)
+{
+    struct comparison c = {.base = {compare_next}, .left = packed};
+
+    return protobuf_c_message_pack_to_buffer(&resource->base, &c.base) == packed.len && !c.differs;
+}
+
 int inventory_as_stored(const struct inventory *changed, struct inventory *out)
 {
     out->settings = changed->settings;
-    for (size_t i = 0; i < changed->record_count; i++)
-        if (!changed->records[i].is_packed)
-            add_item(out, changed->records[i].bytes);
+    for (size_t i = 0; i < changed->record_count; i++) {
+        const struct resource_record *record = &changed->records[i];
+        Vpc__Resource *resource;
+
+        if (record->is_packed)
+            continue;
+        resource = inventory_find(changed, record->id);
+        if (resource && packs_to(resource, record->bytes))
+            inventory_put(out, resource);
+        else
+            add_item(out, record->bytes);
+    }
     return err_up(inventory_check(out));
 }
 

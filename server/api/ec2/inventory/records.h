@@ -41,5 +41,5 @@ Vpc__Resource *inventory_get(struct inventory *inventory, const char *id);
 int inventory_check(const struct inventory *inventory);
 
 /* Fill an empty inventory with the stored version of everything that `changed` has unpacked so
- * far. */
+ * far. Unchanged resources are shared with `changed`, so comparing pointers finds the changes. */
 int inventory_as_stored(const struct inventory *changed, struct inventory *out);

@@ -6,6 +6,7 @@
 
 #include "proto/base/must.h"
 #include "server/api/ec2/inventory/defaults.h"
+#include "server/api/ec2/inventory/records.h"
 
 static const struct {
     const char *name;
@@ -86,9 +87,13 @@ static bool passes_all(const Network__Rule *rule, const char *all)
 /* The first entry for the address family decides. */
 static bool acl_direction_is_open(const Vpc__Resource *acl, bool egress, const char *all)
 {
-    for (size_t i = 0; i < acl->n_entries; i++)
-        if (acl->entries[i]->egress == egress && block_covers(all, acl->entries[i]->rule->cidr))
-            return passes_all(acl->entries[i]->rule, all);
+    for (size_t i = 0; i < acl->n_entries; i++) {
+        const Network__Rule *rule = acl->entries[i]->rule;
+
+        if (acl->entries[i]->egress == egress &&
+            (same(all, rule->cidr) || block_covers(all, rule->cidr)))
+            return passes_all(rule, all);
+    }
     return false;
 }
 
@@ -97,10 +102,13 @@ bool acl_is_open(const Vpc__Resource *acl, const char *all)
     return acl_direction_is_open(acl, false, all) && acl_direction_is_open(acl, true, all);
 }
 
-void groups_update_openness(const struct inventory *before, struct inventory *inventory)
+void groups_update_openness(struct inventory *inventory)
 {
-    inventory_each (rule, before, KIND_RULE) {
-        Vpc__Resource *group = inventory_find(inventory, rule->group_id);
+    for (size_t i = 0; i < inventory->record_count; i++) {
+        const struct resource_record *record = &inventory->records[i];
+        bool is_unpacked_rule = record->terms.base && !record->is_packed;
+        Vpc__Resource *group =
+            is_unpacked_rule ? inventory_find(inventory, record->group_id) : NULL;
 
         if (group)
             group->open_in = group->open_out = false;

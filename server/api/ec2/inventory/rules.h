@@ -31,7 +31,7 @@ bool blocks_overlap(const char *one, const char *other);
 bool acl_is_open(const Vpc__Resource *acl, const char *all);
 
 /* Recompute open_in and open_out for the groups whose rules are unpacked. */
-void groups_update_openness(const struct inventory *before, struct inventory *inventory);
+void groups_update_openness(struct inventory *inventory);
 
 /* Create a rule without its source or destination, from a validated request. Ports are stored only
  * for protocols that have ports or ICMP types; NULL means any. */
