@@ -121,6 +121,19 @@ TEST(a_new_rule_replaces_the_entries_of_the_old_one)
     ck_assert_uint_eq(rules_parsed, 1);
 }
 
+TEST(a_cycle_is_found_through_the_current_rules, .first_row = 2, .rows = 4)
+{
+    open_at((uint32_t)_i);
+    put_composite("other0", "OK(other) OR OK(a-top)", "{}");
+    put_composite("other1", "OK(other2) OR OK(other0)", "{}");
+    raise_to_3();
+    put_composite("other1", "OK(other1)", "creates a cycle");
+    put_composite("middle", "OK(leaf) OR OK(other1)", "creates a cycle");
+    put_composite("other0", "TRUE", "{}");
+    put_composite("middle", "OK(leaf) OR OK(other1)", "{}");
+    put_composite("other2", "OK(a-top)", "creates a cycle");
+}
+
 TEST(only_what_no_other_rule_names_can_be_deleted)
 {
     open_at(3);
@@ -130,7 +143,7 @@ TEST(only_what_no_other_rule_names_can_be_deleted)
     expect_call("cloudwatch.DeleteAlarms", "'AlarmNames':['a-top','middle']", "only one composite");
     expect_call("cloudwatch.DeleteAlarms", "'AlarmNames':['a-top']", "{}");
     expect_call("cloudwatch.DeleteAlarms", "'AlarmNames':['leaf','middle']", "{}");
-    ck_assert_uint_eq(keys_in(TABLE_ALARM_PARENT), OTHERS);
+    ck_assert_uint_eq(keys_in(TABLE_ALARM_PARENT), OTHERS + OTHERS); /* One in each direction. */
 }
 
 /* AWS allows 150, but version 0.2.0 had no limit. */

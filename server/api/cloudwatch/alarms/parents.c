@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <openssl/sha.h>
 
+#include "proto/base/rng.h"
+#include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/cascade.h"
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "server/api/cloudwatch/alarms/tables.h"
@@ -33,6 +35,18 @@ static struct alarm_rule *rule_of(const State__Alarm *alarm)
     return rule;
 }
 
+/* Append the digests of the alarms in a rule. */
+static struct bytes children_of(const struct alarm_rule *rule, struct buffer *out)
+{
+    for (size_t i = 0; i < alarm_rule_count(rule); i++) {
+        struct key key;
+
+        entry_key(&key, alarm_rule_name(rule, i), "");
+        buffer_append(out, key.at, DIGEST_BYTES);
+    }
+    return (struct bytes){out->base, out->len};
+}
+
 /* ---- reading */
 
 struct parent_walk {
@@ -46,6 +60,8 @@ static int each_entry(void *context, struct txn *txn, struct bytes key, struct b
     char parent[LIMIT_NAME_CHARS + 1] = "";
 
     (void)txn, (void)value;
+    if (key.len == DIGEST_BYTES)
+        return WALK_CONTINUE;
     if (key.len - DIGEST_BYTES >= sizeof parent)
         return err_new(-EUCLEAN);
     memcpy(parent, (const char *)key.base + DIGEST_BYTES, key.len - DIGEST_BYTES);
@@ -62,16 +78,102 @@ int alarm_parents(struct txn *txn, const char *child,
                               &(struct parent_walk){each, context}));
 }
 
+/* ---- cycles */
+
+enum { SLOT_BITS = 15, SLOTS = 1 << SLOT_BITS, REACHED_MAX = SLOTS / 2 };
+_Static_assert(LIMIT_ALARMS <= REACHED_MAX, "a search may reach every alarm");
+
+/* A hash set of digests that keeps their order, and so is also the queue of the search. */
+struct reached {
+    uint64_t multiplier; /* It varies, so that names cannot be chosen to collide. */
+    uint16_t count;
+    uint16_t slots[SLOTS]; /* An index in `digests` plus 1, or 0. */
+    uint8_t digests[REACHED_MAX][DIGEST_BYTES];
+};
+
+static uint16_t *slot_of(struct reached *set, const uint8_t *digest)
+{
+    size_t at = (be64_get(digest) * set->multiplier) >> (64 - SLOT_BITS);
+
+    while (set->slots[at] && memcmp(set->digests[set->slots[at] - 1], digest, DIGEST_BYTES) != 0)
+        at = (at + 1) % SLOTS;
+    return &set->slots[at];
+}
+
+static int reach(struct reached *set, struct bytes digests)
+{
+    for (size_t at = 0; at + DIGEST_BYTES <= digests.len; at += DIGEST_BYTES) {
+        const uint8_t *digest = (const uint8_t *)digests.base + at;
+        uint16_t *slot = slot_of(set, digest);
+
+        if (*slot)
+            continue;
+        if (set->count == REACHED_MAX)
+            return err_new(-EUCLEAN);
+        memcpy(set->digests[set->count], digest, DIGEST_BYTES);
+        *slot = ++set->count;
+    }
+    return 0;
+}
+
+static int reach_descendants(struct txn *txn, struct reached *set)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < set->count && r >= 0; i++) {
+        struct bytes children;
+
+        r = txn_peek(txn, TABLE_ALARM_PARENT, (struct bytes){set->digests[i], DIGEST_BYTES},
+                     &children);
+        if (r == 0)
+            r = reach(set, children);
+    }
+    return r < 0 ? err_up(r) : 0;
+}
+
+static int note_parent(void *has_parent, const char *parent)
+{
+    (void)parent;
+    *(bool *)has_parent = true;
+    return WALK_STOP;
+}
+
+int alarm_rule_leads_to(struct apply *a, const struct alarm_rule *rule, const char *name, bool *out)
+{
+    scope(buffer_fini) struct buffer children = {0};
+    struct reached *set = mem_new(struct reached);
+    bool has_parent = false;
+    struct rng rng;
+    struct key key;
+    int r = alarm_parents(a->txn, name, note_parent, &has_parent);
+
+    rng_seed(&rng, a->now_ms);
+    set->multiplier = rng_next(&rng) | 1;
+    if (r == 0)
+        r = reach(set, children_of(rule, &children));
+    if (r == 0 && has_parent)
+        r = reach_descendants(a->txn, set);
+    entry_key(&key, name, "");
+    *out = *slot_of(set, key.at) != 0;
+    free(set);
+    return err_up(r);
+}
+
 /* ---- writing */
 
 static int set_entries(struct txn *txn, const State__Alarm *alarm, bool is_present)
 {
     scope(alarm_rule_free) struct alarm_rule *rule = rule_of(alarm);
-    int r = 0;
+    scope(buffer_fini) struct buffer children = {0};
+    struct key key;
+    int r;
 
-    for (size_t i = 0; rule && i < alarm_rule_count(rule) && r >= 0; i++) {
-        struct key key;
-
+    if (!rule || alarm_rule_count(rule) == 0)
+        return 0;
+    entry_key(&key, alarm->name, "");
+    r = is_present ? txn_put(txn, TABLE_ALARM_PARENT, key_bytes(&key), children_of(rule, &children))
+                   : txn_del(txn, TABLE_ALARM_PARENT, key_bytes(&key));
+    for (size_t i = 0; i < alarm_rule_count(rule) && r >= 0; i++) {
         entry_key(&key, alarm_rule_name(rule, i), alarm->name);
         /* A name may occur twice in a rule. */
         r = is_present ? record_mark(txn, TABLE_ALARM_PARENT, &key)
@@ -110,10 +212,30 @@ static bool is_repeated(const struct alarm_rule *rule, size_t index)
     return false;
 }
 
+static int check_children(struct tables_check *check, const char *name,
+                          const struct alarm_rule *rule)
+{
+    scope(buffer_fini) struct buffer children = {0};
+    struct bytes stored, expected = children_of(rule, &children);
+    struct key key;
+    int r;
+
+    if (expected.len == 0)
+        return 0;
+    check->keys[TABLE_ALARM_PARENT]++;
+    entry_key(&key, name, "");
+    r = txn_peek(check->txn, TABLE_ALARM_PARENT, key_bytes(&key), &stored);
+    if (r < 0)
+        return err_up(r);
+    if (r > 0 || stored.len != expected.len || memcmp(stored.base, expected.base, stored.len) != 0)
+        return check_differs(check, "alarm_parent: an alarm's children differ from its rule");
+    return 0;
+}
+
 static int check_entries(struct tables_check *check, const State__Alarm *alarm)
 {
     scope(alarm_rule_free) struct alarm_rule *rule = rule_of(alarm);
-    int r = 0;
+    int r = rule ? check_children(check, alarm->name, rule) : 0;
 
     for (size_t i = 0; rule && i < alarm_rule_count(rule) && r == 0; i++) {
         struct key key;

@@ -1,7 +1,6 @@
 /* Checks and evaluates the rules of composite alarms. Below LEVEL_ALARM_PARENTS the command that
  * changes an alarm reads all rules, and evaluates them from the bottom up. From that level on,
  * cascade.c does it in steps. */
-#include <jansson.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -278,27 +277,6 @@ static bool refers_to(struct composites *all, const struct alarm_rule *rule, con
     return false;
 }
 
-static int add_to_set(void *set, const char *name)
-{
-    json_object_set_nocheck(set, name, json_true());
-    return WALK_CONTINUE;
-}
-
-/* Like refers_to(), by the parent index, which spares parsing any rule. */
-static int refers_to_ancestor(struct txn *txn, const struct alarm_rule *rule, const char *name,
-                              bool *out)
-{
-    json_auto_t *ancestors = json_object(); /* It iterates in the order of insertion. */
-    int r = add_to_set(ancestors, name);
-
-    for (void *at = json_object_iter(ancestors); at && r == 0;
-         at = json_object_iter_next(ancestors, at))
-        r = alarm_parents(txn, json_object_iter_key(at), add_to_set, ancestors);
-    for (size_t i = 0; i < alarm_rule_count(rule); i++)
-        *out |= json_object_get(ancestors, alarm_rule_name(rule, i)) != NULL;
-    return err_up(r);
-}
-
 static int check_alarms_exist(struct apply *a, const struct alarm_rule *rule)
 {
     for (size_t i = 0; i < alarm_rule_count(rule); i++) {
@@ -337,7 +315,7 @@ int alarm_check_rule(struct apply *a, const Cloudwatch__PutCompositeAlarmRequest
     if (r == 0)
         r = composites_read_unless_indexed(a, &all);
     if (r == 0 && all.has_index)
-        r = refers_to_ancestor(a->txn, rule, request->alarm_name, &has_cycle);
+        r = alarm_rule_leads_to(a, rule, request->alarm_name, &has_cycle);
     if (r != 0)
         return out_up(r);
     if (has_cycle || refers_to(&all, rule, request->alarm_name))
