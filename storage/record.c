@@ -53,7 +53,7 @@ int record_put(struct txn *txn, enum table table, const struct key *key,
 {
     size_t len = protobuf_c_message_get_packed_size(message);
     uint8_t stack[PACK_ON_STACK];
-    uint8_t *heap = len > sizeof stack ? mem_zeroed(1, len) : NULL;
+    uint8_t *heap = len > sizeof stack ? mem_resize(NULL, len, 1) : NULL;
     uint8_t *packed = heap ? heap : stack;
     int r;
 

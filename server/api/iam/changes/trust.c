@@ -77,11 +77,15 @@ static char *rewrite_document(const struct rewrite *rewrite, const char *documen
     return out.len > 0 ? mem_format("%s%s", buffer_text(&out), copied) : NULL;
 }
 
-/* A document without escapes contains its ARNs literally. */
+/* A document without escapes contains its ARNs literally. With many similar ARNs, memmem() is much
+ * faster than strstr(). */
 static bool may_name(const struct rewrite *rewrite, const char *document)
 {
-    return strchr(document, '\\') || strstr(document, rewrite->arn) ||
-           (rewrite->sessions && strstr(document, rewrite->sessions));
+    size_t len = strlen(document);
+
+    return strchr(document, '\\') || memmem(document, len, rewrite->arn, strlen(rewrite->arn)) ||
+           (rewrite->sessions &&
+            memmem(document, len, rewrite->sessions, strlen(rewrite->sessions)));
 }
 
 static int rewrite_roles(struct apply *a, const struct rewrite *rewrite)
