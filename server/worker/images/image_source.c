@@ -199,7 +199,7 @@ static const struct {
      "allows it"},
     {"no image found", "there is no ", " for this worker's CPU architecture"},
     {"unsupported docker v2s2 media type", "the Docker manifest of ",
-     " has layers that only an OCI manifest may have: build it with oci-mediatypes=true"},
+     " has layers that this skopeo refuses: upgrade it, or build with oci-mediatypes=true"},
     {"Digest did not match", "a layer of ", " is damaged at its source"},
     {"", "failed to resolve ref ", ""},
 };
