@@ -27,7 +27,8 @@ static const size_t MAP_BYTES = (size_t)16 << 30;
 struct cost {
     char name[96];
     double raft_ms, api_ms, mb;
-    char refusal[160]; /* Empty if the operation is covered. */
+    const char *exemption; /* See exemption_of(). */
+    char refusal[160];     /* Empty unless its request failed. */
 };
 
 /* Memory shared between this process and its children. */
@@ -177,6 +178,8 @@ static void begin(const struct trial *trial)
     begin_transaction();
     for (int i = 0; i < ROWS(trial->row->before) && trial->row->before[i].operation; i++)
         perform_step(&trial->row->before[i]);
+    if (trial->row->prepare)
+        trial->row->prepare();
 }
 
 /* Perform the request and roll it back. A response that lists failures also counts as a refusal. */
@@ -191,6 +194,8 @@ static struct outcome attempt(const struct trial *trial, const char *body, unsig
     failure = answer ? strstr(answer, "\"failures\":[{") ?: strstr(answer, "\"Failed\":[{") : NULL;
     if (failure)
         snprintf(outcome.refusal, sizeof outcome.refusal, "%s", failure);
+    if (trial->row->refusal && strstr(outcome.refusal, trial->row->refusal))
+        *outcome.refusal = '\0';
     apply_steps(&outcome, max_steps);
     txn_abort(txn);
     return outcome;
@@ -396,14 +401,14 @@ static void try_case(const struct operation *operation, const struct request_cas
     }
 }
 
-/* Return the reason why an operation cannot be performed on the tables alone, or NULL. */
-static const char *skip_reason(const struct operation *operation)
+/* Return why an operation applies no command on the Raft thread and is not measured, or NULL. */
+static const char *exemption_of(const struct operation *operation)
 {
     if (operation_fans_out(operation))
-        return "it uses each manager's own files, and no command";
+        return "the Raft thread only relays it; other threads use each manager's own files";
     if (operation->kind == OPERATION_MANAGES)
-        return "it is about Raft's members";
-    return operation->render ? NULL : "it is a stream or a session";
+        return "it acts on Raft's few members, whatever the size of the state";
+    return operation->render ? NULL : "the front end serves it as a stream, a session or a check";
 }
 
 static bool is_case_of(const struct request_case *row, const struct operation *operation)
@@ -418,10 +423,9 @@ static void try_operation(const struct operation *operation, struct cost *cost)
 {
     bool has_case = false;
 
-    if (skip_reason(operation)) {
-        strcpy(cost->refusal, skip_reason(operation));
+    cost->exemption = exemption_of(operation);
+    if (cost->exemption)
         return;
-    }
     for (int i = 0; i < ROWS(request_cases); i++) {
         if (!is_case_of(&request_cases[i], operation))
             continue;
@@ -451,9 +455,14 @@ static void print_ranking(const char *by, size_t offset, struct cost *costs, siz
 
 static void print_report(struct cost *costs, size_t count)
 {
-    size_t covered = 0, slow = 0, large = 0;
+    size_t covered = 0, exempt = 0, slow = 0, large = 0;
 
     for (size_t i = 0; i < count; i++) {
+        if (costs[i].exemption) {
+            printf("requests_exempt_%s: %s\n", costs[i].name, costs[i].exemption);
+            exempt++;
+            continue;
+        }
         if (*costs[i].refusal) {
             printf("requests_not_covered_%s: %s\n", costs[i].name, costs[i].refusal);
             continue;
@@ -462,7 +471,7 @@ static void print_report(struct cost *costs, size_t count)
         large += costs[i].mb > GOAL_MB;
         costs[covered++] = costs[i];
     }
-    printf("requests_covered: %zu of %zu operations\n", covered, count);
+    printf("requests_covered: %zu of %zu operations, and %zu are exempt\n", covered, count, exempt);
     printf("requests_over_%d_ms: %zu\nrequests_over_%d_mb: %zu\n", GOAL_MS, slow, GOAL_MB, large);
     print_ranking("raft_time", offsetof(struct cost, raft_ms), costs, covered, MAX(SHOWN, slow));
     print_ranking("memory", offsetof(struct cost, mb), costs, covered, MAX(SHOWN_OTHERS, large));

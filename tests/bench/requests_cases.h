@@ -6,6 +6,10 @@
 #pragma once
 
 #include "proto/task/task_network.h"
+#include "server/api/acm/order.h"
+#include "server/api/acm/tables.h"
+#include "server/api/elbv2/listener/forward_share.h"
+#include "server/api/kit/tables_write.h"
 #include "tests/bench/requests_world.h"
 
 #define NO_BOUNDARY  "'permissions_boundary':null"
@@ -59,11 +63,72 @@
 #define OF_NEW_GATEWAY "{'vpc_id':'$made','internet_gateway_id':'$other'}"
 #define RESTIC         "'plan':{'repository':'/backups','secret':'db'}"
 
+/* ---- what workers and the leader would do before a request */
+
+/* Report that the task $made is running. */
+static inline void start_task(void)
+{
+    scope(text_free) char *id = mem_string(strrchr(expanded("$made"), '/') + 1);
+    scope(task_record_free) State__Task *task = NULL;
+    Command__ReportTasks body = COMMAND__REPORT_TASKS__INIT;
+    Command__TaskReport report = COMMAND__TASK_REPORT__INIT;
+    State__Container container = STATE__CONTAINER__INIT;
+    uint64_t seq;
+
+    ck_assert(table_task_seq(txn, id, &seq) == 0 && table_task(txn, seq, &task) == 0);
+    container.name = "Main";
+    container.state = report.state = STATE__TASK_STATE__TASK_RUNNING;
+    report.task_id = id;
+    report.containers = &(State__Container *){&container};
+    report.n_containers = 1;
+    body.worker_seq = task->worker_seq;
+    body.session = 1;
+    body.reports = &(Command__TaskReport *){&report};
+    body.n_reports = 1;
+    APPLY(REPORT_TASKS, report_tasks, &body);
+}
+
+/* Mark the certificate $made as issued. */
+static inline void issue_certificate(void)
+{
+    scope(certificate_order_record_free) State__CertificateOrder *order = NULL;
+
+    ck_assert(order_find(txn, strrchr(expanded("$made"), '/') + 1, &order) == 0 && order);
+    order->issued_count = 1;
+    ck_assert_int_eq(table_put(txn, &certificate_order_table, order), 0);
+}
+
+/* Move all traffic to the fixtures' CodeDeploy deployment. */
+static inline void shift_traffic(void)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    Command__NoteService body = COMMAND__NOTE_SERVICE__INIT;
+    Command__ShiftStep step = COMMAND__SHIFT_STEP__INIT;
+
+    ck_assert_int_eq(table_service_by_name(txn, 1, "shop", &service), 0);
+    step.from_step = 1;
+    step.stage = STATE__SHIFT_STAGE__SHIFT_BAKE_TIME;
+    step.production = step.test = SHARE_ALL;
+    body.service_seq = service->seq;
+    body.shift = &step;
+    APPLY(NOTE_SERVICE, note_service, &body);
+}
+
+/* ---- the requests */
+
 static const struct request_case {
     const char *service, *operations; /* Operations are separated by spaces. */
     const char *members;              /* These override the members in access_rows.h. */
     struct fixture before[4];         /* Performed first. */
+    void (*prepare)(void);            /* Called after those. May be NULL. */
+    const char *refusal; /* Part of the error, for an operation that always returns one. */
 } request_cases[] = {
+    {"acm",
+     "RenewCertificate",
+     "{'certificate_arn':'$made'}",
+     {{"acm:RequestCertificate", NULL, "made", "CertificateArn"}},
+     issue_certificate},
+
     {"autoscaling", "CreateLaunchConfiguration", .members = "{'launch_configuration_name':'new'}"},
     {"autoscaling", "DeleteLaunchConfiguration", .members = "{'launch_configuration_name':'c0'}"},
     {"iam", "RemoveRoleFromInstanceProfile", NULL, {{"iam:AddRoleToInstanceProfile"}}},
@@ -99,11 +164,18 @@ static const struct request_case {
      NULL,
      {{"cloudwatch:PutDashboard"}}},
     {"cloudwatch", "PutCompositeAlarm", .members = "{'alarm_name':'c0','alarm_rule':'TRUE'}"},
-    {"cloudwatch", "DeleteAlarms", .members = "{'alarm_names':['c1']}"},
+    {"cloudwatch",
+     "PutCompositeAlarm",
+     "{'alarm_name':'new','alarm_rule':'OK(top)'}",
+     {{"cloudwatch:PutCompositeAlarm", "{'alarm_name':'new'}"},
+      {"cloudwatch:PutCompositeAlarm", "{'alarm_name':'parent','alarm_rule':'OK(new)'}"}}},
+    {"cloudwatch", "DeleteAlarms", .members = "{'alarm_names':['top']}"},
     {"cloudwatch", "SetAlarmState", .members = "{'state_value':'ALARM'}"},
 
     {"codedeploy", "CreateDeploymentGroup", NULL, {{"codedeploy:DeleteDeploymentGroup"}}},
     {"codedeploy", "CreateDeployment", NULL, {{"codedeploy:StopDeployment"}}},
+    {"codedeploy", "ContinueDeployment", "{'deployment_wait_type':'TERMINATION_WAIT'}",
+     .prepare = shift_traffic},
     {"codedeploy", "CreateApplication", .members = "{'application_name':'new'}"},
 
     {"ec2", "DeleteVpc AssociateVpcCidrBlock", "{'vpc_id':'$made'}", {NEW_VPC}},
@@ -143,6 +215,7 @@ static const struct request_case {
      "ReleaseAddress CreateNatGateway",
      "{'allocation_id':'$made'}",
      {{"ec2:AllocateAddress", NULL, "made", "AllocationId"}}},
+    {"ec2", "DisassociateAddress", .refusal = "The association ID"},
     {"ec2", "DetachVpnGateway", NULL, {{"ec2:AttachVpnGateway"}}},
     {"ec2", "ReplaceRoute DeleteRoute", NULL, {{"ec2:CreateRoute"}}},
     {"ec2", "ReplaceNetworkAclEntry DeleteNetworkAclEntry", NULL, {{"ec2:CreateNetworkAclEntry"}}},
@@ -192,6 +265,21 @@ static const struct request_case {
       {"ecs:ListServiceDeployments", NULL, "made", "serviceDeployments.0.serviceDeploymentArn"},
       {"ecs:ListServiceDeployments", NULL, "other",
        "serviceDeployments.0.targetServiceRevisionArn"}}},
+    {"ecs",
+     "ContinueServiceDeployment",
+     "{'service_deployment_arn':'$made','hook_id':'$other'}",
+     {{"ecs:UpdateService",
+       "{'desired_count':null,'deployment_configuration':{'strategy':'BLUE_GREEN',"
+       "'bake_time_in_minutes':1,'lifecycle_hooks':[{'target_type':'PAUSE',"
+       "'lifecycle_stages':['RECONCILE_SERVICE','PRE_SCALE_UP']}]}}"},
+      {"ecs:ListServiceDeployments", NULL, "made", "serviceDeployments.0.serviceDeploymentArn"},
+      {"ecs:DescribeServiceDeployments", "{'service_deployment_arns':['$made']}", "other",
+       "serviceDeployments.0.lifecycleHookDetails.0.hookId"}}},
+    {"ecs",
+     "ExecuteCommand",
+     "{'task':'$made'}",
+     {{"ecs:RunTask", "{'enable_execute_command':true}", "made", "tasks.0.taskArn"}},
+     start_task},
     {"ecs", "DeleteAttributes", NULL, {{"ecs:PutAttributes"}}},
     {"ecs", "DeleteService", .members = "{'force':true}"},
     {"ecs", "DeleteCluster", .members = "{'cluster':'c1'}"},
@@ -255,6 +343,7 @@ static const struct request_case {
      "DeleteServiceLinkedRole",
      "{'role_name':'AWSServiceRoleForECS'}",
      {{"iam:CreateServiceLinkedRole"}}},
+    {"iam", "GetLoginProfile DeleteLoginProfile", .refusal = "Cais has no passwords"},
     {"iam", "DeleteUser", .members = "{'user_name':'trusted'}"},
     {"iam", "CreateOpenIDConnectProvider",
      .members = "{'url':'https://new.test','client_id_list':['c']}"},

@@ -19,7 +19,8 @@ enum {
     LARGE_WORKERS = 10000,
     SERVICE_TASKS = 5000,
     PLACED_TOGETHER = 500,
-    METRIC_ALARMS = 3000,
+    METRIC_ALARMS = 200,
+    COMPOSITE_ALARMS = 4750,
     RULE_ALARMS = 100,
     SMALLEST_COUNT = 2,
 };
@@ -199,16 +200,19 @@ static inline void add_deployment_group(unsigned number)
     ck_assert_int_eq(table_put(txn, &deployment_group_table, group), 0);
 }
 
-/* All of these change state with the alarm "hot", through c0. */
+/* A dense graph: each rule names c0, which follows the alarm "hot", and the alarms just below it.
+ * The last is called "top". */
 static inline void add_composite_alarm(unsigned number)
 {
+    scope(text_free) char *name = mem_format("c%u", number);
     scope(buffer_fini) struct buffer request = {0};
 
-    buffer_append_format(&request, "{'alarm_name':'c%u','alarm_rule':'%s", number,
+    buffer_append_format(&request, "{'alarm_name':'%s','alarm_rule':'%s",
+                         number + 1 == scaled(COMPOSITE_ALARMS) ? "top" : name,
                          number == 0 ? "ALARM(hot)" : "ALARM(c0)");
-    for (unsigned i = 0; i < scaled(RULE_ALARMS - 1); i++)
-        buffer_append_format(&request, " OR ALARM(a%u)",
-                             (number * RULE_ALARMS + i) % scaled(METRIC_ALARMS));
+    for (unsigned i = 1; i < scaled(RULE_ALARMS); i++)
+        buffer_append_format(&request, " OR ALARM(%c%u)", i < number ? 'c' : 'a',
+                             i < number ? number - i : i);
     buffer_append_text(&request, "'}");
     perform_step(
         &(struct fixture){"cloudwatch:PutCompositeAlarm", buffer_text(&request), NULL, NULL});
@@ -334,7 +338,7 @@ static const struct fill {
     {99990, .steps = {{"ssm:PutParameter", "{'name':'/all/p#'}"}}},
     {99990, .steps = {{"logs:CreateLogGroup", "{'log_group_name':'g#'}"}}},
     {METRIC_ALARMS, .steps = {{"cloudwatch:PutMetricAlarm", "{'alarm_name':'a#'}"}}},
-    {1950, .add = add_composite_alarm},
+    {COMPOSITE_ALARMS, .add = add_composite_alarm},
 
     {9990,
      .steps = {{"sqs:CreateQueue", "{'queue_name':'q#','attributes':{'Policy':'$queue_policy'}}"}}},

@@ -192,7 +192,8 @@ static inline bool parse_request(struct pending_call *waiting, const char *body,
 static inline char *perform(const struct operation *operation, const char *body,
                             struct outcome *outcome)
 {
-    scope(waiting_fini) struct pending_call waiting = {.operation = operation};
+    scope(waiting_fini) struct pending_call waiting = {.operation = operation,
+                                                       .origin = "http://localhost"};
     struct buffer response = {0};
     double since_ms = thread_ms();
     bool done = parse_request(&waiting, body, outcome);
