@@ -194,4 +194,26 @@ TEST(a_long_cascade_takes_steps_and_no_rule_sees_half_of_it, .first_row = 2, .ro
                 "was created and its alarm rule evaluates to OK");
 }
 
+/* other99 is the last of its height, and is evaluated when the budget is nearly used up. */
+TEST(many_parents_are_queued_in_steps)
+{
+    enum { LOWER = 180, UPPER = 70 };
+    char name[16];
+
+    open_at(3);
+    put_parents_of_other(LOWER);
+    for (int i = 0; i < UPPER; i++) {
+        snprintf(name, sizeof name, "upper%d", i);
+        put_composite(name, "ALARM(other99)", "{}");
+    }
+    expect_call("cloudwatch.SetAlarmState",
+                "'AlarmName':'other','StateReason':'r','StateValue':'ALARM'", "{}");
+    ck_assert_uint_eq(rules_parsed, LOWER);
+    ck_assert_uint_lt(keys_in(TABLE_PENDING_ALARM), UPPER);
+    advance(500);
+    ck_assert_uint_eq(rules_parsed, UPPER);
+    expect_call("cloudwatch.DescribeAlarms",
+                "'AlarmNames':['upper9'],'AlarmTypes':['CompositeAlarm']", "'StateValue':'ALARM'");
+}
+
 SUITE(.tear_down = queues_close);

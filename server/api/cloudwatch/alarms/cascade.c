@@ -1,6 +1,7 @@
 #include "server/api/cloudwatch/alarms/cascade.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "server/api/cloudwatch/alarms/parents.h"
@@ -9,30 +10,29 @@
 #include "server/api/sns/fan_out.h"
 #include "server/api/sqs/tables_write.h"
 
-enum { RULE_WORK = 1200, CHILD_WORK = 50, PARENT_WORK = 80 };
+enum { RULE_WORK = 1200, CHILD_WORK = 50, PARENT_WORK = 160 };
+
+/* Values of PendingAlarm.height. An entry below FIRST_HEIGHT stands for the parents of `name` that
+ * are not queued yet, starting with the one in `child`. These come before any evaluation. */
+enum { REST_OF_NEW_STATE, REST_OF_NEW_HEIGHT, FIRST_HEIGHT };
 
 /* ---- the queue */
 
-struct trigger {
-    struct apply *a;
-    const char *child; /* As in state.PendingAlarm. */
-};
-
-static int enqueue(void *context, const char *name)
+/* `child` is as in state.PendingAlarm. */
+static int enqueue(struct apply *a, const char *name, const char *child)
 {
-    const struct trigger *trigger = context;
     State__PendingAlarm pending = STATE__PENDING_ALARM__INIT;
-    struct txn *txn = trigger->a->txn;
+    struct txn *txn = a->txn;
     State__AlarmState state;
     uint32_t height;
     int r = table_alarm_summary(txn, name, &state, &height);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    trigger->a->fan_out_work += PARENT_WORK;
-    pending.height = height;
+    a->fan_out_work += PARENT_WORK;
+    pending.height = FIRST_HEIGHT + (uint64_t)height;
     pending.name = (char *)name;
-    pending.child = (char *)trigger->child;
+    pending.child = (char *)child;
     if (!*pending.child) { /* It must not replace a change of state. */
         r = table_has(txn, &pending_alarm_table, table_key(&pending_alarm_table, &pending));
         if (r <= 0)
@@ -41,10 +41,33 @@ static int enqueue(void *context, const char *name)
     return err_up(table_put(txn, &pending_alarm_table, &pending));
 }
 
-static int enqueue_parents(struct apply *a, const char *name, bool has_new_state)
+struct trigger {
+    struct apply *a;
+    const char *name, *first_parent;
+    bool has_new_state;
+};
+
+static int each_parent(void *context, const char *parent)
+{
+    const struct trigger *trigger = context;
+    State__PendingAlarm rest = STATE__PENDING_ALARM__INIT;
+    int r;
+
+    if (strcmp(parent, trigger->first_parent) < 0)
+        return WALK_CONTINUE;
+    if (trigger->a->fan_out_work < FAN_OUT_WORK)
+        return err_up(enqueue(trigger->a, parent, trigger->has_new_state ? trigger->name : ""));
+    rest.height = trigger->has_new_state ? REST_OF_NEW_STATE : REST_OF_NEW_HEIGHT;
+    rest.name = (char *)trigger->name;
+    rest.child = (char *)parent;
+    r = table_put(trigger->a->txn, &pending_alarm_table, &rest);
+    return r < 0 ? err_up(r) : WALK_STOP;
+}
+
+static int enqueue_parents(struct apply *a, const char *name, const char *first, bool has_new_state)
 {
     return err_up(
-        alarm_parents(a->txn, name, enqueue, &(struct trigger){a, has_new_state ? name : ""}));
+        alarm_parents(a->txn, name, each_parent, &(struct trigger){a, name, first, has_new_state}));
 }
 
 /* ---- one alarm */
@@ -77,7 +100,7 @@ static int evaluate(struct apply *a, const char *name, enum alarm_cause cause,
     alarm->height = height;
     r = has_new_state ? alarm_set_state_by_rule(a, alarm, state, cause, child)
                       : table_put(a->txn, &alarm_table, alarm);
-    return r < 0 ? err_up(r) : err_up(enqueue_parents(a, name, has_new_state));
+    return r < 0 ? err_up(r) : err_up(enqueue_parents(a, name, "", has_new_state));
 }
 
 static int evaluate_pending(struct apply *a, const State__PendingAlarm *pending)
@@ -85,6 +108,9 @@ static int evaluate_pending(struct apply *a, const State__PendingAlarm *pending)
     scope(alarm_record_free) State__Alarm *child = NULL;
     int r = table_del(a->txn, &pending_alarm_table, pending);
 
+    if (r == 0 && pending->height < FIRST_HEIGHT)
+        return err_up(enqueue_parents(a, pending->name, pending->child,
+                                      pending->height == REST_OF_NEW_STATE));
     if (r == 0)
         r = table_alarm(a->txn, pending->child, &child);
     if (r < 0)
@@ -118,7 +144,7 @@ int cascade_from_state(struct apply *a, const State__Alarm *child)
     int r = txn_count(a->txn, TABLE_PENDING_ALARM, &earlier);
 
     if (r == 0)
-        r = enqueue_parents(a, child->name, true);
+        r = enqueue_parents(a, child->name, "", true);
     return r < 0 || earlier > 0 ? err_up(r) : err_up(run(a));
 }
 
@@ -138,7 +164,7 @@ int cascade_init_heights(struct apply *a)
     const State__Alarm *alarm;
 
     while (scan_next(&scan, &alarm))
-        scan.error = enqueue(&(struct trigger){a, ""}, alarm->name);
+        scan.error = enqueue(a, alarm->name, "");
     return err_up(scan.error < 0 ? scan.error : run(a));
 }
 
