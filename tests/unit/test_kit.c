@@ -295,11 +295,11 @@ static void assert_fits(const struct field_rule *rule, const ProtobufCFieldDescr
                     field->type == PROTOBUF_C_TYPE_BOOL || field->type == PROTOBUF_C_TYPE_INT32 ||
                     field->type == PROTOBUF_C_TYPE_INT64 || field->type == PROTOBUF_C_TYPE_SFIXED64;
 
-    ck_assert_msg(is_text || (!rule->text && !rule->valid && !rule->is_name && !rule->is_owner),
-                  "%s is no string", rule->field);
+    ck_assert_msg(is_text || (!rule->text && !rule->is_name && !rule->is_owner), "%s is no string",
+                  rule->field);
     ck_assert(is_text || (!rule->charset && !rule->max_each && !rule->in_chars));
     ck_assert(rule->choices || !rule->unsupported_choices);
-    ck_assert(is_text || field->type == PROTOBUF_C_TYPE_ENUM || !rule->choices);
+    ck_assert(is_text || field->type == PROTOBUF_C_TYPE_ENUM || (!rule->choices && !rule->valid));
     for (const char *const *choice = rule->choices; !is_text && choice && *choice; choice++)
         ck_assert_msg(json_name_value(field->descriptor, *choice), "no value %s", *choice);
     ck_assert_msg(is_list || (!rule->pair && !rule->list), "%s is no list", rule->field);

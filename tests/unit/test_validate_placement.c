@@ -4,7 +4,7 @@
 
 #include "proto/codec/problem.h"
 #include "server/api/ecs/checks.h"
-#include "server/api/validate_check.h"
+#include "server/api/operation.h"
 #include "tests/unit/cases.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
@@ -16,6 +16,24 @@ static void assert_problem(struct check *check, const char *expected)
     if (check->problem)
         ck_assert_int_eq(check->problem->code, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER);
     problem_free(check->problem);
+}
+
+static void check_constraints(struct check *check, size_t count, Ecs__PlacementConstraint **list)
+{
+    Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
+
+    request.n_placement_constraints = count;
+    request.placement_constraints = list;
+    check_rules(check, operation_named("RunTask"), ecs_placement_rules, &request.base);
+}
+
+static void check_strategies(struct check *check, size_t count, Ecs__PlacementStrategy **list)
+{
+    Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
+
+    request.n_placement_strategy = count;
+    request.placement_strategy = list;
+    check_rules(check, operation_named("RunTask"), ecs_placement_rules, &request.base);
 }
 
 #define MEMBER_OF ECS__PLACEMENT_CONSTRAINT_TYPE__VALUE__memberOf
@@ -60,16 +78,16 @@ TEST(a_task_definition_knows_member_of_alone)
 {
     Ecs__TaskDefinitionPlacementConstraint constraint =
         ECS__TASK_DEFINITION_PLACEMENT_CONSTRAINT__INIT;
-    Ecs__TaskDefinitionPlacementConstraint *list[] = {&constraint};
+    const struct operation *operation = operation_named("RegisterTaskDefinition");
     struct check untyped = {0}, bare = {0}, fine = {0};
 
-    check_definition_constraints(&untyped, 1, list);
+    check_rules(&untyped, operation, ecs_definition_constraint_rules, &constraint.base);
     assert_problem(&untyped, "Placement constraint type can not be blank.");
     constraint.has_type = true;
-    check_definition_constraints(&bare, 1, list);
+    check_rules(&bare, operation, ecs_definition_constraint_rules, &constraint.base);
     assert_problem(&bare, "memberOf expression should be specified.");
     constraint.expression = (char *)(uintptr_t) "attribute:a exists";
-    check_definition_constraints(&fine, 1, list);
+    check_rules(&fine, operation, ecs_definition_constraint_rules, &constraint.base);
     assert_problem(&fine, NULL);
 }
 

@@ -1,4 +1,4 @@
-/* Validates AWS Cloud Map requests (discovery.proto) and the serviceRegistries of ECS services. */
+/* Validates AWS Cloud Map requests (discovery.proto). */
 #include <arpa/inet.h>
 #include <string.h>
 
@@ -7,7 +7,6 @@
 #include "proto/limits/cloud_map.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/names.h"
-#include "server/api/ecs/checks.h"
 
 enum {
     PAGE_MAX = 100,
@@ -218,24 +217,3 @@ const struct field_rule discovery_rules[] = {
      .error = "HealthStatus must be HEALTHY, UNHEALTHY, ALL or HEALTHY_OR_ELSE_ALL."},
     {0},
 };
-
-/* ---- ECS services */
-
-void check_registries(struct check *check, size_t count, Ecs__ServiceRegistry *const *registries)
-{
-    const Ecs__ServiceRegistry *registry = count ? registries[0] : NULL;
-    enum discovery_kind kind;
-
-    if (!registry)
-        return;
-    if (count > 1)
-        check_parameter(check, "serviceRegistries must have at most one entry.");
-    if (discovery_parse_arn(registry->registry_arn, &kind) == 0 || kind != DISCOVERY_SERVICE)
-        check_parameter(check,
-                        "serviceRegistries: registryArn must be the ARN of a Cloud Map service.");
-    if (registry->has_container_port && !registry->container_name)
-        check_parameter(check, "serviceRegistries: containerPort needs a containerName.");
-    check_range(check, "port", registry->has_port, registry->port, 1, PORT_MAX);
-    check_range(check, "containerPort", registry->has_container_port, registry->container_port, 1,
-                PORT_MAX);
-}

@@ -92,6 +92,7 @@ static void check_digest(struct check *check, const Codedeploy__AppSpecContent *
 static void check_app_spec(struct check *check, const char *text)
 {
     scope(text_free) char *problem = NULL;
+    const struct operation *update = operation_named("UpdateService");
     Command__AppSpec *spec;
 
     if (check->problem)
@@ -102,10 +103,8 @@ static void check_app_spec(struct check *check, const char *text)
         return;
     }
     check_task_definition(check, spec->task_definition);
-    check_platform_version(check, spec->platform_version[0] ? spec->platform_version : NULL, true);
-    check_network(check, spec->network_configuration, true);
-    check_provider_strategy(check, spec->n_capacity_provider_strategy,
-                            spec->capacity_provider_strategy);
+    check_rules(check, update, ecs_launch_rules, &spec->base);
+    check_rules(check, update, ecs_capacity_rules, &spec->base);
     command__app_spec__free_unpacked(spec, NULL);
 }
 

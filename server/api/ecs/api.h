@@ -3,69 +3,31 @@
  */
 #pragma once
 
+#include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
 extern const struct api_definition ecs_api;
 
-/* Request validators (validate_check.h). */
-validate_operation validate_create_cluster;
-validate_operation validate_describe_clusters;
-validate_operation validate_list_clusters;
-validate_operation validate_delete_cluster;
-validate_operation validate_update_cluster;
-validate_operation validate_update_cluster_settings;
-validate_operation validate_register_task_definition;
-validate_operation validate_describe_task_definition;
-validate_operation validate_list_task_definitions;
-validate_operation validate_list_task_definition_families;
-validate_operation validate_deregister_task_definition;
-validate_operation validate_delete_task_definitions;
-validate_operation validate_run_task;
-validate_operation validate_start_task;
-validate_operation validate_create_capacity_provider;
-validate_operation validate_describe_capacity_providers;
-validate_operation validate_update_capacity_provider;
-validate_operation validate_delete_capacity_provider;
-validate_operation validate_put_cluster_capacity_providers;
-validate_operation validate_stop_task;
-validate_operation validate_describe_tasks;
-validate_operation validate_list_tasks;
-validate_operation validate_create_service;
-validate_operation validate_update_service;
-validate_operation validate_describe_services;
-validate_operation validate_list_services;
-validate_operation validate_list_services_by_namespace;
-validate_operation validate_execute_command;
-validate_operation validate_delete_service;
-validate_operation validate_list_service_deployments;
-validate_operation validate_describe_service_deployments;
-validate_operation validate_describe_service_revisions;
-validate_operation validate_stop_service_deployment;
-validate_operation validate_continue_service_deployment;
-validate_operation validate_create_express;
-validate_operation validate_update_express;
-validate_operation validate_express_arn_only; /* For requests that only name the service. */
-validate_operation validate_create_task_set;
-validate_operation validate_update_task_set;
-validate_operation validate_delete_task_set;
-validate_operation validate_describe_task_sets;
-validate_operation validate_update_service_primary_task_set;
-validate_operation validate_list_container_instances;
-validate_operation validate_describe_container_instances;
-validate_operation validate_update_container_instances_state;
-validate_operation validate_deregister_container_instance;
-validate_operation validate_put_attributes;
-validate_operation validate_delete_attributes;
-validate_operation validate_list_attributes;
-validate_operation validate_get_task_protection;
-validate_operation validate_update_task_protection;
-validate_operation validate_tag_resource;
-validate_operation validate_untag_resource;
-validate_operation validate_list_tags_for_resource;
-validate_operation validate_put_account_setting;
-validate_operation validate_put_account_setting_default;
-validate_operation validate_delete_account_setting;
-validate_operation validate_list_account_settings;
+/* Rules for requests (kit/rules.h). */
+extern const struct field_rule ecs_cluster_rules[];
+extern const struct field_rule ecs_provider_rules[];
+extern const struct field_rule ecs_account_setting_rules[];
+extern const struct field_rule ecs_tag_rules[];
+extern const struct field_rule ecs_register_rules[];
+extern const struct field_rule ecs_definition_rules[];
+extern const struct field_rule ecs_task_set_rules[];
+extern const struct field_rule ecs_run_task_rules[];
+extern const struct field_rule ecs_describe_tasks_rules[];
+extern const struct field_rule ecs_list_tasks_rules[];
+extern const struct field_rule ecs_protect_tasks_rules[];
+extern const struct field_rule ecs_task_rules[];
+extern const struct field_rule ecs_express_rules[];
+extern const struct field_rule ecs_create_service_rules[];
+extern const struct field_rule ecs_update_service_rules[];
+extern const struct field_rule ecs_deployment_rules[];
+extern const struct field_rule ecs_service_rules[];
+extern const struct field_rule ecs_instance_rules[];
+extern const struct field_rule ecs_attribute_rules[];
 
 /* Renderers: fill the response from the tables (render.h). */
 int render_create_cluster(struct render *render);

@@ -1,10 +1,11 @@
 #include "server/api/ecs/checks.h"
+#include "proto/codec/message.h"
+#include "proto/task/task_definition.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/task_network.h"
 
@@ -75,53 +76,88 @@ void check_task_definition(struct check *check, const char *definition)
         check_client(check, "Invalid task definition identifier: " QUOTED, definition);
 }
 
-void check_page(struct check *check, bool has_max_results, int32_t max_results)
+void check_token_characters(struct check *check, const char *token)
 {
-    check_range(check, "maxResults", has_max_results, max_results, 1, LIMIT_PAGE);
+    check_client_token(check, token, SIZE_MAX);
 }
 
-void check_propagate_tags(struct check *check, bool has, Ecs__PropagateTags__Value value)
+bool is_absolute_path(const char *path)
 {
-    if (has && value == ECS__PROPAGATE_TAGS__VALUE__SERVICE)
-        check_parameter(check, "propagateTags SERVICE is for the tasks of services. Specify "
-                               "TASK_DEFINITION or NONE and try again.");
+    return *path == '/';
 }
 
-void check_platform_version(struct check *check, const char *version, bool may_be_fargate)
+bool is_task_cpu(const char *text)
 {
-    if (!version || !*version)
-        return;
-    if (!may_be_fargate)
-        check_parameter(check, "The platform version must be null when specifying an EC2 launch "
-                               "type.");
-    if (strcmp(version, "LATEST") != 0 && strcmp(version, "1.4.0") != 0)
-        check_parameter(check,
-                        "The specified platform version does not exist: use LATEST or 1.4.0.");
+    uint32_t units;
+
+    return task_cpu_parse(text, &units) == 0;
 }
 
-/* Whether the task definition needs a network configuration is checked by apply. */
-void check_network(struct check *check, const Ecs__NetworkConfiguration *network,
-                   bool may_be_fargate)
+bool is_task_memory(const char *text)
 {
-    const Ecs__AwsVpcConfiguration *vpc = network ? network->awsvpc_configuration : NULL;
+    uint32_t mib;
 
-    if (!vpc)
-        return;
-    if (vpc->n_subnets == 0)
-        check_parameter(check, "subnets can not be empty.");
-    check_count(check, "subnets", vpc->n_subnets, LIMIT_SUBNETS);
-    for (size_t i = 0; i < vpc->n_subnets && !check->problem; i++)
-        if (!subnet_zone(vpc->subnets[i]))
-            check_parameter(check,
-                            "The subnet ID '" QUOTED
-                            "' does not exist: a zone's subnet is named subnet-ZONE.",
-                            vpc->subnets[i]);
-    check_count(check, "securityGroups", vpc->n_security_groups, LIMIT_SECURITY_GROUPS);
-    for (size_t i = 0; i < vpc->n_security_groups && !check->problem; i++)
-        if (!security_group_is_aws_id(vpc->security_groups[i]))
-            check_parameter(check, "The security group ID '" QUOTED "' does not exist.",
-                            vpc->security_groups[i]);
-    if (!may_be_fargate && vpc->has_assign_public_ip &&
-        vpc->assign_public_ip == ECS__ASSIGN_PUBLIC_IP__VALUE__ENABLED)
-        check_parameter(check, "Assign public IP is not supported for this launch type.");
+    return task_memory_parse(text, &mib) == 0;
 }
+
+static bool is_subnet(const char *id)
+{
+    return subnet_zone(id) != NULL;
+}
+
+const struct field_rule ecs_subnet_rules[] = {
+    {"subnets", .max = LIMIT_SUBNETS},
+    {"subnets", .valid = is_subnet,
+     .error = "The subnet ID '{value}' does not exist: a zone's subnet is named subnet-ZONE."},
+    {"security_groups", .max = LIMIT_SECURITY_GROUPS},
+    {"security_groups", .valid = security_group_is_aws_id,
+     .error = "The security group ID '{value}' does not exist."},
+    {0},
+};
+
+/* Apply checks whether the task definition can run with it (proto/task/task_network.h). */
+static const struct field_rule network_rules[] = {
+    {"awsvpc_configuration",
+     .rules = RULES({"subnets", .required = true}, {.rules = ecs_subnet_rules})},
+    {0},
+};
+
+static const struct field_rule private_network_rules[] = {
+    {"awsvpc_configuration",
+     .rules = RULES({"assign_public_ip", .choices = CHOICES("DISABLED"),
+                     .error = "Assign public IP is not supported for this launch type."})},
+    {0},
+};
+
+static bool launches_on_fargate(const ProtobufCMessage *request)
+{
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "launch_type");
+
+    return message_has(request, field) &&
+           message_const_member(request, int, field->offset) == ECS__LAUNCH_TYPE__VALUE__FARGATE;
+}
+
+static bool has_other_launch_type(const void *request)
+{
+    return message_has_value(request, "launch_type") && !launches_on_fargate(request);
+}
+
+static bool has_no_platform(const void *request)
+{
+    return !message_has_value(request, "capacity_provider_strategy") &&
+           !launches_on_fargate(request);
+}
+
+const struct field_rule ecs_launch_rules[] = {
+    {"platform_version", .only = "RunTask CreateService CreateTaskSet", .when = has_no_platform,
+     .choices = CHOICES(""),
+     .error = "The platform version must be null when specifying an EC2 launch type."},
+    {"platform_version", .except = "StartTask", .choices = CHOICES("", "LATEST", "1.4.0"),
+     .error = "The specified platform version does not exist: use LATEST or 1.4.0."},
+    {"network_configuration", .rules = network_rules},
+    {"network_configuration", .only = "StartTask CreateTaskSet", .rules = private_network_rules},
+    {"network_configuration", .only = "RunTask CreateService", .when = has_other_launch_type,
+     .rules = private_network_rules},
+    {0},
+};

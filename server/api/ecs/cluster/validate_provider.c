@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "proto/arn/arn.h"
+#include "proto/codec/message.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
@@ -12,39 +13,30 @@
 
 /* ---- strategies */
 
-static void check_item(struct check *check, const Ecs__CapacityProviderStrategyItem *item)
+static const struct field_rule item_rules[] = {
+    {"capacity_provider", .missing = "The capacity provider of a strategy can not be blank.",
+     .valid = name_is_valid, .error = "Invalid capacity provider: {value}"},
+    {"weight", .max = LIMIT_PROVIDER_WEIGHT},
+    {"base_count", .max = LIMIT_PROVIDER_BASE},
+    {0},
+};
+
+static void check_providers_differ(struct check *check, const void *earlier, const void *element)
 {
-    if (!item->capacity_provider || !*item->capacity_provider) {
-        check_parameter(check, "The capacity provider of a strategy can not be blank.");
-        return;
-    }
-    if (!name_is_valid(item->capacity_provider))
-        check_parameter(check, "Invalid capacity provider: " QUOTED, item->capacity_provider);
-    check_range(check, "weight", item->has_weight, item->weight, 0, LIMIT_PROVIDER_WEIGHT);
-    check_range(check, "base", item->has_base_count, item->base_count, 0, LIMIT_PROVIDER_BASE);
+    const Ecs__CapacityProviderStrategyItem *other = earlier, *item = element;
+
+    if (strcmp(item->capacity_provider, other->capacity_provider) == 0)
+        check_parameter(check,
+                        "The capacity provider " QUOTED " is in the strategy more than once.",
+                        item->capacity_provider);
 }
 
-static void check_repeated(struct check *check, size_t position,
-                           Ecs__CapacityProviderStrategyItem *const *items)
+static void check_strategy(struct check *check, size_t count, const void *elements)
 {
-    for (size_t i = 0; i < position && !check->problem; i++)
-        if (strcmp(items[i]->capacity_provider, items[position]->capacity_provider) == 0)
-            check_parameter(check,
-                            "The capacity provider " QUOTED " is in the strategy more than once.",
-                            items[i]->capacity_provider);
-}
-
-void check_default_strategy(struct check *check, size_t count,
-                            Ecs__CapacityProviderStrategyItem *const *items)
-{
+    Ecs__CapacityProviderStrategyItem *const *items = elements;
     size_t bases = 0, fargates = 0;
 
-    check_count(check, "capacityProviderStrategy", count, LIMIT_PROVIDERS);
-    for (size_t i = 0; i < count && !check->problem; i++) {
-        check_item(check, items[i]);
-        if (check->problem)
-            return;
-        check_repeated(check, i, items);
+    for (size_t i = 0; i < count; i++) {
         bases += items[i]->has_base_count && items[i]->base_count > 0;
         fargates += provider_is_fargate(items[i]->capacity_provider);
     }
@@ -57,12 +49,11 @@ void check_default_strategy(struct check *check, size_t count,
                                "one or the other and try again.");
 }
 
-void check_provider_strategy(struct check *check, size_t count,
-                             Ecs__CapacityProviderStrategyItem *const *items)
+static void check_weights(struct check *check, size_t count, const void *elements)
 {
+    Ecs__CapacityProviderStrategyItem *const *items = elements;
     size_t weights = 0;
 
-    check_default_strategy(check, count, items);
     for (size_t i = 0; i < count; i++)
         weights += items[i]->has_weight && items[i]->weight > 0;
     if (count > 1 && weights == 0)
@@ -70,47 +61,57 @@ void check_provider_strategy(struct check *check, size_t count,
                                "must have a weight greater than 0.");
 }
 
-void check_capacity_choice(struct check *check, size_t count,
-                           Ecs__CapacityProviderStrategyItem *const *items, bool has_launch_type)
+static void check_capacity_choice(struct check *check, const void *request)
 {
-    if (count > 0 && has_launch_type)
+    if (message_has_value(request, "capacity_provider_strategy") &&
+        message_has_value(request, "launch_type"))
         check_parameter(check, "Specifying both a launch type and capacity provider strategy is "
                                "not supported. Remove one and try again.");
-    check_provider_strategy(check, count, items);
 }
 
-void check_providers(struct check *check, size_t count, char *const *names)
-{
-    if (count > LIMIT_PROVIDERS)
-        check_parameter(check, "The maximum number of capacity providers per cluster has been "
-                               "exceeded.");
-    for (size_t i = 0; i < count && !check->problem; i++)
-        if (!name_is_valid(names[i]))
-            check_parameter(check, "Invalid capacity provider: " QUOTED, names[i]);
-}
+const struct field_rule ecs_capacity_rules[] = {
+    {.except = "UpdateService", .check = check_capacity_choice},
+    {"capacity_provider_strategy", .max = LIMIT_PROVIDERS, .rules = item_rules,
+     .pair = check_providers_differ, .list = check_strategy},
+    {"capacity_provider_strategy", .list = check_weights},
+    {0},
+};
+
+/* A cluster's default strategy may lack weights. Only its use is then refused. */
+const struct field_rule ecs_default_capacity_rules[] = {
+    {"capacity_providers", .max = LIMIT_PROVIDERS,
+     .error = "The maximum number of capacity providers per cluster has been exceeded."},
+    {"capacity_providers", .valid = name_is_valid, .error = "Invalid capacity provider: {value}"},
+    {"default_capacity_provider_strategy", .name = "capacityProviderStrategy",
+     .max = LIMIT_PROVIDERS, .rules = item_rules, .pair = check_providers_differ,
+     .list = check_strategy},
+    {0},
+};
 
 /* ---- managed scaling */
 
-static void check_scaling(struct check *check, const Ecs__ManagedScaling *scaling)
+static void check_steps(struct check *check, const void *message)
 {
-    if (!scaling)
-        return;
-    check_range(check, "targetCapacity", scaling->has_target_capacity, scaling->target_capacity, 1,
-                100);
-    check_range(check, "minimumScalingStepSize", scaling->has_minimum_scaling_step_size,
-                scaling->minimum_scaling_step_size, 1, LIMIT_SCALING_STEP);
-    check_range(check, "maximumScalingStepSize", scaling->has_maximum_scaling_step_size,
-                scaling->maximum_scaling_step_size, 1, LIMIT_SCALING_STEP);
-    check_range(check, "instanceWarmupPeriod", scaling->has_instance_warmup_period,
-                scaling->instance_warmup_period, 0, LIMIT_WARMUP_S);
+    const Ecs__ManagedScaling *scaling = message;
+
     if (scaling->has_minimum_scaling_step_size && scaling->has_maximum_scaling_step_size &&
         scaling->minimum_scaling_step_size > scaling->maximum_scaling_step_size)
         check_parameter(check, "minimumScalingStepSize cannot be greater than "
                                "maximumScalingStepSize.");
 }
 
-static void check_protection(struct check *check, const Ecs__AutoScalingGroupProvider *group)
+static const struct field_rule managed_scaling_rules[] = {
+    {"target_capacity", .min = 1, .max = 100},
+    {"minimum_scaling_step_size", .min = 1, .max = LIMIT_SCALING_STEP},
+    {"maximum_scaling_step_size", .min = 1, .max = LIMIT_SCALING_STEP},
+    {"instance_warmup_period", .max = LIMIT_WARMUP_S},
+    {.check = check_steps},
+    {0},
+};
+
+static void check_protection(struct check *check, const void *message)
 {
+    const Ecs__AutoScalingGroupProvider *group = message;
     const Ecs__ManagedScaling *scaling = group->managed_scaling;
 
     if (group->has_managed_termination_protection &&
@@ -125,44 +126,25 @@ static void check_protection(struct check *check, const Ecs__AutoScalingGroupPro
 
 /* ---- the operations */
 
-static void check_new_name(struct check *check, const char *name)
+static bool is_new_name(const char *name)
 {
-    if (!name || !*name)
-        check_parameter(check, "The name of a capacity provider can not be blank.");
-    else if (!name_is_valid(name) || strncasecmp(name, "aws", 3) == 0 ||
-             strncasecmp(name, "ecs", 3) == 0 || strncasecmp(name, "fargate", 7) == 0)
-        check_parameter(check,
-                        "Invalid capacity provider name: " QUOTED
-                        ". It must have up to 255 letters, numbers, hyphens and underscores, and "
-                        "must not begin with \"aws\", \"ecs\" or \"fargate\".",
-                        name);
+    return name_is_valid(name) && strncasecmp(name, "aws", 3) != 0 &&
+           strncasecmp(name, "ecs", 3) != 0 && strncasecmp(name, "fargate", 7) != 0;
 }
 
-static void check_no_cluster(struct check *check, const char *cluster)
+static void check_pool(struct check *check, const void *request)
 {
-    check_unsupported(check, cluster && *cluster, "cluster, which is for managed instances,");
-}
-
-void validate_create_capacity_provider(struct check *check, const void *message)
-{
-    const Ecs__CreateCapacityProviderRequest *request = message;
-
-    check_new_name(check, request->name);
-    check_no_cluster(check, request->cluster);
-    if (!request->auto_scaling_group_provider)
-        check_parameter(check, "autoScalingGroupProvider can not be null.");
-    else if (!name_is_valid(provider_pool(request)))
+    if (!name_is_valid(provider_pool(request)))
         check_parameter(check, "The Auto Scaling group ARN is invalid: it must end in the name of "
                                "a worker pool, made of letters, numbers, hyphens and underscores.");
-    else {
-        check_length(check, "autoScalingGroupArn",
-                     request->auto_scaling_group_provider->auto_scaling_group_arn,
-                     LIMIT_REASON_CHARS);
-        check_scaling(check, request->auto_scaling_group_provider->managed_scaling);
-        check_protection(check, request->auto_scaling_group_provider);
-    }
-    check_tags(check, request->n_tags, request->tags);
 }
+
+static const struct field_rule group_rules[] = {
+    {"auto_scaling_group_arn", .only = "CreateCapacityProvider", .max = LIMIT_REASON_CHARS},
+    {"managed_scaling", .rules = managed_scaling_rules},
+    {.only = "CreateCapacityProvider", .check = check_protection},
+    {0},
+};
 
 /* Check the name or ARN of an existing provider. */
 static void check_provider(struct check *check, const char *text)
@@ -176,43 +158,21 @@ static void check_provider(struct check *check, const char *text)
     free(name);
 }
 
-void validate_update_capacity_provider(struct check *check, const void *message)
-{
-    const Ecs__UpdateCapacityProviderRequest *request = message;
-
-    check_provider(check, request->name);
-    check_no_cluster(check, request->cluster);
-    if (!request->auto_scaling_group_provider)
-        check_parameter(check, "autoScalingGroupProvider can not be null.");
-    else
-        check_scaling(check, request->auto_scaling_group_provider->managed_scaling);
-}
-
-void validate_delete_capacity_provider(struct check *check, const void *message)
-{
-    const Ecs__DeleteCapacityProviderRequest *request = message;
-
-    check_provider(check, request->capacity_provider);
-}
-
-void validate_describe_capacity_providers(struct check *check, const void *message)
-{
-    const Ecs__DescribeCapacityProvidersRequest *request = message;
-
-    check_count(check, "capacityProviders", request->n_capacity_providers, LIMIT_PAGE);
-    for (size_t i = 0; i < request->n_capacity_providers && !check->problem; i++)
-        check_provider(check, request->capacity_providers[i]);
-    check_cluster(check, request->cluster);
-    check_range(check, "maxResults", request->has_max_results, request->max_results, 1,
-                LIMIT_PROVIDERS_PAGE);
-}
-
-void validate_put_cluster_capacity_providers(struct check *check, const void *message)
-{
-    const Ecs__PutClusterCapacityProvidersRequest *request = message;
-
-    check_cluster(check, request->cluster);
-    check_providers(check, request->n_capacity_providers, request->capacity_providers);
-    check_default_strategy(check, request->n_default_capacity_provider_strategy,
-                           request->default_capacity_provider_strategy);
-}
+const struct field_rule ecs_provider_rules[] = {
+    {"name", .only = "CreateCapacityProvider",
+     .missing = "The name of a capacity provider can not be blank.", .valid = is_new_name,
+     .error = "Invalid capacity provider name: {value}. It must have up to 255 letters, numbers, "
+              "hyphens and underscores, and must not begin with \"aws\", \"ecs\" or \"fargate\"."},
+    {"name", .only = "UpdateCapacityProvider", .text = check_provider},
+    {"capacity_provider", .text = check_provider},
+    {"capacity_providers", .max = LIMIT_PAGE, .text = check_provider},
+    {"cluster", .only = "DescribeCapacityProviders", .text = check_cluster},
+    {"cluster", .only = "CreateCapacityProvider UpdateCapacityProvider", .unsupported = true,
+     .name = "cluster, which is for managed instances,"},
+    {"auto_scaling_group_provider", .missing = "autoScalingGroupProvider can not be null."},
+    {.only = "CreateCapacityProvider", .check = check_pool},
+    {"auto_scaling_group_provider", .rules = group_rules},
+    {"max_results", .min = 1, .max = LIMIT_PROVIDERS_PAGE},
+    {"tags", .tags = true},
+    {0},
+};

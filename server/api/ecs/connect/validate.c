@@ -1,4 +1,4 @@
-/* Validates the syntax of a serviceConnectConfiguration. */
+/* Validates a service's serviceConnectConfiguration and serviceRegistries. */
 #include <string.h>
 
 #include "proto/limits/ecs.h"
@@ -21,74 +21,97 @@ bool connect_is_dns_name(const char *name)
     return discovery_name_is_valid(name) && *name != '-' && strlen(name) <= DNS_NAME_CHARS;
 }
 
-static void check_alias(struct check *check, const Ecs__ServiceConnectClientAlias *alias)
+static bool is_alias(const char *name)
 {
-    if (!alias->has_port)
-        check_parameter(check, SERVICES_PREFIX "clientAliases.port can not be null.");
-    check_range(check, SERVICES_PREFIX "clientAliases.port", alias->has_port, alias->port, 1,
-                UINT16_MAX);
-    if (alias->dns_name && *alias->dns_name && !connect_is_dns_name(alias->dns_name))
-        check_parameter(check,
-                        "The dnsName " QUOTED
-                        " must be a DNS name of up to %d letters, numbers, underscores, hyphens "
-                        "and periods, and must not begin with a hyphen.",
-                        alias->dns_name, DNS_NAME_CHARS);
+    return !*name || connect_is_dns_name(name);
 }
 
-static void check_timeout(struct check *check, const Ecs__TimeoutConfiguration *timeout)
-{
-    if (!timeout)
-        return;
-    check_range(check, SERVICES_PREFIX "timeout.idleTimeoutSeconds",
-                timeout->has_idle_timeout_seconds, timeout->idle_timeout_seconds, 0, INT32_MAX);
-    check_range(check, SERVICES_PREFIX "timeout.perRequestTimeoutSeconds",
-                timeout->has_per_request_timeout_seconds, timeout->per_request_timeout_seconds, 0,
-                INT32_MAX);
-}
+static const struct field_rule alias_rules[] = {
+    {"port", .missing = SERVICES_PREFIX "clientAliases.port can not be null."},
+    {"port", .name = SERVICES_PREFIX "clientAliases.port", .min = 1, .max = UINT16_MAX},
+    {"dns_name", .max = DNS_NAME_CHARS, .valid = is_alias,
+     .error = "The dnsName {value} must be a DNS name of up to {max} letters, numbers, "
+              "underscores, hyphens and periods, and must not begin with a hyphen."},
+    {0},
+};
 
-static void check_endpoint(struct check *check, const Ecs__ServiceConnectService *service)
+static const struct field_rule timeout_rules[] = {
+    {"idle_timeout_seconds", .name = SERVICES_PREFIX "timeout.idleTimeoutSeconds",
+     .max = INT32_MAX},
+    {"per_request_timeout_seconds", .name = SERVICES_PREFIX "timeout.perRequestTimeoutSeconds",
+     .max = INT32_MAX},
+    {0},
+};
+
+/* The name defaults to portName. */
+static void check_discovery_name(struct check *check, const void *service)
 {
-    if (!service->port_name || !*service->port_name)
-        check_parameter(check, SERVICES_PREFIX "portName can not be blank.");
-    else if (!connect_is_discovery_name(connect_discovery_name(service)))
+    if (!connect_is_discovery_name(connect_discovery_name(service)))
         check_parameter(check,
                         "The discoveryName " QUOTED
                         " must have up to %d letters, numbers, underscores and hyphens, and must "
                         "not begin with a hyphen.",
                         connect_discovery_name(service), DISCOVERY_NAME_CHARS);
-    check_count(check, SERVICES_PREFIX "clientAliases", service->n_client_aliases, 1);
-    for (size_t i = 0; i < service->n_client_aliases; i++)
-        check_alias(check, service->client_aliases[i]);
-    check_timeout(check, service->timeout);
-    check_unsupported(check, service->ingress_port_override != 0,
-                      SERVICES_PREFIX "ingressPortOverride");
 }
 
-static void check_proxy_log(struct check *check, const Ecs__LogConfiguration *logging)
+static const struct field_rule endpoint_rules[] = {
+    {"port_name", .name = SERVICES_PREFIX "portName", .required = true},
+    {.check = check_discovery_name},
+    {"client_aliases", .name = SERVICES_PREFIX "clientAliases", .max = 1, .rules = alias_rules},
+    {"timeout", .rules = timeout_rules},
+    {"ingress_port_override", .name = SERVICES_PREFIX "ingressPortOverride", .unsupported = true},
+    {0},
+};
+
+static const struct field_rule proxy_log_rules[] = {
+    {"log_driver", .choices = CHOICES("awslogs", "json-file", "journald"),
+     NOT_SUPPORTED("serviceConnectConfiguration.logConfiguration.logDriver other than awslogs, "
+                   "json-file and journald")},
+    {"secret_options", .name = "serviceConnectConfiguration.logConfiguration.secretOptions",
+     .unsupported = true},
+    {.rules = ecs_log_rules},
+    {0},
+};
+
+static const struct field_rule enabled_rules[] = {
+    {"namespace", .name = "serviceConnectConfiguration.namespace", .max = LIMIT_NAMESPACE_CHARS},
+    {"services", .name = "serviceConnectConfiguration.services", .max = CONNECT_ENDPOINTS_MAX,
+     .rules = endpoint_rules},
+    {"log_configuration", .rules = proxy_log_rules},
+    {0},
+};
+
+static bool is_enabled(const void *message)
 {
-    if (!logging)
-        return;
-    check_unsupported(check,
-                      logging->has_log_driver &&
-                          logging->log_driver != ECS__LOG_DRIVER__VALUE__awslogs &&
-                          logging->log_driver != ECS__LOG_DRIVER__VALUE__json_file &&
-                          logging->log_driver != ECS__LOG_DRIVER__VALUE__journald,
-                      "serviceConnectConfiguration.logConfiguration.logDriver other than awslogs, "
-                      "json-file and journald");
-    check_unsupported(check, logging->n_secret_options > 0,
-                      "serviceConnectConfiguration.logConfiguration.secretOptions");
-    check_log_configuration(check, logging);
+    const Ecs__ServiceConnectConfiguration *config = message;
+
+    return config->enabled;
 }
 
-void check_service_connect(struct check *check, const Ecs__ServiceConnectConfiguration *config)
+const struct field_rule ecs_connect_rules[] = {{.when = is_enabled, .rules = enabled_rules}, {0}};
+
+/* ---- serviceRegistries */
+
+static bool is_registry_arn(const char *arn)
 {
-    if (!config || !config->enabled)
-        return;
-    check_length(check, "serviceConnectConfiguration.namespace", config->namespace_,
-                 LIMIT_NAMESPACE_CHARS);
-    check_count(check, "serviceConnectConfiguration.services", config->n_services,
-                CONNECT_ENDPOINTS_MAX);
-    for (size_t i = 0; i < config->n_services; i++)
-        check_endpoint(check, config->services[i]);
-    check_proxy_log(check, config->log_configuration);
+    enum discovery_kind kind;
+
+    return discovery_parse_arn(arn, &kind) != 0 && kind == DISCOVERY_SERVICE;
 }
+
+static void check_port_has_container(struct check *check, const void *message)
+{
+    const Ecs__ServiceRegistry *registry = message;
+
+    if (registry->has_container_port && !registry->container_name)
+        check_parameter(check, "serviceRegistries: containerPort needs a containerName.");
+}
+
+const struct field_rule ecs_registry_rules[] = {
+    {"registry_arn", .required = true, .valid = is_registry_arn,
+     .error = "serviceRegistries: registryArn must be the ARN of a Cloud Map service."},
+    {.check = check_port_has_container},
+    {"port", .min = 1, .max = UINT16_MAX},
+    {"container_port", .min = 1, .max = UINT16_MAX},
+    {0},
+};

@@ -1,8 +1,10 @@
-#include <stdlib.h>
 #include <string.h>
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "proto/efs/efs_volume.h"
+#include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/limits/rpc.h"
@@ -16,45 +18,37 @@
 
 enum { EPHEMERAL_GIB_MIN = 21, EPHEMERAL_GIB_MAX = 200 };
 
-static const char *const unsupported_fields[] = {
-    "proxy_configuration",
-};
+#define MEMORY_RANGE                                                                               \
+    .min = LIMIT_CONTAINER_MEMORY_MIN, .max = INT32_MAX,                                           \
+    CLIENT_ERROR("Invalid setting for container '{owner}'. 'memory' and 'memoryReservation' "      \
+                 "should be at least {min}.")
 
-static void check_container_name(struct check *check, const char *name)
+/* ---- containers */
+
+static void check_memory(struct check *check, const void *message)
 {
-    if (!name || !*name)
-        check_client(check, "Container.name should not be null or empty.");
-    else if (strlen(name) > LIMIT_NAME_CHARS)
-        check_client(check, "Container.name is longer than %u.", LIMIT_NAME_CHARS);
-    else if (!name_is_valid(name))
-        check_client(check, "Container.name contains invalid characters.");
-}
+    const Ecs__RegisterTaskDefinitionRequest *spec = check->request;
+    const Ecs__ContainerDefinition *container = message;
 
-static void check_container_size(struct check *check, const Ecs__ContainerDefinition *container,
-                                 bool task_has_memory)
-{
-    const char *name = container->name ? container->name : "";
-
-    if (!task_has_memory && !container->has_memory && !container->has_memory_reservation)
+    if (!spec->memory && !container->has_memory && !container->has_memory_reservation)
         check_client(check,
                      "Invalid setting for container '%s'. At least one of 'memory' or "
                      "'memoryReservation' must be specified.",
-                     name);
-    if ((container->has_memory && container->memory < LIMIT_CONTAINER_MEMORY_MIN) ||
-        (container->has_memory_reservation &&
-         container->memory_reservation < LIMIT_CONTAINER_MEMORY_MIN))
-        check_client(check,
-                     "Invalid setting for container '%s'. 'memory' and 'memoryReservation' should "
-                     "be at least %d.",
-                     name, LIMIT_CONTAINER_MEMORY_MIN);
+                     container->name);
     if (container->has_memory && container->has_memory_reservation &&
         container->memory < container->memory_reservation)
         check_client(check,
                      "Invalid setting for container '%s'. 'memory' should not be less than "
                      "'memoryReservation'.",
-                     name);
-    if (container->has_cpu && (container->cpu < 0 || container->cpu > (int32_t)LIMIT_TASK_CPU))
-        check_client(check, "Invalid 'cpu' setting for container '%s'.", name);
+                     container->name);
+}
+
+static void check_labels(struct check *check, const void *message)
+{
+    const Ecs__ContainerDefinition *container = message;
+
+    if (!listen_variables_is_valid(listen_variables_label(container)))
+        check_client(check, "The docker label " LISTEN_VARIABLES_LABEL " must be on or off.");
 }
 
 static void check_secret(struct check *check, const Ecs__ContainerDefinition *container,
@@ -63,7 +57,7 @@ static void check_secret(struct check *check, const Ecs__ContainerDefinition *co
     if (!secret->name || !*secret->name || (strchr(secret->name, '=') && !secret_is_file(secret)) ||
         !secret->value_from || !*secret->value_from) {
         check_client(check, "Invalid secret for container '%s'. It needs a name and a valueFrom.",
-                     container->name ? container->name : "");
+                     container->name);
         return;
     }
     for (size_t i = 0; i < container->n_environment && !check->problem; i++)
@@ -75,106 +69,116 @@ static void check_secret(struct check *check, const Ecs__ContainerDefinition *co
                          secret->name);
 }
 
-static void check_secret_files(struct check *check, const Ecs__ContainerDefinition *container)
+static void check_secrets(struct check *check, const void *message)
 {
+    const Ecs__ContainerDefinition *container = message;
+
+    for (size_t i = 0; i < container->n_secrets && !check->problem; i++)
+        check_secret(check, container, container->secrets[i]);
+}
+
+static void check_secret_files(struct check *check, const void *message)
+{
+    const Ecs__ContainerDefinition *container = message;
     scope(secret_files_fini) struct secret_files files = {0};
-    scope(text_free) char *problem = check->problem ? NULL : secret_files_parse(container, &files);
+    scope(text_free) char *problem = secret_files_parse(container, &files);
 
     if (problem)
         check_client(check, "Invalid secret for container '%s'. %s.", container->name, problem);
 }
 
-static void check_environment_file(struct check *check, const Ecs__EnvironmentFile *file)
+static void check_environment_file(struct check *check, const char *arn)
 {
-    static const char prefix[] = "arn:", suffix[] = ".env";
-    size_t len = file->value ? strlen(file->value) : 0;
-
-    if (len < strlen(prefix) + strlen(suffix) ||
-        strncmp(file->value, prefix, strlen(prefix)) != 0 ||
-        strcmp(file->value + len - strlen(suffix), suffix) != 0)
+    if (!arn || !text_starts_with(arn, "arn:") || !text_ends_with(arn, ".env"))
         check_client(check,
                      "Invalid environmentFiles value '%s'. It should be the ARN of an "
                      "object in Amazon S3 whose name ends in .env.",
-                     file->value ? file->value : "");
+                     arn ? arn : "");
 }
 
-static void check_environment(struct check *check, const Ecs__ContainerDefinition *container)
+static bool is_variable_name(const char *name)
 {
-    const Ecs__RepositoryCredentials *credentials = container->repository_credentials;
-
-    if (!listen_variables_is_valid(listen_variables_label(container)))
-        check_client(check, "The docker label " LISTEN_VARIABLES_LABEL " must be on or off.");
-    check_count(check, "environmentFiles", container->n_environment_files, LIMIT_ENVIRONMENT_FILES);
-    for (size_t i = 0; i < container->n_environment_files && !check->problem; i++)
-        check_environment_file(check, container->environment_files[i]);
-    for (size_t i = 0; i < container->n_secrets && !check->problem; i++)
-        check_secret(check, container, container->secrets[i]);
-    if (credentials &&
-        (!credentials->credentials_parameter || !*credentials->credentials_parameter))
-        check_client(check, "repositoryCredentials.credentialsParameter should not be null or "
-                            "empty.");
-    for (size_t i = 0; i < container->n_environment; i++) {
-        const char *name = container->environment[i]->name;
-
-        if (!name || !*name || strchr(name, '='))
-            check_client(check, "Invalid environment variable name for container '%s'.",
-                         container->name ? container->name : "");
-    }
+    return !strchr(name, '=');
 }
 
-static void check_container(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                            const Ecs__ContainerDefinition *container)
+static const struct field_rule variable_rules[] = {
+    {"name", .required = true, .valid = is_variable_name,
+     CLIENT_ERROR("Invalid environment variable name for container '{owner}'.")},
+    {0},
+};
+
+static const struct field_rule credentials_rules[] = {
+    {"credentials_parameter", .required = true,
+     CLIENT_ERROR("repositoryCredentials.credentialsParameter should not be null or empty.")},
+    {0},
+};
+
+static const struct field_rule container_rules[] = {
+    {"name", .missing = "Container.name should not be null or empty.", .max = LIMIT_NAME_CHARS,
+     CLIENT_ERROR("Container.name is longer than {max}.")},
+    {"name", .is_owner = true, .valid = name_is_valid,
+     CLIENT_ERROR("Container.name contains invalid characters.")},
+    {"image", .required = true, CLIENT_ERROR("Container.image should not be null or empty.")},
+    {"memory", MEMORY_RANGE},
+    {"memory_reservation", MEMORY_RANGE},
+    {.check = check_memory},
+    {"cpu", .max = LIMIT_TASK_CPU, CLIENT_ERROR("Invalid 'cpu' setting for container '{owner}'.")},
+    {"port_mappings", .max = LIMIT_PORT_MAPPINGS, .rules = ecs_port_rules},
+    {.check = check_labels},
+    {"environment_files", .max = LIMIT_ENVIRONMENT_FILES,
+     .rules = RULES({"value", .text = check_environment_file})},
+    {.check = check_secrets},
+    {"repository_credentials", .rules = credentials_rules},
+    {"environment", .rules = variable_rules},
+    {.check = check_secret_files},
+    {"stop_timeout", .max = LIMIT_STOP_TIMEOUT_S},
+    {"start_timeout", .max = LIMIT_STOP_TIMEOUT_S},
+    {"log_configuration", .rules = ecs_log_rules},
+    {.rules = ecs_isolation_rules},
+    {"health_check", .rules = ecs_health_check_rules},
+    {"restart_policy", .rules = ecs_restart_rules},
+    {0},
+};
+
+static void check_names_differ(struct check *check, const void *earlier, const void *element)
 {
-    check_container_name(check, container->name);
-    if (!container->image || !*container->image)
-        check_client(check, "Container.image should not be null or empty.");
-    check_container_size(check, container, spec->memory != NULL);
-    check_count(check, "portMappings", container->n_port_mappings, LIMIT_PORT_MAPPINGS);
-    for (size_t i = 0; i < container->n_port_mappings && !check->problem; i++)
-        check_port(check, spec, container->port_mappings[i]);
-    check_environment(check, container);
-    check_secret_files(check, container);
-    check_range(check, "stopTimeout", container->has_stop_timeout, container->stop_timeout, 0,
-                LIMIT_STOP_TIMEOUT_S);
-    check_range(check, "startTimeout", container->has_start_timeout, container->start_timeout, 0,
-                LIMIT_STOP_TIMEOUT_S);
-    check_log_configuration(check, container->log_configuration);
-    check_isolated(check, spec, container);
-    check_health_check(check, container);
-    check_restart_policy(check, container);
+    const Ecs__ContainerDefinition *other = earlier, *container = element;
+
+    if (strcmp(container->name, other->name) == 0)
+        check_client(check, "Container names should be unique. Duplicate name '%s'.",
+                     container->name);
 }
 
-static void check_containers(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
+static void check_essential(struct check *check, size_t count, const void *elements)
 {
-    size_t count = spec->n_container_definitions;
-    bool essential = false;
+    Ecs__ContainerDefinition *const *containers = elements;
 
-    if (count == 0)
-        check_client(check, "Container list cannot be empty.");
-    if (count > LIMIT_CONTAINERS)
-        check_client(check, "A task definition cannot have more than %u containers.",
-                     LIMIT_CONTAINERS);
-    for (size_t i = 0; i < count && !check->problem; i++) {
-        const Ecs__ContainerDefinition *container = spec->container_definitions[i];
-
-        check_container(check, spec, container);
-        for (size_t other = 0; other < i && !check->problem; other++)
-            if (strcmp(container->name, spec->container_definitions[other]->name) == 0)
-                check_client(check, "Container names should be unique. Duplicate name '%s'.",
-                             container->name);
-        essential = essential || !container->has_essential || container->essential;
-    }
-    if (!essential)
-        check_client(check, "A task definition must have at least one essential container.");
+    for (size_t i = 0; i < count; i++)
+        if (!containers[i]->has_essential || containers[i]->essential)
+            return;
+    check_client(check, "A task definition must have at least one essential container.");
 }
 
-static void check_resources(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
+/* ---- the task */
+
+static void check_efs_count(struct check *check, const void *message)
+{
+    struct efs_attributes needs;
+
+    efs_attributes_of(message, &needs);
+    if (needs.overflows)
+        check_client(check,
+                     "Too many EFS volumes. They should name at most %d file systems and access "
+                     "points; a file system with 'iam' counts twice.",
+                     EFS_ATTRIBUTES_MAX);
+}
+
+static void check_resources(struct check *check, const void *message)
 {
     State__Quantity **resources = NULL;
     size_t count = 0;
 
-    check_count(check, "inferenceAccelerators", spec->n_inference_accelerators, LIMIT_RESOURCES);
-    if (task_definition_resources(spec, &count, &resources) == TASK_DEFINITION_MALFORMED)
+    if (task_definition_resources(message, &count, &resources) == TASK_DEFINITION_MALFORMED)
         check_client(check,
                      "Invalid resourceRequirements. The value should be a number of GPUs from 1 to "
                      "%u, or the deviceName of one of the inferenceAccelerators.",
@@ -182,15 +186,10 @@ static void check_resources(struct check *check, const Ecs__RegisterTaskDefiniti
     quantities_free(resources, count);
 }
 
-static void check_size(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
+static void check_size(struct check *check, const void *message)
 {
-    size_t bytes = protobuf_c_message_get_packed_size(&spec->base);
-    uint32_t size;
+    size_t bytes = protobuf_c_message_get_packed_size(message);
 
-    if (spec->cpu && task_cpu_parse(spec->cpu, &size) == TASK_DEFINITION_MALFORMED)
-        check_client(check, "Invalid 'cpu' setting for task.");
-    if (spec->memory && task_memory_parse(spec->memory, &size) == TASK_DEFINITION_MALFORMED)
-        check_client(check, "Invalid 'memory' setting for task.");
     if (bytes > LIMIT_TASK_DEFINITION_BYTES)
         check_client(check, "Actual length: '%zu'. Max allowed length is '%u' bytes.", bytes,
                      LIMIT_TASK_DEFINITION_BYTES);
@@ -198,13 +197,12 @@ static void check_size(struct check *check, const Ecs__RegisterTaskDefinitionReq
 
 /* Check the containers' shares of the task's CPU and memory, using ECS's messages where they are
  * known. */
-static void check_share(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
+static void check_share(struct check *check, const void *message)
 {
+    const Ecs__RegisterTaskDefinitionRequest *spec = message;
     uint32_t task_cpu = 0, task_memory = 0;
     int64_t cpu = 0, reserved = 0;
 
-    if (check->problem)
-        return;
     if (spec->cpu)
         (void)task_cpu_parse(spec->cpu, &task_cpu);
     if (spec->memory)
@@ -231,108 +229,93 @@ static void check_share(struct check *check, const Ecs__RegisterTaskDefinitionRe
                      (long long)reserved, task_memory);
 }
 
-static void check_compatibility(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                                Ecs__Compatibility__Value compatibility)
+static bool requires_fargate(const void *message)
 {
-    if (compatibility != ECS__COMPATIBILITY__VALUE__FARGATE)
-        return;
-    if (!spec->cpu)
-        check_client(check, "Fargate requires that 'cpu' be defined at the task level.");
-    if (!spec->memory)
-        check_client(check, "Fargate requires that 'memory' be defined at the task level.");
+    const Ecs__RegisterTaskDefinitionRequest *spec = message;
+
+    for (size_t i = 0; i < spec->n_requires_compatibilities; i++)
+        if (spec->requires_compatibilities[i] == ECS__COMPATIBILITY__VALUE__FARGATE)
+            return true;
+    return false;
+}
+
+static void check_fargate_size(struct check *check, const void *message)
+{
+    const Ecs__RegisterTaskDefinitionRequest *spec = message;
+
     if (!fargate_accepts(spec->cpu, spec->memory))
         check_client(check, "No Fargate configuration exists for given values.");
-    if (spec->has_network_mode && spec->network_mode != ECS__NETWORK_MODE__VALUE__awsvpc)
-        check_client(check, "Fargate only supports network mode 'awsvpc'.");
-    if (spec->has_pid_mode && spec->pid_mode != ECS__PID_MODE__VALUE__task)
-        check_client(check, "Fargate only supports pid mode 'task'.");
 }
 
-/* Checked first, because a Windows definition also has paths that are invalid on Linux. */
-static void check_platform(struct check *check, const Ecs__RuntimePlatform *platform)
+static const struct field_rule fargate_rules[] = {
+    {"cpu", .required = true,
+     CLIENT_ERROR("Fargate requires that 'cpu' be defined at the task level.")},
+    {"memory", .required = true,
+     CLIENT_ERROR("Fargate requires that 'memory' be defined at the task level.")},
+    {.check = check_fargate_size},
+    {"network_mode", .choices = CHOICES("awsvpc"),
+     CLIENT_ERROR("Fargate only supports network mode 'awsvpc'.")},
+    {"pid_mode", .choices = CHOICES("task"),
+     CLIENT_ERROR("Fargate only supports pid mode 'task'.")},
+    {0},
+};
+
+static const struct field_rule platform_rules[] = {
+    {"operating_system_family", .choices = CHOICES("LINUX"),
+     NOT_SUPPORTED("runtimePlatform.operatingSystemFamily other than LINUX (Windows containers)")},
+    {0},
+};
+
+const struct field_rule ecs_register_rules[] = {
+    {"family", .missing = "Family should not be null or empty.", .max = LIMIT_NAME_CHARS,
+     CLIENT_ERROR("Family is longer than {max}.")},
+    {"family", .valid = name_is_valid, CLIENT_ERROR("Family contains invalid characters.")},
+    /* Checked early, because a Windows definition also has paths that are invalid on Linux. */
+    {"runtime_platform", .rules = platform_rules},
+    {"volumes", .max = LIMIT_VOLUMES},
+    {.check = check_efs_count},
+    {"volumes", .rules = ecs_volume_rules},
+    {"container_definitions", .missing = "Container list cannot be empty.", .max = LIMIT_CONTAINERS,
+     CLIENT_ERROR("A task definition cannot have more than {max} containers."),
+     .rules = container_rules, .pair = check_names_differ, .list = check_essential},
+    {"cpu", .valid = is_task_cpu, CLIENT_ERROR("Invalid 'cpu' setting for task.")},
+    {"memory", .valid = is_task_memory, CLIENT_ERROR("Invalid 'memory' setting for task.")},
+    {.check = check_size},
+    {"ephemeral_storage",
+     .rules = RULES({"size_in_gib", .name = "ephemeralStorage.sizeInGiB", .defaults_to_zero = true,
+                     .min = EPHEMERAL_GIB_MIN, .max = EPHEMERAL_GIB_MAX})},
+    {.check = check_share},
+    {.when = requires_fargate, .rules = fargate_rules},
+    {"proxy_configuration", .unsupported = true},
+    {.check = check_dependencies},
+    {.check = check_firelens},
+    {.check = check_host_ports},
+    {"inference_accelerators", .max = LIMIT_RESOURCES},
+    {.check = check_resources},
+    {"placement_constraints", .max = LIMIT_PLACEMENT_CONSTRAINTS,
+     .rules = ecs_definition_constraint_rules},
+    {"tags", .tags = true},
+    {0},
+};
+
+/* ---- the other operations */
+
+static bool has_revision(const char *text)
 {
-    check_unsupported(
-        check,
-        platform && platform->has_operating_system_family &&
-            platform->operating_system_family != ECS__OSFAMILY__VALUE__LINUX,
-        "runtimePlatform.operatingSystemFamily other than LINUX (Windows containers)");
-}
-
-void validate_register_task_definition(struct check *check, const void *message)
-{
-    const Ecs__RegisterTaskDefinitionRequest *request = message;
-
-    if (!request->family || !*request->family)
-        check_client(check, "Family should not be null or empty.");
-    else if (strlen(request->family) > LIMIT_NAME_CHARS)
-        check_client(check, "Family is longer than %u.", LIMIT_NAME_CHARS);
-    else if (!name_is_valid(request->family))
-        check_client(check, "Family contains invalid characters.");
-    check_platform(check, request->runtime_platform);
-    check_volumes(check, request);
-    check_containers(check, request);
-    check_size(check, request);
-    if (request->ephemeral_storage)
-        check_range(check, "ephemeralStorage.sizeInGiB", true,
-                    request->ephemeral_storage->size_in_gib, EPHEMERAL_GIB_MIN, EPHEMERAL_GIB_MAX);
-    check_share(check, request);
-    for (size_t i = 0; i < request->n_requires_compatibilities; i++)
-        check_compatibility(check, request, request->requires_compatibilities[i]);
-    check_unsupported_fields(check, &request->base, "", unsupported_fields,
-                             sizeof unsupported_fields / sizeof unsupported_fields[0]);
-    check_dependencies(check, request);
-    check_firelens(check, request);
-    check_host_ports(check, request);
-    check_resources(check, request);
-    check_definition_constraints(check, request->n_placement_constraints,
-                                 request->placement_constraints);
-    check_tags(check, request->n_tags, request->tags);
-}
-
-void validate_describe_task_definition(struct check *check, const void *message)
-{
-    const Ecs__DescribeTaskDefinitionRequest *request = message;
-
-    check_task_definition(check, request->task_definition);
-}
-
-void validate_list_task_definitions(struct check *check, const void *message)
-{
-    const Ecs__ListTaskDefinitionsRequest *request = message;
-
-    check_name(check, "familyPrefix", request->family_prefix);
-    check_page(check, request->has_max_results, request->max_results);
-}
-
-void validate_list_task_definition_families(struct check *check, const void *message)
-{
-    const Ecs__ListTaskDefinitionFamiliesRequest *request = message;
-
-    check_name(check, "familyPrefix", request->family_prefix);
-    check_page(check, request->has_max_results, request->max_results);
-}
-
-void validate_deregister_task_definition(struct check *check, const void *message)
-{
-    const Ecs__DeregisterTaskDefinitionRequest *request = message;
-    const char *text = request->task_definition;
+    scope(text_free) char *family = NULL;
     uint32_t revision = 0;
-    char *family = NULL;
 
-    check_task_definition(check, text);
-    if (text && arn_parse_task_definition(text, &family, &revision) == 0 && revision == 0)
-        check_client(check, "Revision is missing.");
-    free(family);
+    return arn_parse_task_definition(text, &family, &revision) == 0 && revision > 0;
 }
 
-/* A malformed name is not refused here: it becomes an entry of failures[], like a missing
- * definition. */
-void validate_delete_task_definitions(struct check *check, const void *message)
-{
-    const Ecs__DeleteTaskDefinitionsRequest *request = message;
-
-    if (request->n_task_definitions == 0)
-        check_parameter(check, "TaskDefinitions cannot be empty.");
-    check_count(check, "taskDefinitions", request->n_task_definitions,
-                LIMIT_DELETE_TASK_DEFINITIONS);
-}
+const struct field_rule ecs_definition_rules[] = {
+    {"task_definition", .text = check_task_definition},
+    {"task_definition", .only = "DeregisterTaskDefinition", .valid = has_revision,
+     CLIENT_ERROR("Revision is missing.")},
+    /* A malformed name becomes an entry of failures[], like a missing definition. */
+    {"task_definitions", .missing = "TaskDefinitions cannot be empty.",
+     .max = LIMIT_DELETE_TASK_DEFINITIONS},
+    {"family_prefix", .is_name = true},
+    {"max_results", .min = 1, .max = LIMIT_PAGE},
+    {0},
+};

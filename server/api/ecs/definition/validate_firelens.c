@@ -58,7 +58,7 @@ static void check_value(struct check *check, const char *key, const char *value,
 
 /* ---- the router */
 
-static void check_file(struct check *check, const Ecs__ContainerDefinition *router)
+static void check_file(struct check *check, const void *router)
 {
     const char *type = firelens_router_option(router, FIRELENS_FILE_TYPE);
     const char *value = firelens_router_option(router, FIRELENS_FILE_VALUE);
@@ -77,25 +77,31 @@ static void check_file(struct check *check, const Ecs__ContainerDefinition *rout
                             ". With s3 it must be arn:aws:s3:::BUCKET/KEY.");
 }
 
-static void check_router(struct check *check, const Ecs__ContainerDefinition *router)
+static void check_metadata(struct check *check, const void *router)
 {
-    const Ecs__FirelensConfiguration *config = router->firelens_configuration;
     const char *metadata = firelens_router_option(router, FIRELENS_METADATA);
 
-    if (!config->has_type)
-        check_client(check, "firelensConfiguration has no type. It must be fluentbit or fluentd.");
-    for (size_t i = 0; i < config->n_options; i++) {
-        const char *key = or_empty(config->options[i]->key);
-
-        if (strcmp(key, FIRELENS_METADATA) != 0 && strcmp(key, FIRELENS_FILE_TYPE) != 0 &&
-            strcmp(key, FIRELENS_FILE_VALUE) != 0)
-            check_client(check, "firelensConfiguration disallows option: " QUOTED, key);
-    }
     if (metadata && strcmp(metadata, "true") != 0 && strcmp(metadata, "false") != 0)
         check_client(check,
                      "Invalid FireLens option " FIRELENS_METADATA ". It must be true or false.");
-    check_file(check, router);
 }
+
+static const struct field_rule configuration_rules[] = {
+    {"type", .required = true,
+     CLIENT_ERROR("firelensConfiguration has no type. It must be fluentbit or fluentd.")},
+    {"options",
+     .rules = RULES({"key", .required = true,
+                     .choices = CHOICES(FIRELENS_METADATA, FIRELENS_FILE_TYPE, FIRELENS_FILE_VALUE),
+                     CLIENT_ERROR("firelensConfiguration disallows option: {value}")})},
+    {0},
+};
+
+static const struct field_rule router_rules[] = {
+    {"firelens_configuration", .rules = configuration_rules},
+    {.check = check_metadata},
+    {.check = check_file},
+    {0},
+};
 
 /* ---- containers that send logs to the router */
 
@@ -151,12 +157,13 @@ static void check_logging(struct check *check, const Ecs__ContainerDefinition *r
                      FIRELENS_BUFFER_LINES_MAX);
 }
 
-void check_firelens(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
+void check_firelens(struct check *check, const void *message)
 {
+    const Ecs__RegisterTaskDefinitionRequest *spec = message;
     const Ecs__ContainerDefinition *router = firelens_router(spec);
 
     if (router)
-        check_router(check, router);
+        check_rules(check, NULL, router_rules, &router->base);
     for (size_t i = 0; i < spec->n_container_definitions && !check->problem; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
         const Ecs__LogConfiguration *logging = firelens_logging(container);

@@ -7,9 +7,9 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
-#include "proto/limits/names.h"
 #include "proto/task/capability.h"
 #include "proto/task/volume.h"
 #include "server/api/ecs/checks.h"
@@ -25,26 +25,21 @@ static const Ecs__Volume *find_volume(const Ecs__RegisterTaskDefinitionRequest *
     return NULL;
 }
 
-static void check_efs_id(struct check *check, const char *member, const char *id,
-                         const char *prefix)
+static bool is_file_system_id(const char *id)
 {
-    if (!efs_id_is_valid(id, prefix))
-        check_client(check,
-                     "Invalid '%s' setting: '" QUOTED
-                     "'. It should be '%s' followed by letters, digits, hyphens or underscores, at "
-                     "most %d characters in total.",
-                     member, id ? id : "", prefix, EFS_ID_CHARS);
+    return efs_id_is_valid(id, EFS_FILE_SYSTEM);
 }
 
-/* ECS requires transitEncryption with an access point or iam. Cais does not, so that nobody has to
- * declare an unencrypted connection as encrypted. */
-static void check_efs(struct check *check, const Ecs__EFSVolumeConfiguration *efs)
+static bool is_access_point_id(const char *id)
 {
+    return !*id || efs_id_is_valid(id, EFS_ACCESS_POINT);
+}
+
+static void check_root_directory(struct check *check, const void *message)
+{
+    const Ecs__EFSVolumeConfiguration *efs = message;
     scope(text_free) char *root = efs_path_normalize(efs->root_directory);
 
-    check_efs_id(check, "fileSystemId", efs->file_system_id, EFS_FILE_SYSTEM);
-    if (efs_access_point(efs))
-        check_efs_id(check, "accessPointId", efs_access_point(efs), EFS_ACCESS_POINT);
     if (!root)
         check_client(check,
                      "Invalid 'rootDirectory' setting. It should be a path without '..', of at "
@@ -53,87 +48,95 @@ static void check_efs(struct check *check, const Ecs__EFSVolumeConfiguration *ef
     else if (*root && efs_access_point(efs))
         check_client(check, "Invalid 'rootDirectory' setting. With an access point it should be "
                             "'/' or be omitted.");
-    check_range(check, "transitEncryptionPort", efs->has_transit_encryption_port,
-                efs->transit_encryption_port, 0, UINT16_MAX);
 }
 
-static void check_volume(struct check *check, const Ecs__Volume *volume)
-{
-    static const char *const unsupported[] = {"fsx_windows_file_server_volume_configuration"};
-    const Ecs__DockerVolumeConfiguration *docker = volume->docker_volume_configuration;
-    const Ecs__HostVolumeProperties *host = volume->host;
-    const Ecs__EFSVolumeConfiguration *efs = volume->efs_volume_configuration;
+#define EFS_ID(member, prefix)                                                                     \
+    .max = EFS_ID_CHARS,                                                                           \
+    CLIENT_ERROR("Invalid '" member "' setting: '{value}'. It should be '" prefix                  \
+                 "' followed by letters, digits, hyphens or underscores, at most {max} "           \
+                 "characters in total.")
 
-    if (!volume->name || !name_is_valid(volume->name) || strlen(volume->name) > LIMIT_NAME_CHARS)
-        check_client(check, "Invalid volume name: " QUOTED ".", volume->name ? volume->name : "");
-    check_unsupported_fields(check, &volume->base, "volumes.", unsupported,
-                             sizeof unsupported / sizeof unsupported[0]);
-    if (host && host->source_path && *host->source_path && *host->source_path != '/')
-        check_client(check, "Invalid volume 'sourcePath'. It should be an absolute path.");
-    if ((host && host->source_path && *host->source_path && (docker || efs)) || (docker && efs))
-        check_client(check, "Only one volume configuration type should be specified.");
-    if (volume->configured_at_launch && (docker || efs || volume_directory(volume)))
-        check_client(check, "A volume with configuredAtLaunch must have no other configuration.");
-    if (efs)
-        check_efs(check, efs);
-    check_unsupported(
-        check, docker && docker->driver && *docker->driver && strcmp(docker->driver, "local") != 0,
-        "volumes.dockerVolumeConfiguration.driver other than local");
-    check_unsupported(check, docker && !volume_options_are_known(docker),
+/* ECS requires transitEncryption with an access point or iam. Cais does not, so that nobody has to
+ * declare an unencrypted connection as encrypted. */
+static const struct field_rule efs_volume_rules[] = {
+    {"file_system_id", .required = true, .valid = is_file_system_id,
+     EFS_ID("fileSystemId", EFS_FILE_SYSTEM)},
+    {"authorization_config", .rules = RULES({"access_point_id", .valid = is_access_point_id,
+                                             EFS_ID("accessPointId", EFS_ACCESS_POINT)})},
+    {.check = check_root_directory},
+    {"transit_encryption_port", .max = UINT16_MAX},
+    {0},
+};
+
+static void check_driver_options(struct check *check, const void *message)
+{
+    check_unsupported(check, !volume_options_are_known(message),
                       "volumes.dockerVolumeConfiguration.driverOpts other than a host directory "
                       "(type none, o bind) or a task's own tmpfs");
 }
 
-void check_volumes(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
-{
-    struct efs_attributes needs;
+static const struct field_rule docker_volume_rules[] = {
+    {"driver", .choices = CHOICES("", "local"),
+     NOT_SUPPORTED("volumes.dockerVolumeConfiguration.driver other than local")},
+    {.check = check_driver_options},
+    {0},
+};
 
-    check_count(check, "volumes", spec->n_volumes, LIMIT_VOLUMES);
-    efs_attributes_of(spec, &needs);
-    if (needs.overflows)
-        check_client(check,
-                     "Too many EFS volumes. They should name at most %d file systems and access "
-                     "points; a file system with 'iam' counts twice.",
-                     EFS_ATTRIBUTES_MAX);
-    for (size_t i = 0; i < spec->n_volumes && !check->problem; i++) {
-        check_volume(check, spec->volumes[i]);
-        if (spec->volumes[i]->configured_at_launch &&
-            spec->volumes[i] != volume_configured_at_launch(spec))
-            check_client(check, "Only one volume can have configuredAtLaunch.");
-        if (!check->problem && find_volume(spec, spec->volumes[i]->name) != spec->volumes[i])
-            check_client(check, "Volume names should be unique. Duplicate name '%s'.",
-                         spec->volumes[i]->name);
-    }
+static bool is_source_path(const char *path)
+{
+    return !*path || is_absolute_path(path);
 }
 
-static void check_mounts(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                         const Ecs__ContainerDefinition *container)
+static void check_one_configuration(struct check *check, const void *message)
 {
-    for (size_t i = 0; i < container->n_mount_points; i++) {
-        const Ecs__MountPoint *point = container->mount_points[i];
+    const Ecs__Volume *volume = message;
+    bool host = volume->host && volume->host->source_path && *volume->host->source_path;
+    bool docker = volume->docker_volume_configuration, efs = volume->efs_volume_configuration;
 
-        if (!point->container_path || *point->container_path != '/')
-            check_client(check,
-                         "Invalid 'containerPath' setting for container '%s'. It should be "
-                         "an absolute path.",
-                         container->name);
-        if (!find_volume(spec, point->source_volume))
-            check_client(check, "Unknown volume '" QUOTED "'.",
-                         point->source_volume ? point->source_volume : "");
-    }
+    if (host + docker + efs > 1)
+        check_client(check, "Only one volume configuration type should be specified.");
+    if (volume->configured_at_launch && (docker || efs || volume_directory(volume)))
+        check_client(check, "A volume with configuredAtLaunch must have no other configuration.");
 }
 
-/* Return the container's index, or the number of containers if it is not found. */
-static size_t find_container(const Ecs__RegisterTaskDefinitionRequest *spec, const char *name)
+static void check_volume_is_unique(struct check *check, const void *message)
 {
-    size_t i = 0;
+    const Ecs__Volume *volume = message;
 
-    while (i < spec->n_container_definitions &&
-           (!name || !spec->container_definitions[i]->name ||
-            strcmp(spec->container_definitions[i]->name, name) != 0))
-        i++;
-    return i;
+    if (volume->configured_at_launch && volume != volume_configured_at_launch(check->request))
+        check_client(check, "Only one volume can have configuredAtLaunch.");
+    if (volume != find_volume(check->request, volume->name))
+        check_client(check, "Volume names should be unique. Duplicate name '%s'.", volume->name);
 }
+
+const struct field_rule ecs_volume_rules[] = {
+    {"name", .required = true, .valid = name_is_valid,
+     CLIENT_ERROR("Invalid volume name: {value}.")},
+    {"fsx_windows_file_server_volume_configuration", .unsupported = true,
+     .name = "volumes.fsxWindowsFileServerVolumeConfiguration"},
+    {"host",
+     .rules = RULES({"source_path", .valid = is_source_path,
+                     CLIENT_ERROR("Invalid volume 'sourcePath'. It should be an absolute path.")})},
+    {.check = check_one_configuration},
+    {"efs_volume_configuration", .rules = efs_volume_rules},
+    {"docker_volume_configuration", .rules = docker_volume_rules},
+    {.check = check_volume_is_unique},
+    {0},
+};
+
+static void check_source_volume(struct check *check, const char *name)
+{
+    if (!find_volume(check->request, name))
+        check_client(check, "Unknown volume '" QUOTED "'.", name ? name : "");
+}
+
+static const struct field_rule mount_rules[] = {
+    {"container_path", .required = true, .valid = is_absolute_path,
+     CLIENT_ERROR("Invalid 'containerPath' setting for container '{owner}'. It should be an "
+                  "absolute path.")},
+    {"source_volume", .text = check_source_volume},
+    {0},
+};
 
 /* Mark in `seen` all containers whose volumes this one inherits through volumesFrom, directly or
  * indirectly. */
@@ -141,7 +144,8 @@ static void follow_volumes(const Ecs__RegisterTaskDefinitionRequest *spec,
                            const Ecs__ContainerDefinition *container, bool seen[LIMIT_CONTAINERS])
 {
     for (size_t i = 0; i < container->n_volumes_from; i++) {
-        size_t source = find_container(spec, container->volumes_from[i]->source_container);
+        size_t source =
+            definition_container_index(spec, container->volumes_from[i]->source_container);
 
         if (source >= spec->n_container_definitions || source >= LIMIT_CONTAINERS || seen[source])
             continue;
@@ -150,16 +154,17 @@ static void follow_volumes(const Ecs__RegisterTaskDefinitionRequest *spec,
     }
 }
 
-static void check_volumes_from(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                               const Ecs__ContainerDefinition *container)
+static void check_volumes_from(struct check *check, const void *message)
 {
+    const Ecs__RegisterTaskDefinitionRequest *spec = check->request;
+    const Ecs__ContainerDefinition *container = message;
     bool seen[LIMIT_CONTAINERS] = {false};
-    size_t own = find_container(spec, container->name);
+    size_t own = definition_container_index(spec, container->name);
 
     for (size_t i = 0; i < container->n_volumes_from; i++) {
         const char *source = container->volumes_from[i]->source_container;
 
-        if (find_container(spec, source) == spec->n_container_definitions)
+        if (definition_container_index(spec, source) == spec->n_container_definitions)
             check_client(check,
                          "Invalid 'volumesFrom' setting for container '%s'. There is no container "
                          "'" QUOTED "'.",
@@ -175,50 +180,37 @@ static void check_volumes_from(struct check *check, const Ecs__RegisterTaskDefin
 
 /* ---- privileges */
 
-static void check_capabilities(struct check *check, char *const *names, size_t count)
+static const struct field_rule capability_rules[] = {
+    {"add", .valid = capability_is_known, CLIENT_ERROR("Unknown capability '{value}'.")},
+    {"drop", .valid = capability_is_known, CLIENT_ERROR("Unknown capability '{value}'.")},
+    {0},
+};
+
+static const struct field_rule device_rules[] = {
+    {"host_path", .required = true, .valid = is_absolute_path,
+     CLIENT_ERROR("Invalid device 'hostPath' setting for container '{owner}'.")},
+    {0},
+};
+
+#define BAD_TMPFS                                                                                  \
+    CLIENT_ERROR("Invalid tmpfs setting for container '{owner}'. It needs an absolute "            \
+                 "'containerPath' and a 'size'.")
+
+static const struct field_rule linux_rules[] = {
+    {"capabilities", .rules = capability_rules},
+    {"devices", .rules = device_rules},
+    {"tmpfs",
+     .rules = RULES({"container_path", .required = true, .valid = is_absolute_path, BAD_TMPFS},
+                    {"size", .required = true, .min = 1, .max = INT32_MAX, BAD_TMPFS})},
+    {"shared_memory_size", .min = 1, .max = LIMIT_TASK_MEMORY},
+    {"max_swap", .max = LIMIT_TASK_MEMORY},
+    {"swappiness", .max = 100},
+    {0},
+};
+
+static bool is_security_option(const char *option)
 {
-    for (size_t i = 0; i < count; i++)
-        if (!capability_is_known(names[i]))
-            check_client(check, "Unknown capability '" QUOTED "'.", names[i]);
-}
-
-static void check_linux(struct check *check, const Ecs__ContainerDefinition *container)
-{
-    const Ecs__LinuxParameters *parameters = container->linux_parameters;
-
-    if (!parameters)
-        return;
-    if (parameters->capabilities) {
-        check_capabilities(check, parameters->capabilities->add, parameters->capabilities->n_add);
-        check_capabilities(check, parameters->capabilities->drop, parameters->capabilities->n_drop);
-    }
-    for (size_t i = 0; i < parameters->n_devices; i++)
-        if (!parameters->devices[i]->host_path || *parameters->devices[i]->host_path != '/')
-            check_client(check, "Invalid device 'hostPath' setting for container '%s'.",
-                         container->name);
-    for (size_t i = 0; i < parameters->n_tmpfs; i++)
-        if (!parameters->tmpfs[i]->container_path || *parameters->tmpfs[i]->container_path != '/' ||
-            parameters->tmpfs[i]->size <= 0)
-            check_client(check,
-                         "Invalid tmpfs setting for container '%s'. It needs an absolute "
-                         "'containerPath' and a 'size'.",
-                         container->name);
-    check_range(check, "sharedMemorySize", parameters->has_shared_memory_size,
-                parameters->shared_memory_size, 1, LIMIT_TASK_MEMORY);
-    check_range(check, "maxSwap", parameters->has_max_swap, parameters->max_swap, 0,
-                LIMIT_TASK_MEMORY);
-    check_range(check, "swappiness", parameters->has_swappiness, parameters->swappiness, 0, 100);
-}
-
-static void check_security_options(struct check *check, const Ecs__ContainerDefinition *container)
-{
-    static const char option[] = "no-new-privileges";
-
-    for (size_t i = 0; i < container->n_docker_security_options; i++)
-        check_unsupported(check,
-                          strncmp(container->docker_security_options[i], option, strlen(option)),
-                          "containerDefinitions.dockerSecurityOptions other than "
-                          "no-new-privileges");
+    return text_starts_with(option, "no-new-privileges");
 }
 
 /* Return whether a sysctl is namespaced. Others affect the whole machine. */
@@ -233,76 +225,74 @@ static bool has_namespace(const char *control)
     return false;
 }
 
-static void check_system_controls(struct check *check, const Ecs__ContainerDefinition *container)
+static void check_system_control(struct check *check, const void *message)
 {
-    for (size_t i = 0; i < container->n_system_controls; i++) {
-        const Ecs__SystemControl *control = container->system_controls[i];
+    const Ecs__SystemControl *control = message;
 
-        if (!control->namespace_ || !control->value || !has_namespace(control->namespace_))
-            check_client(check,
-                         "Invalid systemControls setting for container '%s': '" QUOTED
-                         "' is not a namespaced kernel parameter.",
-                         container->name, control->namespace_ ? control->namespace_ : "");
-    }
+    if (!control->namespace_ || !control->value || !has_namespace(control->namespace_))
+        check_client(check,
+                     "Invalid systemControls setting for container '%s': '" QUOTED
+                     "' is not a namespaced kernel parameter.",
+                     check->owner, control->namespace_ ? control->namespace_ : "");
 }
 
-static void check_ulimits(struct check *check, const Ecs__ContainerDefinition *container)
+static void check_soft_limit(struct check *check, const void *message)
 {
-    for (size_t i = 0; i < container->n_ulimits; i++) {
-        const Ecs__Ulimit *limit = container->ulimits[i];
+    const Ecs__Ulimit *limit = message;
 
-        if (!limit->has_name || !limit->has_soft_limit || !limit->has_hard_limit)
-            check_client(check, "A ulimit needs name, softLimit and hardLimit.");
-        if (limit->soft_limit < -1 || limit->hard_limit < -1)
-            check_client(check,
-                         "The limits of a ulimit must be 0 or greater, or -1 for unlimited.");
-        if (limit->hard_limit >= 0 &&
-            (limit->soft_limit < 0 || limit->soft_limit > limit->hard_limit))
-            check_client(check, "The softLimit of a ulimit should not be above its hardLimit.");
-    }
+    if (limit->hard_limit >= 0 && (limit->soft_limit < 0 || limit->soft_limit > limit->hard_limit))
+        check_client(check, "The softLimit of a ulimit should not be above its hardLimit.");
 }
+
+#define INCOMPLETE_ULIMIT CLIENT_ERROR("A ulimit needs name, softLimit and hardLimit.")
+#define NEGATIVE_ULIMIT                                                                            \
+    CLIENT_ERROR("The limits of a ulimit must be 0 or greater, or -1 for unlimited.")
+
+static const struct field_rule ulimit_rules[] = {
+    {"name", .required = true, INCOMPLETE_ULIMIT},
+    {"soft_limit", .required = true, INCOMPLETE_ULIMIT},
+    {"hard_limit", .required = true, INCOMPLETE_ULIMIT},
+    {"soft_limit", .min = -1, .max = INT64_MAX, NEGATIVE_ULIMIT},
+    {"hard_limit", .min = -1, .max = INT64_MAX, NEGATIVE_ULIMIT},
+    {.check = check_soft_limit},
+    {0},
+};
 
 /* ---- lines of /etc/hosts and /etc/resolv.conf */
 
-static void check_address(struct check *check, const char *member, const char *text)
+static bool is_address(const char *text)
 {
     scope(text_free) char *unscoped = mem_format("%.*s", (int)strcspn(text, "%"), text);
     struct in6_addr address;
 
-    if (inet_pton(AF_INET, text, &address) != 1 && inet_pton(AF_INET6, unscoped, &address) != 1)
-        check_client(check, "Invalid %s setting: '" QUOTED "' is not an IP address.", member, text);
+    return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, unscoped, &address) == 1;
 }
 
-static void check_host_name(struct check *check, const char *member, const char *text)
+static bool is_host_name(const char *text)
 {
-    if (!text || !*text || strpbrk(text, "\r\n"))
-        check_client(check, "Invalid %s setting. It should be a name.", member);
+    return *text && !strpbrk(text, "\r\n");
 }
 
-static void check_hosts_and_dns(struct check *check, const Ecs__ContainerDefinition *container)
-{
-    for (size_t i = 0; i < container->n_extra_hosts; i++) {
-        const Ecs__HostEntry *entry = container->extra_hosts[i];
+static const struct field_rule host_rules[] = {
+    {"ip_address", .required = true, .valid = is_address,
+     CLIENT_ERROR("Invalid extraHosts.ipAddress setting: '{value}' is not an IP address.")},
+    {"hostname", .required = true, .valid = is_host_name,
+     CLIENT_ERROR("Invalid extraHosts.hostname setting. It should be a name.")},
+    {0},
+};
 
-        check_address(check, "extraHosts.ipAddress", entry->ip_address ? entry->ip_address : "");
-        check_host_name(check, "extraHosts.hostname", entry->hostname);
-    }
-    for (size_t i = 0; i < container->n_dns_servers; i++)
-        check_address(check, "dnsServers", container->dns_servers[i]);
-    for (size_t i = 0; i < container->n_dns_search_domains; i++)
-        check_host_name(check, "dnsSearchDomains", container->dns_search_domains[i]);
-}
-
-void check_isolated(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                    const Ecs__ContainerDefinition *container)
-{
-    if (check->problem) /* The following checks rely on containers having names. */
-        return;
-    check_mounts(check, spec, container);
-    check_volumes_from(check, spec, container);
-    check_linux(check, container);
-    check_security_options(check, container);
-    check_system_controls(check, container);
-    check_ulimits(check, container);
-    check_hosts_and_dns(check, container);
-}
+const struct field_rule ecs_isolation_rules[] = {
+    {"mount_points", .rules = mount_rules},
+    {.check = check_volumes_from},
+    {"linux_parameters", .rules = linux_rules},
+    {"docker_security_options", .valid = is_security_option,
+     NOT_SUPPORTED("containerDefinitions.dockerSecurityOptions other than no-new-privileges")},
+    {"system_controls", .check = check_system_control},
+    {"ulimits", .rules = ulimit_rules},
+    {"extra_hosts", .rules = host_rules},
+    {"dns_servers", .valid = is_address,
+     CLIENT_ERROR("Invalid dnsServers setting: '{value}' is not an IP address.")},
+    {"dns_search_domains", .valid = is_host_name,
+     CLIENT_ERROR("Invalid dnsSearchDomains setting. It should be a name.")},
+    {0},
+};

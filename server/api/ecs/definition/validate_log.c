@@ -36,12 +36,14 @@ static const struct driver {
 
 static const char *const common_options[OPTIONS_MAX] = {"mode", "max-buffer-size"};
 
+/* The driver must have passed driver_rules. */
 static const struct driver *find_driver(const Ecs__LogConfiguration *logging)
 {
-    for (size_t i = 0; i < sizeof drivers / sizeof *drivers; i++)
-        if (logging->has_log_driver && drivers[i].value == logging->log_driver)
-            return &drivers[i];
-    return NULL;
+    size_t i = 0;
+
+    while (i + 1 < sizeof drivers / sizeof *drivers && drivers[i].value != logging->log_driver)
+        i++;
+    return &drivers[i];
 }
 
 static bool list_has_option(const char *const options[OPTIONS_MAX], const char *option)
@@ -65,9 +67,10 @@ static void append(struct buffer *list, const char *option)
     buffer_append_format(list, "%s" QUOTED, list->len ? ", " : "", option);
 }
 
-static void check_options(struct check *check, const struct driver *driver,
-                          const Ecs__LogConfiguration *logging)
+static void check_options(struct check *check, const void *message)
 {
+    const Ecs__LogConfiguration *logging = message;
+    const struct driver *driver = find_driver(logging);
     scope(buffer_fini) struct buffer missing = {0}, unknown = {0};
 
     for (size_t i = 0; i < OPTIONS_MAX && driver->required[i]; i++)
@@ -89,8 +92,9 @@ static void check_options(struct check *check, const struct driver *driver,
 }
 
 /* Check the options that define which lines start a log event. */
-static void check_events(struct check *check, const Ecs__LogConfiguration *logging)
+static void check_events(struct check *check, const void *message)
 {
+    const Ecs__LogConfiguration *logging = message;
     scope(text_free) char *start_pattern = log_events_start_pattern(logging), *problem = NULL;
     scope(pattern_free) struct pattern *pattern = NULL;
 
@@ -102,44 +106,38 @@ static void check_events(struct check *check, const Ecs__LogConfiguration *loggi
         check_client(check, "Invalid log option awslogs-multiline-pattern: %s", problem);
 }
 
-static void refuse_driver(struct check *check, const Ecs__LogConfiguration *logging)
+static void check_rotation(struct check *check, const void *message)
 {
-    const ProtobufCEnumValue *value = protobuf_c_enum_descriptor_get_value(
-        &ecs__log_driver__value__descriptor, (int)logging->log_driver);
-
-    check_refuse(
-        check, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-        "containerDefinitions.logConfiguration.logDriver %s is not supported by Cais. Use "
-        "json-file, journald, awslogs, or awsfirelens with a router that forwards the logs.",
-        value ? value->name : "");
-}
-
-void check_log_configuration(struct check *check, const Ecs__LogConfiguration *logging)
-{
-    static const char *const unsupported[] = {"secret_options"};
-    const struct driver *driver;
     struct log_bounds bounds;
+    int r = log_options_bounds(message, &bounds);
 
-    if (!logging || logging->log_driver == ECS__LOG_DRIVER__VALUE__awsfirelens)
-        return; /* check_firelens() validates that driver together with its router. */
-    driver = find_driver(logging);
-    if (!logging->has_log_driver)
-        check_client(check, "Log configuration has no logDriver.");
-    if (driver)
-        check_options(check, driver, logging);
-    else
-        refuse_driver(check, logging);
-    check_events(check, logging);
-    switch (log_options_bounds(logging, &bounds)) {
-    case LOG_OPTIONS_SIZE:
+    if (r == LOG_OPTIONS_SIZE)
         check_client(check, "Invalid log option max-size. It must be a size like 10m.");
-        break;
-    case LOG_OPTIONS_COUNT:
+    if (r == LOG_OPTIONS_COUNT)
         check_client(check, "Invalid log option max-file. It must be a number from 1 to 100.");
-        break;
-    default:
-        break;
-    }
-    check_unsupported_fields(check, &logging->base, "containerDefinitions.logConfiguration.",
-                             unsupported, 1);
 }
+
+static const struct field_rule driver_rules[] = {
+    {"log_driver", .required = true, CLIENT_ERROR("Log configuration has no logDriver.")},
+    {"log_driver", .choices = CHOICES("json-file", "journald", "awslogs"),
+     .code = COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
+     .error =
+         "containerDefinitions.logConfiguration.logDriver {value} is not supported by Cais. Use "
+         "json-file, journald, awslogs, or awsfirelens with a router that forwards the logs."},
+    {.check = check_options},
+    {.check = check_events},
+    {.check = check_rotation},
+    {"secret_options", .unsupported = true,
+     .name = "containerDefinitions.logConfiguration.secretOptions"},
+    {0},
+};
+
+/* check_firelens() validates that driver together with its router. */
+static bool is_not_firelens(const void *message)
+{
+    const Ecs__LogConfiguration *logging = message;
+
+    return logging->log_driver != ECS__LOG_DRIVER__VALUE__awsfirelens;
+}
+
+const struct field_rule ecs_log_rules[] = {{.when = is_not_firelens, .rules = driver_rules}, {0}};

@@ -15,80 +15,60 @@
 
 enum { IGNORED_EXIT_CODES_MAX = 50 };
 
-/* Check a range, using ECS's messages. */
-static void check_number(struct check *check, const char *container, const char *member, bool has,
-                         int32_t value, int32_t min, int32_t max)
-{
-    if (has && value > max)
-        check_client(check,
-                     "%s must be less than or equal to the maximum allowed value %d "
-                     "for container '%s'",
-                     member, max, container);
-    if (has && value < min)
-        check_client(check,
-                     "%s must be greater than or equal to the minimum allowed value "
-                     "%d for container '%s'",
-                     member, min, container);
-}
+/* The contents of rows for bounds, with ECS's messages. */
+#define AT_LEAST(limit, What)                                                                      \
+    .min = (limit), .max = INT32_MAX,                                                              \
+    CLIENT_ERROR(What " must be greater than or equal to the minimum allowed value {min} for "     \
+                      "container '{owner}'")
+#define AT_MOST(limit, What)                                                                       \
+    .max = (limit),                                                                                \
+    CLIENT_ERROR(                                                                                  \
+        What                                                                                       \
+        " must be less than or equal to the maximum allowed value {max} for container '{owner}'")
 
-/* ---- health checks */
+/* ---- health checks and restart policies */
 
-static bool is_command(const Ecs__HealthCheck *config)
+static void check_command(struct check *check, const void *message)
 {
     const char **argv = NULL;
     bool shell;
     size_t argc;
-    int r = health_command_read(config, &shell, &argv, &argc);
 
-    free(argv);
-    return r != HEALTH_COMMAND_MALFORMED;
-}
-
-void check_health_check(struct check *check, const Ecs__ContainerDefinition *container)
-{
-    const Ecs__HealthCheck *config = container->health_check;
-    const char *name = container->name ? container->name : "";
-
-    if (!config)
-        return;
-    if (!is_command(config))
+    if (health_command_read(message, &shell, &argv, &argc) == HEALTH_COMMAND_MALFORMED)
         check_client(check,
                      "Health check command must be CMD or CMD-SHELL followed by a command, for "
                      "container '%s'",
-                     name);
-    check_number(check, name, "Health check interval", config->has_interval, config->interval, 5,
-                 300);
-    check_number(check, name, "Health check timeout", config->has_timeout, config->timeout, 2, 60);
-    check_number(check, name, "Health check retries", config->has_retries, config->retries, 1, 10);
-    check_number(check, name, "Health check startPeriod", config->has_start_period,
-                 config->start_period, 0, 300);
+                     check->owner);
+    free(argv);
 }
 
-/* ---- restart policies */
+const struct field_rule ecs_health_check_rules[] = {
+    {.check = check_command},
+    {"interval", AT_LEAST(5, "Health check interval")},
+    {"interval", AT_MOST(300, "Health check interval")},
+    {"timeout", AT_LEAST(2, "Health check timeout")},
+    {"timeout", AT_MOST(60, "Health check timeout")},
+    {"retries", AT_LEAST(1, "Health check retries")},
+    {"retries", AT_MOST(10, "Health check retries")},
+    {"start_period", AT_LEAST(0, "Health check startPeriod")},
+    {"start_period", AT_MOST(300, "Health check startPeriod")},
+    {0},
+};
 
-void check_restart_policy(struct check *check, const Ecs__ContainerDefinition *container)
-{
-    const Ecs__ContainerRestartPolicy *config = container->restart_policy;
-    const char *name = container->name ? container->name : "";
-
-    if (!config)
-        return;
-    if (!config->has_enabled)
-        check_client(check, "Restart policy must specify whether it is enabled for container '%s'",
-                     name);
-    if (config->n_ignored_exit_codes > IGNORED_EXIT_CODES_MAX)
-        check_client(check,
-                     "Restart policy ignoredExitCodes cannot have more than %d elements for "
-                     "container '%s'",
-                     IGNORED_EXIT_CODES_MAX, name);
-    check_number(check, name, "Restart policy restartAttemptPeriod",
-                 config->has_restart_attempt_period, config->restart_attempt_period, 60, 1800);
-}
+const struct field_rule ecs_restart_rules[] = {
+    {"enabled", .present = true,
+     CLIENT_ERROR("Restart policy must specify whether it is enabled for container '{owner}'")},
+    {"ignored_exit_codes", .max = IGNORED_EXIT_CODES_MAX,
+     CLIENT_ERROR("Restart policy ignoredExitCodes cannot have more than {max} elements for "
+                  "container '{owner}'")},
+    {"restart_attempt_period", AT_LEAST(60, "Restart policy restartAttemptPeriod")},
+    {"restart_attempt_period", AT_MOST(1800, "Restart policy restartAttemptPeriod")},
+    {0},
+};
 
 /* ---- dependencies */
 
-/* Return the container's index, or the number of containers if it is not found. */
-static size_t container_index(const Ecs__RegisterTaskDefinitionRequest *spec, const char *name)
+size_t definition_container_index(const Ecs__RegisterTaskDefinitionRequest *spec, const char *name)
 {
     size_t i = 0;
 
@@ -102,7 +82,7 @@ static size_t container_index(const Ecs__RegisterTaskDefinitionRequest *spec, co
 static void check_dependency(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
                              const char *container, const Ecs__ContainerDependency *dependency)
 {
-    size_t position = container_index(spec, dependency->container_name);
+    size_t position = definition_container_index(spec, dependency->container_name);
     const Ecs__ContainerDefinition *other;
 
     if (position == spec->n_container_definitions) {
@@ -134,7 +114,7 @@ static void check_link(struct check *check, const Ecs__RegisterTaskDefinitionReq
                        const char *container, const char *link)
 {
     scope(text_free) char *name = link_container(link);
-    size_t position = container_index(spec, name);
+    size_t position = definition_container_index(spec, name);
 
     if (spec->has_network_mode && spec->network_mode != ECS__NETWORK_MODE__VALUE__bridge)
         check_client(check, "Links are valid only with networkMode=bridge.");
@@ -159,7 +139,7 @@ static bool waits_for_link(const Ecs__RegisterTaskDefinitionRequest *spec, const
 {
     scope(text_free) char *name = link_container(link);
 
-    return !reached[container_index(spec, name)];
+    return !reached[definition_container_index(spec, name)];
 }
 
 /* Return whether the dependencies have a cycle. Repeatedly marks the containers that wait only for
@@ -176,7 +156,8 @@ static bool has_cycle(const Ecs__RegisterTaskDefinitionRequest *spec)
             bool waits = reached[i];
 
             for (size_t d = 0; d < container->n_depends_on; d++)
-                waits |= !reached[container_index(spec, container->depends_on[d]->container_name)];
+                waits |= !reached[definition_container_index(
+                    spec, container->depends_on[d]->container_name)];
             for (size_t l = 0; l < container->n_links; l++)
                 waits |= waits_for_link(spec, container->links[l], reached);
             if (!waits) {
@@ -188,8 +169,10 @@ static bool has_cycle(const Ecs__RegisterTaskDefinitionRequest *spec)
     return remaining > 0;
 }
 
-void check_dependencies(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
+void check_dependencies(struct check *check, const void *message)
 {
+    const Ecs__RegisterTaskDefinitionRequest *spec = message;
+
     for (size_t i = 0; i < spec->n_container_definitions && !check->problem; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
 

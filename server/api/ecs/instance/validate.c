@@ -1,54 +1,86 @@
+/* Validates requests for container instances and their attributes. */
+#include "proto/base/text.h"
+#include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
+#include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 
-void validate_list_container_instances(struct check *check, const void *message)
+static void check_filter(struct check *check, const char *filter)
 {
-    const Ecs__ListContainerInstancesRequest *request = message;
-
-    check_cluster(check, request->cluster);
-    check_page(check, request->has_max_results, request->max_results);
-    if (request->filter && *request->filter)
-        check_expression(check, "filter", request->filter);
+    if (filter && *filter)
+        check_expression(check, "filter", filter);
 }
 
-void validate_describe_container_instances(struct check *check, const void *message)
-{
-    const Ecs__DescribeContainerInstancesRequest *request = message;
-    size_t count = request->n_container_instances;
+const struct field_rule ecs_instance_rules[] = {
+    {"cluster", .text = check_cluster},
+    {"max_results", .min = 1, .max = LIMIT_PAGE},
+    {"filter", .text = check_filter},
+    {"container_instance", .present = true, .error = "Container instance cannot be empty.",
+     .text = check_container_instance},
+    {"container_instances", .only = "UpdateContainerInstancesState",
+     .max = LIMIT_UPDATE_CONTAINER_INSTANCES},
+    {"container_instances", .missing = "Container instance cannot be empty.",
+     .max = LIMIT_DESCRIBE_CONTAINER_INSTANCES, .text = check_container_instance},
+    {"status", .only = "UpdateContainerInstancesState", .required = true,
+     .choices = CHOICES("ACTIVE", "DRAINING"),
+     .error = "Container instances status should be one of [ACTIVE, DRAINING]"},
+    {0},
+};
 
-    check_cluster(check, request->cluster);
-    if (count == 0)
-        check_parameter(check, "Container instance cannot be empty.");
-    check_count(check, "containerInstances", count, LIMIT_DESCRIBE_CONTAINER_INSTANCES);
-    for (size_t i = 0; i < count && !check->problem; i++)
-        check_container_instance(check, request->container_instances[i]);
+/* ---- attributes */
+
+#define ATTRIBUTE_NAME                                                                             \
+    .max = LIMIT_ATTRIBUTE_CHARS, .valid = attribute_name_is_valid,                                \
+    .error = "Invalid attribute name: '{value}'. It should have 1 to {max} letters, numbers and "  \
+             "- _ . / \\"
+
+static bool has_short_target(const void *message)
+{
+    const Ecs__Attribute *attribute = message;
+
+    return !text_starts_with(attribute->target_id, "arn:");
 }
 
-void validate_update_container_instances_state(struct check *check, const void *message)
-{
-    const Ecs__UpdateContainerInstancesStateRequest *request = message;
-    size_t count = request->n_container_instances;
+static const struct field_rule attribute_rules[] = {
+    {"name", .required = true, ATTRIBUTE_NAME},
+    {"target_id", .required = true},
+    {"target_type", .when = has_short_target,
+     .missing = "targetType can not be blank when targetId is not an ARN."},
+    {"target_id", .text = check_container_instance},
+    {0},
+};
 
-    check_cluster(check, request->cluster);
-    if (count == 0)
-        check_parameter(check, "Container instance cannot be empty.");
-    check_count(check, "containerInstances", count, LIMIT_UPDATE_CONTAINER_INSTANCES);
-    for (size_t i = 0; i < count && !check->problem; i++)
-        check_container_instance(check, request->container_instances[i]);
-    if (!request->has_status ||
-        (request->status != ECS__CONTAINER_INSTANCE_STATUS__VALUE__ACTIVE &&
-         request->status != ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING))
-        check_parameter(check, "Container instances status should be one of [ACTIVE, DRAINING]");
+static bool is_custom_attribute(const char *name)
+{
+    return !attribute_is_built_in(name);
 }
 
-void validate_deregister_container_instance(struct check *check, const void *message)
-{
-    const Ecs__DeregisterContainerInstanceRequest *request = message;
+static const struct field_rule new_attribute_rules[] = {
+    {"value", .max = LIMIT_ATTRIBUTE_CHARS, .valid = attribute_value_is_valid,
+     .error = "Invalid attribute value: '{value}'. It should have 1 to {max} letters, numbers, - _ "
+              ". @ / \\ : and spaces, with no leading or trailing space."},
+    {"name", .valid = is_custom_attribute,
+     .error = "Invalid attribute name: '{value}'. Names that begin with ecs. are reserved."},
+    {0},
+};
 
-    check_cluster(check, request->cluster);
-    if (!request->container_instance)
-        check_parameter(check, "Container instance cannot be empty.");
-    else
-        check_container_instance(check, request->container_instance);
+static void check_value_has_name(struct check *check, const void *message)
+{
+    const Ecs__ListAttributesRequest *request = message;
+
+    if (request->attribute_value && !request->attribute_name)
+        check_parameter(check, "attributeName can not be blank when attributeValue is given.");
 }
+
+const struct field_rule ecs_attribute_rules[] = {
+    {"cluster", .text = check_cluster},
+    {"attributes", .missing = "attributes cannot be empty.", .max = LIMIT_PUT_ATTRIBUTES,
+     .rules = attribute_rules},
+    {"attributes", .only = "PutAttributes", .rules = new_attribute_rules},
+    {"target_type", .required = true},
+    {"attribute_name", ATTRIBUTE_NAME},
+    {.only = "ListAttributes", .check = check_value_has_name},
+    {"max_results", .min = 1, .max = LIMIT_PAGE},
+    {0},
+};

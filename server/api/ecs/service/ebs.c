@@ -5,47 +5,35 @@
 #include "proto/limits/names.h"
 #include "proto/task/volume.h"
 #include "server/api/ecs/checks.h"
-#include "server/api/kit/rules.h"
 #include "server/api/state/apply_internal.h"
 
 /* An image file on ext4 must be smaller than 16 TiB. The other two are EBS's limits. */
 enum { SIZE_GIB_MAX = 16383, IOPS_MAX = 256000, THROUGHPUT_MAX = 2000 };
 
-static void check_volume(struct check *check, const Ecs__ServiceManagedEbsVolume *volume)
-{
-    check_range(check, "sizeInGiB", true, volume->size_in_gib, 1, SIZE_GIB_MAX);
-    check_range(check, "iops", true, volume->iops, 0, IOPS_MAX);
-    check_range(check, "throughput", true, volume->throughput, 0, THROUGHPUT_MAX);
-    check_length(check, "roleArn", volume->role_arn, LIMIT_REASON_CHARS);
-    if (volume->volume_type &&
-        !text_in_list(volume->volume_type,
-                      CHOICES("gp2", "gp3", "io1", "io2", "sc1", "st1", "standard")))
-        check_parameter(check, "volumeType must be gp2, gp3, io1, io2, sc1, st1 or standard.");
-    if (volume->filesystem_type &&
-        !text_in_list(volume->filesystem_type, CHOICES("ext3", "ext4", "xfs")))
-        check_parameter(check, "filesystemType must be ext3, ext4 or xfs.");
-    check_count(check, "tagSpecifications", volume->n_tag_specifications, 1);
-    for (size_t i = 0; i < volume->n_tag_specifications && !check->problem; i++) {
-        const Ecs__EbsTagSpecification *tags = volume->tag_specifications[i];
+static const struct field_rule volume_rules[] = {
+    {"size_in_gib", .defaults_to_zero = true, .min = 1, .max = SIZE_GIB_MAX},
+    {"iops", .max = IOPS_MAX},
+    {"throughput", .max = THROUGHPUT_MAX},
+    {"role_arn", .max = LIMIT_REASON_CHARS},
+    {"volume_type", .choices = CHOICES("gp2", "gp3", "io1", "io2", "sc1", "st1", "standard"),
+     .error = "volumeType must be gp2, gp3, io1, io2, sc1, st1 or standard."},
+    {"filesystem_type", .choices = CHOICES("ext3", "ext4", "xfs"),
+     .error = "filesystemType must be ext3, ext4 or xfs."},
+    {"tag_specifications", .max = 1,
+     .rules = RULES({"resource_type", .required = true, .choices = CHOICES("volume"),
+                     .error = "tagSpecifications.resourceType must be volume."},
+                    {"tags", .tags = true})},
+    {0},
+};
 
-        if (!text_equals(tags->resource_type, "volume"))
-            check_parameter(check, "tagSpecifications.resourceType must be volume.");
-        check_tags(check, tags->n_tags, tags->tags);
-    }
-}
+#define INCOMPLETE "volumeConfigurations must have a name and a managedEBSVolume."
 
-void check_volume_configurations(struct check *check, size_t count,
-                                 Ecs__ServiceVolumeConfiguration *const *items)
-{
-    check_count(check, "volumeConfigurations", count, 1);
-    if (count == 0)
-        return;
-    check_length(check, "volumeConfigurations.name", items[0]->name, LIMIT_NAME_CHARS);
-    if (items[0]->name && items[0]->managed_ebs_volume)
-        check_volume(check, items[0]->managed_ebs_volume);
-    else
-        check_parameter(check, "volumeConfigurations must have a name and a managedEBSVolume.");
-}
+const struct field_rule ecs_volume_configuration_rules[] = {
+    {"name", .present = true, .error = INCOMPLETE},
+    {"name", .name = "volumeConfigurations.name", .max = LIMIT_NAME_CHARS},
+    {"managed_ebs_volume", .missing = INCOMPLETE, .rules = volume_rules},
+    {0},
+};
 
 int ebs_check_definition(struct apply *a, const Ecs__CreateServiceRequest *spec,
                          const State__TaskDefinition *definition)

@@ -5,12 +5,8 @@
 #pragma once
 
 #include "proto/state.pb-c.h"
-#include "server/api/validate_check.h"
 
 struct apply;
-
-void check_volume_configurations(struct check *check, size_t count,
-                                 Ecs__ServiceVolumeConfiguration *const *items);
 
 /* Refuse unless the service configures exactly the volume that the definition leaves to it. `spec`
  * is NULL for standalone tasks and task sets. */

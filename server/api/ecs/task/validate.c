@@ -1,173 +1,99 @@
-#include <string.h>
 
-#include "proto/arn/arn.h"
+#include "proto/base/text.h"
+#include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
-#include "proto/task/task_definition.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 
-static void check_container_override(struct check *check, const Ecs__ContainerOverride *override)
+static const struct field_rule container_override_rules[] = {
+    {"name", .required = true, .name = "Container override name"},
+    {"environment_files", .unsupported = true,
+     .name = "overrides.containerOverrides.environmentFiles"},
+    {"resource_requirements", .unsupported = true,
+     .name = "overrides.containerOverrides.resourceRequirements"},
+    {"cpu", .max = LIMIT_TASK_CPU},
+    {"memory", .min = LIMIT_CONTAINER_MEMORY_MIN, .max = LIMIT_TASK_MEMORY},
+    {"memory_reservation", .min = LIMIT_CONTAINER_MEMORY_MIN, .max = LIMIT_TASK_MEMORY},
+    {"environment",
+     .rules = RULES({"name", .required = true, .name = "Environment variable name"})},
+    {0},
+};
+
+static void check_overrides_size(struct check *check, const void *message)
 {
-    static const char *const unsupported[] = {"environment_files", "resource_requirements"};
-
-    if (!override->name || !*override->name)
-        check_parameter(check, "Container override name can not be blank.");
-    check_unsupported_fields(check, &override->base, "overrides.containerOverrides.", unsupported,
-                             sizeof unsupported / sizeof unsupported[0]);
-    check_range(check, "cpu", override->has_cpu, override->cpu, 0, LIMIT_TASK_CPU);
-    check_range(check, "memory", override->has_memory, override->memory, LIMIT_CONTAINER_MEMORY_MIN,
-                LIMIT_TASK_MEMORY);
-    check_range(check, "memoryReservation", override->has_memory_reservation,
-                override->memory_reservation, LIMIT_CONTAINER_MEMORY_MIN, LIMIT_TASK_MEMORY);
-    for (size_t i = 0; i < override->n_environment; i++)
-        if (!override->environment[i]->name || !*override->environment[i]->name)
-            check_parameter(check, "Environment variable name can not be blank.");
-}
-
-static void check_overrides(struct check *check, const Ecs__TaskOverride *overrides)
-{
-    static const char *const unsupported[] = {"inference_accelerator_overrides",
-                                              "ephemeral_storage"};
-    uint32_t size;
-
-    if (!overrides)
-        return;
-    check_unsupported_fields(check, &overrides->base, "overrides.", unsupported,
-                             sizeof unsupported / sizeof unsupported[0]);
-    if (overrides->cpu && task_cpu_parse(overrides->cpu, &size) != 0)
-        check_parameter(check, "Invalid 'cpu' setting for task.");
-    if (overrides->memory && task_memory_parse(overrides->memory, &size) != 0)
-        check_parameter(check, "Invalid 'memory' setting for task.");
-    check_count(check, "overrides.containerOverrides", overrides->n_container_overrides,
-                LIMIT_CONTAINERS);
-    for (size_t i = 0; i < overrides->n_container_overrides; i++)
-        check_container_override(check, overrides->container_overrides[i]);
-    if (protobuf_c_message_get_packed_size(&overrides->base) > LIMIT_OVERRIDES_BYTES)
+    if (protobuf_c_message_get_packed_size(message) > LIMIT_OVERRIDES_BYTES)
         check_parameter(check, "Overrides longer than %u characters.", LIMIT_OVERRIDES_BYTES);
 }
 
+static const struct field_rule override_rules[] = {
+    {"inference_accelerator_overrides", .unsupported = true,
+     .name = "overrides.inferenceAcceleratorOverrides"},
+    {"ephemeral_storage", .unsupported = true, .name = "overrides.ephemeralStorage"},
+    {"cpu", .valid = is_task_cpu, .error = "Invalid 'cpu' setting for task."},
+    {"memory", .valid = is_task_memory, .error = "Invalid 'memory' setting for task."},
+    {"container_overrides", .name = "overrides.containerOverrides", .max = LIMIT_CONTAINERS,
+     .rules = container_override_rules},
+    {.check = check_overrides_size},
+    {0},
+};
+
 /* Groups that start with "service:" are reserved for the tasks of services. */
-static void check_group(struct check *check, const char *group)
+static bool is_standalone_group(const char *group)
 {
-    check_length(check, "group", group, LIMIT_NAME_CHARS);
-    if (group && strncmp(group, "service:", 8) == 0)
-        check_parameter(check, "Invalid namespace for group.");
+    return !text_starts_with(group, "service:");
 }
 
-void validate_run_task(struct check *check, const void *message)
-{
-    const Ecs__RunTaskRequest *request = message;
+const struct field_rule ecs_run_task_rules[] = {
+    {"cluster", .text = check_cluster},
+    {"task_definition", .text = check_task_definition},
+    {"container_instances", .missing = "Container instances cannot be empty.",
+     .max = LIMIT_RUN_TASK_COUNT, .text = check_container_instance},
+    {"count", .min = 1, .max = LIMIT_RUN_TASK_COUNT},
+    {.only = "RunTask", .rules = ecs_capacity_rules},
+    {.only = "RunTask", .rules = ecs_placement_rules},
+    {.rules = ecs_launch_rules},
+    {"propagate_tags", .choices = CHOICES("TASK_DEFINITION", "NONE"),
+     .error = "propagateTags SERVICE is for the tasks of services. Specify TASK_DEFINITION or NONE "
+              "and try again."},
+    {"group", .max = LIMIT_NAME_CHARS},
+    {"group", .valid = is_standalone_group, .error = "Invalid namespace for group."},
+    {"started_by", .max = LIMIT_STARTED_BY_CHARS},
+    {"reference_id", .max = LIMIT_REASON_CHARS},
+    {"client_token", .max = LIMIT_CLIENT_TOKEN_CHARS, .text = check_token_characters},
+    {"overrides", .rules = override_rules},
+    {"tags", .tags = true},
+    {0},
+};
 
-    check_cluster(check, request->cluster);
-    check_task_definition(check, request->task_definition);
-    check_range(check, "count", request->has_count, request->count, 1, LIMIT_RUN_TASK_COUNT);
-    check_capacity_choice(check, request->n_capacity_provider_strategy,
-                          request->capacity_provider_strategy, request->has_launch_type);
-    check_constraints(check, request->n_placement_constraints, request->placement_constraints);
-    check_strategies(check, request->n_placement_strategy, request->placement_strategy);
-    check_platform_version(
-        check, request->platform_version,
-        request->n_capacity_provider_strategy > 0 ||
-            (request->has_launch_type && request->launch_type == ECS__LAUNCH_TYPE__VALUE__FARGATE));
-    check_network(check, request->network_configuration,
-                  !request->has_launch_type ||
-                      request->launch_type == ECS__LAUNCH_TYPE__VALUE__FARGATE);
-    check_propagate_tags(check, request->has_propagate_tags, request->propagate_tags);
-    check_group(check, request->group);
-    check_length(check, "startedBy", request->started_by, LIMIT_STARTED_BY_CHARS);
-    check_length(check, "referenceId", request->reference_id, LIMIT_REASON_CHARS);
-    check_client_token(check, request->client_token, LIMIT_CLIENT_TOKEN_CHARS);
-    check_overrides(check, request->overrides);
-    check_tags(check, request->n_tags, request->tags);
-}
+const struct field_rule ecs_task_rules[] = {
+    {"cluster", .text = check_cluster},
+    {"task", .text = check_task},
+    {"reason", .max = LIMIT_REASON_CHARS},
+    {"command", .missing = "Command cannot be empty."},
+    {0},
+};
 
-void validate_start_task(struct check *check, const void *message)
-{
-    const Ecs__StartTaskRequest *request = message;
-    size_t count = request->n_container_instances;
+const struct field_rule ecs_describe_tasks_rules[] = {
+    {"cluster", .text = check_cluster},
+    {"tasks", .missing = "Tasks cannot be empty.", .max = LIMIT_DESCRIBE_TASKS, .text = check_task},
+    {0},
+};
 
-    check_cluster(check, request->cluster);
-    check_task_definition(check, request->task_definition);
-    if (count == 0)
-        check_parameter(check, "Container instances cannot be empty.");
-    check_count(check, "containerInstances", count, LIMIT_RUN_TASK_COUNT);
-    for (size_t i = 0; i < count && !check->problem; i++)
-        check_container_instance(check, request->container_instances[i]);
-    check_network(check, request->network_configuration, false);
-    check_propagate_tags(check, request->has_propagate_tags, request->propagate_tags);
-    check_group(check, request->group);
-    check_length(check, "startedBy", request->started_by, LIMIT_STARTED_BY_CHARS);
-    check_length(check, "referenceId", request->reference_id, LIMIT_REASON_CHARS);
-    check_overrides(check, request->overrides);
-    check_tags(check, request->n_tags, request->tags);
-}
+const struct field_rule ecs_list_tasks_rules[] = {
+    {"cluster", .text = check_cluster},
+    {"max_results", .min = 1, .max = LIMIT_PAGE},
+    {"container_instance", .optional = true, .text = check_container_instance},
+    {"service_name", .optional = true, .text = check_service},
+    {"family", .is_name = true},
+    {"started_by", .max = LIMIT_STARTED_BY_CHARS},
+    {0},
+};
 
-void validate_stop_task(struct check *check, const void *message)
-{
-    const Ecs__StopTaskRequest *request = message;
-
-    check_cluster(check, request->cluster);
-    check_task(check, request->task);
-    check_length(check, "reason", request->reason, LIMIT_REASON_CHARS);
-}
-
-static void check_tasks(struct check *check, const char *cluster, size_t count, char *const *tasks,
-                        size_t max_count)
-{
-    check_cluster(check, cluster);
-    if (count == 0)
-        check_parameter(check, "Tasks cannot be empty.");
-    check_count(check, "tasks", count, max_count);
-    for (size_t i = 0; i < count && !check->problem; i++)
-        check_task(check, tasks[i]);
-}
-
-void validate_describe_tasks(struct check *check, const void *message)
-{
-    const Ecs__DescribeTasksRequest *request = message;
-
-    check_tasks(check, request->cluster, request->n_tasks, request->tasks, LIMIT_DESCRIBE_TASKS);
-}
-
-void validate_list_tasks(struct check *check, const void *message)
-{
-    const Ecs__ListTasksRequest *request = message;
-
-    check_cluster(check, request->cluster);
-    check_page(check, request->has_max_results, request->max_results);
-    if (request->container_instance)
-        check_container_instance(check, request->container_instance);
-    if (request->service_name)
-        check_service(check, request->service_name);
-    check_name(check, "family", request->family);
-    check_length(check, "startedBy", request->started_by, LIMIT_STARTED_BY_CHARS);
-}
-
-void validate_execute_command(struct check *check, const void *message)
-{
-    const Ecs__ExecuteCommandRequest *request = message;
-
-    check_cluster(check, request->cluster);
-    check_task(check, request->task);
-    if (!request->command || !*request->command)
-        check_parameter(check, "Command cannot be empty.");
-}
-
-void validate_get_task_protection(struct check *check, const void *message)
-{
-    const Ecs__GetTaskProtectionRequest *request = message;
-
-    check_tasks(check, request->cluster, request->n_tasks, request->tasks, LIMIT_DESCRIBE_TASKS);
-}
-
-void validate_update_task_protection(struct check *check, const void *message)
-{
-    const Ecs__UpdateTaskProtectionRequest *request = message;
-
-    check_tasks(check, request->cluster, request->n_tasks, request->tasks, LIMIT_PROTECT_TASKS);
-    if (!request->has_protection_enabled)
-        check_parameter(check, "protectionEnabled cannot be null.");
-    check_range(check, "expiresInMinutes", request->has_expires_in_minutes,
-                request->expires_in_minutes, 1, LIMIT_PROTECTED_MINUTES);
-}
+const struct field_rule ecs_protect_tasks_rules[] = {
+    {"cluster", .text = check_cluster},
+    {"tasks", .missing = "Tasks cannot be empty.", .max = LIMIT_PROTECT_TASKS, .text = check_task},
+    {"protection_enabled", .present = true, .error = "protectionEnabled cannot be null."},
+    {"expires_in_minutes", .min = 1, .max = LIMIT_PROTECTED_MINUTES},
+    {0},
+};

@@ -13,11 +13,13 @@ static bool is_mode(const Ecs__RegisterTaskDefinitionRequest *spec, Ecs__Network
     return spec->has_network_mode && spec->network_mode == mode;
 }
 
-static void check_port_range(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                             const Ecs__PortMapping *port)
+static void check_port_range(struct check *check, const void *message)
 {
+    const Ecs__PortMapping *port = message;
     uint32_t first, count;
 
+    if (!port->container_port_range)
+        return;
     if (port->has_container_port || port->has_host_port)
         check_client(check, "'containerPortRange' can not be combined with 'containerPort' or "
                             "'hostPort'.");
@@ -26,39 +28,35 @@ static void check_port_range(struct check *check, const Ecs__RegisterTaskDefinit
                      "Invalid 'containerPortRange' setting. It must be two ports from 1 to 65535, "
                      "such as 8000-8010, and span at most %u ports.",
                      LIMIT_PORT_RANGE);
-    if (is_mode(spec, ECS__NETWORK_MODE__VALUE__host))
+    if (is_mode(check->request, ECS__NETWORK_MODE__VALUE__host))
         check_client(check, "'containerPortRange' is valid only with networkMode=bridge or "
                             "awsvpc.");
 }
 
-static void check_port_name(struct check *check, const char *name)
+static bool is_port_name(const char *name)
 {
-    size_t len = name ? strlen(name) : 0;
-
-    if (len > PORT_NAME_CHARS || (len > 0 && *name == '-') ||
-        (len > 0 && strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-") != len))
-        check_client(check,
-                     "Invalid portMappings name '" QUOTED
-                     "'. It must have up to %d lowercase letters, numbers, underscores and "
-                     "hyphens, and not start with a hyphen.",
-                     name, PORT_NAME_CHARS);
+    return *name != '-' && !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-")];
 }
 
-void check_port(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
-                const Ecs__PortMapping *port)
+static bool is_single_port(const void *message)
 {
-    if (is_mode(spec, ECS__NETWORK_MODE__VALUE__none))
+    const Ecs__PortMapping *port = message;
+
+    return !port->container_port_range;
+}
+
+static void check_has_network(struct check *check, const void *port)
+{
+    (void)port;
+    if (is_mode(check->request, ECS__NETWORK_MODE__VALUE__none))
         check_client(check, "Port mappings are not valid with networkMode=none.");
-    check_port_name(check, port->name);
-    if (port->container_port_range) {
-        check_port_range(check, spec, port);
-        return;
-    }
-    if (!port->has_container_port || port->container_port < 0 || port->container_port > UINT16_MAX)
-        check_client(check, "Invalid 'containerPort' setting. The value should be between 0 and "
-                            "65535.");
-    if (port->has_host_port && (port->host_port < 0 || port->host_port > UINT16_MAX))
-        check_client(check, "Invalid 'hostPort' setting. The value should be between 0 and 65535.");
+}
+
+static void check_ports_match(struct check *check, const void *message)
+{
+    const Ecs__RegisterTaskDefinitionRequest *spec = check->request;
+    const Ecs__PortMapping *port = message;
+
     if ((is_mode(spec, ECS__NETWORK_MODE__VALUE__host) || task_has_address(spec)) &&
         port->has_host_port && port->host_port != 0 && port->host_port != port->container_port)
         check_client(check,
@@ -66,6 +64,20 @@ void check_port(struct check *check, const Ecs__RegisterTaskDefinitionRequest *s
                      "must match.",
                      task_has_address(spec) ? "awsvpc" : "host");
 }
+
+const struct field_rule ecs_port_rules[] = {
+    {.check = check_has_network},
+    {"name", .max = PORT_NAME_CHARS, .valid = is_port_name,
+     CLIENT_ERROR("Invalid portMappings name '{value}'. It must have up to {max} lowercase "
+                  "letters, numbers, underscores and hyphens, and not start with a hyphen.")},
+    {.check = check_port_range},
+    {"container_port", .when = is_single_port, .required = true, .max = UINT16_MAX,
+     CLIENT_ERROR("Invalid 'containerPort' setting. The value should be between 0 and {max}.")},
+    {"host_port", .max = UINT16_MAX,
+     CLIENT_ERROR("Invalid 'hostPort' setting. The value should be between 0 and {max}.")},
+    {.check = check_ports_match},
+    {0},
+};
 
 static bool is_udp(const Ecs__PortMapping *port)
 {
@@ -90,8 +102,10 @@ static size_t count_mappings(const Ecs__RegisterTaskDefinitionRequest *spec, uin
 
 /* Refuse duplicate host ports, because such a task could never start. In awsvpc and host mode the
  * host port is the container port. */
-void check_host_ports(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
+void check_host_ports(struct check *check, const void *message)
 {
+    const Ecs__RegisterTaskDefinitionRequest *spec = message;
+
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
 

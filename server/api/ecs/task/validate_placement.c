@@ -20,34 +20,27 @@ void check_expression(struct check *check, const char *member, const char *expre
     query_free(query);
 }
 
-static void check_constraint(struct check *check, const Ecs__PlacementConstraint *constraint)
+static void check_member_of(struct check *check, const char *expression)
 {
-    if (!constraint->has_type)
-        check_parameter(check, "Placement constraint type can not be blank.");
-    else if (constraint->type == ECS__PLACEMENT_CONSTRAINT_TYPE__VALUE__memberOf)
-        check_expression(check, "memberOf expression", constraint->expression);
+    check_expression(check, "memberOf expression", expression);
+}
+
+static void check_constraint(struct check *check, const void *message)
+{
+    const Ecs__PlacementConstraint *constraint = message;
+
+    if (constraint->type == ECS__PLACEMENT_CONSTRAINT_TYPE__VALUE__memberOf)
+        check_member_of(check, constraint->expression);
     else if (constraint->expression)
         check_parameter(check, "distinctInstance expression should not be specified.");
 }
 
-void check_constraints(struct check *check, size_t count,
-                       Ecs__PlacementConstraint *const *constraints)
-{
-    check_count(check, "placementConstraints", count, LIMIT_PLACEMENT_CONSTRAINTS);
-    for (size_t i = 0; i < count && !check->problem; i++)
-        check_constraint(check, constraints[i]);
-}
-
-void check_definition_constraints(struct check *check, size_t count,
-                                  Ecs__TaskDefinitionPlacementConstraint *const *constraints)
-{
-    check_count(check, "placementConstraints", count, LIMIT_PLACEMENT_CONSTRAINTS);
-    for (size_t i = 0; i < count && !check->problem; i++) {
-        if (!constraints[i]->has_type)
-            check_parameter(check, "Placement constraint type can not be blank.");
-        check_expression(check, "memberOf expression", constraints[i]->expression);
-    }
-}
+/* Task definitions allow only memberOf. */
+const struct field_rule ecs_definition_constraint_rules[] = {
+    {"type", .required = true, .name = "Placement constraint type"},
+    {"expression", .text = check_member_of},
+    {0},
+};
 
 /* "instanceId" and "host" are valid attribute names, so they need no special case. */
 static bool is_spread_field(const char *field)
@@ -55,13 +48,12 @@ static bool is_spread_field(const char *field)
     return attribute_name_is_valid(strncmp(field, "attribute:", 10) == 0 ? field + 10 : field);
 }
 
-static void check_strategy(struct check *check, const Ecs__PlacementStrategy *strategy)
+static void check_strategy(struct check *check, const void *message)
 {
+    const Ecs__PlacementStrategy *strategy = message;
     const char *field = strategy->field ? strategy->field : "";
 
-    if (!strategy->has_type)
-        check_parameter(check, "Placement strategy type can not be blank.");
-    else if (strategy->type == ECS__PLACEMENT_STRATEGY_TYPE__VALUE__random && *field)
+    if (strategy->type == ECS__PLACEMENT_STRATEGY_TYPE__VALUE__random && *field)
         check_parameter(check, "random field should not be specified.");
     else if (strategy->type == ECS__PLACEMENT_STRATEGY_TYPE__VALUE__binpack &&
              strcasecmp(field, "cpu") != 0 && strcasecmp(field, "memory") != 0)
@@ -75,9 +67,12 @@ static void check_strategy(struct check *check, const Ecs__PlacementStrategy *st
                         field);
 }
 
-void check_strategies(struct check *check, size_t count, Ecs__PlacementStrategy *const *strategies)
-{
-    check_count(check, "placementStrategy", count, LIMIT_PLACEMENT_STRATEGIES);
-    for (size_t i = 0; i < count && !check->problem; i++)
-        check_strategy(check, strategies[i]);
-}
+const struct field_rule ecs_placement_rules[] = {
+    {"placement_constraints", .max = LIMIT_PLACEMENT_CONSTRAINTS,
+     .rules = RULES({"type", .required = true, .name = "Placement constraint type"},
+                    {.check = check_constraint})},
+    {"placement_strategy", .max = LIMIT_PLACEMENT_STRATEGIES,
+     .rules = RULES({"type", .required = true, .name = "Placement strategy type"},
+                    {.check = check_strategy})},
+    {0},
+};
