@@ -9,11 +9,20 @@
 /* Colons before the resource: arn:PARTITION:ecs:REGION:ACCOUNT:RESOURCE. */
 enum { ARN_COLONS = 5 };
 
-/* Whether the first len bytes of the text are a valid name. */
+/* Whether the first len bytes of the text are a valid name. Nearly every request has names, and
+ * strspn() would build this table for each. */
 static bool is_name(const char *text, size_t len)
 {
-    return len > 0 && len <= LIMIT_NAME_CHARS &&
-           strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") >= len;
+    static const bool allowed[256] = {['a' ... 'z'] = true,
+                                      ['A' ... 'Z'] = true,
+                                      ['0' ... '9'] = true,
+                                      ['-'] = true,
+                                      ['_'] = true};
+    size_t span = 0;
+
+    while (allowed[(unsigned char)text[span]])
+        span++;
+    return len > 0 && len <= LIMIT_NAME_CHARS && span >= len;
 }
 
 bool name_is_valid(const char *name)

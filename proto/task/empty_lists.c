@@ -19,6 +19,7 @@ typedef void list_visitor(Ecs__RegisterTaskDefinitionRequest *spec, const struct
 struct walk {
     Ecs__RegisterTaskDefinitionRequest *spec;
     list_visitor *visit;
+    bool visits_absent; /* Also visit the lists that were not given. */
 };
 
 /* Return the stored form, such as "2.0.7". The caller frees the result. */
@@ -55,9 +56,11 @@ static void walk_message(const struct walk *walk, ProtobufCMessage *message,
 {
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        bool is_list = field->label == PROTOBUF_C_LABEL_REPEATED;
 
-        if (field->label == PROTOBUF_C_LABEL_REPEATED ||
-            (field->type == PROTOBUF_C_TYPE_MESSAGE && message_has(message, field)))
+        if (!is_list && field->type != PROTOBUF_C_TYPE_MESSAGE)
+            continue;
+        if (message_member(message, void *, field->offset) || (is_list && walk->visits_absent))
             walk_field(walk, message, field, path);
     }
 }
@@ -65,8 +68,7 @@ static void walk_message(const struct walk *walk, ProtobufCMessage *message,
 static void record_path(Ecs__RegisterTaskDefinitionRequest *spec, const struct path *path,
                         void **items)
 {
-    if (!*items)
-        return;
+    (void)items;
     spec->empty_lists = message_array_grow(spec->empty_lists, spec->n_empty_lists, sizeof(char *));
     spec->empty_lists[spec->n_empty_lists++] = path_text(path);
 }
@@ -75,7 +77,7 @@ void empty_lists_record(Ecs__RegisterTaskDefinitionRequest *spec)
 {
     while (spec->n_empty_lists > 0) /* Discard any value that the client sent. */
         free(spec->empty_lists[--spec->n_empty_lists]);
-    walk_message(&(struct walk){spec, record_path}, &spec->base, NULL);
+    walk_message(&(struct walk){spec, record_path, .visits_absent = false}, &spec->base, NULL);
     if (spec->n_empty_lists > 0)
         qsort(spec->empty_lists, spec->n_empty_lists, sizeof(char *), text_compare_indirect);
 }
@@ -92,5 +94,5 @@ static void restore(Ecs__RegisterTaskDefinitionRequest *spec, const struct path 
 void empty_lists_restore(Ecs__RegisterTaskDefinitionRequest *spec)
 {
     if (spec->n_empty_lists > 0)
-        walk_message(&(struct walk){spec, restore}, &spec->base, NULL);
+        walk_message(&(struct walk){spec, restore, .visits_absent = true}, &spec->base, NULL);
 }

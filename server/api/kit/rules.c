@@ -89,7 +89,7 @@ static const void *elements_of(const struct subject *s)
 }
 
 /* Return a string, a message or the name of an enum's value, or NULL if the field is absent. */
-static const void *element(const struct subject *s, size_t index)
+static inline const void *element(const struct subject *s, size_t index)
 {
     const ProtobufCEnumValue *value;
 
@@ -295,7 +295,8 @@ void check_rules(struct check *check, const struct operation *operation,
             struct subject s = {check, operation, rule, message, field, {0}};
 
             check_field(&s);
-            buffer_fini(&s.name);
+            if (s.name.len > 0)
+                buffer_fini(&s.name);
         } else if (rule->rules) {
             check_rules(check, operation, rule->rules, message);
         } else {
