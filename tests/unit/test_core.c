@@ -112,6 +112,40 @@ TEST(a_follower_need_not_wait_for_a_heartbeat)
     ck_assert_uint_lt(now_ms - start_ms, 200);
 }
 
+static void collect_before_later(struct call *call, const Command__CommandResult *result,
+                                 struct txn *txn)
+{
+    State__Cluster *later = NULL;
+
+    ck_assert_int_eq(table_cluster_by_name(txn, "later", &later), TABLE_ABSENT);
+    call_collect_cluster(call, result, txn);
+}
+
+TEST(a_slow_follower_renders_a_write_before_it_applies_the_next)
+{
+    Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
+    struct test_call first = {.call = {.operation = operation_named("CreateCluster"),
+                                       .write = true,
+                                       .request = &request.base,
+                                       .collect = collect_before_later,
+                                       .done = call_done}};
+    struct server *slow = follower();
+    struct core *paused;
+
+    create_cluster(slow, "earlier");
+    request.cluster_name = (char *)"first";
+    core_submit(slow->core, &first.call);
+    tick();
+    paused = steal(slow->core);
+    tick();
+    create_cluster(leader(), "later");
+    create_cluster(leader(), "last"); /* Its frame says that the others are committed. */
+    slow->core = paused;
+    ask_ok(slow, "DescribeClusters", NULL);
+    ck_assert(first.answered && first.collected);
+    command__command_result__free_unpacked(first.call.result, NULL);
+}
+
 TEST(a_read_sees_every_acknowledged_write)
 {
     struct server *caller = follower();

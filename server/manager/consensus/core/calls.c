@@ -295,6 +295,29 @@ static int route(struct core *core)
     return 0;
 }
 
+static void finish_applied(struct core *core, struct call *call)
+{
+    list_remove(&call->link);
+    if (call->write) {
+        call_collect(core, call, call->result);
+        call_finish(core, call, CALL_DONE);
+    } else {
+        reads_finish(core, call);
+    }
+}
+
+/* The leader responds to writes in log order. check_applying() finds any call that this misses. */
+void calls_applied(struct core *core, uint64_t index)
+{
+    list_each (link, &core->calls.applying) {
+        struct call *call = list_entry(link, struct call, link);
+
+        if (call->index > index)
+            return;
+        finish_applied(core, call);
+    }
+}
+
 static void check_applying(struct core *core)
 {
     uint64_t applied = raft_node_applied_index(core->turn.raft);
@@ -302,15 +325,8 @@ static void check_applying(struct core *core)
     list_each (link, &core->calls.applying) {
         struct call *call = list_entry(link, struct call, link);
 
-        if (call->index > applied)
-            continue;
-        list_remove(link);
-        if (call->write) {
-            call_collect(core, call, call->result);
-            call_finish(core, call, CALL_DONE);
-        } else {
-            reads_finish(core, call);
-        }
+        if (call->index <= applied)
+            finish_applied(core, call);
     }
 }
 

@@ -50,6 +50,9 @@ struct read_round {
 void calls_accept(struct core *core, struct list *arrived);
 /* Queue a call, or answer it immediately if it is a stale read or there are too many calls. */
 void calls_add(struct core *core, struct call *call);
+/* Call after each applied entry, so that a forwarded write collects its response before a later
+ * entry removes what it describes. */
+void calls_applied(struct core *core, uint64_t index);
 /* Move waiting calls on: into the log, to the leader, or to a ReadIndex round. Answer those that
  * are ready or have timed out. */
 int calls_turn(struct core *core);

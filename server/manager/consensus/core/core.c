@@ -140,6 +140,7 @@ static int apply_committed(struct core *core)
             return err_up(r);
         if (core_fatal_applied(core, index))
             return 0;
+        calls_applied(core, index);
         changes += core->uncommitted_changes - before;
         core->behind = ++count == APPLY_ENTRIES || changes >= APPLY_CHANGES || bytes >= APPLY_BYTES;
         if (core->behind)
