@@ -1,5 +1,6 @@
 /* Test task sets of EXTERNAL services: creating, scaling, making primary and deleting. */
 #include "proto/base/text.h"
+#include "server/api/ecs/api.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
 
@@ -283,6 +284,26 @@ TEST(a_deleted_one_is_forgotten_once_its_tasks_have_stopped)
     ck_assert(changed(CHANGE_SERVICE, service));
     ck_assert_uint_eq(find_set(FIRST).count, 0);
     note_drained(seq);
+}
+
+TEST(a_deletion_succeeds_if_the_set_ends_before_the_response)
+{
+    scope(message_free) ProtobufCMessage *result = NULL, *response = NULL;
+    const State__Settings settings = STATE__SETTINGS__INIT;
+    struct render render = {.settings = &settings};
+
+    create_fixtures();
+    create_set("web", FIRST, 0, NULL);
+    delete_set(FIRST, false);
+    result = message_copy(&w.result->base);
+    note_drained(find_set(FIRST).set.seq);
+    ck_assert_uint_eq(find_set(FIRST).count, 0);
+    render.txn = w.txn;
+    render.result = (Command__CommandResult *)result;
+    render.response = response = message_new(&ecs__delete_task_set_response__descriptor);
+    ck_assert_int_eq(render_delete_task_set(&render), 0);
+    ck_assert_str_eq(((Ecs__DeleteTaskSetResponse *)response)->task_set->id, FIRST);
+    ck_assert_str_eq(((Ecs__DeleteTaskSetResponse *)response)->task_set->status, "DRAINING");
 }
 
 TEST(the_service_itself_rolls_nothing_out)

@@ -50,19 +50,29 @@ static void add_request(Ecs__TaskSet *set, Ecs__CreateTaskSetRequest *request, b
         MOVE_LIST(set, tags, request, tags);
 }
 
-static Ecs__TaskSet *set_new(const struct render *render, const char *cluster_name,
-                             const State__Service *service, const State__Deployment *record)
+static Ecs__TaskSet *named_set_new(const struct render *render, const char *cluster_name,
+                                   const State__Service *service, const char *id,
+                                   const char *status)
 {
     const State__Settings *settings = render->settings;
     Ecs__TaskSet *set = mem_new(Ecs__TaskSet);
 
     ecs__task_set__init(set);
-    set->id = mem_string(record->id);
-    set->task_set_arn = arn_task_set(settings, cluster_name, service->name, record->id);
+    set->id = mem_string(id);
+    set->task_set_arn = arn_task_set(settings, cluster_name, service->name, id);
     set->service_arn = arn_service(settings, cluster_name, service->name);
     set->cluster_arn = arn_cluster(settings, cluster_name);
-    set->status = mem_string(status_of(service, record));
-    set->task_definition = arn_task_definition(settings, record->family, record->revision);
+    set->status = mem_string(status);
+    return set;
+}
+
+static Ecs__TaskSet *set_new(const struct render *render, const char *cluster_name,
+                             const State__Service *service, const State__Deployment *record)
+{
+    Ecs__TaskSet *set =
+        named_set_new(render, cluster_name, service, record->id, status_of(service, record));
+
+    set->task_definition = arn_task_definition(render->settings, record->family, record->revision);
     SET(set, launch_type, ECS__LAUNCH_TYPE__VALUE__EC2);
     SET_TIME(set, created_at, record->created_ms);
     SET_TIME(set, updated_at, record->updated_ms);
@@ -131,9 +141,10 @@ static int set_of_result(struct render *render, Ecs__TaskSet **out)
     r = table_deployments(render->txn, service->seq, add_set, &sets);
     if (r < 0)
         return err_up(r);
-    if (sets.n_task_sets == 0)
-        return render_gone(render);
-    *out = sets.task_sets[0];
+    /* A deleted set without tasks ends at once, which may be before a follower responds. */
+    *out = sets.n_task_sets > 0
+               ? sets.task_sets[0]
+               : named_set_new(render, cluster->name, service, sets.id, "DRAINING");
     free(sets.task_sets);
     return 0;
 }
