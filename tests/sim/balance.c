@@ -337,7 +337,7 @@ static void tick_due(struct event *event)
         pipe_close(steal(balance->pipe));
     if (balance->pipe || !balance->leader || sim_manager_read(balance->leader, &txn) < 0)
         return;
-    if (ensure_resources(balance, txn))
+    if (balance->world->plan.is_driven || ensure_resources(balance, txn))
         decide(balance, txn);
 }
 

@@ -3,8 +3,9 @@
  * that requests verdicts (server/manager/services/balancing/node_calls.c). The verdict code and the
  * tables are the real ones.
  *
- * They create their own target group, `web`, through the API. A healthy target always has requests
- * in flight; the last one ends a few seconds after the target starts draining.
+ * Unless a test drives the cluster, they create their own target group, `web`, through the API. A
+ * healthy target always has requests in flight; the last one ends a few seconds after the target
+ * starts draining.
  */
 #pragma once
 

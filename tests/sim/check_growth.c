@@ -15,7 +15,7 @@ struct growth {
     uint64_t durable[FACT_MANAGERS_MAX + 1]; /* Applied index, as read transactions showed it. */
     uint64_t led[FACT_MANAGERS_MAX + 1];     /* The newest term that each manager has led. */
     struct idmap tasks;                      /* struct version, by id. */
-    struct idmap orders;                     /* uint64_t, a version, by worker's number. */
+    struct idmap orders;                     /* uint64_t, a version, by worker's id or number. */
 };
 
 static void init(struct checker *checker)
@@ -87,7 +87,9 @@ static void on_task(struct growth *g, const struct fact *fact)
 
 static void on_order(struct growth *g, const struct fact *fact)
 {
-    uint64_t *version = idmap_find_or_add(&g->orders, id_of_number(fact->node));
+    const struct fact_id node = id_of_number(fact->node);
+    const struct fact_id *id = idmap_find(&check_picture(&g->checker)->nodes, node);
+    uint64_t *version = idmap_find_or_add(&g->orders, id ? *id : node);
 
     if (fact->order.version < *version)
         check_fail(&g->checker, "w%u obeys version %" PRIu64 " after %" PRIu64, fact->node,

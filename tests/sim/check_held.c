@@ -1,14 +1,17 @@
 /*
  * S25: a task that its volume holds finds everything that was written to that volume, on any
- * worker. Some worker always has that newest version, whatever becomes of a move.
+ * worker. Some worker always has that newest version, whatever becomes of a move, until RDS removes
+ * the volume with its DB instance.
  */
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "tests/sim/check_internal.h"
 
 struct volume {
     uint64_t newest; /* The highest version that a task has written. */
     uint64_t whole;  /* The number of workers that have it. */
+    bool is_removed;
 };
 
 struct held {
@@ -42,7 +45,7 @@ static void on_write(struct held *h, const struct fact *fact, struct volume *vol
                    "task " ID_FORMAT " finds version %" PRIu64 " of volume %s on w%u, and %" PRIu64
                    " was written",
                    ID_ARGS(fact->volume.id), found, fact->volume.name, fact->node, volume->newest);
-    *volume = (struct volume){fact->volume.version, 1};
+    *volume = (struct volume){.newest = fact->volume.version, .whole = 1};
 }
 
 static void on_replacement(struct held *h, const struct fact *fact, struct volume *volume,
@@ -50,7 +53,7 @@ static void on_replacement(struct held *h, const struct fact *fact, struct volum
 {
     volume->whole += fact->volume.version == volume->newest;
     volume->whole -= found == volume->newest;
-    if (volume->whole == 0)
+    if (volume->whole == 0 && !volume->is_removed)
         check_fail(&h->checker, "w%u gives up the last whole copy of volume %s, version %" PRIu64,
                    fact->node, fact->volume.name, found);
 }
@@ -64,6 +67,10 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 
     if (strcmp(fact->volume.name, FACT_LOOSE_VOLUME) == 0)
         return;
+    if (fact->kind == FACT_DISCARDED) {
+        volume->is_removed = text_starts_with(fact->volume.name, "rds-");
+        return;
+    }
     if (fact_id_same(fact->volume.id, (struct fact_id){0}))
         on_replacement(h, fact, volume, *version);
     else
@@ -74,7 +81,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 const struct checker_type check_held = {
     .name = "S25",
     .size = sizeof(struct held),
-    .kinds = FACT_BIT(FACT_DIRECTORY),
+    .kinds = FACT_BIT(FACT_DIRECTORY) | FACT_BIT(FACT_DISCARDED),
     .init = init,
     .on_fact = on_fact,
     .fini = fini,

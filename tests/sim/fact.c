@@ -152,7 +152,6 @@ static const struct {
                      {N(member, service_seq), N(member, number), I(member), N(member, state),
                       N(member, health), N(member, silent), N(member, desired_stopped),
                       N(member, desired), N(member, scheduled)}},
-    [FACT_EMPTIED] = {"EMPTIED", {{0}}},
 };
 
 const char *fact_name(enum fact_kind kind)

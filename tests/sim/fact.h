@@ -159,7 +159,6 @@ enum fact_kind {
      * order of numbers. */
     FACT_MEMBER,
 
-    FACT_EMPTIED, /* Nothing is left of what workload_deletions.h has created; node 0. */
     FACT_KINDS,
 };
 

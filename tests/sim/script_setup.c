@@ -111,7 +111,6 @@ static const struct {
     SETTING("lease-drift", lease_drift_ppm, PPM, false),
     SETTING("volumes", has_volumes, NUMBER, false),
     SETTING("stateful", has_stateful, NUMBER, false),
-    SETTING("deletions", has_deletions, NUMBER, false),
     SETTING("think", think_us, US, true),
     SETTING("task-start", task_start_us, US, true),
     SETTING("task-life", task_life_us, US, true),

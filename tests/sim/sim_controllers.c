@@ -9,7 +9,10 @@
 #include "server/manager/consensus/core/call_wait.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/services/alarms/alarms.h"
+#include "server/manager/services/databases/databases.h"
+#include "server/manager/services/definitions/unused_definitions.h"
 #include "server/manager/services/events/events.h"
+#include "server/manager/services/experiments/experiments.h"
 #include "server/manager/services/metrics/metric_reader.h"
 #include "server/manager/services/notifications/notifications.h"
 #include "server/manager/services/notifications/sender.h"
@@ -316,10 +319,10 @@ static bool post(struct sender *sender, struct sent sent, uint64_t receiver, uin
                  unsigned failures)
 {
     struct sim_controllers *all = sender->owner->all;
-    struct rng *rng = automation_rng(all->automation);
+    struct rng *rng = all->automation ? automation_rng(all->automation) : &all->manager->rng;
     struct transfer *transfer = mem_new(struct transfer);
-    bool is_accepted = failures >= FAILURES_MAX || automation_is_quiet(all->automation) ||
-                       !sim_chance(rng, FAILS_PPM);
+    bool is_accepted = failures >= FAILURES_MAX || !all->automation ||
+                       automation_is_quiet(all->automation) || !sim_chance(rng, FAILS_PPM);
 
     sent.end = is_accepted ? DELIVERY_DONE : DELIVERY_FAILED;
     sent.status = is_accepted ? 200 : 503;
@@ -418,7 +421,7 @@ int __wrap_metrics_read(struct metrics *metrics, const struct metric_reading *re
     const uint64_t period_ms = (uint64_t)reading->queries[0]->metric_stat->period * 1000;
 
     (void)metrics;
-    out->count = (reading->to_ms - reading->from_ms) / period_ms;
+    out->count = current->all->automation ? (reading->to_ms - reading->from_ms) / period_ms : 0;
     out->items = mem_new_array(struct metric_point, out->count);
     for (size_t i = 0; i < out->count; i++)
         out->items[i] = (struct metric_point){reading->from_ms + i * period_ms,
@@ -484,8 +487,13 @@ void sim_controllers_start(struct sim_manager *manager)
     list_init(&all->broadcasts);
     all->usages = usages_new();
     all->traffic = group_traffic_new(SCALE_AFTER_MS);
-    if (all->automation)
+    if (all->automation || manager->config.plan->is_driven)
         add_automation(all);
+    if (manager->config.plan->is_driven) {
+        sim_controllers_add(manager, NULL, unused_definitions_new());
+        sim_controllers_add(manager, NULL, databases_new());
+        sim_controllers_add(manager, NULL, experiments_new(100));
+    }
     workloads_add_controllers(manager->config.workloads, manager);
 }
 

@@ -29,7 +29,8 @@ void sim_controllers_start(struct sim_manager *manager);
 
 /* ---- for workloads */
 
-/* Takes ownership of `controller`. */
+/* Takes ownership of `controller`. `workload` may be NULL if it runs no programs and does not
+ * broadcast. */
 void sim_controllers_add(struct sim_manager *manager, struct workload *workload,
                          struct controller *controller);
 

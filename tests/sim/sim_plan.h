@@ -110,6 +110,7 @@ struct sim_plan {
     uint32_t targets_sick_ppm; /* Share of tasks that eventually fail their health checks. */
 
     bool has_controllers; /* Managers run controllers, which have work to do (automation.h). */
+    bool is_driven;       /* Managers run controllers, and a test calls any API (driver.h). */
 
     /* Workloads (workload.h). */
     bool has_map;         /* Workers follow the network map. */
@@ -121,7 +122,6 @@ struct sim_plan {
     bool has_leases;      /* There is an exclusive service. */
     bool has_volumes;     /* Workers report and move their shared volumes. */
     bool has_stateful;    /* A client runs services with volumes and members. */
-    bool has_deletions;   /* A client creates and deletes resources of many kinds. */
 
     /* Client behaviour. */
     uint64_t think_us; /* Between two calls of one client, on average. */

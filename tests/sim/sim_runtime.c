@@ -40,6 +40,7 @@ struct sim_task {
     bool is_unhealthy; /* It will fail its health checks. */
     bool stop_ordered; /* The agent received a response that orders it to stop. */
     bool has_health_check;
+    bool lacks_image; /* Its image is called "missing", so it fails to start. */
     bool is_exclusive;
     bool awaits_lease; /* It may not start yet. */
     bool holds_lease;
@@ -224,7 +225,7 @@ static void task_due(struct event *event)
         set_health(task, STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
     else if (task->report->state == STATE__TASK_STATE__TASK_RUNNING)
         exit_by_itself(task);
-    else if (sim_chance(&runtime->rng, runtime->config.plan->task_fails_ppm) ||
+    else if (sim_chance(&runtime->rng, runtime->config.plan->task_fails_ppm) || task->lacks_image ||
              (task->needs_data && !sim_volumes_has(runtime->config.volumes, task->volume)))
         fail_to_start(task);
     else
@@ -348,6 +349,7 @@ static void sim_start(struct runtime *base, const Worker__Assignment *assignment
     task->awaits_lease = assignment->lease_ms != 0;
     task->report = report_new(assignment->task_id, STATE__TASK_STATE__TASK_PENDING);
     task->has_health_check = definition->container_definitions[0]->health_check != NULL;
+    task->lacks_image = text_equals(definition->container_definitions[0]->image, "missing");
     task->member_name = mem_string(assignment->member_name);
     add_containers(task->report, definition);
     add_volume(task, assignment, definition);

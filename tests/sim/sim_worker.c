@@ -7,6 +7,8 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/efs/efs_volume.h"
+#include "proto/task/task_network.h"
 #include "server/worker/session/worker_core.h"
 #include "storage/env/env.h"
 #include "tests/sim/disk.h"
@@ -187,12 +189,26 @@ static void open_link(struct sim_worker *worker)
     worker->link = sim_link_new(&config);
 }
 
+/* A driven cluster's workers have all of these, and others at most the first. */
+static const struct {
+    char *name, *value;
+} capabilities[] = {
+    {"cais.volumes", NULL},
+    {"cais.runtime", "runc"},
+    {EFS_ANY_ATTRIBUTE, NULL},
+    {SECURITY_GROUPS_ATTRIBUTE, NULL},
+    {"ecs.capability.task-eni", NULL},
+    {"ecs.capability.secrets.asm.environment-variables", NULL},
+};
+
+enum { CAPABILITIES = sizeof capabilities / sizeof *capabilities };
+
 /* Returns -ENOSPC if the disk is full. */
 static int open_core(struct sim_worker *worker, uint64_t seed)
 {
     char addresses[PLAN_MANAGERS][ADDRESS_CHARS];
     const char *managers[PLAN_MANAGERS];
-    Ecs__Attribute volumes = ECS__ATTRIBUTE__INIT, *attributes[] = {&volumes};
+    Ecs__Attribute items[CAPABILITIES], *attributes[CAPABILITIES];
     char boot_id[16];
     int r;
     struct worker_core_config config = {
@@ -206,7 +222,8 @@ static int open_core(struct sim_worker *worker, uint64_t seed)
         .zone = worker->config.zone,
         .address = worker->name,
         .attributes = attributes,
-        .attribute_count = worker->config.plan->has_volumes,
+        .attribute_count =
+            worker->config.plan->is_driven ? CAPABILITIES : worker->config.plan->has_volumes,
         .cpu = CPU,
         .memory = MEMORY,
         .managers = managers,
@@ -214,7 +231,12 @@ static int open_core(struct sim_worker *worker, uint64_t seed)
         .seed = seed,
     };
 
-    volumes.name = "cais.volumes";
+    for (size_t i = 0; i < config.attribute_count; i++) {
+        ecs__attribute__init(&items[i]);
+        items[i].name = capabilities[i].name;
+        items[i].value = capabilities[i].value;
+        attributes[i] = &items[i];
+    }
     snprintf(boot_id, sizeof boot_id, "boot %u", worker->boots);
     for (size_t i = 0; i < config.manager_count; i++) {
         snprintf(addresses[i], sizeof addresses[i], "%s:%d",
@@ -360,6 +382,19 @@ void sim_worker_resume(struct sim_worker *worker)
     wake(worker);
 }
 
+void sim_worker_wall_jump(struct sim_worker *worker, int64_t ms)
+{
+    worker->clock.wall_us += ms * SIM_MS;
+}
+
+void sim_worker_erase_store(struct sim_worker *worker)
+{
+    char path[PATH_CHARS + 4];
+
+    snprintf(path, sizeof path, "%s/db", worker->base);
+    must_succeed(env_remove(path));
+}
+
 bool sim_worker_exit_task(struct sim_worker *worker, const char *task_id)
 {
     return sim_runtime_exit(worker->runtime, task_id);
@@ -464,8 +499,6 @@ struct sim_worker *sim_worker_new(const struct sim_worker_config *config)
 
 void sim_worker_free(struct sim_worker *worker)
 {
-    char path[PATH_CHARS + 4];
-
     if (!worker)
         return;
     sim_unset(worker->config.sim, &worker->restart);
@@ -473,8 +506,7 @@ void sim_worker_free(struct sim_worker *worker)
         die(worker, true);
     sim_runtime_free(worker->runtime);
     idmap_fini(&worker->volumes.directories);
-    snprintf(path, sizeof path, "%s/db", worker->base);
-    must_succeed(env_remove(path));
+    sim_worker_erase_store(worker);
     must(rmdir(worker->base) == 0);
     free(worker);
 }

@@ -45,6 +45,8 @@ void sim_worker_end_agent(struct sim_worker *worker); /* Kill the agent now, bet
 void sim_worker_power_off(struct sim_worker *worker);
 void sim_worker_pause(struct sim_worker *worker); /* Pause the agent. */
 void sim_worker_resume(struct sim_worker *worker);
+void sim_worker_wall_jump(struct sim_worker *worker, int64_t ms);
+void sim_worker_erase_store(struct sim_worker *worker); /* The agent must be down. */
 
 /* Kill the agent after its next durable write and before it acts on it, or after a second at
  * most. */

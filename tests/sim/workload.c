@@ -6,7 +6,6 @@
 #include "proto/codec/unpacking.h"
 #include "tests/sim/workload_backups.h"
 #include "tests/sim/workload_capacity.h"
-#include "tests/sim/workload_deletions.h"
 #include "tests/sim/workload_experiments.h"
 #include "tests/sim/workload_leases.h"
 #include "tests/sim/workload_map.h"
@@ -111,8 +110,6 @@ struct workloads *workloads_new(struct world *world)
         add(&all, world, workload_volumes_new(world));
     if (world->plan.has_stateful)
         add(&all, world, workload_stateful_new(world));
-    if (world->plan.has_deletions)
-        add(&all, world, workload_deletions_new(world));
     return all;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/must.h"
+#include "server/api/efs/tables.h"
 #include "server/api/render.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
@@ -86,6 +87,8 @@ static const char *run_step(struct workload *workload, struct sim_worker *worker
     struct sim_volumes *volumes = sim_worker_volumes(worker);
     struct sim_directory *directory = sim_volumes_entry(volumes, order->volume);
 
+    if (order->kind == VOLUME__JOB_KIND__JOB_BACKUP)
+        return "";
     if (workload_injects(workload, STEP_FAILS_PPM))
         return "the disk is full";
     if (order->is_source)
@@ -107,6 +110,8 @@ static void add_result(Volume__Report *report, const Volume__Order *order, const
     result->step = order->step;
     result->problem = mem_string(problem);
     result->port = PORT;
+    if (order->kind == VOLUME__JOB_KIND__JOB_BACKUP)
+        result->snapshot = mem_format("%08llx", (unsigned long long)order->job_id);
     ADD(report, results, result);
 }
 
@@ -167,6 +172,16 @@ static void report_done(struct call *call)
     free(call);
 }
 
+/* File systems have no contents here, so a deleted one counts as erased at once. */
+static void add_erasure(struct txn *txn, Volume__Report *report)
+{
+    scope(scan_fini) struct scan scan = scan_prefix(txn, &file_system_table, key_text(EFS_DELETED));
+    const Fs__FileSystem *deleted;
+
+    if (scan_next(&scan, &deleted))
+        report->erased_file_system = mem_string(deleted->id + strlen(EFS_DELETED));
+}
+
 /* Takes ownership of `report`. */
 static void submit_if_new(struct sim_manager *leader, struct txn *txn, const State__Worker *worker,
                           Volume__Report *report)
@@ -175,7 +190,8 @@ static void submit_if_new(struct sim_manager *leader, struct txn *txn, const Sta
     struct call *call;
 
     must_succeed(inventory_compare(txn, worker, report->inventory, 0, &edits));
-    if (edits.count == 0 && report->n_results == 0) {
+    add_erasure(txn, report);
+    if (edits.count == 0 && report->n_results == 0 && !*report->erased_file_system) {
         message_free(&report->base);
         return;
     }

@@ -91,7 +91,9 @@ const struct check_finding *world_found(const struct world *world)
 
 const char *world_zone(const struct world *world, size_t index)
 {
-    return zone_names[index % world->plan.zones];
+    static const char *const of_region[] = {"us-east-1a", "us-east-1b", "us-east-1c"};
+
+    return (world->plan.is_driven ? of_region : zone_names)[index % world->plan.zones];
 }
 
 static const char *manager_zone(const struct world *world, size_t index)
@@ -362,7 +364,7 @@ static void make_check(struct world *world)
         .consumed_ms = consumed_ms(plan),
         .controlled_ms = controlled_ms(plan),
         .hindered_ms = plan->worker_lost_ms * 2 + NET_DEAD_MS + leader_ms,
-        .kept_ms = LIMIT_TASK_KEPT_MS,
+        .kept_ms = plan->is_driven ? 1 : LIMIT_TASK_KEPT_MS, /* See driver_skip(). */
     };
 
     /* Retention is measured by the managers' clocks. */
@@ -431,7 +433,7 @@ static unsigned first_level(const struct sim_plan *plan)
 {
     const bool needs_level = plan->has_capacity || plan->has_backups;
 
-    if ((plan->has_leases || plan->has_volumes || plan->has_deletions) && plan->level < 3)
+    if ((plan->has_leases || plan->has_volumes) && plan->level < 3)
         return 3;
     if (plan->has_map && plan->level == 0)
         return 3;

@@ -73,9 +73,9 @@ static inline const char *operation_short_name(const struct operation *operation
 /* Find an operation by a name such as "ecs:RunTask". */
 static inline const struct operation *operation_called(const char *name)
 {
-    size_t len = strcspn(name, ":");
+    size_t len = strcspn(name, ":"), count = operation_count();
 
-    for (size_t i = 0; i < operation_count(); i++) {
+    for (size_t i = 0; i < count; i++) {
         const struct operation *operation = operation_at(i);
         const char *service = operation->api->service;
 
@@ -491,12 +491,8 @@ static inline void add_fixture(const struct fixture *fixture)
 }
 
 /* Open an empty cluster at this level, and create eve. */
-static inline void open_access_at(uint32_t level)
+static inline void init_variables(void)
 {
-    cluster_capability = "cais.efs.any";
-    open_cluster();
-    for (uint32_t next = 1; next <= level; next++)
-        world_raise_level(next);
     variables = json_object();
     set_document("allow", ALLOW_ALL);
     set_document(
@@ -504,6 +500,15 @@ static inline void open_access_at(uint32_t level)
         "{'Effect':'Allow','Action':['sts:AssumeRole','sts:TagSession'],'Principal':{'AWS':'"
         "000000000000',"
         "'Service':['ecs-tasks.amazonaws.com','fis.amazonaws.com','scheduler.amazonaws.com']}}");
+}
+
+static inline void open_access_at(uint32_t level)
+{
+    cluster_capability = "cais.efs.any";
+    open_cluster();
+    for (uint32_t next = 1; next <= level; next++)
+        world_raise_level(next);
+    init_variables();
     create_eve();
 }
 
