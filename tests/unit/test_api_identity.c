@@ -59,6 +59,39 @@ TEST(the_groups_of_a_user_are_listed_in_pages)
     run_step(&(struct step){"ListGroupsForUser", next, NULL, "Groups.0.GroupName", "b"});
 }
 
+/* Each key has 382 bytes, more than a marker holds, and only the last byte differs. */
+TEST(pages_of_tags_continue_after_long_keys)
+{
+    char stem[127 * 3 + 1] = "", marker[500] = "";
+    int status;
+
+    for (size_t i = 0; i < sizeof stem - 1; i++)
+        stem[i] = "\u6e2f"[i % 3];
+    run_step(&(struct step){"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL});
+    for (int i = 0; i < 4; i++) {
+        scope(text_free) char *body =
+            mem_format("{'UserName':'ann','Tags':[{'Key':'%s%d','Value':''}]}", stem, i);
+
+        run_step(&(struct step){"TagUser", body, NULL, NULL, NULL});
+    }
+    for (int i = 0; i < 4; i++) {
+        scope(text_free) char *key = mem_format("%s%d", stem, i);
+        scope(text_free) char *untag = mem_format("{'UserName':'ann','TagKeys':['%s']}", key);
+        scope(text_free) char *body =
+            mem_format("{'UserName':'ann','MaxItems':1,'Marker':'%s'}", marker);
+        json_t *page = iam("ListUserTags", body, &status);
+
+        ck_assert_int_eq(status, 200);
+        ck_assert_str_eq(json_string_value(at(page, "Tags.0.Key")), key);
+        ck_assert_int_eq(json_is_true(at(page, "IsTruncated")), i < 3);
+        if (i < 3)
+            snprintf(marker, sizeof marker, "%s", json_string_value(at(page, "Marker")));
+        json_decref(page);
+        if (i == 0) /* A marker outlives its tag. */
+            run_step(&(struct step){"UntagUser", untag, NULL, NULL, NULL});
+    }
+}
+
 TEST(pages_of_users_follow_each_other)
 {
     char marker[400] = "";

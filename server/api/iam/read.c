@@ -1,5 +1,6 @@
 /* Renders the reads of users, groups, roles and access keys. Apply builds the responses to
  * changes. */
+#include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -192,17 +193,40 @@ static int by_key(const void *one, const void *other)
     return strcmp((*(Secrets__Tag *const *)one)->key, (*(Secrets__Tag *const *)other)->key);
 }
 
+/* A key that is too long for a marker becomes its start, a NUL and its digest. If that tag is
+ * deleted between two pages, others with the same start may be repeated, but none is skipped. */
+static struct key tag_position(const char *key)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    struct key position = {0};
+
+    if (strlen(key) <= LIMIT_NAME_CHARS)
+        return key_text(key);
+    SHA256((const uint8_t *)key, strlen(key), digest);
+    key_add(&position, key, LIMIT_NAME_CHARS - 1 - sizeof digest);
+    key_add_byte(&position, 0);
+    key_add(&position, digest, sizeof digest);
+    return position;
+}
+
 int render_tags(struct render *render, Secrets__Tag **tags, size_t count)
 {
     struct page page;
     int r = iam_page_open(&page, render);
+    const char *after = page_after_text(&page);
 
     if (r != 0)
         return render_up(r);
     if (count > 0)
         qsort(tags, count, sizeof *tags, by_key);
+    for (size_t i = 0; i < count; i++) {
+        struct key position = tag_position(tags[i]->key);
+
+        if (position.len == page.after.len && memcmp(position.at, page.after.at, position.len) == 0)
+            after = tags[i]->key;
+    }
     for (size_t i = 0; i < count; i++)
-        if (page_accept_sorted(&page, tags[i]->key))
+        if (strcmp(tags[i]->key, after) > 0 && page_accept(&page, tag_position(tags[i]->key)))
             iam_add(render->response, "tags", message_copy(&tags[i]->base));
     iam_page_end(&page);
     return 0;
