@@ -5,10 +5,8 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/limits/api.h"
@@ -51,20 +49,6 @@ void check_unsupported(struct check *check, bool is_requested, const char *membe
     if (is_requested)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
                      "%s is not supported by Cais.", member);
-}
-
-void check_unsupported_fields(struct check *check, const ProtobufCMessage *message,
-                              const char *prefix, const char *const *fields, size_t count)
-{
-    for (size_t i = 0; i < count && !check->problem; i++) {
-        scope(buffer_fini) struct buffer name = {0};
-
-        if (!message_has_non_default(message, fields[i]))
-            continue;
-        buffer_append_text(&name, prefix);
-        json_name_append(message->descriptor, fields[i], &name);
-        check_unsupported(check, true, buffer_text(&name));
-    }
 }
 
 void check_range(struct check *check, const char *member, bool has, int64_t value, int64_t low,

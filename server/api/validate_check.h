@@ -43,11 +43,6 @@ void check_named(struct check *check, const char *name, const char *format, ...)
 /* Refuse a member by its JSON name if `is_requested`. */
 void check_unsupported(struct check *check, bool is_requested, const char *member);
 
-/* Refuse each of these fields that has a non-default value: a non-empty list or string, true, a
- * number, a message. `prefix` goes before the name: "containerDefinitions[].", or "". */
-void check_unsupported_fields(struct check *check, const ProtobufCMessage *message,
-                              const char *prefix, const char *const *fields, size_t count);
-
 void check_range(struct check *check, const char *member, bool has, int64_t value, int64_t low,
                  int64_t high);
 void check_length(struct check *check, const char *member, const char *text, size_t max);
