@@ -7,6 +7,7 @@
 #include "server/api/codedeploy/configurations.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/words.h"
+#include "server/api/kit/rules.h"
 #include "server/api/render.h"
 
 enum { WAIT_MINUTES_MAX = 2880 };
@@ -25,69 +26,39 @@ static void check_configuration(struct check *check, const char *name)
             name);
 }
 
-static void check_rollback(struct check *check,
-                           const Codedeploy__AutoRollbackConfiguration *configuration)
+#define STYLE(value)                                                                               \
+    .required = true, .choices = CHOICES(value), .code = INVALID(DEPLOYMENT_STYLE),                \
+    .error = "For ECS deployment, the deployment type must be BLUE_GREEN, and deployment option "  \
+             "must be WITH_TRAFFIC_CONTROL."
+#define WAIT                                                                                       \
+    .max = WAIT_MINUTES_MAX, .code = INVALID(BLUE_GREEN),                                          \
+    .error = "{name} must be between 0 and {max}."
+
+static const struct field_rule termination_rules[] = {
+    {"action", .choices = CHOICES("", "TERMINATE"), .code = INVALID(BLUE_GREEN),
+     .error = "terminateBlueInstancesOnDeploymentSuccess.action {value} is not supported by Cais: "
+              "old tasks are stopped."},
+    {"termination_wait_time_in_minutes", WAIT},
+    {0},
+};
+
+static void check_timeout(struct check *check, const void *message)
 {
-    static const char *const events[] = {ROLLBACK_AFTER_FAILURE, ROLLBACK_AFTER_STOP,
-                                         "DEPLOYMENT_STOP_ON_ALARM", NULL};
+    const Codedeploy__DeploymentReadyOption *ready = message;
 
-    for (size_t i = 0; configuration && i < configuration->n_events; i++)
-        if (!text_in_list(configuration->events[i], events))
-            check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                         "autoRollbackConfiguration has the invalid event '" QUOTED "'.",
-                         configuration->events[i]);
-}
-
-static void check_style(struct check *check, const Codedeploy__DeploymentStyle *style)
-{
-    if (style && (!text_equals(style->deployment_type, "BLUE_GREEN") ||
-                  !text_equals(style->deployment_option, "WITH_TRAFFIC_CONTROL")))
-        check_refuse(check, INVALID(DEPLOYMENT_STYLE),
-                     "For ECS deployment, the deployment type must be BLUE_GREEN, and deployment "
-                     "option must be WITH_TRAFFIC_CONTROL.");
-}
-
-static void check_wait(struct check *check, const char *member, bool has, int32_t minutes)
-{
-    if (has && (minutes < 0 || minutes > WAIT_MINUTES_MAX))
-        check_refuse(check, INVALID(BLUE_GREEN), "%s must be between 0 and %d.", member,
-                     WAIT_MINUTES_MAX);
-}
-
-static void check_blue_green(struct check *check,
-                             const Codedeploy__BlueGreenDeploymentConfiguration *configuration)
-{
-    static const char *const actions[] = {"CONTINUE_DEPLOYMENT", "STOP_DEPLOYMENT", NULL};
-    const Codedeploy__BlueInstanceTerminationOption *termination;
-    const Codedeploy__DeploymentReadyOption *ready;
-
-    if (!configuration)
-        return;
-    termination = configuration->terminate_blue_instances_on_deployment_success;
-    ready = configuration->deployment_ready_option;
-    if (termination && termination->action && *termination->action &&
-        strcmp(termination->action, "TERMINATE") != 0)
-        check_refuse(check, INVALID(BLUE_GREEN),
-                     "terminateBlueInstancesOnDeploymentSuccess.action " QUOTED
-                     " is not supported by Cais: old tasks are stopped.",
-                     termination->action);
-    if (termination)
-        check_wait(check, "terminationWaitTimeInMinutes",
-                   termination->has_termination_wait_time_in_minutes,
-                   termination->termination_wait_time_in_minutes);
-    if (ready && ready->action_on_timeout && *ready->action_on_timeout &&
-        !text_in_list(ready->action_on_timeout, actions))
-        check_refuse(check, INVALID(BLUE_GREEN),
-                     "actionOnTimeout has the invalid value '" QUOTED "'.",
-                     ready->action_on_timeout);
-    if (ready)
-        check_wait(check, "waitTimeInMinutes", ready->has_wait_time_in_minutes,
-                   ready->wait_time_in_minutes);
-    if (ready && text_equals(ready->action_on_timeout, "STOP_DEPLOYMENT") &&
+    if (text_equals(ready->action_on_timeout, "STOP_DEPLOYMENT") &&
         ready->wait_time_in_minutes == 0)
         check_refuse(check, INVALID(BLUE_GREEN),
                      "waitTimeInMinutes must be at least 1 with STOP_DEPLOYMENT.");
 }
+
+static const struct field_rule ready_rules[] = {
+    {"action_on_timeout", .choices = CHOICES("", "CONTINUE_DEPLOYMENT", "STOP_DEPLOYMENT"),
+     .code = INVALID(BLUE_GREEN), .error = "{name} has the invalid value '{value}'."},
+    {"wait_time_in_minutes", WAIT},
+    {.check = check_timeout},
+    {0},
+};
 
 static void check_route(struct check *check, const char *member,
                         const Codedeploy__TrafficRoute *route)
@@ -110,22 +81,12 @@ static void check_pair(struct check *check, const Codedeploy__TargetGroupPairInf
         check_route(check, "testTrafficRoute", pair->test_traffic_route);
 }
 
-static void check_balancers(struct check *check,
-                            const Codedeploy__CreateDeploymentGroupRequest *spec)
+static void check_balancers(struct check *check, const void *message)
 {
+    const Codedeploy__CreateDeploymentGroupRequest *spec = message;
     const struct code_configuration *steps = code_configuration(spec->deployment_config_name);
-    const Codedeploy__TargetGroupPairInfo *pair;
+    const Codedeploy__TargetGroupPairInfo *pair = deployment_group_pair(spec);
 
-    if (!spec->load_balancer_info || spec->load_balancer_info->n_target_group_pair_info_list == 0) {
-        check_refuse(check, INVALID(LOAD_BALANCER_INFO),
-                     "For ECS deployment group, loadBalancerInfo must be specified, with a "
-                     "targetGroupPairInfoList.");
-        return;
-    }
-    if (spec->load_balancer_info->n_target_group_pair_info_list > 1)
-        check_refuse(check, INVALID(LOAD_BALANCER_INFO),
-                     "targetGroupPairInfoList must have only one pair.");
-    pair = deployment_group_pair(spec);
     check_pair(check, pair);
     if (!check->problem && steps && steps->routing != CODE_ALL_AT_ONCE &&
         balancing_arn_parse(traffic_route_listener(pair->prod_traffic_route)).is_network)
@@ -134,32 +95,46 @@ static void check_balancers(struct check *check,
                      "instead when you create/update Deployment group.");
 }
 
-static void check_services(struct check *check,
-                           const Codedeploy__CreateDeploymentGroupRequest *spec)
-{
-    if (spec->n_ecs_services != 1 || !spec->ecs_services[0]->service_name ||
-        !*spec->ecs_services[0]->service_name || !spec->ecs_services[0]->cluster_name ||
-        !*spec->ecs_services[0]->cluster_name)
-        check_refuse(check, INVALID(ECS_SERVICE),
-                     "ecsServices must name exactly one service and its cluster.");
-}
+#define ONE_SERVICE                                                                                \
+    .required = true, .code = INVALID(ECS_SERVICE),                                                \
+    .error = "ecsServices must name exactly one service and its cluster."
+
+static const struct field_rule rollback_rules[] = {
+    {"events", .code = COMMAND__ERROR_CODE__ERROR_VALIDATION,
+     .choices = CHOICES(ROLLBACK_AFTER_FAILURE, ROLLBACK_AFTER_STOP, "DEPLOYMENT_STOP_ON_ALARM"),
+     .error = "autoRollbackConfiguration has the invalid event '{value}'."},
+    {0},
+};
+
+#define NEEDS_PAIR                                                                                 \
+    .code = INVALID(LOAD_BALANCER_INFO),                                                           \
+    .missing = "For ECS deployment group, loadBalancerInfo must be specified, with a "             \
+               "targetGroupPairInfoList."
+
+static const struct field_rule group_rules[] = {
+    {"deployment_config_name", .text = check_configuration},
+    {"auto_rollback_configuration", .rules = rollback_rules},
+    {"outdated_instances_strategy", .choices = CHOICES("", "UPDATE", "IGNORE"),
+     .code = COMMAND__ERROR_CODE__ERROR_VALIDATION,
+     .error = "{name} has the invalid value '{value}'."},
+    {"deployment_style", .rules = RULES({"deployment_type", STYLE("BLUE_GREEN")},
+                                        {"deployment_option", STYLE("WITH_TRAFFIC_CONTROL")})},
+    {"blue_green_deployment_configuration",
+     .rules = RULES({"terminate_blue_instances_on_deployment_success", .rules = termination_rules},
+                    {"deployment_ready_option", .rules = ready_rules})},
+    {"ecs_services", ONE_SERVICE, .max = 1,
+     .rules = RULES({"service_name", ONE_SERVICE}, {"cluster_name", ONE_SERVICE})},
+    {"load_balancer_info", NEEDS_PAIR,
+     .rules = RULES({"target_group_pair_info_list", NEEDS_PAIR, .max = 1,
+                     .error = "{name} must have only one pair."})},
+    {.check = check_balancers},
+    {0},
+};
 
 void deployment_group_check(struct check *check,
                             const Codedeploy__CreateDeploymentGroupRequest *spec)
 {
-    static const char *const strategies[] = {"UPDATE", "IGNORE", NULL};
-
-    check_configuration(check, spec->deployment_config_name);
-    check_rollback(check, spec->auto_rollback_configuration);
-    if (spec->outdated_instances_strategy && *spec->outdated_instances_strategy &&
-        !text_in_list(spec->outdated_instances_strategy, strategies))
-        check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,
-                     "outdatedInstancesStrategy has the invalid value '" QUOTED "'.",
-                     spec->outdated_instances_strategy);
-    check_style(check, spec->deployment_style);
-    check_blue_green(check, spec->blue_green_deployment_configuration);
-    check_services(check, spec);
-    check_balancers(check, spec);
+    check_rules(check, NULL, group_rules, &spec->base);
 }
 
 /* ---- defaults */

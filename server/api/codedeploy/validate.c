@@ -15,9 +15,6 @@
 
 #define INVALID(NAME) COMMAND__ERROR_CODE__ERROR_INVALID_##NAME
 
-#define check_valid(check, ...)                                                                    \
-    check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)
-
 /* ---- members shared by several requests */
 
 #define NAME_RULE "1 to 100 letters, digits and ._+=,@-"
@@ -59,12 +56,7 @@ static void check_arn(struct check *check, const char *arn)
 
 /* ---- applications and deployment groups */
 
-static void check_platform(struct check *check, const char *platform)
-{
-    if (!text_equals(platform, "ECS"))
-        check_valid(check, "computePlatform " QUOTED " is not supported by Cais: it must be ECS.",
-                    platform ? platform : "Server");
-}
+#define BAD_PLATFORM(name) "computePlatform " name " is not supported by Cais: it must be ECS."
 
 /* After an update, it is apply that validates the resulting group. */
 static void check_new_group(struct check *check, const void *request)
@@ -79,7 +71,7 @@ static void check_digest(struct check *check, const Codedeploy__AppSpecContent *
     uint8_t digest[SHA256_DIGEST_LENGTH];
     char hex[2 * SHA256_DIGEST_LENGTH + 1];
 
-    if (check->problem || !text->sha256 || !*text->sha256)
+    if (!text->sha256 || !*text->sha256)
         return;
     SHA256((const uint8_t *)text->content, strlen(text->content), digest);
     for (size_t i = 0; i < sizeof digest; i++)
@@ -108,27 +100,26 @@ static void check_app_spec(struct check *check, const char *text)
     command__app_spec__free_unpacked(spec, NULL);
 }
 
-static void check_revision(struct check *check, const void *message)
+static void check_content(struct check *check, const void *message)
 {
-    const Codedeploy__CreateDeploymentRequest *request = message;
-    const Codedeploy__RevisionLocation *revision = request->revision;
-    const Codedeploy__AppSpecContent *text = revision ? revision->app_spec_content : NULL;
+    const Codedeploy__AppSpecContent *text = message;
 
-    if (revision && revision->revision_type && *revision->revision_type &&
-        strcmp(revision->revision_type, "AppSpecContent") != 0)
-        check_refuse(check, INVALID(REVISION),
-                     "revisionType " QUOTED " is not supported by Cais: it must be AppSpecContent.",
-                     revision->revision_type);
-    if (!text || !text->content || !*text->content) {
-        check_refuse(check, INVALID(REVISION), "revision.appSpecContent.content is missing.");
-        return;
-    }
-    if (strlen(text->content) > LIMIT_APP_SPEC_BYTES)
-        check_refuse(check, INVALID(REVISION), "The AppSpec must have at most %u bytes.",
-                     LIMIT_APP_SPEC_BYTES);
     check_digest(check, text);
     check_app_spec(check, text->content);
 }
+
+#define NEEDS_CONTENT                                                                              \
+    .missing = "revision.appSpecContent.content is missing.", .code = INVALID(REVISION)
+
+static const struct field_rule revision_rules[] = {
+    {"revision_type", .choices = CHOICES("", "AppSpecContent"), .code = INVALID(REVISION),
+     .error = "revisionType {value} is not supported by Cais: it must be AppSpecContent."},
+    {"app_spec_content", NEEDS_CONTENT,
+     .rules = RULES({"content", NEEDS_CONTENT, .max = LIMIT_APP_SPEC_BYTES,
+                     .error = "The AppSpec must have at most {max} bytes."},
+                    {.check = check_content})},
+    {0},
+};
 
 /* ---- reads */
 
@@ -152,7 +143,8 @@ static void check_deployments_filter(struct check *check, const void *message)
 const struct field_rule code_deploy_rules[] = {
     {"application_name", .except = "ListDeployments", .text = check_application},
     {"new_application_name", .text = check_application},
-    {"compute_platform", .text = check_platform},
+    {"compute_platform", .present = true, .missing = BAD_PLATFORM("Server"),
+     .choices = CHOICES("ECS"), .error = BAD_PLATFORM("{value}")},
     {"deployment_group_name", .except = "ListDeployments", .text = check_group_name},
     {"current_deployment_group_name", .text = check_group_name},
     {"new_deployment_group_name", .optional = true, .text = check_group_name},
@@ -161,7 +153,8 @@ const struct field_rule code_deploy_rules[] = {
     {"tags", .tags = true},
 
     {"description", .max = LIMIT_CODE_DESCRIPTION_CHARS},
-    {.only = "CreateDeployment", .check = check_revision},
+    {"revision", .only = "CreateDeployment", .present = true, NEEDS_CONTENT,
+     .rules = revision_rules},
     {"deployment_id", .text = check_deployment_id},
     {"deployment_wait_type", .choices = CHOICES("READY_WAIT", "TERMINATION_WAIT"),
      .error = "deploymentWaitType has the invalid value '{value}'."},

@@ -69,11 +69,6 @@ static void check_sql_name(struct check *check, const char *text)
         check_parameter(check, "The name '" QUOTED "' is reserved by the engine.", text);
 }
 
-static void check_network_id(struct check *check, const char *text)
-{
-    check_length(check, "The id of a subnet or security group", text, LIMIT_NAME_CHARS);
-}
-
 static void check_arn(struct check *check, const char *text)
 {
     if (!db_kind_of_arn(text))
@@ -105,11 +100,9 @@ static void check_class(struct check *check, const char *text)
                         text);
 }
 
-static void check_password(struct check *check, const char *text)
+static bool is_password(const char *text)
 {
-    if (text && (!is_printable(text) || strpbrk(text, "/\"@")))
-        check_parameter(check, "MasterUserPassword must have only printable ASCII characters other "
-                               "than '/', '\"' and '@'.");
+    return is_printable(text) && !strpbrk(text, "/\"@");
 }
 
 static void check_window(struct check *check, const char *text)
@@ -218,7 +211,8 @@ static const struct field_rule filter_rules[] = {
     {0},
 };
 
-#define NAME .required = true, .max = LIMIT_NAME_CHARS
+#define NETWORK_IDS .name = "The id of a subnet or security group", .max_each = LIMIT_NAME_CHARS
+#define NAME        .required = true, .max = LIMIT_NAME_CHARS
 
 const struct field_rule rds_rules[] = {
     {"engine", .text = check_engine},
@@ -232,11 +226,14 @@ const struct field_rule rds_rules[] = {
     {"db_name", .max = LIMIT_DB_IDENTIFIER_CHARS, .text = check_sql_name},
     {"db_name", .only = RESTORE, .unsupported = true},
     {"master_username", .required = true, .max = LIMIT_DB_IDENTIFIER_CHARS, .text = check_sql_name},
-    {"master_user_password", .min = 8, .max = 128, .text = check_password},
+    {"master_user_password", .min = 8, .max = 128},
+    {"master_user_password", .valid = is_password,
+     .error = "{name} must have only printable ASCII characters other than '/', '\"' and '@'."},
     {"port", .min = 1150, .max = 65535},
     {"db_port_number", .min = 1150, .max = 65535},
     {"availability_zone", .max = LIMIT_NAME_CHARS},
-    {"vpc_security_group_ids", .max = LIMIT_DB_SECURITY_GROUPS, .text = check_network_id},
+    {"vpc_security_group_ids", .max = LIMIT_DB_SECURITY_GROUPS},
+    {"vpc_security_group_ids", NETWORK_IDS},
     {"backup_retention_period", .max = LIMIT_DB_RETENTION_DAYS},
     {"preferred_backup_window", .text = check_window},
     {"enable_cloudwatch_logs_exports", LOG_TYPES},
@@ -262,7 +259,8 @@ const struct field_rule rds_rules[] = {
     {"db_subnet_group_name", .only = "CreateDBSubnetGroup ModifyDBSubnetGroup DeleteDBSubnetGroup",
      NAME, .text = check_group_name},
     {"db_subnet_group_description", .max = LIMIT_NAME_CHARS},
-    {"subnet_ids", .required = true, .max = LIMIT_DB_SUBNETS, .text = check_network_id},
+    {"subnet_ids", .required = true, .max = LIMIT_DB_SUBNETS},
+    {"subnet_ids", NETWORK_IDS},
     {"db_parameter_group_name",
      .only = "CreateDBParameterGroup ModifyDBParameterGroup ResetDBParameterGroup "
              "DeleteDBParameterGroup",

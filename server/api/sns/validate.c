@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/sns.h"
 #include "proto/sns.pb-c.h"
@@ -57,20 +58,9 @@ static void check_set_topic_attribute(struct check *check, const void *message)
 
 /* ---- subscriptions */
 
-static void check_protocol(struct check *check, const char *protocol)
+static bool is_not_aws_only(const char *protocol)
 {
-    static const char *const unsupported[] = {"lambda", "sms", "application", "firehose"};
-
-    for (size_t i = 0; protocol && i < sizeof unsupported / sizeof *unsupported; i++)
-        if (strcmp(protocol, unsupported[i]) == 0)
-            check_invalid(check,
-                          "Protocol Reason: Cais does not deliver to %s. It supports sqs, http, "
-                          "https, email and email-json.",
-                          protocol);
-    if (!protocol || (!protocol_is_http(protocol) && !protocol_is_email(protocol) &&
-                      !protocol_is_queue(protocol)))
-        check_invalid(check, "Amazon SNS does not support this protocol string: " QUOTED,
-                      protocol ? protocol : "");
+    return !text_in_list(protocol, CHOICES("lambda", "sms", "application", "firehose"));
 }
 
 static void check_subscription(struct check *check, const void *message)
@@ -96,16 +86,22 @@ static void check_subscription_arn(struct check *check, const char *arn)
 /* ---- messages */
 
 /* The subject becomes an email header. */
-static void check_subject(struct check *check, const char *subject)
+static bool is_one_line(const char *text)
 {
-    if (!subject || !*subject)
-        return;
-    if (strlen(subject) > SUBJECT_CHARS)
-        check_invalid(check, "Subject");
-    for (const char *at = subject; *at; at++)
-        if (*at < ' ' || *at > '~')
-            check_invalid(check, "Subject: it must be one line of ASCII");
+    while (*text >= ' ' && *text <= '~')
+        text++;
+    return !*text;
 }
+
+static const struct field_rule content_rules[] = {
+    {"message", .missing = "Invalid parameter: Empty message"},
+    {"subject", .max = SUBJECT_CHARS, .error = "Invalid parameter: Subject"},
+    {"subject", .valid = is_one_line,
+     .error = "Invalid parameter: Subject: it must be one line of ASCII"},
+    {"message_structure", .choices = CHOICES("", "json"),
+     .error = "Invalid parameter: Message Structure - it must be json, or omitted"},
+    {0},
+};
 
 static void check_structure(struct check *check, const char *structure, const char *message)
 {
@@ -113,8 +109,6 @@ static void check_structure(struct check *check, const char *structure, const ch
 
     if (!structure || !*structure)
         return;
-    if (strcmp(structure, "json") != 0)
-        check_invalid(check, "Message Structure - it must be json, or omitted");
     texts = json_loads(message ? message : "", JSON_REJECT_DUPLICATES, NULL);
     if (!json_is_string(json_object_get(texts, "default")))
         check_invalid(check, "Message Structure - No default entry in JSON message body");
@@ -165,7 +159,7 @@ static size_t check_attribute(struct check *check, const Sns__MessageAttribute *
 }
 
 struct content {
-    const char *message, *subject, *structure;
+    const char *message, *structure;
     Sns__MessageAttribute *const *attributes;
     size_t attribute_count;
 };
@@ -175,9 +169,6 @@ static size_t check_content(struct check *check, const struct content *content)
 {
     size_t bytes = content->message ? strlen(content->message) : 0;
 
-    if (bytes == 0)
-        check_invalid(check, "Empty message");
-    check_subject(check, content->subject);
     check_structure(check, content->structure, content->message);
     for (size_t i = 0; i < content->attribute_count; i++)
         bytes += check_attribute(check, content->attributes[i]);
@@ -189,12 +180,13 @@ static size_t check_content(struct check *check, const struct content *content)
 static void check_publish(struct check *check, const void *message)
 {
     const Sns__PublishRequest *request = message;
-    const struct content content = {request->message, request->subject, request->message_structure,
+    const struct content content = {request->message, request->message_structure,
                                     request->message_attributes, request->n_message_attributes};
 
     if (request->topic_arn && request->target_arn)
         check_invalid(check, "Only one of TopicArn and TargetArn can be given");
     check_topic_arn(check, request->topic_arn ? request->topic_arn : request->target_arn);
+    check_rules(check, NULL, content_rules, message);
     check_content(check, &content);
 }
 
@@ -218,17 +210,13 @@ static void check_publish_batch(struct check *check, const void *message)
     const Sns__PublishBatchRequest *request = message;
     size_t count = request->n_publish_batch_request_entries, bytes = 0;
 
-    if (count == 0)
-        check_named(check, "EmptyBatchRequest", "The batch request doesn't contain any entries.");
-    if (count > LIMIT_PUBLISH_BATCH)
-        check_named(check, "TooManyEntriesInBatchRequest",
-                    "The batch request contains more entries than permissible: 10.");
     for (size_t i = 0; i < count && !check->problem; i++) {
         const Sns__PublishBatchRequestEntry *entry = request->publish_batch_request_entries[i];
-        const struct content content = {entry->message, entry->subject, entry->message_structure,
+        const struct content content = {entry->message, entry->message_structure,
                                         entry->message_attributes, entry->n_message_attributes};
 
         check_batch_id(check, request, i);
+        check_rules(check, NULL, content_rules, &entry->base);
         bytes += check_content(check, &content);
     }
     if (bytes > LIMIT_TOPIC_MESSAGE_BYTES)
@@ -243,11 +231,21 @@ const struct field_rule topic_rules[] = {
     {"name", .text = check_topic_name},
     {"attributes", .only = "CreateTopic", .check = check_topic_entry},
     {.only = "SetTopicAttributes", .check = check_set_topic_attribute},
-    {"protocol", .text = check_protocol},
+    {"protocol", .valid = is_not_aws_only,
+     .error = "Invalid parameter: Protocol Reason: Cais does not deliver to {value}. It supports "
+              "sqs, http, https, email and email-json."},
+    {"protocol", .required = true,
+     .choices = CHOICES("sqs", "http", "https", "email", "email-json"),
+     .error = "Invalid parameter: Amazon SNS does not support this protocol string: {value}"},
     {.only = "Subscribe", .check = check_subscription},
     {"token", .only = "ConfirmSubscription", .required = true, .error = "Invalid parameter: Token"},
     {"attribute_name", .required = true, .error = "Invalid parameter: AttributeName"},
     {.only = "Publish", .check = check_publish},
+    {"publish_batch_request_entries", .error_name = "EmptyBatchRequest",
+     .missing = "The batch request doesn't contain any entries."},
+    {"publish_batch_request_entries", .max = LIMIT_PUBLISH_BATCH,
+     .error_name = "TooManyEntriesInBatchRequest",
+     .error = "The batch request contains more entries than permissible: {max}."},
     {.only = "PublishBatch", .check = check_publish_batch},
     {"tags", .tags = true},
     {"tag_keys", .max = LIMIT_TAGS},

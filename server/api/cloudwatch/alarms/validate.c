@@ -46,31 +46,23 @@ static void check_new_name(struct check *check, const char *name)
             check_valid(check, "AlarmName can't contain ASCII control characters.");
 }
 
-/* Refuse actions that Cais cannot perform, such as invoking a function or rebooting a machine. */
-static void check_actions(struct check *check, const char *member, bool may_scale, size_t count,
-                          char *const *arns)
+static bool is_topic_or_policy(const char *arn)
 {
-    if (count > ACTIONS_MAX)
-        check_valid(check, "%s must have at most %d members.", member, ACTIONS_MAX);
-    for (size_t i = 0; i < count && !check->problem; i++)
-        if (!alarm_action_is_topic(arns[i]) && !(may_scale && alarm_action_is_policy(arns[i])))
-            check_valid(
-                check,
-                "The action " QUOTED
-                " in %s is not supported by Cais: an action must be the ARN of an SNS topic%s.",
-                arns[i], member, may_scale ? ", or of a scaling policy of an ECS service" : "");
+    return alarm_action_is_topic(arn) || alarm_action_is_policy(arn);
 }
 
-#define CHECK_ACTIONS(check, request, may_scale)                                                   \
-    do {                                                                                           \
-        check_actions((check), "AlarmActions", (may_scale), (request)->n_alarm_actions,            \
-                      (request)->alarm_actions);                                                   \
-        check_actions((check), "OKActions", (may_scale), (request)->n_ok_actions,                  \
-                      (request)->ok_actions);                                                      \
-        check_actions((check), "InsufficientDataActions", (may_scale),                             \
-                      (request)->n_insufficient_data_actions,                                      \
-                      (request)->insufficient_data_actions);                                       \
-    } while (0)
+/* Refuse actions that Cais cannot perform, such as invoking a function or rebooting a machine. */
+#define BAD_ACTION                                                                                 \
+    "The action {value} in {name} is not supported by Cais: an action must be the ARN of an SNS "  \
+    "topic"
+#define ACTIONS(field)                                                                             \
+    {field, .max = ACTIONS_MAX, .error = "{name} must have at most {max} members."},               \
+        {field, .only = "PutCompositeAlarm", .valid = alarm_action_is_topic,                       \
+         .error = BAD_ACTION "."},                                                                 \
+    {                                                                                              \
+        field, .valid = is_topic_or_policy,                                                        \
+               .error = BAD_ACTION ", or of a scaling policy of an ECS service."                   \
+    }
 
 /* ---- PutMetricAlarm */
 
@@ -147,13 +139,12 @@ static void check_expression_alarm(struct check *check,
 }
 
 /* Check the evaluation settings, including the total time range that they cover. */
-static void check_evaluation(struct check *check, const Cloudwatch__PutMetricAlarmRequest *request)
+static void check_evaluation(struct check *check, const void *message)
 {
+    const Cloudwatch__PutMetricAlarmRequest *request = message;
     struct alarm_plan plan;
     uint64_t total_s;
 
-    if (!request->has_evaluation_periods || request->evaluation_periods < 1)
-        check_valid(check, "EvaluationPeriods is required and must be at least 1.");
     if (request->has_datapoints_to_alarm &&
         (request->datapoints_to_alarm < 1 ||
          request->datapoints_to_alarm > request->evaluation_periods))
@@ -183,24 +174,20 @@ static void check_metric_alarm(struct check *check, const void *message)
 {
     const Cloudwatch__PutMetricAlarmRequest *request = message;
 
-    CHECK_ACTIONS(check, request, true);
     if (request->n_metrics > 0)
         check_expression_alarm(check, request);
     else
         check_single(check, request);
-    check_evaluation(check, request);
 }
 
 /* ---- PutCompositeAlarm */
 
-static void check_composite_alarm(struct check *check, const void *message)
+static void check_alarm_rule(struct check *check, const char *text)
 {
-    const Cloudwatch__PutCompositeAlarmRequest *request = message;
     struct alarm_rule *rule = NULL;
     const char *error = "it is missing";
 
-    CHECK_ACTIONS(check, request, false);
-    if (!request->alarm_rule || alarm_rule_parse(request->alarm_rule, &rule, &error) != 0)
+    if (!text || alarm_rule_parse(text, &rule, &error) != 0)
         check_valid(check, "AlarmRule is not valid: %s.", error);
     alarm_rule_free(rule);
 }
@@ -242,8 +229,14 @@ const struct field_rule alarm_rules[] = {
     {"alarm_name", .only = "PutMetricAlarm PutCompositeAlarm", .text = check_new_name},
     {"alarm_description", .max = DESCRIPTION_CHARS,
      .error = "AlarmDescription must have at most {max} bytes."},
+    ACTIONS("alarm_actions"),
+    ACTIONS("ok_actions"),
+    ACTIONS("insufficient_data_actions"),
     {.only = "PutMetricAlarm", .check = check_metric_alarm},
-    {.only = "PutCompositeAlarm", .check = check_composite_alarm},
+    {"evaluation_periods", .present = true, .min = 1, .max = INT32_MAX,
+     .error = "EvaluationPeriods is required and must be at least 1."},
+    {.only = "PutMetricAlarm", .check = check_evaluation},
+    {"alarm_rule", .text = check_alarm_rule},
     {"alarm_names", .except = "DescribeAlarms", .required = true,
      .error = "AlarmNames is required."},
     {"alarm_names", .max = NAMES_MAX, .error = "AlarmNames must have at most {max} members.",

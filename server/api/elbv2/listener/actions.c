@@ -131,7 +131,7 @@ static bool is_port(const char *text)
 
     for (size_t i = 0; i < len && port <= BALANCING_PORT_MAX; i++)
         port = port * 10 + (unsigned)(text[i] - '0');
-    return len > 0 && text[len] == '\0' && port >= 1 && port <= BALANCING_PORT_MAX;
+    return text_equals(text, "#{port}") || (!text[len] && port >= 1 && port <= BALANCING_PORT_MAX);
 }
 
 static bool differs_from(const char *text, const char *same)
@@ -143,9 +143,6 @@ static void check_redirect_url(struct check *check, const void *message)
 {
     const Elbv2__RedirectActionConfig *config = message;
 
-    if (config->port && !text_equals(config->port, "#{port}") && !is_port(config->port))
-        check_invalid(check, "RedirectConfig: Port must be #{port}, or a number from 1 to %d.",
-                      BALANCING_PORT_MAX);
     check_part(check, "Host", config->host);
     check_part(check, "Path", config->path);
     check_part(check, "Query", config->query);
@@ -161,6 +158,8 @@ static const struct field_rule redirect_rules[] = {
     {"status_code", .name = "RedirectConfig.StatusCode", PRESENT},
     {"status_code", ONE_OF("HTTP_301", "HTTP_302")},
     {"protocol", ONE_OF("HTTP", "HTTPS", "#{protocol}")},
+    {"port", .valid = is_port,
+     .error = "RedirectConfig: Port must be #{port}, or a number from 1 to 65535."},
     {.check = check_redirect_url},
     {0},
 };
