@@ -498,6 +498,23 @@ TEST(what_cannot_be_honoured_is_refused_by_name, .rows = ROWS(refused))
     assert_refused(refused[_i].operation, refused[_i].request, "Exception", refused[_i].error);
 }
 
+static const char *const bad_metrics[][2] = {
+    {"\"Metrics\":[{\"Expression\":\"1\"}]", "Metrics.member.1.Id is required"},
+    {"\"Metrics\":[{\"Id\":\"a\"}]", "Exactly one of Metrics.member.1.MetricStat and"},
+};
+
+TEST(a_bad_metric_is_a_validation_error, .rows = ROWS(bad_metrics))
+{
+    char *body =
+        mem_format("{\"PolicyName\":\"one\"," WEB ",\"PolicyType\":\"TargetTrackingScaling\","
+                   "\"TargetTrackingScalingPolicyConfiguration\":{\"TargetValue\":1,"
+                   "\"CustomizedMetricSpecification\":{%s}}}",
+                   bad_metrics[_i][0]);
+
+    assert_refused("PutScalingPolicy", body, "ValidationException", bad_metrics[_i][1]);
+    free(body);
+}
+
 TEST(a_daemon_has_nothing_to_scale)
 {
     do_ok("CreateService", "{\"serviceName\":\"all\",\"taskDefinition\":\"web\","

@@ -35,6 +35,9 @@ static const struct operation operations[] = {
 };
 
 static const struct error_row errors[] = {
+    /* These two come from CloudWatch's checks of metrics. */
+    {"PutScalingPolicy", COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST, "ValidationException"},
+    {"PutScalingPolicy", COMMAND__ERROR_CODE__ERROR_CONFLICT, "ValidationException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "InternalServiceException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "ValidationException"},
 };
