@@ -133,9 +133,17 @@ static void end(struct txn *txn)
     free(txn);
 }
 
+MDB_txn *txn_detach(struct txn *txn)
+{
+    for (size_t db = 0; db < txn->env->db_count; db++)
+        if (txn->positions[db])
+            mdb_cursor_close(steal(txn->positions[db]));
+    return steal(txn->mdb);
+}
+
 int txn_commit(struct txn *txn)
 {
-    int r = write_errno(txn->env, mdb_txn_commit(txn->mdb));
+    int r = write_errno(txn->env, mdb_txn_commit(txn_detach(txn)));
 
     if (r == -EIO && disk_is_full(txn->env))
         r = write_errno(txn->env, ENOSPC);
@@ -149,7 +157,7 @@ void txn_abort(struct txn *txn)
 {
     if (!txn)
         return;
-    mdb_txn_abort(txn->mdb);
+    mdb_txn_abort(txn_detach(txn));
     end(txn);
 }
 
@@ -185,6 +193,17 @@ static MDB_dbi dbi(struct txn *txn, size_t db)
     return txn->env->dbs[db];
 }
 
+/* Get the cursor through which single records are read and written. It stays at the last key, and
+ * LMDB searches from the root only if the next one is on another page. Returns LMDB's code. */
+static int position_in(struct txn *txn, size_t db, MDB_cursor **out)
+{
+    MDB_dbi handle = dbi(txn, db);
+    int rc = txn->positions[db] ? 0 : mdb_cursor_open(txn->mdb, handle, &txn->positions[db]);
+
+    *out = txn->positions[db];
+    return rc;
+}
+
 static void mark_changed(struct txn *txn, size_t db)
 {
     struct env *env = txn->env;
@@ -209,39 +228,27 @@ static int check_record(size_t db, int rc, MDB_val k, MDB_val v)
     return err_up(env_checksum_verify(db, from_val(k), from_val(v), &value));
 }
 
-/* Verify the neighbours of a missing key, because a damaged key sits next to where the lookup
- * lands. */
-static int check_absence(struct txn *txn, size_t db, struct bytes key)
+/* Find what is stored under a key. If it is missing, verify its neighbours, because a damaged key
+ * sits next to where the lookup lands. */
+static int find(struct txn *txn, size_t db, struct bytes key, MDB_val *out)
 {
     MDB_val k = to_val(key), v = {0};
     MDB_cursor *cursor;
-    int rc = mdb_cursor_open(txn->mdb, dbi(txn, db), &cursor);
+    int rc = position_in(txn, db, &cursor);
     int r;
 
-    if (rc != 0)
-        return err_new(env_errno(rc));
-    rc = mdb_cursor_get(cursor, &k, &v, MDB_SET_RANGE);
+    if (rc == 0)
+        rc = mdb_cursor_get(cursor, &k, &v, MDB_SET_RANGE);
+    if (rc == 0 && k.mv_size == key.len && memcmp(k.mv_data, key.base, key.len) == 0) {
+        *out = v;
+        return 0;
+    }
     r = check_record(db, rc, k, v);
     if (r == 0) {
         rc = mdb_cursor_get(cursor, &k, &v, rc == 0 ? MDB_PREV : MDB_LAST);
         r = check_record(db, rc, k, v);
     }
-    mdb_cursor_close(cursor);
-    return err_up(r);
-}
-
-/* Find what is stored under a key. */
-static int find(struct txn *txn, size_t db, struct bytes key, MDB_val *out)
-{
-    MDB_val k = to_val(key);
-    int rc = mdb_get(txn->mdb, dbi(txn, db), &k, out);
-
-    if (rc == MDB_NOTFOUND) {
-        int r = check_absence(txn, db, key);
-
-        return r < 0 ? err_up(r) : ENV_ABSENT;
-    }
-    return err_new(env_errno(rc));
+    return r < 0 ? err_up(r) : ENV_ABSENT;
 }
 
 int txn_get(struct txn *txn, size_t db, struct bytes key, struct bytes *out)
@@ -269,9 +276,13 @@ static int put(struct txn *txn, size_t db, struct bytes key, struct bytes value,
 {
     MDB_val k = to_val(key);
     MDB_val v = {.mv_size = value_size(txn->env, value, plain)};
+    MDB_cursor *cursor;
+    int rc = position_in(txn, db, &cursor);
     int r;
 
-    r = write_errno(txn->env, mdb_put(txn->mdb, dbi(txn, db), &k, &v, flags | MDB_RESERVE));
+    if (rc == 0)
+        rc = mdb_cursor_put(cursor, &k, &v, flags | MDB_RESERVE);
+    r = write_errno(txn->env, rc);
     mark_changed(txn, db);
     if (r == 0)
         value_write(txn->env, db, key, value, plain, v.mv_data);
@@ -302,8 +313,13 @@ int txn_append_plain(struct txn *txn, size_t db, struct bytes key, struct bytes 
 int txn_del(struct txn *txn, size_t db, struct bytes key)
 {
     MDB_val k = to_val(key);
-    int rc = mdb_del(txn->mdb, dbi(txn, db), &k, NULL);
+    MDB_cursor *cursor;
+    int rc = position_in(txn, db, &cursor);
 
+    if (rc == 0)
+        rc = mdb_cursor_get(cursor, &k, NULL, MDB_SET);
+    if (rc == 0)
+        rc = mdb_cursor_del(cursor, 0);
     if (rc == MDB_NOTFOUND)
         return ENV_ABSENT;
     mark_changed(txn, db);

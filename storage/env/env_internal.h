@@ -51,6 +51,7 @@ struct txn {
 
     bool missed[DATABASES_MAX];   /* A copy of env->uncommitted from when this transaction began. */
     bool accessed[DATABASES_MAX]; /* Databases that it has used. */
+    MDB_cursor *positions[DATABASES_MAX]; /* Opened on demand, by position_in(). */
 
     /* State for reading encrypted values (env_value.c). */
     /* The environment's, or borrowed from the keyring. NULL: nothing is encrypted. */
@@ -67,6 +68,9 @@ int env_errno(int rc);
  * encrypted. -ENOKEY: it is encrypted and has no keys. */
 int env_open_databases(struct env *env, bool readonly, const char *const names[],
                        size_t name_count);
+
+/* Close the transaction's own cursors, and return LMDB's transaction for the caller to end. */
+MDB_txn *txn_detach(struct txn *txn);
 
 void env_hold(struct env *env);
 void env_release(struct env *env);

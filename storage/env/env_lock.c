@@ -58,7 +58,7 @@ static void abort_long_reads(struct env *env)
         struct long_read *long_read = list_entry(link, struct long_read, link);
 
         if (long_read->txn.mdb)
-            mdb_txn_abort(steal(long_read->txn.mdb));
+            mdb_txn_abort(txn_detach(&long_read->txn));
     }
 }
 
@@ -142,7 +142,7 @@ void long_read_free(struct long_read *long_read)
     list_remove(&long_read->link);
     pthread_mutex_unlock(&env->lock);
     if (long_read->txn.mdb)
-        mdb_txn_abort(long_read->txn.mdb);
+        mdb_txn_abort(txn_detach(&long_read->txn));
     value_end(&long_read->txn);
     env_release(env);
     free(long_read);
