@@ -433,6 +433,31 @@ TEST(where_there_are_many_each_comes_back_in_its_turn)
     ck_assert_uint_le(session_deadline_ms(session), now_ms + ROUND_EARLY_MS);
 }
 
+/* A mass reconnect would make a slow leader slower still. */
+TEST(an_overdue_pull_stays_pending_through_the_reconnect_delay)
+{
+    Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
+    uint64_t earliest_ms = HEARTBEAT_DEFAULT_MS + PULL_MARGIN_MS + ELECTION_MS;
+    struct manager_reply answer;
+
+    open_session(3, SEED_OF_M1);
+    run_until_deadline();
+    response.term = 1;
+    response.spread_ms = 1000;
+    response.successor = "m1";
+    answer = test_link_answer(LINK_REGISTER, GRPC_OK, &response.base);
+    session_on_reply(session, now_ms, &answer);
+    expect_link_log("dial m2, register, pull 0, ");
+    ck_assert_uint_ge(link_timeout_ms, earliest_ms);
+    ck_assert_uint_lt(link_timeout_ms, earliest_ms + response.spread_ms);
+
+    now_ms += link_timeout_ms;
+    fail_call(LINK_PULL, GRPC_DEADLINE_EXCEEDED);
+    expect_link_log("hang up, dial m1, register, ");
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "m2", 1);
+    expect_link_log("hang up, dial m2, register, ");
+}
+
 TEST(many_turn_to_who_will_probably_lead_and_then_to_the_others)
 {
     Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;

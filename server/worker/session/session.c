@@ -44,7 +44,9 @@ struct session {
     uint32_t heartbeat_ms;
     /* Window over which workers reconnect if this leader is lost; 0: immediately. */
     uint32_t spread_ms;
-    char *successor; /* Manager to try first if this leader is lost, or NULL. */
+    uint64_t reconnect_delay_ms; /* This worker's place in that window. */
+    uint64_t overdue_ms;         /* When the pending Pull is overdue, or UINT64_MAX. */
+    char *successor;             /* Manager to try first if this leader is lost, or NULL. */
 };
 
 static void try_current(struct session *session);
@@ -102,15 +104,23 @@ static void next_round(struct session *session)
     session->deadline_ms = session->now_ms + round_delay_ms(session);
 }
 
+/* Return when the manager counts as lost. An overdue Pull stays pending through the reconnect
+ * delay, so that a leader that is only slow keeps its workers. */
+static uint64_t lost_at_ms(const struct session *session)
+{
+    return session->spread_ms > 0 ? MIN(session->now_ms, session->overdue_ms) : session->now_ms;
+}
+
 /* Reconnect at a random time if the leader requested that, because all its workers search for the
  * next leader at the same moment. */
 static void reconnect(struct session *session)
 {
-    uint32_t spread_ms = session->spread_ms;
+    uint64_t at_ms = lost_at_ms(session) + session->reconnect_delay_ms;
 
     session->spread_ms = 0;
-    if (spread_ms > 0)
-        session->deadline_ms = session->now_ms + ELECTION_MS + rng_below(&session->rng, spread_ms);
+    session->reconnect_delay_ms = 0;
+    if (at_ms > session->now_ms)
+        session->deadline_ms = at_ms;
     else
         try_current(session);
 }
@@ -148,7 +158,7 @@ static void abandon_manager(struct session *session, const char *reason, bool ti
     if (session->phase >= REPORTING)
         log_info("worker.lost manager=%s reason=\"%s\"", manager_name(session), reason);
     if (timed_out)
-        manager_list_skip(&session->managers, session->now_ms + SKIP_MANAGER_MS);
+        manager_list_skip(&session->managers, lost_at_ms(session) + SKIP_MANAGER_MS);
     try_next(session);
 }
 
@@ -186,6 +196,7 @@ static void try_current(struct session *session)
         return;
     }
     session->dialled_ms = session->now_ms;
+    session->overdue_ms = UINT64_MAX;
     send_register(session);
 }
 
@@ -325,7 +336,11 @@ static void learn_managers(struct session *session, char *const *managers, size_
 /* Remember what to do if this leader is lost. */
 static void save_failover_hints(struct session *session, uint32_t spread_ms, const char *successor)
 {
+    if (spread_ms != session->spread_ms)
+        session->reconnect_delay_ms =
+            spread_ms > 0 ? ELECTION_MS + rng_below(&session->rng, spread_ms) : 0;
     session->spread_ms = spread_ms;
+    session->overdue_ms = UINT64_MAX;
     if (session->successor && strcmp(session->successor, successor) == 0)
         return;
     free(session->successor);
@@ -410,6 +425,7 @@ static void pull_done(struct session *session, const Worker__PullResponse *respo
 static void send_pull(struct session *session)
 {
     Worker__PullRequest request = WORKER__PULL_REQUEST__INIT;
+    uint64_t timeout_ms = session->heartbeat_ms + PULL_MARGIN_MS;
 
     session->phase = PULLING;
     session->pull = agent_pull(session->config.agent);
@@ -421,7 +437,8 @@ static void send_pull(struct session *session)
     request.examined = session->impairment != NULL;
     if (session->impairment)
         request.impairment = session->impairment;
-    send_call(session, LINK_PULL, &request.base, session->heartbeat_ms + PULL_MARGIN_MS);
+    session->overdue_ms = session->now_ms + timeout_ms;
+    send_call(session, LINK_PULL, &request.base, timeout_ms + session->reconnect_delay_ms);
 }
 
 /* ---- Report */
