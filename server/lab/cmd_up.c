@@ -109,7 +109,8 @@ static const struct flag flags[] = {
     {"disks", NULL,
      "Keep each worker's shared volumes on a disk image, so that a power cut loses unsynced "
      "writes, "
-     "and a full or dead disk affects every program. Needs root, and stays on",
+     "and a full or dead disk affects every program. Needs root, and remains enabled when the lab "
+     "restarts",
      FIELD(options.disks)},
     {"preload-tasks", NULL,
      "Let disk and clock faults affect tasks too, by loading a library into them with LD_PRELOAD",

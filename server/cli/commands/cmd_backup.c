@@ -222,7 +222,7 @@ int restore_main(int argc, char **argv)
         reply_json_flag(&json),
         {"resume-copies", .help = "also restore backup-copy; only if the saved cluster is gone",
          .set = &options.resumes_copies},
-        {"isolated", .help = "for a test: restore no setting that names another server",
+        {"isolated", .help = "for a test: omit settings that point to other servers",
          .set = &options.is_isolated},
     };
     const struct arguments arguments = {

@@ -120,10 +120,10 @@ int logs_main(int argc, char **argv)
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,
         .usage = "TASK\nSERVICE...",
-        .doc =
-            "Print the output of tasks, in order of time. TASK is a task ID, its start, its last 8 "
-            "characters, or an ARN. For services, both streams of all their tasks are shown, "
-            "and each line is prefixed with its task.",
+        .doc = "Print the output of tasks, in order of time. TASK is a task ID, its prefix, its "
+               "last 8 "
+               "characters, or an ARN. For services, both streams of all their tasks are shown, "
+               "and each line is prefixed with its task.",
         .positional = options.names,
         .min = 1,
         .max = (size_t)argc,

@@ -294,7 +294,7 @@ static int set_main(int argc, char **argv)
 
     return run(argc, argv, &options, own, sizeof own / sizeof *own, set_price,
                "Set the price of reserved resources. The most specific price applies, and reports "
-               "also use it for the past.");
+               "also use it for past usage.");
 }
 
 static int remove_main(int argc, char **argv)

@@ -230,7 +230,7 @@ static int set_main(int argc, char **argv)
     operate_parse(argc, argv, OPERATE_JSON | OPERATE_NO_WAIT, "NAME=VALUE...",
                   "Change settings on all managers, whatever their flags are, and wait until they "
                   "have applied them. Either all of the values are stored or none. `NAME VALUE` "
-                  "works too, and a switch is on or off.",
+                  "works too. Boolean settings take `on` or `off`.",
                   &operate);
     names = json_object();
     settings = json_array();

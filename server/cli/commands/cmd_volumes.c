@@ -206,8 +206,9 @@ static int backup_volume_main(int argc, char **argv)
         {"every", 0, "TIME", "Back up on a schedule: 30m, 6h, 1d, or off", .text = &given.every},
         {"keep", 0, "N", "Keep only the newest N snapshots, or all", .text = &given.keep},
         {"before", 0, "COMMAND", "Run this in the volume's task first", .text = &given.before},
-        {"after", 0, "COMMAND", "Run this in that task afterwards", .text = &given.after},
-        {"container", 0, "NAME", "Where those commands run [the first that mounts the volume]",
+        {"after", 0, "COMMAND", "Run this in the volume's task afterwards", .text = &given.after},
+        {"container", 0, "NAME",
+         "Where --before and --after run [the first that mounts the volume]",
          .text = &given.container},
         {"plan-only", 0, NULL, "Change these settings without a backup; implied by --every off",
          .set = &is_plan_only},
@@ -251,7 +252,8 @@ static int restore_volume_main(int argc, char **argv)
         {"snapshot", 0, "ID", "restic's snapshot [the newest]", .text = &snapshot},
         repository_flag(&given),
         secret_flag(&given),
-        {"replace", 0, NULL, "Replace the data of a worker that is connected", .set = &replaces},
+        {"replace", 0, NULL, "Replace the volume's data even if its worker is connected",
+         .set = &replaces},
     };
     json_t *request;
 

@@ -184,7 +184,7 @@ static int drain_main(int argc, char **argv)
 {
     bool moves_volumes = false;
     const struct arguments_flag flag = {
-        "move-volumes", 'm', NULL, "Move the volumes that hold tasks there, one after the other",
+        "move-volumes", 'm', NULL, "Move the volumes that pin tasks to it, one after the other",
         .set = &moves_volumes};
     struct operate operate = {.own = &flag, .own_count = 1};
     json_t *request;
@@ -193,7 +193,7 @@ static int drain_main(int argc, char **argv)
         argc, argv, OPERATE_JSON | OPERATE_DEADLINE, "NAME",
         "Stop placing tasks on a worker. Service tasks are replaced elsewhere, as their "
         "deployment configurations allow, and then stopped. Other tasks, and those that a "
-        "volume holds, keep running unless there is a deadline. NAME may be the worker's ID.",
+        "volume pins, keep running unless there is a deadline. NAME may be the worker's ID.",
         &operate);
     request = json_pack("{s:s}", "name", operate.names[0]);
     if (operate.deadline && !add_deadline(argv[0], "--deadline", operate.deadline, request)) {

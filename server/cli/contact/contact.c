@@ -29,7 +29,7 @@ struct arguments_flag contact_endpoint_flag(struct contact_options *options)
         .argument = "URL",
         .help = options->is_status
                     ? "A manager's API URL or local directory; may be repeated or comma-separated "
-                      "[the setting, or " DEFAULT_ENDPOINT ", or a local manager]"
+                      "[the configured endpoint, or " DEFAULT_ENDPOINT ", or a local manager]"
                     : "Call a manager's API, such as https://m1:4510, with an access key; several "
                       "(repeated or comma-separated) are tried in turn",
         .texts = options->endpoints,

@@ -66,7 +66,7 @@ static char *read_arguments(int argc, char **argv, struct explore *explore)
          .text = &after},
         {.name = "only",
          .argument = "KIND,...",
-         .help = "Draw only these kinds of fault",
+         .help = "Inject only these kinds of fault",
          .text = &explore->catalog.only},
         {.name = "skip",
          .argument = "KIND,...",
