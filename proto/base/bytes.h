@@ -43,6 +43,12 @@ const char *buffer_text(struct buffer *buffer);
 
 bool buffer_equals(const struct buffer *a, const struct buffer *b);
 
+/* Borrow the contents, until the buffer changes. */
+static inline struct bytes buffer_bytes(const struct buffer *buffer)
+{
+    return (struct bytes){buffer->base, buffer->len};
+}
+
 static inline void buffer_fini_scoped(struct buffer *buffer)
 {
     buffer_fini(buffer);

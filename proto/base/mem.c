@@ -69,19 +69,26 @@ char *mem_string(const char *text)
     return text ? mem_copy(text, strlen(text) + 1) : NULL;
 }
 
-char *mem_format(const char *format, ...)
+char *mem_vformat(const char *format, va_list args)
 {
     char start[FORMAT_SHORT_BYTES], *text;
-    va_list args;
-    size_t len;
+    size_t len = format_into(start, sizeof start, format, args);
 
-    va_start(args, format);
-    len = format_into(start, sizeof start, format, args);
     text = mem_resize(NULL, len + 1, 1);
     if (len < sizeof start)
         memcpy(text, start, len + 1);
     else
         format_into(text, len + 1, format, args);
+    return text;
+}
+
+char *mem_format(const char *format, ...)
+{
+    va_list args;
+    char *text;
+
+    va_start(args, format);
+    text = mem_vformat(format, args);
     va_end(args);
     return text;
 }

@@ -8,11 +8,6 @@
 #include "server/base/disk_secret.h"
 #include "server/base/log.h"
 
-static struct bytes bytes_of(const struct buffer *buffer)
-{
-    return (struct bytes){buffer->base, buffer->len};
-}
-
 /* ---- unlocking */
 
 /* Return the error message for a disk_key_open() result, or NULL if the key was opened or does not
@@ -48,7 +43,7 @@ static char *open_former(struct encryption *encryption)
     if (problem)
         return problem;
     return open_error(encryption,
-                      disk_key_open(encryption->dir, bytes_of(&old), &encryption->former));
+                      disk_key_open(encryption->dir, buffer_bytes(&old), &encryption->former));
 }
 
 char *encryption_unlock(struct encryption *encryption)
@@ -62,7 +57,7 @@ char *encryption_unlock(struct encryption *encryption)
     problem = disk_secret_read(options->key, options->command, &encryption->secret);
     if (problem)
         return problem;
-    r = disk_key_open(encryption->dir, bytes_of(&encryption->secret), &encryption->key);
+    r = disk_key_open(encryption->dir, buffer_bytes(&encryption->secret), &encryption->key);
     if (r == DISK_KEY_REFUSED && options->old_key)
         return open_former(encryption);
     return open_error(encryption, r);
@@ -91,7 +86,7 @@ char *encryption_locked_error(const struct encryption *encryption)
 static int create_key(struct encryption *encryption)
 {
     int r = encryption->key ? 0
-                            : disk_key_create(encryption->dir, bytes_of(&encryption->secret),
+                            : disk_key_create(encryption->dir, buffer_bytes(&encryption->secret),
                                               encryption->former, &encryption->key);
 
     if (r == -EMLINK)
@@ -191,7 +186,8 @@ enum encryption_change encryption_change(struct encryption *encryption, int stop
     scope(disk_secret_fini) struct buffer secret = {0};
 
     *out_problem = disk_secret_await(options->key, options->command, stop, &secret);
-    return *out_problem ? ENCRYPTION_FAILED : change(encryption, bytes_of(&secret), out_problem);
+    return *out_problem ? ENCRYPTION_FAILED
+                        : change(encryption, buffer_bytes(&secret), out_problem);
 }
 
 void encryption_fini(struct encryption *encryption)

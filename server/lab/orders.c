@@ -56,14 +56,12 @@ static void add_output(struct order *order, const char *format, ...)
 
 static void refuse(struct order *order, const char *format, ...)
 {
-    char *text = NULL;
     va_list args;
-    int len;
+    char *text;
 
     va_start(args, format);
-    len = vasprintf(&text, format, args);
+    text = mem_vformat(format, args);
     va_end(args);
-    must(len >= 0);
     if (order->error)
         free(text);
     else

@@ -85,11 +85,6 @@ static int recover(const struct manager_options *options, struct env *env,
     return STARTUP_DONE;
 }
 
-static struct bytes bytes_of(const struct buffer *buffer)
-{
-    return (struct bytes){buffer->base, buffer->len};
-}
-
 /* Return whether the first leader has stored the authority with the cluster's state. */
 static bool is_stored(struct env *env, const struct buffer *authority)
 {
@@ -199,8 +194,8 @@ static int sign(const struct startup *startup, int64_t life_s, struct bytes requ
         .life_s = life_s,
     };
 
-    if (authority_open(bytes_of(&startup->credentials.authority), bytes_of(&startup->authority_key),
-                       &authority) != 0 ||
+    if (authority_open(buffer_bytes(&startup->credentials.authority),
+                       buffer_bytes(&startup->authority_key), &authority) != 0 ||
         authority_issue(authority, &grant, request, out) != 0)
         return err_new(-EUCLEAN);
     return 0;
@@ -225,8 +220,9 @@ static int certify(const struct manager_options *options, struct env *restored,
         r = credentials_save(options->dir, credentials);
     if (r == 0)
         r = credentials_save_authority_key(options->dir, credentials->keys,
-                                           bytes_of(&out->authority_key));
-    if (r == 0 && identity_pem_digest(bytes_of(&credentials->authority), out->token.authority) != 0)
+                                           buffer_bytes(&out->authority_key));
+    if (r == 0 &&
+        identity_pem_digest(buffer_bytes(&credentials->authority), out->token.authority) != 0)
         r = err_new(-EUCLEAN);
     memcpy(out->worker_token.authority, out->token.authority, sizeof out->token.authority);
     return r < 0 ? err_up(r) : 0;
@@ -250,7 +246,7 @@ static int bootstrap(const struct manager_options *options, struct env *env,
     if (r == 0 && restored)
         snprintf(out->self.cluster, sizeof out->self.cluster, "%s", restored);
     if (r == 0)
-        r = certify(options, restored ? env : NULL, bytes_of(&request), out);
+        r = certify(options, restored ? env : NULL, buffer_bytes(&request), out);
     if (r < 0)
         return failed_at("cannot bootstrap", options->dir, r);
     out->first = true;
@@ -269,7 +265,7 @@ static int join_cluster(uv_loop_t *loop, const struct manager_options *options, 
 
     if (r != 0)
         return r;
-    joiner.request = bytes_of(&request);
+    joiner.request = buffer_bytes(&request);
     r = join_run(loop, options, &joiner, claim->source, &out->credentials, &out->self);
     if (r != 0)
         return r == JOIN_STOPPED ? STARTUP_DONE : STARTUP_FAILED;

@@ -36,11 +36,6 @@ static int open_file(const char *program, const char *name)
     return fd;
 }
 
-static struct bytes bytes_of(const struct buffer *buffer)
-{
-    return (struct bytes){buffer->base, buffer->len};
-}
-
 static void print_report(const struct backup_report *report)
 {
     if (report->applied.index == 0) {
@@ -101,7 +96,7 @@ static int verify_main(int argc, char **argv)
     fd = unlock_read(argv[0], &unlock, &secret) ? open_file(argv[0], name) : -1;
     if (fd < 0)
         return EXIT_FAILED;
-    r = backup_verify(fd, bytes_of(&secret), &report);
+    r = backup_verify(fd, buffer_bytes(&secret), &report);
     close(fd);
     if (r == 0 && json) {
         print_json(&report, name, NULL);
@@ -249,7 +244,7 @@ int restore_main(int argc, char **argv)
     fd = unlock_read(argv[0], &unlock, &secret) ? open_file(argv[0], names[0]) : -1;
     if (fd < 0)
         return EXIT_FAILED;
-    r = backup_restore(fd, names[1], bytes_of(&secret), storage_prepare_restored, &options,
+    r = backup_restore(fd, names[1], buffer_bytes(&secret), storage_prepare_restored, &options,
                        &report);
     close(fd);
     if (r == 0 && json) {

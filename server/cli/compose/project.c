@@ -43,7 +43,7 @@ const char *pool_format(struct project *project, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    mem_must_have(vasprintf(&text, format, args) < 0 ? NULL : text);
+    text = mem_vformat(format, args);
     va_end(args);
     return json_string_value(pool_keep(project, json_string_nocheck(text)));
 }

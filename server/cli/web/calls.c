@@ -15,8 +15,7 @@ bool web_fail(struct web_calls *calls, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    if (vasprintf(&message, format, args) < 0)
-        mem_must_have(NULL);
+    message = mem_vformat(format, args);
     va_end(args);
     if (calls->program && !calls->failed)
         cli_failed(calls->program, "%s", message);

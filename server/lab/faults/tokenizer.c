@@ -13,14 +13,12 @@
 
 void words_refuse(struct words *words, const char *format, ...)
 {
-    char *text = NULL;
     va_list args;
-    int len;
+    char *text;
 
     va_start(args, format);
-    len = vasprintf(&text, format, args);
+    text = mem_vformat(format, args);
     va_end(args);
-    must(len >= 0);
     if (!words->problem)
         words->problem = words->line ? mem_format("line %u: %s", words->line, text) : steal(text);
     free(text);

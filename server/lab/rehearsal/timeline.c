@@ -21,14 +21,12 @@ void timeline_log(struct timeline *timeline, enum timeline_mark mark, size_t ste
                                            [TIMELINE_PASSED] = "  yes: ",
                                            [TIMELINE_FAILED] = "  NO: "};
     unsigned at_ms = (unsigned)(timeline_now_ms() - timeline->start_ms);
-    char *text = NULL;
     va_list args;
-    int len;
+    char *text;
 
     va_start(args, format);
-    len = vasprintf(&text, format, args);
+    text = mem_vformat(format, args);
     va_end(args);
-    must(len >= 0);
     if (!timeline->is_quiet)
         printf("[%7.2f] %s%s\n", at_ms / 1000.0, prefixes[mark], text);
     fflush(stdout);

@@ -29,11 +29,6 @@ static char *path_of(const char *dir, const char *name)
     return mem_format("%s/identity/%s", dir, name);
 }
 
-static struct bytes bytes_of(const struct buffer *buffer)
-{
-    return (struct bytes){buffer->base, buffer->len};
-}
-
 /* ---- files */
 
 static int load(const char *dir, const char *name, struct buffer *out)
@@ -103,7 +98,7 @@ static int unseal(struct keyring *keys, const char *name, const struct buffer *s
     if (!keys)
         return err_new(-ENOKEY);
     sealer = keyring_borrow_sealer(keys);
-    r = sealer_unseal_to(sealer, text_bytes(name), bytes_of(sealed), out);
+    r = sealer_unseal_to(sealer, text_bytes(name), buffer_bytes(sealed), out);
     keyring_return_sealer(sealer);
     return err_up(r);
 }
@@ -130,7 +125,7 @@ static int save_private(const char *dir, struct keyring *keys, const char *name,
         return err_up(save(dir, name, text));
     sealer = sealer_new(keys);
     sealer_seal_to(sealer, text_bytes(name), text, &sealed);
-    return err_up(save(dir, name, bytes_of(&sealed)));
+    return err_up(save(dir, name, buffer_bytes(&sealed)));
 }
 
 /* Return whether the file is already encrypted as `to` requires. */
@@ -139,7 +134,7 @@ static bool is_up_to_date(const char *dir, struct keyring *to, const char *name)
     struct buffer text = {0};
     bool is_current =
         load(dir, name, &text) == 0 &&
-        (to ? !is_pem(&text) && keyring_is_newest_key(to, bytes_of(&text)) : is_pem(&text));
+        (to ? !is_pem(&text) && keyring_is_newest_key(to, buffer_bytes(&text)) : is_pem(&text));
 
     pem_wipe(&text);
     return is_current;
@@ -152,7 +147,7 @@ static int reencrypt_file(const char *dir, struct keyring *from, struct keyring 
     int r = is_up_to_date(dir, to, name) ? 0 : load_private(dir, from, name, &text);
 
     if (r == 0 && text.len > 0)
-        r = save_private(dir, to, name, bytes_of(&text));
+        r = save_private(dir, to, name, buffer_bytes(&text));
     pem_wipe(&text);
     return r == -ENOENT ? 0 : err_up(r);
 }
@@ -182,7 +177,7 @@ static int generate_log_key(const char *dir, struct keyring *keys, uint8_t out[S
     if (r == 0)
         r = make_directory(dir);
     if (r == 0)
-        r = save_private(dir, keys, LOG_KEY, bytes_of(&text));
+        r = save_private(dir, keys, LOG_KEY, buffer_bytes(&text));
     explicit_bzero(text.base, text.len);
     return err_up(r);
 }
@@ -211,7 +206,7 @@ static int generate_key(const char *dir, struct credentials *credentials,
                         struct buffer *out_request)
 {
     authority_request(&credentials->key, out_request);
-    return err_up(save_private(dir, credentials->keys, KEY, bytes_of(&credentials->key)));
+    return err_up(save_private(dir, credentials->keys, KEY, buffer_bytes(&credentials->key)));
 }
 
 int credentials_prepare_key(const char *dir, struct credentials *credentials,
@@ -225,18 +220,19 @@ int credentials_prepare_key(const char *dir, struct credentials *credentials,
     r = load_private(dir, credentials->keys, KEY, &credentials->key);
     if (r == -ENOENT)
         r = generate_key(dir, credentials, out_request);
-    else if (r == 0 && authority_request_again(bytes_of(&credentials->key), out_request) != 0)
+    else if (r == 0 && authority_request_again(buffer_bytes(&credentials->key), out_request) != 0)
         r = err_new(-EUCLEAN);
-    if (r == 0 && authority_request_key(bytes_of(out_request), out_name) != 0)
+    if (r == 0 && authority_request_key(buffer_bytes(out_request), out_name) != 0)
         r = err_new(-EUCLEAN);
     return err_up(r);
 }
 
 int credentials_save(const char *dir, const struct credentials *credentials)
 {
-    int r = save(dir, AUTHORITY, bytes_of(&credentials->authority));
+    int r = save(dir, AUTHORITY, buffer_bytes(&credentials->authority));
 
-    return r < 0 ? err_up(r) : err_up(save(dir, CERTIFICATE, bytes_of(&credentials->certificate)));
+    return r < 0 ? err_up(r)
+                 : err_up(save(dir, CERTIFICATE, buffer_bytes(&credentials->certificate)));
 }
 
 static int load_first(const char *dir, struct credentials *credentials)
@@ -273,7 +269,7 @@ int credentials_renew(const char *dir, const struct credentials *credentials)
 
     buffer_append(&both, credentials->key.base, credentials->key.len);
     buffer_append(&both, credentials->certificate.base, credentials->certificate.len);
-    r = save_private(dir, credentials->keys, CURRENT, bytes_of(&both));
+    r = save_private(dir, credentials->keys, CURRENT, buffer_bytes(&both));
     pem_wipe(&both);
     if (r < 0)
         return err_up(r);
@@ -321,8 +317,9 @@ void credentials_remove_authority_key(const char *dir)
 
 struct tls_files credentials_files(const struct credentials *credentials)
 {
-    return (struct tls_files){bytes_of(&credentials->authority),
-                              bytes_of(&credentials->certificate), bytes_of(&credentials->key)};
+    return (struct tls_files){buffer_bytes(&credentials->authority),
+                              buffer_bytes(&credentials->certificate),
+                              buffer_bytes(&credentials->key)};
 }
 
 void credentials_fini(struct credentials *credentials)

@@ -11,15 +11,11 @@
 #include "proto/base/mem.h"
 #include "server/worker/images/image_internal.h"
 
-static void json_drop(json_t *json)
-{
-    json_decref(json);
-}
-SCOPED(json_t *, json_drop);
+SCOPED(json_t *, json_decref);
 
 static bool write_json(const char *directory, const char *name, json_t *json)
 {
-    scope(json_drop) json_t *text = json;
+    scope(json_decref) json_t *text = json;
     scope(text_free) char *path = mem_format("%s/%s", directory, name);
 
     mem_must_have(text);
@@ -50,7 +46,7 @@ char *image_layout_create(const char *path, const char *hex, const char *directo
 {
     scope(text_free) char *blobs = mem_format("%s/blobs", path), *link = NULL;
     scope(text_free) char *file = mem_format("%s/sha256/%s", blobs, hex);
-    scope(json_drop) json_t *manifest = json_load_file(file, 0, NULL);
+    scope(json_decref) json_t *manifest = json_load_file(file, 0, NULL);
     struct stat st;
 
     if (!manifest || stat(file, &st) < 0)

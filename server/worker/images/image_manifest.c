@@ -16,11 +16,7 @@
 
 #define SHA256 "sha256:"
 
-static void json_drop(json_t *json)
-{
-    json_decref(json);
-}
-SCOPED(json_t *, json_drop);
+SCOPED(json_t *, json_decref);
 
 const char *image_digest_of(json_t *descriptor)
 {
@@ -108,8 +104,8 @@ int image_manifest_read(const struct image_store *store, const char *layout, Oci
                         char **out_problem)
 {
     scope(text_free) char *file = mem_format("%s/index.json", layout);
-    scope(json_drop) json_t *index = json_load_file(file, 0, NULL);
-    scope(json_drop) json_t *manifest = NULL, *config = NULL;
+    scope(json_decref) json_t *index = json_load_file(file, 0, NULL);
+    scope(json_decref) json_t *manifest = NULL, *config = NULL;
     scope(image_free) Oci__Image *image = mem_new(Oci__Image);
     char *problem;
 

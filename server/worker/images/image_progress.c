@@ -14,11 +14,7 @@
 
 #define PARTIAL_BLOB_PREFIX "oci-put-blob" /* Name prefix of skopeo's partial blobs. */
 
-static void json_drop(json_t *json)
-{
-    json_decref(json);
-}
-SCOPED(json_t *, json_drop);
+SCOPED(json_t *, json_decref);
 
 /* Return this machine's architecture under its Go name, which images use. */
 static const char *architecture(void)
@@ -84,7 +80,7 @@ static bool is_unpacked(const struct image_store *store, const char *hex)
 int image_download_plan(struct image_download *download, const struct image_store *store,
                         struct bytes manifest, uint64_t began_ms, char out_hex[IMAGE_HEX_CHARS + 1])
 {
-    scope(json_drop) json_t *json = json_loadb(manifest.base, manifest.len, 0, NULL);
+    scope(json_decref) json_t *json = json_loadb(manifest.base, manifest.len, 0, NULL);
     json_t *layers = json_object_get(json, "layers"), *layer;
     size_t i;
 

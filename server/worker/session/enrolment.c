@@ -38,11 +38,6 @@ struct enrolment {
     char reason[REASON_BYTES];              /* The last logged reason for having no token. */
 };
 
-static struct bytes bytes_of(const struct buffer *buffer)
-{
-    return (struct bytes){buffer->base, buffer->len};
-}
-
 void enrolment_secret(const struct enrolment *enrolment, const char *purpose,
                       uint8_t out[ENROLMENT_SECRET_BYTES])
 {
@@ -233,7 +228,7 @@ const char *enrolment_handle_response(struct enrolment *enrolment,
 {
     const struct tls_files files = {{response->ca.data, response->ca.len},
                                     {response->certificate.data, response->certificate.len},
-                                    bytes_of(&enrolment->key)};
+                                    buffer_bytes(&enrolment->key)};
     scope(tls_identity_free) struct tls_identity *fresh = NULL;
     uint8_t authority[IDENTITY_DIGEST_BYTES];
     const char *problem;

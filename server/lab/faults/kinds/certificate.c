@@ -20,11 +20,6 @@
 
 enum { EXPIRED_FOR_S = 24 * 60 * 60 };
 
-static struct bytes bytes_of(const struct buffer *buffer)
-{
-    return (struct bytes){buffer->base, buffer->len};
-}
-
 /* Append an expired certificate for the holder of `current`. */
 static int issue_expired(const struct authority *authority, struct bytes current,
                          const struct buffer *request, struct buffer *out)
@@ -39,7 +34,8 @@ static int issue_expired(const struct authority *authority, struct bytes current
                                      .id = self.id,
                                      .worker_id = self.worker_id,
                                      .now_s = time(NULL) - AUTHORITY_LIFE_S - EXPIRED_FOR_S};
-    return authority_issue(authority, &grant, bytes_of(request), out) == 0 ? 0 : err_new(-EUCLEAN);
+    return authority_issue(authority, &grant, buffer_bytes(request), out) == 0 ? 0
+                                                                               : err_new(-EUCLEAN);
 }
 
 /* ---- a manager's files (server/manager/certificates/credentials.h) */
@@ -56,7 +52,7 @@ static int write_identity(const char *dir, const struct buffer *text)
     scope(text_free) char *temp_path = mem_format("%s/identity/.draft", dir);
     scope(text_free) char *path = mem_format("%s/identity/current.pem", dir);
 
-    return err_up(file_replace_via(path, temp_path, bytes_of(text), 0600, FILE_NO_SYNC));
+    return err_up(file_replace_via(path, temp_path, buffer_bytes(text), 0600, FILE_NO_SYNC));
 }
 
 static int expire_manager(const struct authority *authority, const char *dir)
@@ -71,7 +67,7 @@ static int expire_manager(const struct authority *authority, const char *dir)
     if (r < 0)
         return err_up(r);
     authority_request(&next, &request);
-    r = issue_expired(authority, bytes_of(&current), &request, &next);
+    r = issue_expired(authority, buffer_bytes(&current), &request, &next);
     return err_up(r < 0 ? r : write_identity(dir, &next));
 }
 
