@@ -83,11 +83,13 @@ static inline bool key_name_fits(const char *text)
     return text && *text && strnlen(text, LIMIT_NAME_CHARS + 1) <= LIMIT_NAME_CHARS;
 }
 
+/* Return the value of a lower-case hex digit, or -1. Ids are random, so a branch between digits and
+ * letters would be mispredicted. */
 static inline int key_hex_digit(char c)
 {
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+    unsigned digit = (unsigned)(c - '0'), letter = (unsigned)(c - 'a');
+
+    return (int)((digit < 10) * (digit + 1) + (letter < 6) * (letter + 11)) - 1;
 }
 
 /* Build the key for a task or worker id. Returns false unless `id` is 32 lower-case hex digits. */

@@ -232,7 +232,8 @@ struct assembly {
     uint64_t since;
     const Worker__PullRequest *request;
     bool *starting; /* Per definition: whether the worker will start a task of it. */
-    /* The last revision read, cached because many tasks share it. */
+    /* The last ones read, cached because many tasks share them. */
+    State__Cluster *cluster;
     State__ServiceRevision *revision;
 };
 
@@ -296,20 +297,23 @@ static int service_name(struct dispatch *dispatch, uint64_t service_seq, char **
     return 0;
 }
 
-static int add_cluster(struct dispatch *dispatch, uint64_t cluster_seq,
-                       Worker__Assignment *assignment)
+static int add_cluster(struct assembly *all, uint64_t cluster_seq, Worker__Assignment *assignment)
 {
-    State__Cluster *cluster = NULL;
-    int r = table_cluster(dispatch->turn->txn, cluster_seq, &cluster);
+    const Ecs__CreateClusterRequest *spec;
+    int r = 0;
 
+    if (!all->cluster || all->cluster->seq != cluster_seq) {
+        state__cluster__free_unpacked(all->cluster, NULL);
+        all->cluster = NULL;
+        r = table_cluster(all->dispatch->turn->txn, cluster_seq, &all->cluster);
+    }
     if (r < 0)
         return err_up(r);
-    assignment->cluster = mem_string(cluster ? cluster->name : "");
-    if (cluster && cluster->spec)
-        assignment->no_listen_variables = listen_variables_are_off(
-            listen_variables_tag(cluster->spec->n_tags, cluster->spec->tags), false);
-    if (cluster)
-        state__cluster__free_unpacked(cluster, NULL);
+    assignment->cluster = mem_string(all->cluster ? all->cluster->name : "");
+    spec = all->cluster ? all->cluster->spec : NULL;
+    if (spec)
+        assignment->no_listen_variables =
+            listen_variables_are_off(listen_variables_tag(spec->n_tags, spec->tags), false);
     return 0;
 }
 
@@ -492,7 +496,7 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
                    assignment);
     if (stop)
         return err_up(delay_stop(all, task, status, assignment));
-    r = add_cluster(all->dispatch, task->cluster_seq, assignment);
+    r = add_cluster(all, task->cluster_seq, assignment);
     if (r == 0)
         r = service_name(all->dispatch, task->service_seq, &assignment->service);
     if (r < 0)
@@ -668,6 +672,7 @@ int dispatch_orders(struct dispatch *dispatch, uint64_t worker_seq,
         r = add_secrets(&all, true);
     state__settings__free_unpacked(all.settings, NULL);
     free(all.starting);
+    state__cluster__free_unpacked(all.cluster, NULL);
     state__service_revision__free_unpacked(all.revision, NULL);
     if (r < 0) {
         worker__pull_response__free_unpacked(all.response, NULL);
