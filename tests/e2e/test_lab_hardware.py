@@ -157,6 +157,14 @@ def test_the_library_needs_only_what_glibc_and_musl_both_have(lab):
     assert "dlsym" in listed and [name for name in listed if name.startswith("_") or "@" in name] == ["__errno_location"]
 
 
+def test_the_library_loads_into_a_program_without_a_c_library(lab, tmp_path):
+    subprocess.run(["cc", "-nostdlib", "-pie", "-fPIE", "-xc", "-", "-o", tmp_path / "bare"], text=True, check=True, timeout=harness.HANG_S,
+                   input="void _start(void) { __builtin_trap(); }")
+    alone, preloaded = (subprocess.run([tmp_path / "bare"], env=env, cwd=tmp_path, timeout=harness.HANG_S).returncode
+                        for env in ({}, {"LD_PRELOAD": f"{lab.directory}/hardware/preload.so"}))
+    assert preloaded == alone
+
+
 def test_the_library_passes_calls_on_to_others_such_as_sanitizers(lab, tmp_path):
     subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", tmp_path / "other.so"], text=True, check=True, timeout=harness.HANG_S,
                    input="int getpid(void); int pthread_cond_timedwait(void) { return getpid() ? 42 : 0; }")

@@ -14,8 +14,6 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#pragma weak dlvsym /* musl has no symbol versions. */
-
 enum { VARIABLE_SIZE = 4096, ARGS_MAX = 32 };
 
 struct preload preload;
@@ -33,9 +31,13 @@ static long absent(void)
  * would skip libraries between this one and glibc, such as ThreadSanitizer's. */
 void *preload_next(const char *name)
 {
-    int before = errno;
-    void *next = dlsym(RTLD_NEXT, name);
+    void *next;
+    int before;
 
+    if (!getenv)
+        return (void *)absent;
+    before = errno;
+    next = dlsym(RTLD_NEXT, name);
     /* No strcmp(): AddressSanitizer calls mkdir() for its log_path before its strcmp() works. */
     if (next && dlvsym && next == dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.2.5"))
         next = dlvsym(RTLD_NEXT, name, "GLIBC_2.3.2");
@@ -83,7 +85,7 @@ static struct defect_hits *map_hits(void)
     return map_file(path, sizeof(struct defect_hits), true);
 }
 
-__attribute__((constructor)) static void start(void)
+static void map_tables(void)
 {
     const char *path = getenv(DEFECT_TABLE_VARIABLE), *task = getenv(DEFECT_TABLE_TASK_VARIABLE);
     int before = errno;
@@ -93,6 +95,12 @@ __attribute__((constructor)) static void start(void)
     preload.hits = task ? map_hits() : NULL;
     preload.table = map_file(preload.path, sizeof(struct defect_table), false);
     errno = before;
+}
+
+__attribute__((constructor)) static void start(void)
+{
+    if (getenv)
+        map_tables();
 }
 
 static void add_row(struct symptoms *sum, const struct defect_row *row)

@@ -8,10 +8,39 @@
  */
 #pragma once
 
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/vfs.h>
+#include <unistd.h>
 
 #include "server/lab/hardware/defect_table.h"
+
+/* Go's position-independent programs use the dynamic loader, but no C library. So every import is
+ * weak, and without a C library the constructors do nothing. musl has no dlvsym(). */
+#pragma weak __errno_location
+#pragma weak access
+#pragma weak close
+#pragma weak dlsym
+#pragma weak dlvsym
+#pragma weak environ
+#pragma weak execvpe
+#pragma weak fcntl
+#pragma weak fstatfs
+#pragma weak getenv
+#pragma weak lseek
+#pragma weak mmap
+#pragma weak snprintf
+#pragma weak strlen
+#pragma weak strncmp
+#pragma weak strrchr
+#pragma weak syscall
 
 #define EXPORTED __attribute__((visibility("default")))
 
