@@ -242,8 +242,9 @@ static void check_presence(struct subject *s)
 static void check_field(struct subject *s)
 {
     const struct field_rule *rule = s->rule;
-    bool has_elements = rule->max_each || rule->choices || rule->charset || rule->valid ||
-                        rule->text || rule->rules || rule->check || rule->pair;
+    bool has_elements = rule->max_each || rule->choices || rule->unsupported_choices ||
+                        rule->charset || rule->valid || rule->text || rule->rules || rule->check ||
+                        rule->pair;
 
     if (rule->missing || rule->required || rule->present)
         check_presence(s);
