@@ -46,6 +46,7 @@ static const char *const variables[] = {
     "CAIS_RECORD_UNDER",
     "CAIS_REQUESTS",
     "CAIS_REQUESTS_OF",
+    "CAIS_REQUESTS_PAGES",
     "CAIS_REQUESTS_TRANSCRIPT",
     "CAIS_REQUESTS_TOLD",
     "CAIS_SEAWEEDFS",
