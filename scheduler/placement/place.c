@@ -245,12 +245,13 @@ void place_group(struct view *view, const struct place_group *group, struct plac
 
 /* ---- place() */
 
+/* The platform comes last, so that nothing evicts it: the result may borrow its text. */
 static void cache_expressions(struct view *view, const struct rules *rules)
 {
-    if (rules->platform)
-        expression_cache(view, rules->platform);
     for (size_t i = 0; i < rules->member_count; i++)
         expression_cache(view, rules->members[i]);
+    if (rules->platform)
+        expression_cache(view, rules->platform);
 }
 
 void place(struct view *view, const struct place_request *request, struct place_result *out)

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "scheduler/placement/place.h"
+#include "scheduler/view/expression.h"
+#include "scheduler/view/textmap.h"
 #include "tests/unit/cases.h"
 
 enum { WORKERS = 4, CLUSTER = 1, SERVICE = 9 };
@@ -328,6 +330,27 @@ TEST(tasks_of_an_older_deployment_do_not_count)
     put_tasks(view, 2, 2, SERVICE, &seq);
     place(view, &request, &result);
     ck_assert_str_eq(listed(&result), "3 2 4 1");
+}
+
+TEST(the_missing_attribute_survives_a_constraint_in_its_cache_slot)
+{
+    static const char platform[] = "attribute:absent exists";
+    scope(view_free) struct view *view = view_for_case(0);
+    scope(place_result_fini) struct place_result result = {0};
+    char member[64];
+    const struct place_request request = {
+        .cluster_seq = CLUSTER,
+        .count = 1,
+        .rules = {.platform = platform, .members = (const char *[]){member}, .member_count = 1},
+    };
+    unsigned number = 0;
+
+    do
+        snprintf(member, sizeof member, "attribute:a%u exists", number++);
+    while (text_hash(member) % EXPRESSIONS_RECENT != text_hash(platform) % EXPRESSIONS_RECENT);
+    place(view, &request, &result);
+    ck_assert_int_eq(result.reason, PLACE_ATTRIBUTE);
+    ck_assert_str_eq(result.missing, platform);
 }
 
 TEST(every_reason_has_ecs_name)
