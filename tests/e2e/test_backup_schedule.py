@@ -88,6 +88,8 @@ def test_one_backup_for_each_due_time_whoever_leads(cluster, tmp_path):
     cluster.environment = {"m1": {"CAIS_BACKUP_SCHEDULE": "1s", "CAIS_BACKUP_KEY": str(key)},
                            "m2": {"CAIS_BACKUP_SCHEDULE": "off"}, "m3": {"CAIS_BACKUP_SCHEDULE": "1s"}}
     cluster.three()
+    # The cluster may have adopted the key while m1 was its only manager. The exit status reports that m1 keeps its flag.
+    cluster.verb("m1", "settings", "unset", "backup-key", check=False)
     cluster.client("m1").create_cluster(clusterName="kept")
 
     # The target is not mounted. Backups are still taken, and every manager reports the problem.
