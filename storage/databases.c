@@ -40,6 +40,9 @@ bool table_is_deferred(enum table table)
     case TABLE_TASK_OF_SERVICE:
     case TABLE_TASK_OF_WORKER:
     case TABLE_TASK_STOPPED:
+    case TABLE_TASK_GROUP:
+    case TABLE_TASK_BITMAP:
+    case TABLE_TASK_ON_WORKER:
     case TABLE_TOKEN:
     case TABLE_TOKEN_AGE:
     case TABLE_CLUSTER_COUNT:
@@ -105,6 +108,7 @@ bool record_is_number(enum table table, struct bytes value)
     case TABLE_FAMILY:
     case TABLE_SERVICE_NAME:
     case TABLE_TASK_ID:
+    case TABLE_TASK_BITMAP:
     case TABLE_WORKER_ID:
     case TABLE_DISCOVERY_NAME:
     case TABLE_BALANCING_NAME:

@@ -26,7 +26,7 @@ struct txn;
     X(SERVICE_OF_CLUSTER, service_of_cluster) /* cluster seq, service seq -> nothing */            \
     X(DEPLOYMENT, deployment)       /* service seq, deployment seq -> state.Deployment */          \
     X(SERVICE_EVENT, service_event) /* service seq, event number -> state.ServiceEvent */          \
-    X(TASK, task)                   /* task seq -> state.Task */                                   \
+    X(TASK, task)                   /* task seq -> state.Task, or a reference to a group */        \
     X(TASK_STATUS, task_status)     /* task seq -> state.TaskStatus */                             \
     X(TASK_ID, task_id)             /* 16 bytes -> task seq */                                     \
     X(TASK_OF_CLUSTER,                                                                             \
@@ -145,7 +145,10 @@ struct txn;
     X(LAUNCH_CONFIGURATION, launch_configuration) /* name -> asg.LaunchConfiguration */            \
     X(TEMPLATE_VERSION, template_version)         /* id, number -> fleet.TemplateVersion */        \
     X(INSTANCE_PROFILE, instance_profile)         /* name -> fleet.InstanceProfile */              \
-    X(PENDING_ALARM, pending_alarm)               /* height, name -> state.PendingAlarm */
+    X(PENDING_ALARM, pending_alarm)               /* height, name -> state.PendingAlarm */         \
+    X(TASK_GROUP, task_group)                     /* group seq -> state.Task */                    \
+    X(TASK_BITMAP, task_bitmap)       /* kind (one byte), seq, task seq / 64 -> bits */            \
+    X(TASK_ON_WORKER, task_on_worker) /* partition (one byte), worker, task -> nothing */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

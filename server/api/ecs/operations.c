@@ -224,7 +224,7 @@ const struct api_definition ecs_api = {
     API_TABLES(&cluster_table, &cluster_count_table, &capacity_provider_table,
                &task_definition_table, &ecs_service_table, &ecs_deployment_table,
                &service_event_table, &service_revision_table, &service_deployment_table,
-               &worker_table, &worker_usage_table, &ecs_task_table, &task_status_table,
-               &run_task_token_table),
+               &worker_table, &worker_usage_table, &ecs_task_table, &task_group_table,
+               &task_status_table, &run_task_token_table),
     .check = check_target_groups,
 };

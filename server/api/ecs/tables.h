@@ -11,7 +11,7 @@ RECORD(CapacityProvider, capacity_provider);
 
 /* By seq. */
 extern const struct record_table cluster_table, cluster_count_table, ecs_service_table,
-    worker_table, worker_usage_table, ecs_task_table, task_status_table;
+    worker_table, worker_usage_table, ecs_task_table, task_group_table, task_status_table;
 /* By the service's seq, and then the deployment's seq or the event's number. */
 extern const struct record_table ecs_deployment_table, service_revision_table,
     service_deployment_table, service_event_table;

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "server/api/cloudwatch/alarms/cascade.h"
+#include "server/api/ecs/task/layout/migrate.h"
 #include "server/api/sns/fan_out.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/apply.h"
@@ -69,6 +70,7 @@ static int (*const resume[])(struct apply *a, const struct queue_timer *timer) =
     [TIMER_FAN_OUT] = fan_out_resume,
     [TIMER_DELETION] = deletion_resume,
     [TIMER_ALARMS] = cascade_resume,
+    [TIMER_TASKS] = task_migration_resume,
 };
 
 static int fire(struct apply *a, const struct queue_timer *timer, size_t *steps)
@@ -80,7 +82,8 @@ static int fire(struct apply *a, const struct queue_timer *timer, size_t *steps)
         return err_up(table_del_queue_token(a->txn, &timer->token));
     if (resume[timer->kind]) {
         r = resume[timer->kind](a, timer);
-        if (timer->kind == TIMER_DELETION || a->fan_out_work >= FAN_OUT_WORK / 2)
+        if (timer->kind == TIMER_DELETION || timer->kind == TIMER_TASKS ||
+            a->fan_out_work >= FAN_OUT_WORK / 2)
             *steps = 0;
         return err_up(r);
     }

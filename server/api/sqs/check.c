@@ -217,15 +217,28 @@ static int expect_fan_out_timers(struct queues_check *c)
     return err_up(scan.error);
 }
 
-/* All pending deletions share one timer, and so do all pending alarms. */
+static int find_migration(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    bool *found = context;
+
+    (void)txn, (void)value;
+    *found = key.len > 8 && ((const uint8_t *)key.base)[8] == TIMER_TASKS;
+    return *found;
+}
+
+/* All pending deletions share one timer, and so do all pending alarms and unconverted tasks. */
 static int count_shared_timers(struct queues_check *c)
 {
     size_t deletions = 0, alarms = 0;
+    bool migrates = false;
     int r = txn_count(c->check->txn, TABLE_DELETION, &deletions);
 
     if (r == 0)
         r = txn_count(c->check->txn, TABLE_PENDING_ALARM, &alarms);
-    c->keys[TABLE_QUEUE_TIMER] += (size_t)(deletions > 0) + (alarms > 0);
+    if (r == 0)
+        r = record_walk(c->check->txn, TABLE_QUEUE_TIMER, &(struct key){0}, 0, find_migration,
+                        &migrates);
+    c->keys[TABLE_QUEUE_TIMER] += (size_t)(deletions > 0) + (alarms > 0) + migrates;
     return err_up(r);
 }
 

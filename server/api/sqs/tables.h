@@ -82,6 +82,7 @@ enum queue_timer_kind {
     TIMER_FAN_OUT,  /* A topic's message goes to more queues (sns/fan_out.h). */
     TIMER_DELETION, /* More records of deleted resources are removed (state/deletions.h). */
     TIMER_ALARMS,   /* More composite alarms are evaluated (cloudwatch/alarms/cascade.h). */
+    TIMER_TASKS,    /* More tasks are converted to level 3 (ecs/task/layout/migrate.h). */
 };
 
 struct queue_timer {

@@ -11,6 +11,7 @@
 #include "proto/codec/problem.h"
 #include "proto/limits/consensus.h"
 #include "server/api/ec2/map/map_write.h"
+#include "server/api/ecs/task/apply.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/events/flow/bus_write.h"
 #include "server/api/operation.h"
@@ -213,6 +214,8 @@ static int apply_bytes(struct apply *a, struct bytes bytes)
     a->now_ms = command->time_ms;
     r = apply_body(a, command);
     if (r == 0)
+        r = task_batch_flush(a);
+    if (r == 0)
         r = task_targets_add_events(a);
     if (r == 0)
         r = record_cache_write(a);
@@ -247,6 +250,7 @@ int apply(struct txn *txn, uint64_t index, struct bytes command, struct changes 
     changes_fini(&a.changes);
     free(a.target_updates);
     buffer_fini(&a.state_changes);
+    task_batch_free(a.task_batch);
     held_bus_free(a.bus);
     record_cache_fini(&a.loaded);
     arena_fini(&a.arena);

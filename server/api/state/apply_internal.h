@@ -53,7 +53,8 @@ struct apply {
     struct held_bus *bus;        /* See events/flow/bus_write.h. NULL until the command uses it. */
     size_t deletion_work; /* Deletion work that this command has done so far (deletions.h). */
     size_t fan_out_work;  /* The same for messages and alarms (sns/fan_out.h). */
-    struct map_batch *map_batch; /* See ec2/map/map_write.h. In the arena; NULL until used. */
+    struct map_batch *map_batch;   /* See ec2/map/map_write.h. In the arena; NULL until used. */
+    struct task_batch *task_batch; /* See ecs/task/apply.h. NULL until used. */
 };
 
 /* Pass an outcome or an error up to the caller. */

@@ -398,6 +398,8 @@ static int compare_indexes(struct tables_check *c)
         TABLE_TASK_OF_SERVICE,
         TABLE_TASK_OF_WORKER,
         TABLE_TASK_STOPPED,
+        TABLE_TASK_GROUP,
+        TABLE_TASK_ON_WORKER,
         TABLE_WORKER_ID,
         TABLE_WORKER_OF_CLUSTER,
         TABLE_WORKER_USAGE,

@@ -54,8 +54,11 @@ int table_put_deployment(struct txn *txn, const State__Deployment *deployment);
 int table_add_service_event(struct txn *txn, uint64_t service_seq, uint64_t number,
                             const State__ServiceEvent *event);
 
+struct task_writer; /* ecs/task/layout/records.h */
+
 /* The task must not be STOPPED. */
-int table_add_task(struct txn *txn, const State__Task *task, const State__TaskStatus *status);
+int table_add_task(struct txn *txn, struct task_writer *writer, const State__Task *task,
+                   const State__TaskStatus *status);
 /* Overwrite a task's record. Only its tags may differ. */
 int table_put_task(struct txn *txn, const State__Task *task);
 /* Overwrite a task's status and update its indexes. `before` is the currently stored status. */
@@ -67,8 +70,6 @@ int table_del_task(struct txn *txn, const State__Task *task, const State__TaskSt
 int table_tasks_stopped(struct txn *txn, uint64_t before_ms, table_each_seq each, void *context);
 
 /* Like the reads without _in, but the record is allocated from `memory` and freed with it. */
-int table_task_in(ProtobufCAllocator *memory, struct txn *txn, uint64_t task_seq,
-                  State__Task **out);
 int table_task_status_in(ProtobufCAllocator *memory, struct txn *txn, uint64_t task_seq,
                          State__TaskStatus **out);
 int table_worker_in(ProtobufCAllocator *memory, struct txn *txn, uint64_t worker_seq,

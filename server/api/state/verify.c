@@ -253,6 +253,17 @@ static const ProtobufCMessageDescriptor *type_of(size_t table, struct bytes key)
     return record_type((enum table)table);
 }
 
+/* A task is dumped whole, even if its record refers to a group. Returns false if it is damaged. */
+static bool dump_task(struct txn *txn, struct bytes key, struct buffer *out)
+{
+    scope(task_record_free) State__Task *task = NULL;
+
+    if (key.len != sizeof(uint64_t) || table_task(txn, be64_get(key.base), &task) != 0)
+        return false;
+    dump_message(&task->base, out);
+    return true;
+}
+
 static int dump_table(struct txn *txn, size_t table, struct dump *dump)
 {
     scope(cursor_close) struct cursor *cursor = NULL;
@@ -267,7 +278,8 @@ static int dump_table(struct txn *txn, size_t table, struct dump *dump)
         buffer_append_format(&dump->text, "{\"table\":\"%s\",\"key\":", table_names[table]);
         dump_bytes(key, &dump->text);
         buffer_append_text(&dump->text, ",\"value\":");
-        if (table != TABLE_STATE_CHANGE || !state_changes_dump(key, value, &dump->text))
+        if ((table != TABLE_STATE_CHANGE || !state_changes_dump(key, value, &dump->text)) &&
+            (table != TABLE_TASK || !dump_task(txn, key, &dump->text)))
             dump_value(type_of(table, key), value, &dump->text);
         buffer_append_text(&dump->text, "}");
         r = dump->line(dump->context, (struct bytes){dump->text.base, dump->text.len});

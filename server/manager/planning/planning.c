@@ -1,9 +1,10 @@
 #include "server/manager/planning/planning.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/endian.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "scheduler/schedule.h"
@@ -16,17 +17,17 @@ enum {
     RETRY_REFUSED_MS = 100,
 };
 
-/* A task id starts with its creation time in 48 bits, so the newest tasks are adjacent in the
- * tables, and a thousand of them touch a few pages instead of a thousand. The other 80 bits are
- * random. */
+/* A task id starts with its creation time in 48 bits and a counter in 16. So new tasks are appended
+ * to the index of ids, and their network interfaces, which are named by the first 17 digits,
+ * differ. The other 64 bits are random. */
 static char *new_task_id(struct planning *planning)
 {
-    char id[33], time[13];
+    char id[33], prefix[17];
+    uint8_t order[8];
 
     rng_id(planning->rng, id);
-    snprintf(time, sizeof time, "%012llx",
-             (unsigned long long)(planning->turn->wall_ms & UINT64_C(0xffffffffffff)));
-    memcpy(id, time, sizeof time - 1);
+    be64_put(order, planning->turn->wall_ms << 16 | planning->id_counter++);
+    memcpy(id, hex_put(order, sizeof order, prefix), sizeof prefix - 1);
     return mem_string(id);
 }
 

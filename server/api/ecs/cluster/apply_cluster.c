@@ -12,6 +12,8 @@
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/ecs/task/layout/migrate.h"
+#include "server/api/ecs/task/layout/records.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/api.h"
 #include "server/api/state/tables_write.h"
@@ -56,6 +58,8 @@ int apply_raise_level(struct apply *a, const void *message)
     r = current->level < 2 && settings.level >= 2 ? map_begin(a) : 0;
     if (r == 0 && current->level < LEVEL_ALARM_PARENTS && settings.level >= LEVEL_ALARM_PARENTS)
         r = alarm_parents_build_index(a);
+    if (r == 0 && current->level < LEVEL_COMPACT_TASKS && settings.level >= LEVEL_COMPACT_TASKS)
+        r = task_migration_begin(a);
     return err_up(r < 0 ? r : table_put_settings(a->txn, &settings));
 }
 

@@ -12,6 +12,7 @@
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/ecs/task/layout/records.h"
 #include "server/api/kit/peek.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
@@ -218,9 +219,13 @@ static int each_service(void *context, const State__Service *service)
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
     struct usage_search *search = context;
-    int r = table_peek_equals(txn, &ecs_task_table, seq, "capacity_provider", search->name,
-                              &search->found);
+    uint64_t group_seq;
+    int r = task_record_group(txn, seq, &group_seq);
 
+    if (r == 0)
+        r = table_peek_equals(txn, group_seq ? &task_group_table : &ecs_task_table,
+                              group_seq ? group_seq : seq, "capacity_provider", search->name,
+                              &search->found);
     return r < 0 ? err_up(r) : search->found;
 }
 

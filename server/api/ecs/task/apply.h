@@ -17,8 +17,11 @@ struct task_pair {
 /* Return TABLE_ABSENT if there is no such task. Both records are valid until the command ends. */
 int task_load(struct apply *a, uint64_t seq, struct task_pair *out);
 
-/* Store a new task with its status, and count it. */
+/* Store a new task with its status, and count it. Its cluster and service list it only after
+ * task_batch_flush(), which follows the body of every command. */
 int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status);
+int task_batch_flush(struct apply *a);
+void task_batch_free(struct task_batch *batch);
 
 /* Store `after` (a modified copy of pair->status, which may share its pointers) and update the
  * counts. Sets its version, and its changed_index if the worker must be notified. */

@@ -19,13 +19,40 @@
 #include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/task/layout/records.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
+
+struct task_batch {
+    struct task_reader reader;
+    struct task_writer writer;
+};
+
+static struct task_batch *batch_of(struct apply *a)
+{
+    if (!a->task_batch) {
+        a->task_batch = mem_new(struct task_batch);
+        a->task_batch->reader.memory = &a->memory;
+    }
+    return a->task_batch;
+}
+
+int task_batch_flush(struct apply *a)
+{
+    return a->task_batch ? err_up(task_lists_flush(a->txn, &a->task_batch->writer.lists)) : 0;
+}
+
+void task_batch_free(struct task_batch *batch)
+{
+    if (batch)
+        task_writer_fini(&batch->writer);
+    free(batch);
+}
 
 int task_load(struct apply *a, uint64_t seq, struct task_pair *out)
 {
     struct task_pair pair = {0};
-    int r = table_task_in(&a->memory, a->txn, seq, &pair.task);
+    int r = task_record_read(a->txn, &batch_of(a)->reader, seq, &pair.task);
 
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
@@ -269,15 +296,20 @@ static void report_change(struct apply *a, const State__Task *task, const State_
 
 int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status)
 {
-    int r;
+    struct task_writer *writer = &batch_of(a)->writer;
+    uint32_t level;
+    int r = apply_level(a, &level);
 
+    if (r < 0)
+        return err_up(r);
+    writer->lists.is_compact = level >= LEVEL_COMPACT_TASKS;
     status->version = 1;
     status->changed_index = a->index;
     r = count(a, task, NULL, status);
     if (r == 0)
         r = map_update_name(a, task, NULL, status);
     if (r == 0)
-        r = table_add_task(a->txn, task, status);
+        r = table_add_task(a->txn, writer, task, status);
     if (r < 0)
         return err_up(r);
     report_change(a, task, status);
@@ -300,6 +332,8 @@ int task_change(struct apply *a, const struct task_pair *pair, State__TaskStatus
         r = map_update_name(a, pair->task, pair->status, after);
     if (r == 0)
         r = map_update_virtual(a, pair->task, pair->status, after);
+    if (r == 0) /* The same command may have added it. */
+        r = task_batch_flush(a);
     if (r == 0)
         r = table_put_task_status(a->txn, pair->task, pair->status, after);
     if (r < 0)

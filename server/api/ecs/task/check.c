@@ -1,6 +1,6 @@
 /* The part of tables_check() for tasks: their indexes and the counts derived from them. */
 #include "proto/base/err.h"
-#include "server/api/ecs/task/leased.h"
+#include "server/api/ecs/task/layout/records.h"
 #include "server/api/state/tables_check_internal.h"
 
 static void add_to(struct sum *sum, const State__Task *task, const State__TaskStatus *status)
@@ -36,9 +36,40 @@ static int add_to_deployment(struct tables_check *c, const State__Task *task,
     return 0;
 }
 
+/* For TABLE_TASK_BITMAP, c->keys counts bits. */
+static int check_listed(struct tables_check *c, const State__Task *task, struct task_list list)
+{
+    enum table table;
+    int r = task_list_find(c->txn, list, task->seq, &table);
+
+    if (r != 0)
+        return r > 0 ? check_differs(c, "task %s: missing from an index", task->id) : err_up(r);
+    c->keys[table]++;
+    if (task_list_is_compact(table) != (c->keys[TABLE_TASK_BITMAP] > 0))
+        return check_differs(c, "task %s: converted out of order", task->id);
+    return 0;
+}
+
+static int check_group(struct tables_check *c, const State__Task *task)
+{
+    struct task_list group = {.kind = TASKS_OF_GROUP};
+    uint64_t first_seq;
+    int r = task_record_group(c->txn, task->seq, &group.owner_seq);
+
+    if (r < 0 || group.owner_seq == 0)
+        return err_up(r);
+    r = task_list_first(c->txn, group, &first_seq);
+    if (r < 0)
+        return err_up(r);
+    c->keys[TABLE_TASK_GROUP] += first_seq == task->seq;
+    return check_listed(c, task, group);
+}
+
 static int check_indexes(struct tables_check *c, const State__Task *task,
                          const State__TaskStatus *status)
 {
+    struct task_list lists[TASK_LISTS_MAX];
+    size_t count = task_lists_of(task, status, lists);
     struct key key;
     int r;
 
@@ -46,20 +77,11 @@ static int check_indexes(struct tables_check *c, const State__Task *task,
     if (!key_id(&key, task->id))
         return check_differs(c, "task %s: no id", task->id);
     r = check_key(c, TABLE_TASK_ID, &key, task->seq);
-    key_seq(&key, task->cluster_seq);
-    key_add_byte(&key, status->desired_stopped ? 1 : 0);
-    key_add_u64(&key, task->seq);
-    if (r == 0)
-        r = check_key(c, TABLE_TASK_OF_CLUSTER, &key, 0);
-    if (r == 0 && task_is_listed_by_service(task))
-        r = check_mark(c, TABLE_TASK_OF_SERVICE, task->service_seq, task->seq);
-    if (r != 0)
-        return r;
-    if (status->state == STATE__TASK_STATE__TASK_STOPPED)
-        return check_mark(c, TABLE_TASK_STOPPED, status->stopped_ms, task->seq);
-    if (task->lease_ms)
-        r = check_mark(c, TABLE_TASK_OF_WORKER, LEASED_TASKS_SEQ, task->seq);
-    return r ? r : check_mark(c, TABLE_TASK_OF_WORKER, task->worker_seq, task->seq);
+    for (size_t i = 0; i < count && r == 0; i++)
+        r = check_listed(c, task, lists[i]);
+    if (r == 0 && status->state == STATE__TASK_STATE__TASK_STOPPED)
+        r = check_mark(c, TABLE_TASK_STOPPED, status->stopped_ms, task->seq);
+    return r ? r : check_group(c, task);
 }
 
 static int check_task(struct tables_check *c, const State__Task *task,
@@ -104,7 +126,24 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     return r;
 }
 
+static int subtract_bits(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    struct tables_check *c = context;
+
+    (void)txn, (void)key;
+    if (value.len != sizeof(uint64_t) || be64_get(value.base) == 0)
+        return check_differs(c, "task_bitmap: a bitmap is empty or malformed");
+    c->keys[TABLE_TASK_BITMAP] -= (unsigned)__builtin_popcountll(be64_get(value.base));
+    return 0;
+}
+
 int check_tasks(struct tables_check *c)
 {
-    return err_up(table_all_tasks(c->txn, 0, each_task, c));
+    int r = table_all_tasks(c->txn, 0, each_task, c);
+
+    if (r == 0)
+        r = record_walk(c->txn, TABLE_TASK_BITMAP, &(struct key){0}, 0, subtract_bits, c);
+    if (r == 0 && c->keys[TABLE_TASK_BITMAP] != 0)
+        check_differs(c, "task_bitmap: a bit belongs to no task");
+    return err_up(r);
 }

@@ -1,31 +1,20 @@
-/* Tasks: their records, their statuses, and five indexes. */
+/* Tasks: their statuses, and the indexes by id and by stop time. The rest is in layout/. */
 #include <errno.h>
 
 #include "proto/base/err.h"
 #include "proto/task/short_id.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/ecs/task/leased.h"
+#include "server/api/ecs/task/layout/records.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
 
-const struct record_table ecs_task_table = {.id = TABLE_TASK, &state__task__descriptor};
 const struct record_table task_status_table = {.id = TABLE_TASK_STATUS,
                                                &state__task_status__descriptor};
 
-static void cluster_key(struct key *key, uint64_t cluster_seq, bool desired_stopped)
+static struct task_list cluster_list(uint64_t cluster_seq, bool desired_stopped)
 {
-    key_seq(key, cluster_seq);
-    key_add_byte(key, desired_stopped);
-}
-
-int table_task(struct txn *txn, uint64_t task_seq, State__Task **out)
-{
-    struct key key;
-    int r;
-
-    key_seq(&key, task_seq);
-    r = record_get(txn, TABLE_TASK, &key, &state__task__descriptor, out);
-    return r > 0 ? TABLE_ABSENT : err_up(r);
+    return (struct task_list){desired_stopped ? TASKS_DESIRED_STOPPED : TASKS_DESIRED_RUNNING,
+                              cluster_seq};
 }
 
 int table_task_status(struct txn *txn, uint64_t task_seq, State__TaskStatus **out)
@@ -35,16 +24,6 @@ int table_task_status(struct txn *txn, uint64_t task_seq, State__TaskStatus **ou
 
     key_seq(&key, task_seq);
     r = record_get(txn, TABLE_TASK_STATUS, &key, &state__task_status__descriptor, out);
-    return r > 0 ? TABLE_ABSENT : err_up(r);
-}
-
-int table_task_in(ProtobufCAllocator *memory, struct txn *txn, uint64_t task_seq, State__Task **out)
-{
-    struct key key;
-    int r;
-
-    key_seq(&key, task_seq);
-    r = record_get_in(memory, txn, TABLE_TASK, &key, &state__task__descriptor, out);
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
@@ -165,19 +144,16 @@ int table_task_seq_by_short_id(struct txn *txn, const char *typed, uint64_t *out
 int table_tasks_of_cluster(struct txn *txn, uint64_t cluster_seq, bool desired_stopped,
                            uint64_t after_seq, table_each_seq each, void *context)
 {
-    struct key key;
-
-    cluster_key(&key, cluster_seq, desired_stopped);
-    return err_up(record_walk_seqs(txn, TABLE_TASK_OF_CLUSTER, &key, after_seq, each, context));
+    return err_up(
+        task_list_walk(txn, cluster_list(cluster_seq, desired_stopped), after_seq, each, context));
 }
 
 int table_tasks_of_service(struct txn *txn, uint64_t service_seq, uint64_t after_seq,
                            table_each_seq each, void *context)
 {
-    struct key key;
+    const struct task_list list = {TASKS_OF_SERVICE, service_seq};
 
-    key_seq(&key, service_seq);
-    return err_up(record_walk_seqs(txn, TABLE_TASK_OF_SERVICE, &key, after_seq, each, context));
+    return err_up(task_list_walk(txn, list, after_seq, each, context));
 }
 
 int table_attached_tasks(struct txn *txn, table_each_seq each, void *context)
@@ -188,10 +164,9 @@ int table_attached_tasks(struct txn *txn, table_each_seq each, void *context)
 int table_tasks_of_worker(struct txn *txn, uint64_t worker_seq, uint64_t after_seq,
                           table_each_seq each, void *context)
 {
-    struct key key;
+    const struct task_list list = {TASKS_OF_WORKER, worker_seq};
 
-    key_seq(&key, worker_seq);
-    return err_up(record_walk_seqs(txn, TABLE_TASK_OF_WORKER, &key, after_seq, each, context));
+    return err_up(task_list_walk(txn, list, after_seq, each, context));
 }
 
 int table_all_tasks(struct txn *txn, uint64_t after_seq, table_each_seq each, void *context)
@@ -235,84 +210,32 @@ static int put_status(struct txn *txn, uint64_t task_seq, const State__TaskStatu
     return err_up(record_put(txn, TABLE_TASK_STATUS, &key, &status->base));
 }
 
-static int add_indexes(struct txn *txn, const State__Task *task, bool desired_stopped)
+int table_add_task(struct txn *txn, struct task_writer *writer, const State__Task *task,
+                   const State__TaskStatus *status)
 {
     struct key key;
-    int r;
-
-    must_do(key_id(&key, task->id));
-    r = record_put_seq(txn, TABLE_TASK_ID, &key, task->seq);
-    if (r < 0)
-        return err_up(r);
-    cluster_key(&key, task->cluster_seq, desired_stopped);
-    key_add_u64(&key, task->seq);
-    r = record_mark(txn, TABLE_TASK_OF_CLUSTER, &key);
-    if (r < 0)
-        return err_up(r);
-    key_seqs(&key, task->worker_seq, task->seq);
-    r = record_mark(txn, TABLE_TASK_OF_WORKER, &key);
-    key_seqs(&key, LEASED_TASKS_SEQ, task->seq);
-    if (r == 0 && task->lease_ms)
-        r = record_mark(txn, TABLE_TASK_OF_WORKER, &key);
-    if (r < 0 || !task_is_listed_by_service(task))
-        return err_up(r);
-    key_seqs(&key, task->service_seq, task->seq);
-    return err_up(record_mark(txn, TABLE_TASK_OF_SERVICE, &key));
-}
-
-int table_add_task(struct txn *txn, const State__Task *task, const State__TaskStatus *status)
-{
-    struct key key;
-    int r;
+    int r = task_record_write(txn, writer, task, status);
 
     must(status->state != STATE__TASK_STATE__TASK_STOPPED);
-    key_seq(&key, task->seq);
-    r = record_put(txn, TABLE_TASK, &key, &task->base);
-    if (r < 0)
-        return err_up(r);
-    r = put_status(txn, task->seq, status);
-    if (r < 0)
-        return err_up(r);
-    return err_up(add_indexes(txn, task, status->desired_stopped));
+    must_do(key_id(&key, task->id));
+    if (r == 0)
+        r = record_put_seq(txn, TABLE_TASK_ID, &key, task->seq);
+    return err_up(r < 0 ? r : put_status(txn, task->seq, status));
 }
 
-int table_put_task(struct txn *txn, const State__Task *task)
+static int reindex_stopped(struct txn *txn, const State__Task *task,
+                           const State__TaskStatus *before, uint64_t stopped_ms)
 {
+    struct task_list lists[TASK_LISTS_MAX];
+    size_t count = task_lists_of(task, before, lists);
     struct key key;
+    int r = 0;
 
-    key_seq(&key, task->seq);
-    return err_up(record_put(txn, TABLE_TASK, &key, &task->base));
-}
-
-static int reindex_desired_status(struct txn *txn, const State__Task *task, bool before, bool after)
-{
-    struct key key;
-    int r;
-
-    cluster_key(&key, task->cluster_seq, before);
-    key_add_u64(&key, task->seq);
-    r = record_drop(txn, TABLE_TASK_OF_CLUSTER, &key);
-    if (r < 0)
-        return err_up(r);
-    cluster_key(&key, task->cluster_seq, after);
-    key_add_u64(&key, task->seq);
-    return err_up(record_mark(txn, TABLE_TASK_OF_CLUSTER, &key));
-}
-
-static int reindex_stopped(struct txn *txn, const State__Task *task, uint64_t stopped_ms)
-{
-    struct key key;
-    int r;
-
-    key_seqs(&key, task->worker_seq, task->seq);
-    r = record_drop(txn, TABLE_TASK_OF_WORKER, &key);
-    key_seqs(&key, LEASED_TASKS_SEQ, task->seq);
-    if (r == 0 && task->lease_ms)
-        r = record_drop(txn, TABLE_TASK_OF_WORKER, &key);
-    if (r < 0)
-        return err_up(r);
+    for (size_t i = 0; i < count && r == 0; i++)
+        if (lists[i].kind == TASKS_OF_WORKER)
+            r = task_list_remove(txn, lists[i], task->seq);
     key_seqs(&key, stopped_ms, task->seq);
-    return err_up(record_mark(txn, TABLE_TASK_STOPPED, &key));
+    return err_up(r < 0 ? r : record_mark(txn, TABLE_TASK_STOPPED, &key));
 }
 
 int table_put_task_status(struct txn *txn, const State__Task *task, const State__TaskStatus *before,
@@ -323,14 +246,17 @@ int table_put_task_status(struct txn *txn, const State__Task *task, const State_
 
     must(!was_stopped); /* A STOPPED task never changes. */
     if (r == 0 && before->desired_stopped != status->desired_stopped)
-        r = reindex_desired_status(txn, task, before->desired_stopped, status->desired_stopped);
+        r = task_list_move(txn, cluster_list(task->cluster_seq, before->desired_stopped),
+                           cluster_list(task->cluster_seq, status->desired_stopped), task->seq);
     if (r == 0 && status->state == STATE__TASK_STATE__TASK_STOPPED)
-        r = reindex_stopped(txn, task, status->stopped_ms);
+        r = reindex_stopped(txn, task, before, status->stopped_ms);
     return err_up(r);
 }
 
 int table_del_task(struct txn *txn, const State__Task *task, const State__TaskStatus *status)
 {
+    struct task_list lists[TASK_LISTS_MAX];
+    size_t count = task_lists_of(task, status, lists);
     struct key key;
     int r;
 
@@ -339,18 +265,13 @@ int table_del_task(struct txn *txn, const State__Task *task, const State__TaskSt
     r = record_drop(txn, TABLE_TASK_STOPPED, &key);
     key_seq(&key, task->seq);
     if (r == 0)
-        r = record_drop(txn, TABLE_TASK, &key);
+        r = task_record_remove(txn, task->seq);
     if (r == 0)
         r = record_drop(txn, TABLE_TASK_STATUS, &key);
     must_do(key_id(&key, task->id));
     if (r == 0)
         r = record_drop(txn, TABLE_TASK_ID, &key);
-    cluster_key(&key, task->cluster_seq, status->desired_stopped);
-    key_add_u64(&key, task->seq);
-    if (r == 0)
-        r = record_drop(txn, TABLE_TASK_OF_CLUSTER, &key);
-    key_seqs(&key, task->service_seq, task->seq);
-    if (r == 0 && task_is_listed_by_service(task))
-        r = record_drop(txn, TABLE_TASK_OF_SERVICE, &key);
+    for (size_t i = 0; i < count && r == 0; i++)
+        r = task_list_remove(txn, lists[i], task->seq);
     return err_up(r);
 }

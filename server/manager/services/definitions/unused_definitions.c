@@ -92,14 +92,15 @@ static int mark_services(struct candidates *candidates)
     return err_up(scan.error);
 }
 
-static int mark_tasks(struct candidates *candidates)
+static int mark_task(void *context, struct txn *txn, uint64_t seq)
 {
-    scope(scan_fini) struct scan scan = scan_all(candidates->txn, &ecs_task_table);
-    State__Task *task;
+    struct candidates *candidates = context;
+    scope(task_record_free) State__Task *task = NULL;
+    int r = table_task(txn, seq, &task);
 
-    while (candidates->count > 0 && scan_next(&scan, &task))
+    if (r == 0)
         mark_used(candidates, task->family, task->revision);
-    return err_up(scan.error);
+    return r < 0 ? err_up(r) : candidates->count == 0;
 }
 
 int unused_definitions_find(struct txn *txn, uint64_t wall_ms, struct key *position,
@@ -111,7 +112,7 @@ int unused_definitions_find(struct txn *txn, uint64_t wall_ms, struct key *posit
     if (r == 0)
         r = mark_services(&candidates);
     if (r == 0)
-        r = mark_tasks(&candidates);
+        r = table_all_tasks(txn, 0, mark_task, &candidates);
     for (size_t i = 0; i < candidates.count; i++) {
         State__TaskDefinition *definition = candidates.items[i];
 

@@ -1,0 +1,81 @@
+#include "server/api/ecs/task/layout/migrate.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+#include "server/api/ecs/task/apply.h"
+#include "server/api/ecs/task/layout/records.h"
+#include "server/api/sqs/tables_write.h"
+#include "server/api/state/tables_write.h"
+
+/* These numbers affect what apply does, so changing one requires a new level. */
+enum { STEP_TASKS = 500, STEP_BYTES = 256 << 10 };
+
+struct step {
+    uint64_t seqs[STEP_TASKS]; /* Descending. */
+    size_t count, bytes;
+};
+
+/* The timer's message_seq is the position: tasks with lower seqs are not converted yet. */
+static int continue_below(struct apply *a, uint64_t seq)
+{
+    const struct queue_timer timer = {
+        .due_ms = MAX(a->now_ms, 1), .kind = TIMER_TASKS, .message_seq = seq};
+
+    return err_up(table_set_queue_timer(a->txn, &timer, true));
+}
+
+int task_migration_begin(struct apply *a)
+{
+    uint64_t last_seq;
+    int r = table_counter(a->txn, COUNTER_TASK, &last_seq);
+
+    return err_up(r < 0 || last_seq == 0 ? r : continue_below(a, last_seq + 1));
+}
+
+static int add_to_step(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    struct step *step = context;
+
+    (void)txn;
+    if (key.len != sizeof(uint64_t))
+        return err_new(-EUCLEAN);
+    step->seqs[step->count++] = be64_get(key.base);
+    step->bytes += value.len;
+    return step->count == STEP_TASKS || step->bytes >= STEP_BYTES;
+}
+
+static int convert(struct apply *a, struct task_writer *writer, uint64_t seq)
+{
+    struct task_list lists[TASK_LISTS_MAX];
+    struct task_pair pair;
+    size_t count;
+    int r = task_load(a, seq, &pair);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    count = task_lists_of(pair.task, pair.status, lists);
+    for (size_t i = 0; i < count && r == 0; i++)
+        r = task_list_remove(a->txn, lists[i], seq);
+    if (r == 0) /* LMDB merges sparse pages after a deletion, but not after an overwrite. */
+        r = task_record_remove(a->txn, seq);
+    return err_up(r < 0 ? r : task_record_write(a->txn, writer, pair.task, pair.status));
+}
+
+int task_migration_resume(struct apply *a, const struct queue_timer *timer)
+{
+    struct task_writer writer = {.lists.is_compact = true};
+    struct step step = {0};
+    struct key position;
+    int r = table_set_queue_timer(a->txn, timer, false);
+
+    key_seq(&position, timer->message_seq);
+    if (r == 0)
+        r = record_walk_down(a->txn, TABLE_TASK, &position, add_to_step, &step);
+    for (size_t i = 0; i < step.count && r == 0; i++)
+        r = convert(a, &writer, step.seqs[i]);
+    if (r == 0)
+        r = task_lists_flush(a->txn, &writer.lists);
+    task_writer_fini(&writer);
+    return err_up(r < 0 || step.count == 0 ? r : continue_below(a, step.seqs[step.count - 1]));
+}

@@ -1,0 +1,212 @@
+#include "server/api/ecs/task/layout/records.h"
+
+#include <errno.h>
+
+#include "proto/base/err.h"
+#include "proto/base/hex.h"
+#include "proto/codec/unpacking.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/state/tables_write.h"
+
+const struct record_table ecs_task_table = {.id = TABLE_TASK, &state__task__descriptor};
+const struct record_table task_group_table = {.id = TABLE_TASK_GROUP, &state__task__descriptor};
+
+/* As stored. */
+struct reference {
+    uint8_t zero; /* No packed message starts with this byte. */
+    uint8_t group_seq[8], worker_seq[8], id[KEY_ID_BYTES];
+};
+
+static bool parse_reference(struct bytes value, struct reference *out)
+{
+    if (value.len != sizeof *out || *(const uint8_t *)value.base != 0)
+        return false;
+    memcpy(out, value.base, sizeof *out);
+    return true;
+}
+
+/* ---- reading */
+
+static int peek(struct txn *txn, uint64_t seq, struct bytes *out)
+{
+    struct key key;
+    int r;
+
+    key_seq(&key, seq);
+    r = txn_peek(txn, TABLE_TASK, key_bytes(&key), out);
+    return r > 0 ? TABLE_ABSENT : err_up(r);
+}
+
+static int read_group(struct txn *txn, ProtobufCAllocator *memory, uint64_t seq, State__Task **out)
+{
+    struct key key;
+    int r;
+
+    key_seq(&key, seq);
+    r = record_get_in(memory, txn, TABLE_TASK_GROUP, &key, &state__task__descriptor, out);
+    return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+}
+
+static int copy_group(struct txn *txn, struct task_reader *reader, uint64_t seq, State__Task **out)
+{
+    State__Task **group = &reader->groups[seq % TASK_READER_GROUPS];
+    int r = *group && (*group)->seq == seq ? 0 : read_group(txn, reader->memory, seq, group);
+
+    if (r < 0)
+        return err_up(r);
+    (*group)->seq = seq;
+    *out = reader->memory->alloc(reader->memory->allocator_data, sizeof **out);
+    **out = **group;
+    return 0;
+}
+
+int task_record_read(struct txn *txn, struct task_reader *reader, uint64_t seq, State__Task **out)
+{
+    ProtobufCAllocator *memory = reader ? reader->memory : &unpacking;
+    struct reference reference;
+    struct bytes value;
+    int r = peek(txn, seq, &value);
+
+    if (r != 0)
+        return r > 0 ? TABLE_ABSENT : err_up(r);
+    if (!parse_reference(value, &reference)) {
+        *out = state__task__unpack(memory, value.len, value.base);
+        return *out ? 0 : err_new(-EUCLEAN);
+    }
+    r = reader ? copy_group(txn, reader, be64_get(reference.group_seq), out)
+               : read_group(txn, memory, be64_get(reference.group_seq), out);
+    if (r < 0)
+        return err_up(r);
+    (*out)->seq = seq;
+    (*out)->worker_seq = be64_get(reference.worker_seq);
+    (*out)->id = hex_put(reference.id, KEY_ID_BYTES,
+                         memory->alloc(memory->allocator_data, 2 * KEY_ID_BYTES + 1));
+    return 0;
+}
+
+int table_task(struct txn *txn, uint64_t task_seq, State__Task **out)
+{
+    return task_record_read(txn, NULL, task_seq, out);
+}
+
+int task_record_group(struct txn *txn, uint64_t seq, uint64_t *out)
+{
+    struct reference reference;
+    struct bytes value;
+    int r = peek(txn, seq, &value);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    *out = parse_reference(value, &reference) ? be64_get(reference.group_seq) : 0;
+    return 0;
+}
+
+/* ---- writing */
+
+void task_writer_fini(struct task_writer *writer)
+{
+    buffer_fini(&writer->packed);
+    for (size_t i = 0; i < TASK_WRITER_GROUPS; i++)
+        buffer_fini(&writer->groups[i].packed);
+}
+
+/* Return the group of a recent task of the same kind. If there is none, remember this task. */
+static struct recent_group *find_group(struct task_writer *writer, const State__Task *task)
+{
+    State__Task shared = *task;
+    struct recent_group *oldest;
+
+    shared.seq = shared.worker_seq = 0;
+    shared.id = "";
+    buffer_clear(&writer->packed);
+    state__task__pack(&shared,
+                      buffer_extend(&writer->packed, state__task__get_packed_size(&shared)));
+    for (size_t i = 0; i < TASK_WRITER_GROUPS; i++)
+        if (buffer_equals(&writer->groups[i].packed, &writer->packed))
+            return &writer->groups[i];
+    oldest = &writer->groups[writer->added_count++ % TASK_WRITER_GROUPS];
+    buffer_fini(&oldest->packed);
+    *oldest = (struct recent_group){.packed = writer->packed};
+    writer->packed = (struct buffer){0};
+    return NULL;
+}
+
+static int put_whole(struct txn *txn, const State__Task *task)
+{
+    struct key key;
+
+    key_seq(&key, task->seq);
+    return err_up(record_put(txn, TABLE_TASK, &key, &task->base));
+}
+
+static int put_reference(struct txn *txn, struct task_writer *writer, struct recent_group *group,
+                         const State__Task *task)
+{
+    struct reference reference = {0};
+    struct key key;
+    int r = 0;
+
+    if (!key_id(&key, task->id))
+        return err_new(-EUCLEAN);
+    memcpy(reference.id, key.at, sizeof reference.id);
+    key_seq(&key, task->seq);
+    if (group->seq == 0) {
+        group->seq = task->seq;
+        r = txn_put(txn, TABLE_TASK_GROUP, key_bytes(&key), buffer_bytes(&group->packed));
+    }
+    be64_put(reference.group_seq, group->seq);
+    be64_put(reference.worker_seq, task->worker_seq);
+    if (r == 0)
+        r = txn_put(txn, TABLE_TASK, key_bytes(&key), (struct bytes){&reference, sizeof reference});
+    if (r == 0)
+        r = task_list_add(txn, &writer->lists, (struct task_list){TASKS_OF_GROUP, group->seq},
+                          task->seq);
+    return err_up(r);
+}
+
+int task_record_write(struct txn *txn, struct task_writer *writer, const State__Task *task,
+                      const State__TaskStatus *status)
+{
+    struct recent_group *group = writer->lists.is_compact ? find_group(writer, task) : NULL;
+    struct task_list lists[TASK_LISTS_MAX];
+    size_t count = task_lists_of(task, status, lists);
+    int r = group ? put_reference(txn, writer, group, task) : put_whole(txn, task);
+
+    for (size_t i = 0; i < count && r == 0; i++)
+        r = task_list_add(txn, &writer->lists, lists[i], task->seq);
+    return err_up(r);
+}
+
+static int leave_group(struct txn *txn, uint64_t seq)
+{
+    struct task_list group = {.kind = TASKS_OF_GROUP};
+    uint64_t other_seq = 0;
+    struct key key;
+    int r = task_record_group(txn, seq, &group.owner_seq);
+
+    if (r < 0 || group.owner_seq == 0)
+        return err_up(r);
+    r = task_list_remove(txn, group, seq);
+    if (r == 0)
+        r = task_list_first(txn, group, &other_seq);
+    if (r < 0 || other_seq != 0)
+        return err_up(r);
+    key_seq(&key, group.owner_seq);
+    return err_up(record_drop(txn, TABLE_TASK_GROUP, &key));
+}
+
+int table_put_task(struct txn *txn, const State__Task *task)
+{
+    int r = leave_group(txn, task->seq);
+
+    return err_up(r < 0 ? r : put_whole(txn, task));
+}
+
+int task_record_remove(struct txn *txn, uint64_t seq)
+{
+    struct key key;
+    int r = leave_group(txn, seq);
+
+    key_seq(&key, seq);
+    return err_up(r < 0 ? r : record_drop(txn, TABLE_TASK, &key));
+}
