@@ -87,9 +87,10 @@ static inline bool key_name_fits(const char *text)
  * letters would be mispredicted. */
 static inline int key_hex_digit(char c)
 {
-    unsigned digit = (unsigned)(c - '0'), letter = (unsigned)(c - 'a');
+    static const uint8_t plus_one[UINT8_MAX + 1] = {['0'] = 1, 2,  3,          4,  5,  6,  7,  8,
+                                                    9,         10, ['a'] = 11, 12, 13, 14, 15, 16};
 
-    return (int)((digit < 10) * (digit + 1) + (letter < 6) * (letter + 11)) - 1;
+    return plus_one[(uint8_t)c] - 1;
 }
 
 /* Build the key for a task or worker id. Returns false unless `id` is 32 lower-case hex digits. */
@@ -104,7 +105,8 @@ static inline bool key_id(struct key *key, const char *id)
 
         if (high < 0 || low < 0)
             return false;
-        key_add_byte(key, (uint8_t)(high << 4 | low));
+        key->at[i] = (uint8_t)(high << 4 | low);
     }
+    key->len = KEY_ID_BYTES;
     return true;
 }

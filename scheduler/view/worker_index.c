@@ -188,22 +188,44 @@ static void move(struct worker_index *worker_index, enum worker_order order, str
     worker->rank_keys[order] = key;
 }
 
+static bool is_sorted(const struct rank *ranks, size_t count)
+{
+    for (size_t i = 1; i < count; i++)
+        if (compare(&ranks[i - 1], &ranks[i]) > 0)
+            return false;
+    return true;
+}
+
+/* Workers whose keys are unchanged are still in order, so only the others are sorted and merged in.
+ * Mostly they have all changed alike, and need no sorting either. */
 static void sort(struct worker_index *worker_index, enum worker_order order)
 {
-    struct rank *ranks = worker_index->ranks[order];
-    bool sorted = true;
+    struct rank *ranks = worker_index->ranks[order], *moved;
+    size_t kept_count = 0, moved_count = 0;
 
     if (!ranks)
         return;
+    moved = mem_resize(NULL, worker_index->count, sizeof *moved);
     for (size_t i = 0; i < worker_index->count; i++) {
+        struct rank rank = ranks[i];
+
         if (i + WORKER_PREFETCH_DISTANCE < worker_index->count)
             worker_prefetch(ranks[i + WORKER_PREFETCH_DISTANCE].worker);
-        ranks[i].key = key_of(ranks[i].worker, order);
-        ranks[i].worker->rank_keys[order] = ranks[i].key;
-        sorted = sorted && (i == 0 || compare(&ranks[i - 1], &ranks[i]) < 0);
+        rank.key = rank.worker->rank_keys[order] = key_of(rank.worker, order);
+        if (rank.key == ranks[i].key)
+            ranks[kept_count++] = rank;
+        else
+            moved[moved_count++] = rank;
     }
-    if (!sorted)
-        qsort(ranks, worker_index->count, sizeof *ranks, by_rank);
+    if (!is_sorted(moved, moved_count))
+        qsort(moved, moved_count, sizeof *moved, by_rank);
+    for (size_t at = worker_index->count; moved_count > 0;) {
+        bool kept_is_last =
+            kept_count > 0 && compare(&ranks[kept_count - 1], &moved[moved_count - 1]) > 0;
+
+        ranks[--at] = kept_is_last ? ranks[--kept_count] : moved[--moved_count];
+    }
+    free(moved);
 }
 
 static void count(struct worker_index *worker_index, struct worker *worker)

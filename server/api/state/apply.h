@@ -55,6 +55,10 @@ struct change {
     uint64_t seq;
     uint64_t worker_seq; /* For CHANGE_VOLUME_COPY; otherwise 0. */
     struct changed_task task;
+    struct changed_usage {
+        bool is_complete; /* The worker uses no ports and no countable resources. */
+        uint32_t cpu, memory;
+    } usage;
 };
 
 struct changes {

@@ -187,6 +187,19 @@ static int write_worker(struct apply *a, const State__Worker *worker)
     return err_up(r < 0 ? r : table_put_worker(a->txn, worker));
 }
 
+static int write_usage(struct apply *a, const struct loaded *loaded)
+{
+    const State__WorkerUsage *usage = loaded->usage;
+
+    apply_add_change(
+        a, (struct change){
+               .kind = loaded->changed ? CHANGE_WORKER : CHANGE_USAGE,
+               .seq = loaded->seq,
+               .usage = {usage->n_ports + usage->n_resources == 0, usage->cpu, usage->memory},
+           });
+    return err_up(table_put_worker_usage(a->txn, loaded->seq, usage));
+}
+
 static int write_one(struct apply *a, struct loaded *loaded)
 {
     switch (loaded->kind) {
@@ -202,8 +215,7 @@ static int write_one(struct apply *a, struct loaded *loaded)
     case LOADED_WORKER:
         return err_up(write_worker(a, loaded->worker));
     case LOADED_USAGE:
-        apply_changed(a, loaded->changed ? CHANGE_WORKER : CHANGE_USAGE, loaded->seq);
-        return err_up(table_put_worker_usage(a->txn, loaded->seq, loaded->usage));
+        return err_up(write_usage(a, loaded));
     case LOADED_SERVICE_DEPLOYMENT: /* No view includes this record, so no change is reported. */
         return err_up(table_put(a->txn, &service_deployment_table, loaded->service_deployment));
     }

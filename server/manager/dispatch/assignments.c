@@ -18,9 +18,11 @@
 #include "proto/task/volume.h"
 #include "proto/worker.pb-c.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/efs/grants.h"
 #include "server/api/iam/names.h"
+#include "server/api/kit/peek.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/tables.h"
@@ -285,15 +287,16 @@ static int add_definition(struct assembly *all, const State__Task *task, bool is
 /* Get the service's name, or "" if there is no service. The caller frees *out. */
 static int service_name(struct dispatch *dispatch, uint64_t service_seq, char **out)
 {
-    State__Service *service = NULL;
-    int r =
-        service_seq == 0 ? TABLE_ABSENT : table_service(dispatch->turn->txn, service_seq, &service);
+    struct outline_member name = {0};
+    int r = service_seq == 0 ? 0
+                             : table_peek_field(dispatch->turn->txn, &ecs_service_table,
+                                                service_seq, "name", &name);
 
     if (r < 0)
         return err_up(r);
-    *out = mem_string(service ? service->name : "");
-    if (service)
-        state__service__free_unpacked(service, NULL);
+    *out = mem_zeroed(1, name.content.len + 1);
+    if (name.content.len > 0)
+        memcpy(*out, name.content.base, name.content.len);
     return 0;
 }
 

@@ -363,7 +363,12 @@ int view_feed(struct view *view, struct txn *txn, const struct feed_time *time,
             r = feed_worker(view, txn, change->seq);
             break;
         case CHANGE_USAGE:
-            r = feed_usage(view, txn, change->seq);
+            if (change->usage.is_complete)
+                view_use_worker(
+                    view, change->seq,
+                    &(struct view_use){.cpu = change->usage.cpu, .memory = change->usage.memory});
+            else
+                r = feed_usage(view, txn, change->seq);
             break;
         case CHANGE_LEVEL:
             r = feed_workers_and_services(view, txn);
