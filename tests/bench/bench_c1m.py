@@ -143,6 +143,7 @@ class Spent:
     @contextlib.contextmanager
     def of(self, figures, name, targets):
         received = [self.hollow.total(counter) for counter in ("map_bytes", "map_responses")]
+        common.progress(f"{name} starts")  # For attaching a profiler.
         began, *before = self.now()
         yield
         ended = self.hollow.wait_for_network(targets)

@@ -75,6 +75,7 @@ class Managers:
         self.path = path
         self.network = network
         self.flags = flags
+        self.program = harness.CAIS
         self.port = harness.free_port()
         self.commands = {}
         self.running = {}
@@ -91,7 +92,7 @@ class Managers:
 
     def begin(self, name, *how):
         self.commands[name] = [
-            harness.CAIS, "manager", "--dir", self.path / name, "--name", name, "--zone", f"zone-{name}", "--bind",
+            self.program, "manager", "--dir", self.path / name, "--name", name, "--zone", f"zone-{name}", "--bind",
             self.host(name), "--api-port", self.port, "--rpc-port", self.port + 1, "--peer-port", self.port + 2,
             "--any-key", *self.flags, *how]
         self.start(name)
