@@ -107,6 +107,22 @@ TEST(who_starts_tasks_passes_their_roles)
     close_access();
 }
 
+TEST(a_new_instance_can_be_denied_by_its_zone_and_tenancy)
+{
+    static const char *const conditions[] = {"'ec2:AvailabilityZone':'us-east-1?'",
+                                             "'ec2:Tenancy':'default'"};
+
+    open_access();
+    for (size_t i = 0; i < ROWS(conditions); i++) {
+        eve_may(ALLOW_ALL
+                ",{'Effect':'Deny','Action':'ec2:RunInstances',"
+                "'Resource':'arn:aws:ec2:*:*:instance/*','Condition':{'StringLike':{%s}}}",
+                conditions[i]);
+        refused_as(&eve, "ec2:RunInstances", "{" INSTANCE "}", "instance/*");
+    }
+    close_access();
+}
+
 struct race {
     const char *operation, *request;
     /* Register after the call has passed all checks, instead of after the first. */

@@ -206,7 +206,7 @@ static const struct key_row {
     {"ec2:RouteTableID", "$table", "CreateRoute", NULL},
     {"ec2:SecurityGroupID", "$firewall", "AuthorizeSecurityGroupIngress", NULL},
     {"ec2:SubnetID", "$subnet", "DeleteSubnet", NULL},
-    {"ec2:Tenancy", "default", "DeleteVpc", NULL},
+    {"ec2:Tenancy", "default", "DeleteVpc TerminateInstances", NULL},
     {"ec2:Vpc", AWS("ec2") "vpc/vpc-*", "DeleteSubnet", NULL},
     {"ec2:VpcID", "$vpc", "DeleteVpc DescribeVpcAttribute", NULL},
     {"ecr:ResourceTag/env", "prod", "DeleteRepository", NULL},

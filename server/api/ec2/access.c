@@ -34,7 +34,7 @@ static void put_resource(struct access *access, struct access_need *need,
     ACCESS_TAGS(access, need, resource);
     if (*resource->zone)
         access_key(access, need, "ec2:AvailabilityZone", access_text(access, "%s", resource->zone));
-    if (kind_of(resource->id) == KIND_VPC)
+    if (kind_of(resource->id) == KIND_VPC || kind_of(resource->id) == KIND_INSTANCE)
         access_key(access, need, "ec2:Tenancy", "default");
     if (*resource->vpc_id)
         access_key(access, need, "ec2:Vpc", access_arn(access, "ec2", "vpc/%s", resource->vpc_id));
@@ -61,23 +61,25 @@ static void need_named(struct access *access, struct inventory *inventory, const
         put_resource(access, need, resource);
 }
 
-/* Require permission to create a resource. Tagging it on creation also needs ec2:CreateTags. */
-static void need_new(struct access *access, enum kind kind)
+/* Require permission to create a resource, and return that need or NULL. Tagging it on creation
+ * also needs ec2:CreateTags. */
+static struct access_need *need_new(struct access *access, enum kind kind)
 {
     const char *arn = access_arn(access, "ec2", "%s/%s", kinds[kind].type,
                                  kind == KIND_KEY_PAIR ? access_member(access, "key_name") : "*");
     const Ec2__TagSpecification *tags = tags_requested(access->request, kind);
-    struct access_need *need;
+    struct access_need *need, *tagging;
 
     if (kind == KIND_RULE && !tags) /* As in AWS, permission on the group is enough. */
-        return;
+        return NULL;
     need = access_need(access, arn);
     if (!tags)
-        return;
+        return need;
     put_tags(access, need, tags->n_tag, tags->tag);
-    need = access_action(access, "ec2:CreateTags", arn);
-    put_tags(access, need, tags->n_tag, tags->tag);
-    access_key(access, need, "ec2:CreateAction", strchr(access->operation->name, '.') + 1);
+    tagging = access_action(access, "ec2:CreateTags", arn);
+    put_tags(access, tagging, tags->n_tag, tags->tag);
+    access_key(access, tagging, "ec2:CreateAction", strchr(access->operation->name, '.') + 1);
+    return need;
 }
 
 /* Return the id of the resource that the request refers to implicitly, or NULL. */
@@ -121,7 +123,12 @@ static int need_launch(struct access *access, struct inventory *inventory)
     const Ec2__RunInstancesRequest *request = (const void *)access->request;
     struct check check = {0};
     struct instance_network network = instance_network_of(inventory, &check, request);
+    struct access_need *instance = need_new(access, KIND_INSTANCE);
 
+    access_key(access, instance, "ec2:Tenancy", "default");
+    if (network.subnet)
+        access_key(access, instance, "ec2:AvailabilityZone",
+                   access_text(access, "%s", network.subnet->zone));
     command__problem__free_unpacked(check.problem, NULL);
     access_need(access, access_text(access, "arn:aws:ec2:%s::image/%s", access->settings->region,
                                     request->image_id));
@@ -146,10 +153,10 @@ int access_network_change(struct access *access)
         r = inventory_add_zones(&inventory, access->txn);
     if (r < 0)
         return err_up(r);
-    if (created_kind != KIND_NONE)
-        need_new(access, created_kind);
     if (created_kind == KIND_INSTANCE)
         r = need_launch(access, &inventory);
+    else if (created_kind != KIND_NONE)
+        need_new(access, created_kind);
     if (r < 0)
         return err_up(r);
     for (enum kind kind = KIND_VPC; kind < KIND_COUNT; kind++)
