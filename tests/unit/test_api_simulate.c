@@ -80,6 +80,8 @@ static const struct step custom[] = {
      "InvalidInput", NULL, "PolicyInputList.1: A policy needs a Statement"},
     {"SimulateCustomPolicy", "{" CUSTOM ",'ActionNames':['ecs:*']}", "InvalidInput", NULL,
      "not an action such as ecs:RunTask"},
+    {"SimulateCustomPolicy", "{" CUSTOM ",'ActionNames':['ecs:RunTask'],'MaxItems':0}",
+     "InvalidInput", NULL, "MaxItems"},
 };
 
 TEST(documents_are_tried_before_they_are_stored)

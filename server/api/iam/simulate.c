@@ -123,6 +123,7 @@ const struct field_rule simulation_rules[] = {
     {"context_entries",
      .rules = RULES({"context_key_name", INPUT, .present = true,
                      .error = "Each of ContextEntries must have a ContextKeyName."})},
+    {"max_items", INPUT, .min = 1, .max = INT32_MAX, .error = "{name} must be at least 1."},
     {0},
 };
 
