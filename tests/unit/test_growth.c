@@ -7,6 +7,7 @@
 #include "proto/task/task_network.h"
 #include "proto/vpc.pb-c.h"
 #include "server/api/cloudwatch/metric_list.h"
+#include "server/api/state/tables_write.h"
 #include "server/manager/services/metrics/metric_answers.h"
 #include "storage/record.h"
 #include "tests/unit/api_world.h"
@@ -202,6 +203,53 @@ TEST(quotas_hold_from_level_3_on, .in = "world", .rows = ROWS(quotas))
     ck_assert_full(_i, '2', true);
     resize(quotas[_i].table, quotas[_i].limit - 1);
     ck_assert_full(_i, '3', false);
+}
+
+#define ECS_TARGET "AmazonEC2ContainerServiceV20141113."
+
+static void ck_assert_ecs(const char *target, const char *request, const char *piece)
+{
+    scope(text_free) char *answer = call(target, request, 0);
+
+    ck_assert_msg(strstr(answer, piece), "%s", answer);
+}
+
+/* Add 9,999 clusters to the first, and make that count 19,999 services. */
+static void fill_clusters(void)
+{
+    State__ClusterCount count = STATE__CLUSTER_COUNT__INIT;
+    State__Cluster cluster = STATE__CLUSTER__INIT;
+    struct txn *txn;
+
+    ck_assert_int_eq(env_write(world.env, &txn), 0);
+    cluster.status = STATE__CLUSTER_STATUS__CLUSTER_ACTIVE;
+    for (cluster.seq = 101; cluster.seq < 10100; cluster.seq++) {
+        scope(text_free) char *name = mem_format("c%u", (unsigned)cluster.seq);
+
+        cluster.name = name;
+        must_succeed(table_add_cluster(txn, &cluster));
+    }
+    count.active_services = 19999;
+    ck_assert_int_eq(table_put_cluster_count(txn, 1, &count), 0);
+    ck_assert_int_eq(txn_commit(txn), 0);
+}
+
+TEST(deleted_clusters_and_services_leave_their_quotas, .in = "world")
+{
+    static const char one[] = "{'serviceName':'one','deploymentController':{'type':'EXTERNAL'}}";
+    static const char two[] = "{'serviceName':'two','deploymentController':{'type':'EXTERNAL'}}";
+
+    world_raise_level(2);
+    world_raise_level(3);
+    ck_assert_ecs(ECS_TARGET "CreateCluster", "{}", "ACTIVE");
+    fill_clusters();
+    ck_assert_ecs(ECS_TARGET "CreateCluster", "{'clusterName':'new'}", "10000 clusters");
+    ck_assert_ecs(ECS_TARGET "DeleteCluster", "{'cluster':'c101'}", "INACTIVE");
+    ck_assert_ecs(ECS_TARGET "CreateCluster", "{'clusterName':'new'}", "ACTIVE");
+    ck_assert_ecs(ECS_TARGET "CreateService", one, "ACTIVE");
+    ck_assert_ecs(ECS_TARGET "CreateService", two, "20000 services");
+    ck_assert_ecs(ECS_TARGET "DeleteService", "{'service':'one'}", "serviceArn");
+    ck_assert_ecs(ECS_TARGET "CreateService", two, "ACTIVE");
 }
 
 /* ---- metrics */

@@ -280,6 +280,8 @@ static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
     if (r == 0)
         r = check_old_images_gone(a, repository->name);
     if (r == 0)
+        r = quota_check(a, TABLE_REPOSITORY_IMAGE);
+    if (r == 0)
         r = find_image(a, request, &image);
     if (r == 0 && tag && image->n_tags >= LIMIT_IMAGE_TAGS &&
         !text_in_array(tag, image->tags, image->n_tags))

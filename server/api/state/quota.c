@@ -30,24 +30,41 @@ static const struct quota {
     [TABLE_PARAMETER] = {100000, "parameters", "ParameterLimitExceeded"},
     [TABLE_REGISTRY] = {50000, "Cloud Map services", "ResourceLimitExceeded"},
     [TABLE_REPOSITORY] = {100000, "repositories", LIMIT_EXCEEDED},
+    [TABLE_REPOSITORY_IMAGE] = {10000000, "images and image tags", LIMIT_EXCEEDED},
+    [TABLE_CLUSTER] = {10000, "clusters", "ClientException"},
+    [TABLE_SERVICE] = {20000, "services in a cluster", "ClientException"},
+    [TABLE_TASK_DEFINITION] = {10000000, "task definition revisions", "ClientException"},
     [TABLE_SECRET] = {50000, "secrets", LIMIT_EXCEEDED},
 };
 
-int quota_check(struct apply *a, enum table table)
+size_t quota_max(enum table table)
+{
+    must(quotas[table].max > 0);
+    return quotas[table].max;
+}
+
+int quota_check_count(struct apply *a, enum table table, size_t count)
 {
     const struct quota *quota = &quotas[table];
     uint32_t level;
-    size_t count = 0;
-    int r = apply_level(a, &level);
+    int r;
 
-    must(quota->max > 0);
-    if (r == 0)
-        r = txn_count(a->txn, table, &count);
-    if (r < 0 || level < LEVEL_QUOTAS || count < quota->max)
+    if (count < quota_max(table))
+        return 0;
+    r = apply_level(a, &level);
+    if (r < 0 || level < LEVEL_QUOTAS)
         return err_up(r);
     apply_problem(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                   "The limit of %zu %s has been reached. Delete one first.", quota->max,
                   quota->plural);
     text_set(&a->result->problem->name, quota->error);
     return APPLY_REFUSED;
+}
+
+int quota_check(struct apply *a, enum table table)
+{
+    size_t count;
+    int r = txn_count(a->txn, table, &count);
+
+    return out_up(r < 0 ? r : quota_check_count(a, table, count));
 }

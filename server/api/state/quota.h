@@ -11,3 +11,7 @@ enum { LEVEL_QUOTAS = 3 };
 /* Call before adding a record to `table`, which must have a row in quota.c. Refuses if the table is
  * full. */
 int quota_check(struct apply *a, enum table table);
+
+/* The same for a table of which only `count` records count, because it retains deleted ones. */
+int quota_check_count(struct apply *a, enum table table, size_t count);
+size_t quota_max(enum table table);

@@ -16,6 +16,7 @@
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/api.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/apply.h"
 
@@ -196,6 +197,23 @@ static int take_over(struct apply *a, State__Cluster *cluster,
     return r < 0 ? err_up(r) : result_cluster(a, cluster->seq, cluster->name);
 }
 
+static int count_if_active(void *context, const State__Cluster *cluster)
+{
+    *(size_t *)context += cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE;
+    return WALK_CONTINUE;
+}
+
+/* Clusters are read only if so many names have ever been used that the quota may be reached. */
+static int check_quota(struct apply *a)
+{
+    size_t names, active = 0;
+    int r = txn_count(a->txn, TABLE_CLUSTER_NAME, &names);
+
+    if (r == 0 && names >= quota_max(TABLE_CLUSTER))
+        r = table_clusters(a->txn, 0, count_if_active, &active);
+    return out_up(r < 0 ? r : quota_check_count(a, TABLE_CLUSTER, active));
+}
+
 int apply_create_cluster(struct apply *a, const void *message)
 {
     const Command__CreateCluster *body = message;
@@ -216,6 +234,8 @@ int apply_create_cluster(struct apply *a, const void *message)
         !existing->is_implicit)
         return result_cluster(a, existing->seq, existing->name);
     r = check_cluster_providers(a, body->request);
+    if (r == 0)
+        r = check_quota(a);
     if (r == 0 && body->request)
         r = connect_resolve_default(a, body->request->service_connect_defaults);
     if (r != 0)

@@ -11,6 +11,7 @@
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 
 enum {
@@ -59,6 +60,8 @@ static int register_definition(struct apply *a, State__TaskDefinition *definitio
 {
     int r = next_revision(a, definition->family, &definition->revision);
 
+    if (r == 0)
+        r = quota_check(a, TABLE_TASK_DEFINITION);
     if (r == 0)
         r = table_add_task_definition(a->txn, definition);
     return r != 0 ? out_up(r) : result_definition(a, definition);

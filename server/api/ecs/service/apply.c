@@ -19,6 +19,7 @@
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/tag_rules.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 
 /* ECS's defaults for a REPLICA service. */
@@ -119,6 +120,16 @@ static int check_create(struct apply *a, const Command__CreateService *body)
     if (r == 0)
         r = check_deployment_id(a, body->deployment_id);
     return out_up(r);
+}
+
+static int check_quota(struct apply *a, uint64_t cluster_seq)
+{
+    struct loaded *count;
+    int r = load_cluster_count(a, cluster_seq, &count);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    return out_up(quota_check_count(a, TABLE_SERVICE, count->count->active_services));
 }
 
 static int count_active(struct apply *a, uint64_t cluster_seq)
@@ -260,6 +271,8 @@ int apply_create_service(struct apply *a, const void *message)
         r = find_cluster(a, body->request->cluster, &cluster);
     if (r == 0)
         r = check_free_name(a, cluster->seq, body);
+    if (r == 0)
+        r = check_quota(a, cluster->seq);
     if (r == 0)
         r = tag_rules_check_new(a, body->request);
     if (r == 0 && !service_is_external(body->request))
