@@ -9,11 +9,16 @@
 enum { SHORT_ID_CHARS = 8 };
 
 /* Return the end of an ID or ARN. The result points into `id`. */
-static inline const char *short_id(const char *id)
+static inline const char *id_suffix(const char *id, size_t chars)
 {
     size_t len = strlen(id);
 
-    return len > SHORT_ID_CHARS ? id + len - SHORT_ID_CHARS : id;
+    return len > chars ? id + len - chars : id;
+}
+
+static inline const char *short_id(const char *id)
+{
+    return id_suffix(id, SHORT_ID_CHARS);
 }
 
 /* Return whether `typed` is a prefix of `id`, or a suffix at least as long as its short form. */

@@ -60,7 +60,7 @@ def talk(lab, image):
 
     (shared,) = running(ecs, 1, family="shared")
     binding = shared["containers"][0]["networkBindings"][0]
-    name = shared["taskArn"].rsplit("/", 1)[1][:12]
+    name = shared["taskArn"][-12:]
     assert harness.fetch((binding["bindIP"], 8080)) == name
     for asking in (one, other, shared):  # Including the task itself.
         assert ask(asking, f"{binding['bindIP']}:8080") == name

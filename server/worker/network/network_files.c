@@ -10,6 +10,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "proto/task/short_id.h"
 #include "proto/task/task_network.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_subnet.h"
@@ -61,7 +62,7 @@ char *network_hostname(const Supervise__Network *network, const Ecs__ContainerDe
     if (is_host_mode(network))
         return machine_name();
     if (network->mode != ECS__NETWORK_MODE__VALUE__awsvpc || !address)
-        return mem_format("%.*s", SHORT_ID_BYTES, network->task_id);
+        return mem_string(id_suffix(network->task_id, SHORT_ID_BYTES));
     name = mem_format("ip-%s", address); /* As in EC2. */
     for (char *dot = name; (dot = strchr(dot, '.'));)
         *dot = '-';
