@@ -9,6 +9,7 @@
 #include "server/manager/consensus/core/call_wait.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/services/alarms/alarms.h"
+#include "server/manager/services/capacity/capacity_scaler.h"
 #include "server/manager/services/databases/databases.h"
 #include "server/manager/services/definitions/unused_definitions.h"
 #include "server/manager/services/events/events.h"
@@ -227,7 +228,7 @@ int __wrap_program_run(const struct program *program, struct buffer *output, cha
 {
     struct workload *workload = current->workload;
 
-    if (workload->type->run_program(workload, program, output))
+    if (!workload || workload->type->run_program(workload, program, output))
         return 0;
     *out_problem = mem_format("%s: simulated failure", program->argv[0]);
     return PROGRAM_FAILED;
@@ -490,9 +491,13 @@ void sim_controllers_start(struct sim_manager *manager)
     if (all->automation || manager->config.plan->is_driven)
         add_automation(all);
     if (manager->config.plan->is_driven) {
+        static const struct manager_options no_machines = {.capacity_command = "true",
+                                                           .capacity_in_after_ms = 900000};
+
         sim_controllers_add(manager, NULL, unused_definitions_new());
         sim_controllers_add(manager, NULL, databases_new());
         sim_controllers_add(manager, NULL, experiments_new(100));
+        sim_controllers_add(manager, NULL, capacity_scaler_new(&no_machines));
     }
     workloads_add_controllers(manager->config.workloads, manager);
 }

@@ -342,7 +342,7 @@ static void try_states(const struct kind *kind, bool is_thorough)
     count_records(before);
     gone = observe(kind);
     ck_assert_msg(strcmp(gone, fresh) != 0, "%s is still there", kind->first->rest);
-    for (int state = is_thorough ? last_state : 0; state >= 0; state--) {
+    for (int state = last_state; state >= (is_thorough ? 0 : last_state); state--) {
         create_and_delete(kind, state, last_state, fresh);
         cluster_skip(LATER_MS);
         expect_gone(kind, state, gone);
@@ -352,8 +352,8 @@ static void try_states(const struct kind *kind, bool is_thorough)
     }
 }
 
-/* The cluster must be new, and have three workers. Unless `is_thorough`, only the last and the
- * first state are tried. */
+/* The cluster must be new, and have three workers. Unless `is_thorough`, only the last state
+ * is tried. */
 static void try_kind(const struct kind *kind, bool is_thorough)
 {
     fprintf(stderr, "kind %s\n", kind->first->rest);

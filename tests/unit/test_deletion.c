@@ -158,7 +158,8 @@ TEST(each_operation_that_deletes_has_a_kind)
         const char *alone = operation_short_name(operation_at(i));
         scope(text_free) char *name = mem_format("%s:%s", operation_at(i)->api->service, alone);
 
-        if ((strstr(alone, "Delete") == alone || strstr(alone, "Deregister") == alone) &&
+        if ((strstr(alone, "Delete") == alone || strstr(alone, "Deregister") == alone ||
+             strcmp(alone, "TerminateInstances") == 0) &&
             !is_deleted_by_a_kind(name))
             buffer_append_format(&missing, " %s", name);
     }
