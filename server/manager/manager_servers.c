@@ -116,7 +116,7 @@ static void log_unsupported(void *context, const char *owner, const char *policy
                 policy, key, denies ? "denies" : "none");
 }
 
-/* Log stored policies that older versions accepted and that are refused now. */
+/* Log stored policies with condition keys that Cais cannot supply. */
 static void report_policies(struct env *env)
 {
     scope(txn_abort) struct txn *txn = NULL;
