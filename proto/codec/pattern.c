@@ -8,6 +8,7 @@
 #include <pcre2.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 
 enum {
     HEAP_KIB = 16 << 10,
@@ -150,7 +151,7 @@ static size_t longest_repeat(const char *text)
     size_t longest = 0;
 
     for (const char *at = strchr(text, '{'); at; at = strchr(at + 1, '{')) {
-        size_t count = strtoul(at + 1, NULL, 10);
+        size_t count = number_prefix(at + 1);
 
         if (count > longest && count <= UINT16_MAX) /* PCRE2's maximum repeat count. */
             longest = count;

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/number.h"
+
 static const char *find(Ecs__MapEntry *const *options, size_t count, const char *key)
 {
     for (size_t i = 0; i < count; i++)
@@ -83,7 +85,7 @@ bool firelens_is_for_plugin(const Ecs__ContainerDefinition *router, const char *
 uint32_t firelens_buffer_limit(const Ecs__LogConfiguration *logging)
 {
     const char *text = firelens_option(logging, FIRELENS_BUFFER_LIMIT);
-    unsigned long long limit = text ? strtoull(text, NULL, 10) : 0;
+    unsigned long long limit = text ? number_prefix(text) : 0;
 
     if (text && (!*text || text[strspn(text, "0123456789")] || limit > FIRELENS_BUFFER_LINES_MAX))
         return 0;

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/number.h"
+
 enum {
     FILE_BYTES = 10 << 20,
     FILES = 3,
@@ -18,7 +20,7 @@ static const char *parse_number(const char *text, uint64_t *out)
 {
     size_t digits = strspn(text, "0123456789");
 
-    *out = digits <= DIGITS_MAX ? strtoul(text, NULL, 10) : 0;
+    *out = digits <= DIGITS_MAX ? number_prefix(text) : 0;
     return *out > 0 ? text + digits : NULL;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/endian.h"
+#include "proto/base/number.h"
 
 static void clear_host_bits(struct cidr *cidr)
 {
@@ -29,7 +30,7 @@ bool cidr_parse(const char *text, struct cidr *out)
         return false;
     snprintf(address, sizeof address, "%.*s", (int)(slash - text), text);
     cidr.is_ipv6 = strchr(address, ':') != NULL;
-    prefix = strtoul(slash + 1, NULL, 10);
+    prefix = number_prefix(slash + 1);
     if (prefix > (cidr.is_ipv6 ? 128 : 32) ||
         inet_pton(cidr.is_ipv6 ? AF_INET6 : AF_INET, address, cidr.bytes) != 1)
         return false;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 #include "proto/base/scope.h"
 #include "proto/base/utf8.h"
 #include "proto/codec/body_limits.h"
@@ -23,7 +24,7 @@
 #include "proto/wire/flat.h"
 #include "proto/wire/list_item.h"
 
-enum { DECIMAL = 10, HEXADECIMAL = 16, INVALID_UTF8_BYTE = 0xff };
+enum { HEXADECIMAL = 16, INVALID_UTF8_BYTE = 0xff };
 
 SCOPED(json_t *, json_decref);
 
@@ -153,7 +154,7 @@ static json_t *read_tree(struct bytes form, unsigned max_values)
 /* Return a list element's number, or 0 if the name is not a number. */
 static unsigned long element_number(const char *name)
 {
-    return strspn(name, "0123456789") == strlen(name) ? strtoul(name, NULL, DECIMAL) : 0;
+    return strspn(name, "0123456789") == strlen(name) ? number_prefix(name) : 0;
 }
 
 static int compare_element_numbers(const void *one, const void *other)

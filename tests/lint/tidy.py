@@ -30,8 +30,12 @@ FORKS = (
 )
 # These read other bases than ten, or have a syntax of their own.
 STRTOULS = (
-    "proto/", "server/api/", "server/policy/", "server/net/response_parser.c", "server/cli/logs/stored_logs.c", "server/lab/faults/kinds/steal.c",
-    "server/manager/services/gateway/s3_body.c", "server/worker/balancer/", "server/worker/network/connect/",
+    "proto/base/number.c", "proto/codec/json_parse.c", "proto/task/service_connect.c", "proto/wire/form.c", "server/api/cloudmap/names.c",
+    "server/api/cloudtrail/lookup.c", "server/api/logs/events.c", "server/api/logs/streams.c", "server/api/operator/commands.c",
+    "server/api/s3/document.c", "server/worker/balancer/health/matcher.c", "server/worker/balancer/health/probe_text.c",
+    "server/worker/balancer/node_refusals.c",
+    "server/policy/", "server/net/response_parser.c", "server/cli/logs/stored_logs.c", "server/lab/faults/kinds/steal.c",
+    "server/manager/services/gateway/s3_body.c", "server/worker/network/connect/",
     "server/worker/supervisor/stop_signal.c", "server/worker/volumes/file_system_settings.c", "tests/",
 )
 # call -> what to use; the second element names the folders and files where it is right.
@@ -79,6 +83,8 @@ RETIRED_WORD = re.compile(r"(?<![A-Za-z])(?:%s)(?![A-Za-z])" % "|".join(f"({word
 VAGUE_FUNCTION = re.compile(r"^\w[\w *]*?\b((?:\w+_)?(?:look(?!_up)|looked|tell|told|say|said|hear|heard)(?:_\w+)?)\(", re.M)
 # Names that were released, and so stay: fields of the schema and the names of two RPCs; and OpenSSL's key usages.
 RELEASED_NAME = re.compile(r"\b(?:\w*__\w*|enciphered|(?:n_)?ledger|patience_ms|KU_\w+|\w*_(?:hear|say)(?:_call|_done)?)\b")
+# Log events, their keys, flags, a scenario's keyword, and a text of SNS.
+RELEASED_IN_MESSAGE = re.compile(r"\w*[._=]\w+|\w+=|--[\w-]+|off or anew|you wish to stop receiving")
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 C_ASSERTION = re.compile(r"\b(ck_assert\w*|ck_abort\w*|must)\b")
 TEXT = {".c", ".h", ".py", ".md", ".proto", ".txt", ".cmake", ".json", ".yml", ".lab", ".sim", ".js", ".mjs", ".ts", ".css", ".html", ""}
@@ -315,6 +321,12 @@ def is_retired(word):
     return RETIRED_WORD.fullmatch(word) is not None
 
 
+def messages_in(text):
+    """Only the string literals that have several words, without released names. Line numbers stay."""
+    return re.sub(r'(?s)/\*.*?\*/|("(?:\\.|[^"\\\n])*")|\'(?:\\.|[^\'\\\n])*\'|[^\n/"\']+',
+                  lambda found: blank(RELEASED_IN_MESSAGE, found[1]) if " " in (found[1] or "") else "\n" * found[0].count("\n"), text)
+
+
 def retired_words(path, text):
     """Names, comments and pages use the word that an engineer would search for. Released syntax is quoted."""
     if path.endswith(".md") and path != "docs/dev/style.md":
@@ -325,7 +337,9 @@ def retired_words(path, text):
             yield line_of(code, found.start()), f"{found.group(1)}(): name the action, such as poll, send, log or receive"
         comments = re.sub(r'(?s)(/\*.*?\*/)|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|[^\n/"\']+',
                           lambda found: blank(r'"[^"]*"|`[^`]*`', found.group(1) or ""), text)
-        words = "\n".join(map(" ".join, zip(code.split("\n"), comments.split("\n"))))
+        words = "\n".join(map(" ".join, zip(code.split("\n"), comments.split("\n"), messages_in(text).split("\n"))))
+    elif path.endswith(".js") and path.startswith("server/"):
+        words = blank(r"\bverb\b", blank(RELEASED_NAME, text))  # A member of the lab's JSON.
     else:
         return
     if not any(map(is_retired, set(re.findall("[A-Za-z]+", words)))):  # Much faster than the search below.

@@ -183,14 +183,6 @@ static int compare_sort_keys(const void *one, const void *other)
     return memcmp(one, other, sizeof(struct sort_key));
 }
 
-static bool is_one_of(const char *text, size_t count, char *const *list)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(list[i], text) == 0)
-            return true;
-    return false;
-}
-
 /* As in ACM, a request without a key type filter lists only RSA_2048 certificates. */
 static bool matches_filters(const struct render *render, const State__Certificate *record,
                             const State__CertificateOrder *order)
@@ -202,11 +194,11 @@ static bool matches_filters(const struct render *render, const State__Certificat
                                     : "";
 
     if (request->n_certificate_statuses > 0 &&
-        !is_one_of(status_of(render, record, order), request->n_certificate_statuses,
-                   request->certificate_statuses))
+        !text_in_array(status_of(render, record, order), request->certificate_statuses,
+                       request->n_certificate_statuses))
         return false;
     return filters && filters->n_key_types > 0
-               ? is_one_of(key, filters->n_key_types, filters->key_types)
+               ? text_in_array(key, filters->key_types, filters->n_key_types)
                : strcmp(key, "RSA_2048") == 0;
 }
 

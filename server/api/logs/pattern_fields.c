@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 #include "server/api/logs/pattern_condition.h"
 
 struct field {
@@ -42,7 +43,7 @@ static size_t index_of(const struct field_pattern *pattern, const char *name)
 /* Return 0 if `name` is not a number. */
 static size_t number_of(const char *name)
 {
-    return name[strspn(name, "0123456789")] ? 0 : strtoul(name, NULL, 10);
+    return name[strspn(name, "0123456789")] ? 0 : number_prefix(name);
 }
 
 bool field_pattern_has(const struct field_pattern *pattern, const char *name)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 
 struct condition *json_pattern_parse(const char *text, const char **out_error)
 {
@@ -27,7 +28,7 @@ static const json_t *find_member(const json_t *in, const char *path)
         size_t len = strcspn(path, ".[");
 
         if (*path == '[') {
-            in = json_array_get(in, (size_t)strtoul(path + 1, NULL, 10));
+            in = json_array_get(in, (size_t)number_prefix(path + 1));
             len = strcspn(path, "]") + 1;
             path += len <= strlen(path) ? len : strlen(path);
         } else {

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 #include "proto/codec/message.h"
 #include "server/api/kms/keys.h"
 #include "server/api/sqs/errors.h"
@@ -45,7 +46,7 @@ struct attribute {
 static bool read_number(const char *text, uint32_t min, uint32_t max, uint32_t *out)
 {
     size_t digits = strspn(text, "0123456789");
-    unsigned long long number = strtoull(text, NULL, 10);
+    unsigned long long number = number_prefix(text);
 
     if (digits == 0 || digits > NUMBER_DIGITS || text[digits] || number < min || number > max)
         return false;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/base64.h"
+#include "proto/base/number.h"
 #include "proto/limits/secrets.h"
 #include "proto/parameters.pb-c.h"
 #include "server/api/kit/paging.h"
@@ -109,8 +110,7 @@ static int find(struct render *render, const char *reference, bool with_decrypti
         record = public_record(path ? text + (path - reference) : text);
     if (!record)
         return r < 0 ? err_up(r) : 0;
-    *out_old =
-        !find_version(record, colon ? strtoull(colon + 1, NULL, 10) : record->version, &version);
+    *out_old = !find_version(record, colon ? number_prefix(colon + 1) : record->version, &version);
     if (*out_old)
         return 0;
     *out = parameter_new(render, record->name, &version, with_decryption);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 
 enum {
     REAL_BYTES = 32,
@@ -156,7 +157,7 @@ static bool read_step(const char **path, struct step *out)
     len = out->is_wildcard ? 1 : strspn(at, "0123456789");
     if (len == 0 || len > INDEX_DIGITS || at[len] != ']')
         return false;
-    out->index = strtoul(at, NULL, DECIMAL);
+    out->index = number_prefix(at);
     *path = at + len + 1;
     return true;
 }

@@ -1,4 +1,5 @@
 #include "server/worker/balancer/haproxy/master_responses.h"
+#include "proto/base/number.h"
 #include "proto/base/text.h"
 
 #include <inttypes.h>
@@ -138,7 +139,7 @@ static bool read_address(const char *text, struct server_row *out)
         return false;
     memcpy(out->address, text, len);
     out->address[len] = '\0';
-    out->port = (uint32_t)strtoul(colon + 1, NULL, 10);
+    out->port = (uint32_t)number_prefix(colon + 1);
     return true;
 }
 
@@ -148,14 +149,14 @@ static bool read_server(const struct line *line, struct server_row *out)
     if (sscanf(line->fields[PROXY], "g%" SCNu64, &out->group) != 1 ||
         sscanf(line->fields[SERVER], "s%zu", &out->slot) != 1)
         return false;
-    out->sessions = (uint32_t)strtoul(line->fields[SESSIONS], NULL, 10);
+    out->sessions = (uint32_t)number_prefix(line->fields[SESSIONS]);
     out->is_open = !text_starts_with(line->fields[STATUS], "MAINT");
     return read_address(line->fields[ADDRESS], out);
 }
 
 static uint64_t number_in(const struct line *line, size_t column)
 {
-    return strtoull(line->fields[column], NULL, 10);
+    return number_prefix(line->fields[column]);
 }
 
 static void read_statuses(const char *table, struct traffic_row *sum)
@@ -215,7 +216,7 @@ static void read_info(const char *text, const struct stat_reader *reader)
 
     if (!at)
         return;
-    row.dropped_lines = strtoull(at + strlen(name), NULL, 10);
+    row.dropped_lines = number_prefix(at + strlen(name));
     reader->traffic(reader->context, &row);
 }
 

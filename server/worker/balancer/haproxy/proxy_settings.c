@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/number.h"
+
 const char *setting_text(Elbv2__Attribute *const *attributes, size_t count, const char *key)
 {
     for (size_t i = 0; i < count; i++)
@@ -26,5 +28,5 @@ uint32_t setting_number(Elbv2__Attribute *const *attributes, size_t count, const
 
     if (len == 0 || len > MAX_DIGITS || strspn(text, "0123456789") != len)
         return otherwise;
-    return (uint32_t)strtoul(text, NULL, 10);
+    return (uint32_t)number_prefix(text);
 }

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/number.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/health/matcher.h"
 
@@ -73,7 +74,7 @@ static bool find_grpc_in(const char *lines, uint32_t *out)
     const char *at = memmem(lines, lines_len(lines), name, strlen(name));
 
     if (at)
-        *out = (uint32_t)strtoul(at + strlen(name), NULL, 10);
+        *out = (uint32_t)number_prefix(at + strlen(name));
     return at != NULL;
 }
 

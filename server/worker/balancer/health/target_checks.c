@@ -5,6 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/number.h"
 #include "server/base/clock.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"
@@ -63,7 +64,7 @@ static void use_target(struct target_checks *checks, const Balancer__TargetGroup
     const char *path = check->health_check_path ? check->health_check_path : "/";
 
     checks->check_port = strspn(port, "0123456789") == strlen(port) && *port
-                             ? (uint32_t)strtoul(port, NULL, 10)
+                             ? (uint32_t)number_prefix(port)
                              : checks->port;
     checks->is_grpc = strcmp(group->protocol_version, "GRPC") == 0;
     checks->sends_proxy = SETTING_IS(group, "proxy_protocol_v2.enabled", "true");
