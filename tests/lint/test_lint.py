@@ -28,7 +28,7 @@ TIDY = (  # path, text, what is said of it; None: nothing.
     ("server/net/a.c", '/* Read "verb". */\nint look_up(void)\n{\n    return f("verb", a->enciphered, verbose);\n}\n', None),
     ("server/net/a.c", 'const char *a = "the disk is enciphered";\n', '"enciphered" is retired'),
     ("server/net/a.c", 'const char *a = "disk.enciphered verb=1 --decipher";\n', None),
-    ("server/console/a.js", "const ledger = 1;\n", '"ledger" is retired'),
+    ("server/console/a.js", "const keeper = 1;\n", '"keeper" is retired'),
     ("docs/a.md", "Disks are enciphered.\n", '"enciphered" is retired'),
     ("docs/a.md", "Use `--decipher` to decrypt.\n", None),
     ("server/manager/dispatch/a.c", "int f(void)\n{\n    return core->dispatch.connected;\n}\n", None),
