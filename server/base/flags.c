@@ -17,7 +17,7 @@ static int key_of(const struct flag *flags, const struct flag *flag)
     return flag->letter ? flag->letter : FIRST_KEY + (int)(flag - flags);
 }
 
-struct argp_option *flags_to_argp(const struct flag *flags)
+static struct argp_option *to_argp(const struct flag *flags)
 {
     struct argp_option *options;
     size_t count = 0;
@@ -43,85 +43,127 @@ static bool is_auto(const struct argp_state *state, const char *name, const char
     return found;
 }
 
-static error_t set_field(const struct argp_state *state, const struct flag *flag, const char *value)
+static void set_field(const struct argp_state *state, const struct flag *flag, const char *value)
 {
-    void *field = (char *)state->input + flag->offset;
+    void *field = flag->address ? flag->address : (char *)state->input + flag->offset;
 
     switch (flag->type) {
     case FLAG_TEXT:
         *(const char **)field = value;
-        return 0;
+        break;
     case FLAG_CHARS:
         if (strlen(value) > (size_t)flag->max)
             argp_error(state, "--%s %s: too long", flag->name, value);
         snprintf(field, (size_t)flag->max + 1, "%s", value);
-        return 0;
+        break;
     case FLAG_BOOL:
         *(bool *)field = !flag->value || is_auto(state, flag->name, value);
-        return 0;
+        break;
     case FLAG_NUMBER:
         if (flag->max > 0)
             *(unsigned *)field =
                 settings_number(state, flag->name, value, (unsigned)flag->min, (unsigned)flag->max);
         else if (!number_parse_u32(value, 0, UINT_MAX, field))
             argp_error(state, "--%s %s: expected a number", flag->name, value);
-        return 0;
+        break;
     case FLAG_PORT:
         *(uint16_t *)field = (uint16_t)settings_number(state, flag->name, value, 1, UINT16_MAX);
-        return 0;
+        break;
     case FLAG_DURATION:
         *(int64_t *)field = settings_duration(state, flag->name, value, flag->min, flag->max);
-        return 0;
+        break;
+    case FLAG_TEXTS:
+        if (*flag->count == (size_t)flag->max)
+            argp_error(state, "--%s can be given at most %zu times", flag->name, *flag->count);
+        ((const char **)field)[(*flag->count)++] = value;
+        break;
     case FLAG_IGNORED:
-        return 0;
+        break;
     }
-    return ARGP_ERR_UNKNOWN;
 }
 
-const struct flag *flags_find(const struct flag *flags, int key)
+static error_t handle_flag(const struct syntax *syntax, int key, const char *value,
+                           struct argp_state *state)
 {
-    for (const struct flag *flag = flags; flag->name; flag++)
-        if (key_of(flags, flag) == key)
-            return flag;
-    return NULL;
-}
+    const struct flag *flag = syntax->flags;
 
-error_t flags_set(struct argp_state *state, const struct flag *flags, int key, const char *value)
-{
-    const struct flag *flag = flags_find(flags, key);
-
-    if (!flag)
+    while (flag->name && key_of(syntax->flags, flag) != key)
+        flag++;
+    if (!flag->name)
         return ARGP_ERR_UNKNOWN;
-    if (!flag->set)
-        return set_field(state, flag, value);
-    flag->set(state, value);
+    if (syntax->on_flag && syntax->on_flag(state, flag, value))
+        return 0;
+    if (flag->set)
+        flag->set(state, value);
+    else
+        set_field(state, flag, value);
     return 0;
 }
 
-char **flags_parse(const struct flag *flags, struct argp argp, int argc, char **argv, void *options)
-{
-    struct argp_option *table = flags_to_argp(flags);
-    char **arguments;
+struct parsing {
+    const struct syntax *syntax;
+    void *options;
+};
 
-    argp.options = table;
+static error_t parse(int key, char *text, struct argp_state *state)
+{
+    struct parsing *parsing = state->input;
+    const struct syntax *syntax = parsing->syntax;
+    error_t error = 0;
+
+    state->input = parsing->options;
+    if (key == ARGP_KEY_ARG && syntax->on_argument)
+        syntax->on_argument(state, text);
+    else if (key == ARGP_KEY_ARG)
+        argp_error(state, "unexpected argument: %s", text);
+    else if (key == ARGP_KEY_END && syntax->on_end)
+        syntax->on_end(state);
+    else
+        error = handle_flag(syntax, key, text, state);
+    state->input = parsing;
+    return error;
+}
+
+void flags_parse(const struct syntax *syntax, int argc, char **argv, void *options)
+{
+    struct argp_option *table = to_argp(syntax->flags);
+    const struct argp argp = {
+        .options = table, .parser = parse, .args_doc = syntax->usage, .doc = syntax->doc};
+    struct parsing parsing = {syntax, options};
+
     argp_err_exit_status = 2;
-    if (settings_arguments(table, SETTINGS_FILE, argc, argv, &argc, &arguments) < 0)
-        exit(2);
-    if (options_parse(&argp, argc, arguments, 0, options) != 0) {
+    if (options_parse(&argp, argc, argv, syntax->in_order ? ARGP_IN_ORDER : 0, &parsing) != 0) {
         fprintf(stderr, "%s: out of memory\n", argv[0]); /* argp reports all other errors itself. */
         exit(EXIT_FAILURE);
     }
     free(table);
+}
+
+char **flags_parse_settings(const struct syntax *syntax, const char *file, int argc, char **argv,
+                            void *options)
+{
+    char **arguments;
+
+    if (settings_arguments(syntax->flags, file, argc, argv, &argc, &arguments) < 0)
+        exit(2);
+    flags_parse(syntax, argc, arguments, options);
     return arguments;
+}
+
+const struct flag *flags_find(const struct flag *flags, const char *name)
+{
+    for (const struct flag *flag = flags; flag->name; flag++)
+        if (strcmp(flag->name, name) == 0)
+            return flag;
+    return NULL;
 }
 
 char *flags_assign(const struct flag *flags, const char *name, const char *value, void *options)
 {
-    const struct flag *flag = flags;
+    const struct flag *flag = flags_find(flags, name);
     void *field;
 
-    while (flag->name && strcmp(flag->name, name) != 0)
-        flag++;
+    must(flag);
     field = (char *)options + flag->offset;
     if (flag->type == FLAG_BOOL)
         return settings_parse_switch(value, field)

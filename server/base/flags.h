@@ -3,6 +3,10 @@
  * help and bounds, and the field of the options struct that it sets:
  *
  *     {"voters", "N", "managers that vote [3]", FLAG_FIELD(struct options, voters), 1, 7},
+ *
+ * A table inside a function can point at variables instead:
+ *
+ *     {"json", NULL, "Print JSON", FLAG_AT(&json), .letter = 'j'},
  */
 #pragma once
 
@@ -12,13 +16,14 @@
 #include <stdint.h>
 
 enum flag_type {
-    FLAG_TEXT = 1, /* const char *; borrowed from the arguments. */
+    FLAG_IGNORED = 1,
+    FLAG_TEXT,     /* const char *; borrowed from the arguments. */
     FLAG_CHARS,    /* A char array; copied. */
     FLAG_BOOL,     /* A switch, or "auto" or "off" if the flag takes a value. */
     FLAG_NUMBER,   /* unsigned. Without bounds, the program checks the range. */
     FLAG_PORT,     /* uint16_t, at least 1. */
     FLAG_DURATION, /* int64_t, in seconds (duration.h). */
-    FLAG_IGNORED,
+    FLAG_TEXTS,    /* An array of const char *, to which each value is appended. */
 };
 
 struct flag {
@@ -27,28 +32,37 @@ struct flag {
     const char *help;
     enum flag_type type;
     size_t offset;
-    int64_t min, max; /* Bounds of a number, a duration, or the length of FLAG_CHARS. */
+    int64_t min, max; /* Bounds of a number, a duration, or the length of an array. */
+    void *address;    /* Used instead of `offset`. */
+    size_t *count;    /* The number of FLAG_TEXTS so far. */
     /* Custom setter, used instead of `type` and `offset`. state->input is the options struct. */
     void (*set)(struct argp_state *state, const char *value);
     char letter; /* Short option, or 0. */
     bool is_hidden;
 };
 
-/* The type and offset of a row. The type is derived from the field's C type. */
 /* clang-format off */
+#define FLAG_TYPE(variable)                                                                        \
+    _Generic((variable),                                                                           \
+             const char *: FLAG_TEXT,                                                              \
+             bool: FLAG_BOOL,                                                                      \
+             unsigned: FLAG_NUMBER,                                                                \
+             uint16_t: FLAG_PORT,                                                                  \
+             int64_t: FLAG_DURATION)
+
+/* Where a row stores its value. The flag's type is derived from the C type. */
+#define FLAG_AT(pointer) .type = FLAG_TYPE(*(pointer)), .address = (pointer)
 #define FLAG_FIELD(options, member)                                                                \
-    .type = _Generic(((options *)NULL)->member,                                                    \
-                     const char *: FLAG_TEXT,                                                      \
-                     bool: FLAG_BOOL,                                                              \
-                     unsigned: FLAG_NUMBER,                                                        \
-                     uint16_t: FLAG_PORT,                                                          \
-                     int64_t: FLAG_DURATION),                                                      \
-    .offset = offsetof(options, member)
+    .type = FLAG_TYPE(((options *)NULL)->member), .offset = offsetof(options, member)
 
 /* The same for a char array, which _Generic cannot tell from a pointer. */
 #define FLAG_ARRAY(options, member)                                                                \
     .type = FLAG_CHARS, .offset = offsetof(options, member),                                       \
     .max = sizeof ((options *)NULL)->member - 1
+
+/* A flag that may be given up to `capacity` times. */
+#define FLAG_LIST(array, count_pointer, capacity)                                                  \
+    .type = FLAG_TEXTS, .address = (array), .count = (count_pointer), .max = (capacity)
 
 /* The row for --config, which settings_arguments() handles. */
 #define FLAG_CONFIG                                                                                \
@@ -61,21 +75,32 @@ struct flag {
     static const struct flag *const table##_entry __attribute__((used, section("settings"))) =     \
         (table)
 
-/* Convert the table to argp's format. The caller frees the array. */
-struct argp_option *flags_to_argp(const struct flag *flags);
+/* A command's flags and help. The callbacks are optional, and state->input is the options struct.
+ */
+struct syntax {
+    const struct flag *flags;
+    const char *usage; /* The positional arguments as shown in the help, such as "FILE DIR". */
+    const char *doc;
+    bool in_order; /* ARGP_IN_ORDER; see options.h. */
 
-/* Return the row of a key from flags_to_argp(), or NULL. */
-const struct flag *flags_find(const struct flag *flags, int key);
+    /* Called before a flag is set. Returns true if it has handled the flag itself. */
+    bool (*on_flag)(struct argp_state *state, const struct flag *flag, const char *value);
+    /* Called for each positional argument. Without it, they are refused. */
+    void (*on_argument)(struct argp_state *state, char *text);
+    void (*on_end)(struct argp_state *state);
+};
 
-/* Handle such a key in an argp parser, or return ARGP_ERR_UNKNOWN. An invalid value exits. Rows
- * with bounds, ports and auto|off use settings_error(), and so need arguments from settings.h. */
-error_t flags_set(struct argp_state *state, const struct flag *flags, int key, const char *value);
+/* Parse a command line into `options`. On error, print it and exit with status 2. Rows with bounds,
+ * ports and auto|off use settings_error(), and so need arguments from settings.h. */
+void flags_parse(const struct syntax *syntax, int argc, char **argv, void *options);
 
-/* Parse settings and flags into `options`, using an argp that has no options of its own. On error,
- * print it and exit with status 2. Return the array that the parsed strings point into; free it
- * with settings_free(). */
-char **flags_parse(const struct flag *flags, struct argp argp, int argc, char **argv,
-                   void *options);
+/* Like flags_parse(), after the settings from `file` and the environment. Return the array that the
+ * parsed strings point into; free it with settings_free(). */
+char **flags_parse_settings(const struct syntax *syntax, const char *file, int argc, char **argv,
+                            void *options);
+
+/* Return the row with this name, or NULL. */
+const struct flag *flags_find(const struct flag *flags, const char *name);
 
 /* Set the field of the flag with this name outside of argp. It must be a string, which is borrowed
  * and may be NULL, a switch, a number with bounds or a duration. Return NULL, or an error message

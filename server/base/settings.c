@@ -33,19 +33,6 @@ static void add_to(char ***items, int *count, char *text)
     (*items)[*count] = NULL;
 }
 
-static bool is_terminator(const struct argp_option *option)
-{
-    return !option->name && !option->key && !option->doc && !option->group;
-}
-
-static const struct argp_option *find(const struct argp_option *options, const char *name)
-{
-    for (const struct argp_option *at = options; !is_terminator(at); at++)
-        if (at->name && strcmp(at->name, name) == 0)
-            return at;
-    return NULL;
-}
-
 static bool is_one_of(const char *text, const char *const *words)
 {
     for (; *words; words++)
@@ -66,20 +53,19 @@ bool settings_parse_switch(const char *text, bool *out)
 }
 
 /* Add a setting from a line or variable, which `source` names. */
-static int add_setting(struct arguments *arguments, const struct argp_option *option,
-                       const char *value, const char *source)
+static int add_setting(struct arguments *arguments, const struct flag *flag, const char *value,
+                       const char *source)
 {
     bool is_on = true;
 
-    if (!option->arg && !settings_parse_switch(value, &is_on)) {
-        fprintf(stderr, "%s: %s must be true or false, not \"%s\"\n", source, option->name, value);
+    if (!flag->value && !settings_parse_switch(value, &is_on)) {
+        fprintf(stderr, "%s: %s must be true or false, not \"%s\"\n", source, flag->name, value);
         return err_new(-EINVAL);
     }
     if (!is_on)
         return 0;
     add_to(&arguments->items, &arguments->count,
-           option->arg ? mem_format("--%s=%s", option->name, value)
-                       : mem_format("--%s", option->name));
+           flag->value ? mem_format("--%s=%s", flag->name, value) : mem_format("--%s", flag->name));
     add_to(&arguments->sources, &arguments->source_count, mem_string(source));
     return 0;
 }
@@ -149,10 +135,10 @@ const char *settings_split(char *line, char **out_name, char **out_value)
     return strcmp(*out_name, "config") == 0 ? "a settings file cannot include another one" : NULL;
 }
 
-static int add_line(struct arguments *arguments, const struct argp_option *options, char *line,
+static int add_line(struct arguments *arguments, const struct flag *flags, char *line,
                     const char *source)
 {
-    const struct argp_option *option;
+    const struct flag *flag;
     char *name, *value;
     const char *problem = settings_split(line, &name, &value);
 
@@ -162,17 +148,17 @@ static int add_line(struct arguments *arguments, const struct argp_option *optio
     }
     if (!name)
         return 0;
-    option = find(options, name);
-    if (option)
-        return err_up(add_setting(arguments, option, value, source));
+    flag = flags_find(flags, name);
+    if (flag)
+        return err_up(add_setting(arguments, flag, value, source));
     if (settings_is_known(name))
         return 0;
     fprintf(stderr, "%s: unknown setting \"%s\"\n", source, name);
     return err_new(-EINVAL);
 }
 
-static int add_lines(struct arguments *arguments, const struct argp_option *options,
-                     const char *file, FILE *in)
+static int add_lines(struct arguments *arguments, const struct flag *flags, const char *file,
+                     FILE *in)
 {
     char *line = NULL;
     size_t size = 0;
@@ -181,7 +167,7 @@ static int add_lines(struct arguments *arguments, const struct argp_option *opti
     for (int number = 1; r == 0 && getline(&line, &size, in) >= 0; number++) {
         scope(text_free) char *source = mem_format("%s:%d", file, number);
 
-        r = add_line(arguments, options, line, source);
+        r = add_line(arguments, flags, line, source);
     }
     if (r == 0 && ferror(in)) {
         r = err_new(-errno);
@@ -191,8 +177,8 @@ static int add_lines(struct arguments *arguments, const struct argp_option *opti
     return err_up(r);
 }
 
-static int add_file(struct arguments *arguments, const struct argp_option *options,
-                    const char *file, bool may_be_absent)
+static int add_file(struct arguments *arguments, const struct flag *flags, const char *file,
+                    bool may_be_absent)
 {
     scope(file_fclose) FILE *in = fopen(file, "re");
     int r;
@@ -206,7 +192,7 @@ static int add_file(struct arguments *arguments, const struct argp_option *optio
         fprintf(stderr, "%s: %s\n", file, strerror(errno));
         return err_new(r);
     }
-    return err_up(add_lines(arguments, options, file, in));
+    return err_up(add_lines(arguments, flags, file, in));
 }
 
 char *settings_value(const char *file, const char *name)
@@ -269,23 +255,23 @@ int settings_choose(const char *file)
 
 /* ---- the environment */
 
-static bool is_known(const struct argp_option *options, const char *variable)
+static bool is_known(const struct flag *flags, const char *variable)
 {
-    for (const struct argp_option *at = options; !is_terminator(at); at++) {
-        scope(text_free) char *own = at->name ? settings_variable(at->name) : NULL;
+    for (const struct flag *at = flags; at->name; at++) {
+        scope(text_free) char *own = settings_variable(at->name);
 
-        if (own && strcmp(own, variable) == 0)
+        if (strcmp(own, variable) == 0)
             return true;
     }
     return settings_is_known_variable(variable);
 }
 
-static int check_environment(const struct argp_option *options)
+static int check_environment(const struct flag *flags)
 {
     for (char **at = environ; at && *at; at++) {
         scope(text_free) char *name = mem_format("%.*s", (int)strcspn(*at, "="), *at);
 
-        if (!text_starts_with(name, "CAIS_") || is_known(options, name))
+        if (!text_starts_with(name, "CAIS_") || is_known(flags, name))
             continue;
         fprintf(stderr, "%s: unknown environment variable\n", name);
         return err_new(-EINVAL);
@@ -293,15 +279,15 @@ static int check_environment(const struct argp_option *options)
     return 0;
 }
 
-static int add_environment(struct arguments *arguments, const struct argp_option *options)
+static int add_environment(struct arguments *arguments, const struct flag *flags)
 {
-    int r = check_environment(options);
+    int r = check_environment(flags);
 
-    for (const struct argp_option *at = options; r == 0 && !is_terminator(at); at++) {
-        scope(text_free) char *name = at->name ? settings_variable(at->name) : NULL;
-        const char *value = name ? getenv(name) : NULL;
+    for (const struct flag *at = flags; r == 0 && at->name; at++) {
+        scope(text_free) char *name = settings_variable(at->name);
+        const char *value = getenv(name);
 
-        if (value && (*value || at->arg)) /* An empty switch counts as not set. */
+        if (value && (*value || at->value)) /* An empty switch counts as not set. */
             r = add_setting(arguments, at, value, name);
     }
     return err_up(r);
@@ -335,7 +321,7 @@ static char **join(struct arguments *arguments)
     return all;
 }
 
-int settings_arguments(const struct argp_option *options, const char *file, int argc, char **argv,
+int settings_arguments(const struct flag *flags, const char *file, int argc, char **argv,
                        int *out_argc, char ***out_argv)
 {
     const char *chosen = chosen_file(argc, argv);
@@ -343,9 +329,9 @@ int settings_arguments(const struct argp_option *options, const char *file, int 
     int r;
 
     add_to(&arguments.items, &arguments.count, mem_string(argv[0]));
-    r = add_file(&arguments, options, chosen ? chosen : file, !chosen);
+    r = add_file(&arguments, flags, chosen ? chosen : file, !chosen);
     if (r == 0)
-        r = add_environment(&arguments, options);
+        r = add_environment(&arguments, flags);
     for (int i = 1; r == 0 && i < argc; i++)
         add_to(&arguments.items, &arguments.count, mem_string(argv[i]));
     if (r < 0) {

@@ -8,22 +8,22 @@
  */
 #pragma once
 
-#include <argp.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Build the arguments for argp_parse: the program's settings, then argv. Settings are matched
- * against the long options in `options`; those of other programs are ignored. An option without an
- * argument is a switch, whose setting is on or off. *out_argv has *out_argc strings and a final
+#include "server/base/flags.h"
+
+/* Build the arguments for flags_parse(): the program's settings, then argv. Settings are matched
+ * against the names in `flags`; those of other programs are ignored. A flag without a
+ * value is a switch, whose setting is on or off. *out_argv has *out_argc strings and a final
  * NULL. argp returns pointers into it, so free it only when the parsed options are no longer used.
  *
- * `file` is read if it exists and no other file is chosen. The parser must accept SETTINGS_OPTION,
- * and can ignore it.
+ * `file` is read if it exists and no other file is chosen. The parser must accept FLAG_CONFIG.
  *
  * Return -EINVAL if a line of the file is not `name = value`, a line or variable has an unknown
  * name, or a switch has an invalid value. Other errors mean that the file exists but cannot be
  * read. Each error is printed to standard error, with its line. */
-int settings_arguments(const struct argp_option *options, const char *file, int argc, char **argv,
+int settings_arguments(const struct flag *flags, const char *file, int argc, char **argv,
                        int *out_argc, char ***out_argv);
 void settings_free(char **argv); /* Accepts NULL. */
 
@@ -89,10 +89,3 @@ void settings_error(const struct argp_state *state, const char *format, ...)
 #define SETTINGS_MANAGER_FILE SETTINGS_DIR "/manager.conf"
 #define SETTINGS_WORKER_FILE  SETTINGS_DIR "/worker.conf"
 #define SETTINGS_VARIABLE     "CAIS_CONFIG"
-
-enum { SETTINGS_KEY = 0x7000 }; /* The argp key of --config. */
-
-#define SETTINGS_OPTION                                                                            \
-    {                                                                                              \
-        "config", SETTINGS_KEY, "FILE", 0, "read settings from this file only", 0                  \
-    }

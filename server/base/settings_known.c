@@ -64,9 +64,8 @@ static const char *const variables[] = {
 bool settings_is_known(const char *name)
 {
     for (const struct flag *const *table = tables_begin; table < tables_end; table++)
-        for (const struct flag *flag = *table; flag->name; flag++)
-            if (strcmp(flag->name, name) == 0)
-                return true;
+        if (flags_find(*table, name))
+            return true;
     return false;
 }
 

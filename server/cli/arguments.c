@@ -1,11 +1,8 @@
 #include "server/cli/arguments.h"
 
-#include <argp.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "proto/base/must.h"
-#include "server/base/options.h"
 #include "server/base/settings.h"
 #include "server/cli/cli_command.h"
 
@@ -14,79 +11,55 @@ struct parsing {
     size_t count; /* Number of positional arguments. */
 };
 
-static error_t handle_flag(const struct arguments_flag *flag, char *text, struct argp_state *state)
+static void add_positional(struct argp_state *state, const char *text)
 {
-    if (!flag->argument) {
-        *flag->set = true;
-    } else if (flag->text) {
-        *flag->text = text;
-    } else {
-        if (*flag->count == flag->max)
-            argp_error(state, "--%s can be given at most %zu times", flag->name, flag->max);
-        flag->texts[(*flag->count)++] = text;
-    }
-    return 0;
-}
+    struct parsing *parsing = state->input;
 
-static error_t add_positional(struct parsing *parsing, char *text, struct argp_state *state)
-{
     if (parsing->count == parsing->arguments->max)
         argp_error(state, "unexpected argument: %s", text);
     parsing->arguments->positional[parsing->count++] = text;
-    return 0;
 }
 
-/* Treat all remaining arguments as positional. */
-static error_t add_remaining_positional(struct parsing *parsing, struct argp_state *state)
+static void on_argument(struct argp_state *state, char *text)
 {
-    while (state->next < state->argc)
-        add_positional(parsing, state->argv[state->next++], state);
-    return 0;
+    const struct parsing *parsing = state->input;
+
+    add_positional(state, text);
+    while (parsing->arguments->in_order && parsing->count > 1 && state->next < state->argc)
+        add_positional(state, state->argv[state->next++]);
 }
 
-/* Return a flag's argp key: its letter, or a number outside the range of letters. */
-static int key_of(const struct arguments *arguments, size_t flag)
+static void on_end(struct argp_state *state)
 {
-    return arguments->flags[flag].letter ? arguments->flags[flag].letter : 256 + (int)flag;
+    const struct parsing *parsing = state->input;
+
+    if (parsing->count < parsing->arguments->min)
+        argp_error(state, "%s", parsing->arguments->missing_errors[parsing->count]);
 }
 
-static error_t parse(int key, char *text, struct argp_state *state)
+static void set_config(struct argp_state *state, const char *file)
 {
-    struct parsing *parsing = state->input;
-    const struct arguments *arguments = parsing->arguments;
-
-    if (key == ARGP_KEY_ARG) {
-        add_positional(parsing, text, state);
-        return arguments->in_order && parsing->count > 1 ? add_remaining_positional(parsing, state)
-                                                         : 0;
-    }
-    if (key == SETTINGS_KEY) {
-        if (settings_choose(text) < 0)
-            exit(EXIT_USAGE);
-        return 0;
-    }
-    if (key == ARGP_KEY_END && parsing->count < arguments->min)
-        argp_error(state, "%s", arguments->missing_errors[parsing->count]);
-    for (size_t i = 0; i < arguments->flag_count; i++)
-        if (key_of(arguments, i) == key)
-            return handle_flag(&arguments->flags[i], text, state);
-    return key == ARGP_KEY_END ? 0 : ARGP_ERR_UNKNOWN;
+    (void)state;
+    if (settings_choose(file) < 0)
+        exit(EXIT_USAGE);
 }
 
 size_t arguments_parse(int argc, char **argv, const struct arguments *arguments)
 {
-    struct argp_option options[ARGUMENTS_FLAGS + 2] = {0};
-    const struct argp argp = {
-        .options = options, .parser = parse, .args_doc = arguments->usage, .doc = arguments->doc};
+    struct flag flags[ARGUMENTS_FLAGS + 2] = {0};
+    const struct syntax syntax = {.flags = flags,
+                                  .usage = arguments->usage,
+                                  .doc = arguments->doc,
+                                  .in_order = arguments->in_order,
+                                  .on_argument = on_argument,
+                                  .on_end = on_end};
     struct parsing parsing = {.arguments = arguments};
 
     must(arguments->flag_count <= ARGUMENTS_FLAGS);
     for (size_t i = 0; i < arguments->flag_count; i++)
-        options[i] = (struct argp_option){.name = arguments->flags[i].name,
-                                          .key = key_of(arguments, i),
-                                          .arg = arguments->flags[i].argument,
-                                          .doc = arguments->flags[i].help};
-    options[arguments->flag_count] = (struct argp_option)SETTINGS_OPTION;
-    options_parse(&argp, argc, argv, arguments->in_order ? ARGP_IN_ORDER : 0, &parsing);
+        flags[i] = arguments->flags[i];
+    flags[arguments->flag_count] = (struct flag)FLAG_CONFIG;
+    flags[arguments->flag_count].set = set_config;
+    flags_parse(&syntax, argc, argv, &parsing);
     return parsing.count;
 }

@@ -1,28 +1,16 @@
 /*
- * Parses the command line of `cais` commands: flags and positional arguments. Each command
- * describes both in a table, and argp prints help and errors in a uniform format. Every command has
- * --config (settings.h).
+ * Parses the command line of an operator command: flags_parse() with a list of positional
+ * arguments, and with --config (settings.h). The flags point at their variables.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* A flag. A switch sets `set`. A value is stored in `text`, where the last one wins, or appended to
- * `texts`. */
-struct arguments_flag {
-    const char *name;
-    char letter;          /* Short option, or 0. */
-    const char *argument; /* The value's name in the help; NULL for a switch. */
-    const char *help;
-    bool *set;
-    const char **text;
-    const char **texts;
-    size_t *count, max; /* Length and capacity of `texts`. */
-};
+#include "server/base/flags.h"
 
 struct arguments {
-    const struct arguments_flag *flags;
+    const struct flag *flags;
     size_t flag_count;
     /* The positional arguments as shown in the help, such as "FILE DIR"; NULL if none. */
     const char *usage;

@@ -15,20 +15,17 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-struct arguments_flag find_manager_flag(const char **dir)
+struct flag find_manager_flag(const char **dir)
 {
-    return (struct arguments_flag){.name = "dir",
-                                   .letter = 'd',
-                                   .argument = "DIR",
-                                   .help =
-                                       "A local manager's directory, or one that contains several, "
-                                       "such as a lab's [" MANAGERS_DIR ", or the lab's]",
-                                   .text = dir};
+    return (struct flag){"dir", "DIR",
+                         "A local manager's directory, or one that contains several, "
+                         "such as a lab's [" MANAGERS_DIR ", or the lab's]",
+                         FLAG_AT(dir), .letter = 'd'};
 }
 
 char *find_setting(const char *name, bool *out_is_in_file)
 {
-    const struct argp_option known[] = {{.name = name, .arg = "VALUE"}, {0}};
+    const struct flag known[] = {{.name = name, .value = "VALUE"}, {0}};
     /* A file that this user cannot read is not about this user's managers. */
     const char *file = access(SETTINGS_FILE, R_OK) == 0 ? SETTINGS_FILE : "/dev/null";
     scope(text_free) char *variable = settings_variable(name);

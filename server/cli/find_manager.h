@@ -9,7 +9,7 @@
 #define MANAGERS_DIR "/var/lib/cais"
 
 /* The --dir flag of commands that talk to a local manager. */
-struct arguments_flag find_manager_flag(const char **dir);
+struct flag find_manager_flag(const char **dir);
 
 /* Return a setting from its variable or else the settings file, or NULL if it is unset or empty.
  * The caller frees the result. Exits the process on an error in the settings. `out_is_in_file` may

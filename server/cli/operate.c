@@ -17,64 +17,45 @@ enum {
 
 static const char *const missing_errors[] = {"missing argument"};
 
-static size_t add_flags(unsigned flags, struct operate *operate, struct arguments_flag *out)
+static size_t add_flags(unsigned flags, struct operate *operate, struct flag *out)
 {
     size_t count = 0;
 
     if (flags & OPERATE_JSON)
         out[count++] = reply_json_flag(&operate->json);
     if (flags & OPERATE_FORCE)
-        out[count++] = (struct arguments_flag){
-            .name = "force",
-            .letter = 'f',
-            .help = "Proceed even if a majority of the other managers is unreachable",
-            .set = &operate->force};
+        out[count++] = (struct flag){
+            "force", NULL, "Proceed even if a majority of the other managers is unreachable",
+            FLAG_AT(&operate->force), .letter = 'f'};
     if (flags & OPERATE_TTL)
-        out[count++] = (struct arguments_flag){
-            .name = "ttl",
-            .letter = 't',
-            .argument = "TIME",
-            .help = "How long the token is valid: 90m, 24h, 30d, at most 366d [24h]",
-            .text = &operate->ttl};
+        out[count++] = (struct flag){
+            "ttl", "TIME", "How long the token is valid: 90m, 24h, 30d, at most 366d [24h]",
+            FLAG_AT(&operate->ttl), .letter = 't'};
     if (flags & OPERATE_DEADLINE)
-        out[count++] = (struct arguments_flag){
-            .name = "deadline",
-            .letter = 'D',
-            .argument = "TIME",
-            .help = "Stop any remaining tasks after this time: 90s, 10m, 2h",
-            .text = &operate->deadline};
+        out[count++] = (struct flag){"deadline", "TIME",
+                                     "Stop any remaining tasks after this time: 90s, 10m, 2h",
+                                     FLAG_AT(&operate->deadline), .letter = 'D'};
     if (flags & OPERATE_NOTICE)
         out[count++] =
-            (struct arguments_flag){.name = "notice",
-                                    .letter = 'n',
-                                    .argument = "TIME",
-                                    .help = "How long its tasks may keep running: 30s, 2m [2m]",
-                                    .text = &operate->notice};
+            (struct flag){"notice", "TIME", "How long its tasks may keep running: 30s, 2m [2m]",
+                          FLAG_AT(&operate->notice), .letter = 'n'};
     if (flags & OPERATE_NO_WAIT)
         out[count++] =
-            (struct arguments_flag){.name = "no-wait",
-                                    .letter = 'n',
-                                    .help = "Return immediately instead of waiting for completion",
-                                    .set = &operate->no_wait};
+            (struct flag){"no-wait", NULL, "Return immediately instead of waiting for completion",
+                          FLAG_AT(&operate->no_wait), .letter = 'n'};
     if (flags & OPERATE_READ_ONLY)
-        out[count++] = (struct arguments_flag){
-            .name = "read-only",
-            .letter = 'r',
-            .help = "Allow only describing and listing, with no access to secrets",
-            .set = &operate->read_only};
+        out[count++] = (struct flag){"read-only", NULL,
+                                     "Allow only describing and listing, with no access to secrets",
+                                     FLAG_AT(&operate->read_only), .letter = 'r'};
     if (flags & OPERATE_DISK_KEY)
-        out[count++] = (struct arguments_flag){
-            .name = "disk-key",
-            .letter = 'k',
-            .argument = "FILE",
-            .help = "Encrypt it with the key or passphrase in this file [same as the manager]",
-            .text = &operate->disk_key};
+        out[count++] = (struct flag){
+            "disk-key", "FILE",
+            "Encrypt it with the key or passphrase in this file [same as the manager]",
+            FLAG_AT(&operate->disk_key), .letter = 'k'};
     if (flags & OPERATE_STALE)
-        out[count++] = (struct arguments_flag){
-            .name = "stale",
-            .letter = 's',
-            .help = "Use this manager's own state, which works without a majority",
-            .set = &operate->stale};
+        out[count++] = (struct flag){"stale", NULL,
+                                     "Use this manager's own state, which works without a majority",
+                                     FLAG_AT(&operate->stale), .letter = 's'};
     must(CONTACT_FLAG_COUNT + count + operate->own_count <= ARGUMENTS_FLAGS);
     for (size_t i = 0; i < operate->own_count; i++)
         out[count++] = operate->own[i];
@@ -92,7 +73,7 @@ void operate_parse(int argc, char **argv, unsigned flags, const char *args, cons
                    struct operate *out)
 {
     struct contact_options contact = {0};
-    struct arguments_flag known[ARGUMENTS_FLAGS] = {CONTACT_FLAGS(&contact)};
+    struct flag known[ARGUMENTS_FLAGS] = {CONTACT_FLAGS(&contact)};
     const struct arguments arguments = {
         .flags = known,
         .flag_count = CONTACT_FLAG_COUNT + add_flags(flags, out, known + CONTACT_FLAG_COUNT),

@@ -27,7 +27,7 @@ struct operate {
     const char *names[16];   /* What the command acts on. */
     size_t name_count;
     /* Flags specific to this command, set before operate_parse(). Borrowed. */
-    const struct arguments_flag *own;
+    const struct flag *own;
     size_t own_count;
 };
 

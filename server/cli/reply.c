@@ -78,8 +78,7 @@ json_t *reply_string(const char *text)
     return text ? reply_bytes(text_bytes(text)) : json_null();
 }
 
-struct arguments_flag reply_json_flag(bool *json)
+struct flag reply_json_flag(bool *json)
 {
-    return (struct arguments_flag){
-        .name = "json", .letter = 'j', .help = "Print JSON", .set = json};
+    return (struct flag){"json", NULL, "Print JSON", FLAG_AT(json), .letter = 'j'};
 }

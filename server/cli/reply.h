@@ -32,4 +32,4 @@ json_t *reply_string(const char *text);
 json_t *reply_bytes(struct bytes bytes);
 
 /* The --json flag. */
-struct arguments_flag reply_json_flag(bool *json);
+struct flag reply_json_flag(bool *json);

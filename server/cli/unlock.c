@@ -7,28 +7,21 @@
 #include "server/base/settings.h"
 #include "server/cli/cli_command.h"
 
-void unlock_flags(struct unlock *unlock, struct arguments_flag out[UNLOCK_FLAGS])
+void unlock_flags(struct unlock *unlock, struct flag out[UNLOCK_FLAGS])
 {
-    out[0] = (struct arguments_flag){.name = "disk-key",
-                                     .letter = 'k',
-                                     .argument = "FILE",
-                                     .help = "Read the encryption key or passphrase from this file",
-                                     .text = &unlock->file};
-    out[1] = (struct arguments_flag){
-        .name = "disk-key-command",
-        .letter = 'K',
-        .argument = "COMMAND",
-        .help = "Read the encryption key or passphrase from this command's output",
-        .text = &unlock->command};
+    out[0] =
+        (struct flag){"disk-key", "FILE", "Read the encryption key or passphrase from this file",
+                      FLAG_AT(&unlock->file), .letter = 'k'};
+    out[1] = (struct flag){"disk-key-command", "COMMAND",
+                           "Read the encryption key or passphrase from this command's output",
+                           FLAG_AT(&unlock->command), .letter = 'K'};
 }
 
 void unlock_parse(int argc, char **argv, const struct arguments *arguments, struct unlock *unlock)
 {
-    static const struct argp_option settings[] = {
-        {.name = "disk-key", .key = 'k', .arg = "FILE"},
-        {.name = "disk-key-command", .key = 'K', .arg = "COMMAND"},
-        {0}};
+    struct flag settings[UNLOCK_FLAGS + 1] = {0};
 
+    unlock_flags(unlock, settings);
     if (settings_arguments(settings, SETTINGS_FILE, argc, argv, &argc, &unlock->arguments) < 0)
         exit(EXIT_USAGE);
     arguments_parse(argc, unlock->arguments, arguments);

@@ -17,7 +17,7 @@ struct unlock {
 };
 
 /* Fill in the flags that set the key's source. */
-void unlock_flags(struct unlock *unlock, struct arguments_flag out[UNLOCK_FLAGS]);
+void unlock_flags(struct unlock *unlock, struct flag out[UNLOCK_FLAGS]);
 
 /* Like arguments_parse(), with the settings inserted before argv. */
 void unlock_parse(int argc, char **argv, const struct arguments *arguments, struct unlock *unlock);

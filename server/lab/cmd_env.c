@@ -2,14 +2,13 @@
  * `cais lab env`: prints the settings that point AWS's tools at a lab, and hide the user's real
  * keys from them.
  */
-#include <argp.h>
 #include <errno.h>
 #include <netdb.h>
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
-#include "server/base/options.h"
+#include "server/base/flags.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/contact/aws_profile.h"
 #include "server/cli/no_lab.h"
@@ -243,36 +242,25 @@ static void add_name(struct names *names, const char *name, struct argp_state *s
         names->items[names->count++] = name;
 }
 
-static error_t parse(int key, char *text, struct argp_state *state)
+static void set_profile(struct argp_state *state, const char *name)
+{
+    add_name(&((struct invocation *)state->input)->profiles, name, state);
+}
+
+static void set_alias(struct argp_state *state, const char *name)
+{
+    add_name(&((struct invocation *)state->input)->aliases, name, state);
+}
+
+static void check_flags(struct argp_state *state)
 {
     struct invocation *invocation = state->input;
 
-    switch (key) {
-    case 'd':
-        invocation->dir = text;
-        return 0;
-    case 'j':
-        invocation->json = true;
-        return 0;
-    case 't':
-        invocation->terraform = true;
-        return 0;
-    case '3':
-        invocation->terraform = invocation->is_provider_3 = true;
-        return 0;
-    case 'p':
-    case 'a':
-        add_name(key == 'p' ? &invocation->profiles : &invocation->aliases, text, state);
-        return 0;
-    case ARGP_KEY_END:
-        if (invocation->terraform && (invocation->json || invocation->profiles.count > 0))
-            argp_error(state, "--terraform cannot be combined with --json or --profile");
-        if (!invocation->terraform && invocation->aliases.count > 0)
-            argp_error(state, "--alias needs --terraform");
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    invocation->terraform |= invocation->is_provider_3;
+    if (invocation->terraform && (invocation->json || invocation->profiles.count > 0))
+        argp_error(state, "--terraform cannot be combined with --json or --profile");
+    if (!invocation->terraform && invocation->aliases.count > 0)
+        argp_error(state, "--alias needs --terraform");
 }
 
 static int print_settings(const char *program, const char *dir, const struct layout_options *lab,
@@ -294,28 +282,33 @@ static int print_settings(const char *program, const char *dir, const struct lay
 
 int lab_env_main(int argc, char **argv)
 {
-    static const struct argp_option flags[] = {
-        {"dir", 'd', "DIR", 0, "The lab's directory (default as for `cais lab up`)", 0},
-        {"profile", 'p', "NAME", 0, "Also define this profile, besides those in ~/.aws", 0},
-        {"json", 'j', NULL, 0, "Print JSON, with null for variables to unset", 0},
-        {"terraform", 't', NULL, 0,
+    static const struct flag flags[] = {
+        {"dir", "DIR", "The lab's directory (default as for `cais lab up`)",
+         FLAG_FIELD(struct invocation, dir), .letter = 'd'},
+        {"profile", "NAME", "Also define this profile, besides those in ~/.aws", .set = set_profile,
+         .letter = 'p'},
+        {"json", NULL, "Print JSON, with null for variables to unset",
+         FLAG_FIELD(struct invocation, json), .letter = 'j'},
+        {"terraform", NULL,
          "Print a lab_override.tf instead: local state, a dummy key, and the endpoints, which "
          "providers before version 5 do not read from the environment",
-         0},
-        {"provider-3", '3', NULL, 0, "Like --terraform, for version 3 of the AWS provider", 0},
-        {"alias", 'a', "NAME", 0, "With --terraform: also override this provider alias", 0},
+         FLAG_FIELD(struct invocation, terraform), .letter = 't'},
+        {"provider-3", NULL, "Like --terraform, for version 3 of the AWS provider",
+         FLAG_FIELD(struct invocation, is_provider_3), .letter = '3'},
+        {"alias", "NAME", "With --terraform: also override this provider alias", .set = set_alias,
+         .letter = 'a'},
         {0},
     };
-    static const struct argp argp = {
-        .options = flags,
-        .parser = parse,
+    static const struct syntax syntax = {
+        .flags = flags,
+        .on_end = check_flags,
         .doc = "Print the variables that point Terraform, the aws CLI and the SDKs at the lab. "
                "Use it as: eval \"$(cais lab env)\""};
     struct invocation invocation = {0};
     scope(record_free) struct record *record = NULL;
     scope(text_free) char *dir = NULL, *no_lab = NULL;
 
-    options_parse(&argp, argc, argv, 0, &invocation);
+    flags_parse(&syntax, argc, argv, &invocation);
     dir = lab_dir_path(argv[0], invocation.dir);
     if (!dir)
         return EXIT_FAILED;

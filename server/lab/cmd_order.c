@@ -1,7 +1,6 @@
 /*
  * The commands that send one request to a running lab: the orders and `status`.
  */
-#include <argp.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -15,7 +14,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "server/base/options.h"
+#include "server/base/flags.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/client.h"
 #include "server/cli/find_manager.h"
@@ -32,19 +31,18 @@
 enum {
     RESPONSE_TIMEOUT_MS = 30 * 1000,
     ARGS_MAX = WORDS_MAX,
-    FLAGS_MAX = 6,
     TOKEN_RENEW_AFTER_S = 12 * 60 * 60,
     TOKEN_TIMEOUT_MS = 10 * 1000,
 };
 
-enum flag { FLAG_ONE_WAY = 1, FLAG_TASKS = 2, FLAG_JSON = 4 };
+enum extra_flag { EXTRA_NONE, EXTRA_ONE_WAY, EXTRA_TASKS };
 
 struct spec {
     const char *command;
     const char *args;
     const char *doc;
     unsigned min_args, max_args; /* Number of arguments. */
-    unsigned flags;              /* In addition to FLAG_JSON, which all commands have. */
+    enum extra_flag extra_flag;  /* Besides --dir and --json. */
 };
 
 #define TARGET "TARGET is a node (m1, w3), leader, or zone:ZONE."
@@ -65,18 +63,18 @@ static const struct spec specs[] = {
     {"kill", "TARGET",
      "Kill a node's process with SIGKILL. A worker's tasks keep running without it, unless --tasks "
      "is given. " TARGET TASKS,
-     1, 1, FLAG_TASKS},
+     1, 1, EXTRA_TASKS},
     {"stop", "TARGET", "Freeze a node's process with SIGSTOP. " TARGET TASKS, 1, 1, 0},
     {"cont", "TARGET", "Resume a stopped node with SIGCONT. " TARGET TASKS, 1, 1, 0},
     {"start", "TARGET", "Restart a dead node with its existing state. " TARGET, 1, 1, 0},
-    {"cut", "A B", "Block all traffic between A and B. " LINKS, 2, 2, FLAG_ONE_WAY},
+    {"cut", "A B", "Block all traffic between A and B. " LINKS, 2, 2, EXTRA_ONE_WAY},
     {"heal", "[A B]\nKIND [TARGET...]",
      "End all faults, all faults of one kind, or the faults on the links between A and B. " ENDS, 0,
-     2, FLAG_ONE_WAY},
+     2, EXTRA_ONE_WAY},
     {"delay", "A B MS [JITTER]",
      "Delay the traffic between A and B by MS milliseconds each way, plus a random 0 to "
      "JITTER. " LINKS,
-     3, 4, FLAG_ONE_WAY},
+     3, 4, EXTRA_ONE_WAY},
     {"reset", "A B", "Reset the current connections between A and B, once. " LINKS, 2, 2, 0},
     {"fail-zone", "ZONE\nof leader",
      "Cut a zone's power, which takes down its nodes, tasks and links.", 1, 1, 0},
@@ -93,7 +91,7 @@ struct invocation {
     const char *args[ARGS_MAX];
     unsigned count;
     const char *fault_command; /* "inject" or "withdraw" if the arguments are a fault statement. */
-    unsigned flags;
+    bool json, one_way, tasks;
 };
 
 /* ---- arguments */
@@ -106,8 +104,9 @@ static void add_argument(struct invocation *invocation, const char *text, struct
 }
 
 /* A quoted fault statement means the same as an unquoted one. */
-static void handle_argument(struct invocation *invocation, char *text, struct argp_state *state)
+static void handle_argument(struct argp_state *state, char *text)
 {
+    struct invocation *invocation = state->input;
     char *rest = NULL;
 
     if (!text[strspn(text, " \t")] || strcmp(invocation->spec->command, "capacity") == 0) {
@@ -145,8 +144,10 @@ static const char *fault_command_of(const struct invocation *invocation)
     return invocation->count > 0 && fault_kind_of(&words) ? "inject" : NULL;
 }
 
-static void check_arguments(struct invocation *invocation, struct argp_state *state)
+static void check_arguments(struct argp_state *state)
 {
+    struct invocation *invocation = state->input;
+
     invocation->fault_command = fault_command_of(invocation);
     if (invocation->fault_command)
         return;
@@ -157,63 +158,8 @@ static void check_arguments(struct invocation *invocation, struct argp_state *st
         argp_error(state, "expected %s", invocation->spec->args);
     if (invocation->spec->min_args == 0 && invocation->count == 1)
         argp_error(state, "expected both A and B, neither, or a fault kind");
-    if (invocation->count == 0 && (invocation->flags & FLAG_ONE_WAY))
+    if (invocation->count == 0 && invocation->one_way)
         argp_error(state, "--one-way needs A and B");
-}
-
-static error_t parse(int key, char *text, struct argp_state *state)
-{
-    struct invocation *invocation = state->input;
-
-    switch (key) {
-    case 'd':
-        invocation->dir = text;
-        return 0;
-    case 'j':
-        invocation->flags |= FLAG_JSON;
-        return 0;
-    case 'o':
-        invocation->flags |= FLAG_ONE_WAY;
-        return 0;
-    case 't':
-        invocation->flags |= FLAG_TASKS;
-        return 0;
-    case ARGP_KEY_ARG:
-        handle_argument(invocation, text, state);
-        return 0;
-    case ARGP_KEY_END:
-        check_arguments(invocation, state);
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
-}
-
-static void flags_of(const struct spec *spec, struct argp_option out[FLAGS_MAX])
-{
-    static const struct {
-        unsigned flag;
-        struct argp_option option;
-    } all[] = {
-        {FLAG_JSON, {"json", 'j', NULL, 0, "Print JSON", 0}},
-        {FLAG_ONE_WAY, {"one-way", 'o', NULL, 0, "Affect only traffic from A to B", 0}},
-        {FLAG_TASKS,
-         {"tasks", 't', NULL, 0, "Also kill a worker's tasks, as if the machine were lost", 0}},
-    };
-    size_t count = 0;
-
-    out[count++] = (struct argp_option){"dir",
-                                        'd',
-                                        "DIR",
-                                        0,
-                                        "The lab's directory (default $CAIS_LAB_DIR, or "
-                                        "$XDG_STATE_HOME/cais/lab, or ~/.local/state/cais/lab)",
-                                        0};
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
-        if ((spec->flags | FLAG_JSON) & all[i].flag)
-            out[count++] = all[i].option;
-    }
-    out[count] = (struct argp_option){0};
 }
 
 /* The last word of argv[0], as in "cais lab kill", names the command. */
@@ -231,12 +177,26 @@ static const struct spec *spec_of(const char *program)
 static void read_arguments(int argc, char **argv, struct invocation *out)
 {
     const struct spec *spec = spec_of(argv[0]);
-    struct argp_option flags[FLAGS_MAX];
-    struct argp argp = {flags, parse, spec->args, spec->doc, NULL, NULL, NULL};
+    const struct flag extra[] = {
+        [EXTRA_ONE_WAY] = {"one-way", NULL, "Affect only traffic from A to B",
+                           FLAG_AT(&out->one_way), .letter = 'o'},
+        [EXTRA_TASKS] = {"tasks", NULL, "Also kill a worker's tasks, as if the machine were lost",
+                         FLAG_AT(&out->tasks), .letter = 't'},
+    };
+    const struct flag flags[] = {
+        {"dir", "DIR",
+         "The lab's directory (default $CAIS_LAB_DIR, or $XDG_STATE_HOME/cais/lab, or "
+         "~/.local/state/cais/lab)",
+         FLAG_AT(&out->dir), .letter = 'd'},
+        reply_json_flag(&out->json),
+        extra[spec->extra_flag],
+        {0},
+    };
+    const struct syntax syntax = {flags, spec->args, spec->doc, .on_argument = handle_argument,
+                                  .on_end = check_arguments};
 
-    flags_of(spec, flags);
     *out = (struct invocation){.spec = spec};
-    options_parse(&argp, argc, argv, 0, out);
+    flags_parse(&syntax, argc, argv, out);
 }
 
 /* ---- the request */
@@ -252,7 +212,7 @@ static json_t *fault_request_of(const struct invocation *invocation)
         buffer_append_format(&statement, "%s ", invocation->spec->command);
     for (unsigned i = 0; i < invocation->count; i++) {
         buffer_append_format(&statement, "%s%s", i ? " " : "", invocation->args[i]);
-        if ((invocation->flags & FLAG_ONE_WAY) && i + 1 == before_for)
+        if (invocation->one_way && i + 1 == before_for)
             buffer_append_text(&statement, " one-way");
     }
     return json_pack("{s:s, s:[s]}", "verb", invocation->fault_command, "args",
@@ -269,8 +229,7 @@ static json_t *request_of(const struct invocation *invocation)
     for (unsigned i = 0; i < invocation->count; i++)
         json_array_append_new(args, json_string(invocation->args[i]));
     return json_pack("{s:s, s:o, s:b, s:b}", "verb", invocation->spec->command, "args", args,
-                     "one_way", (invocation->flags & FLAG_ONE_WAY) != 0, "tasks",
-                     (invocation->flags & FLAG_TASKS) != 0);
+                     "one_way", invocation->one_way, "tasks", invocation->tasks);
 }
 
 /* Return whether the lab's daemon was killed but its processes were not. */
@@ -325,7 +284,7 @@ static void print_lines(json_t *lines, const struct invocation *invocation)
     const json_t *line;
     size_t i;
 
-    if (invocation->flags & FLAG_JSON) {
+    if (invocation->json) {
         reply_print_and_free(json_pack("{s:s, s:o}", "verb", invocation->spec->command, "said",
                                        lines ? json_incref(lines) : json_array()));
         return;
@@ -438,7 +397,7 @@ int lab_status_main(int argc, char **argv)
 
     if (!response)
         return EXIT_FAILED;
-    if (invocation.flags & FLAG_JSON)
+    if (invocation.json)
         reply_print(json_object_get(response, "status"));
     else
         status_print(json_object_get(response, "status"), stdout);

@@ -2,7 +2,6 @@
  * `cais lab up`: checks everything that could fail before it creates anything, and undoes
  * everything if the start fails anyway.
  */
-#include <argp.h>
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +20,6 @@
 #include "proto/base/text.h"
 #include "server/base/clock.h"
 #include "server/base/flags.h"
-#include "server/base/options.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/contact/aws_profile.h"
 #include "server/cli/logs/task_files.h"
@@ -134,16 +132,13 @@ static const struct flag flags[] = {
     {0},
 };
 
-static error_t parse(int key, char *text, struct argp_state *state)
+static bool mark_given(struct argp_state *state, const struct flag *flag, const char *value)
 {
-    const struct flag *flag = flags_find(flags, key);
     struct up *up = state->input;
 
-    if (key == ARGP_KEY_ARG)
-        argp_error(state, "unexpected argument: %s", text);
-    if (flag)
-        up->given |= 1U << (flag - flags);
-    return flags_set(state, flags, key, text);
+    (void)value;
+    up->given |= 1U << (flag - flags);
+    return false;
 }
 
 static bool is_given(const struct up *up, const char *name)
@@ -609,10 +604,9 @@ static int check_and_bring_up(struct up *up)
 
 int up_main(int argc, char **argv)
 {
-    struct argp_option *options = flags_to_argp(flags);
-    const struct argp argp = {
-        .options = options,
-        .parser = parse,
+    const struct syntax syntax = {
+        .flags = flags,
+        .on_flag = mark_given,
         .doc = "Start a lab: real managers and workers on loopback addresses in separate zones, "
                "with every link between them routed through a fabric that can inject faults. "
                "Returns when a leader is elected, all managers have joined and all workers are "
@@ -622,8 +616,7 @@ int up_main(int argc, char **argv)
 
     layout_options_default(&up.options);
     snprintf(up.options.runtime, sizeof up.options.runtime, "auto");
-    options_parse(&argp, argc, argv, 0, &up);
-    free(options);
+    flags_parse(&syntax, argc, argv, &up);
     read_registry_setting(&up.options);
     if (!is_given(&up, "workers") && !is_given(&up, "capacity-providers"))
         layout_add_fargate(&up.options);

@@ -1,10 +1,10 @@
 #include "server/lab/lab.h"
 
-#include <argp.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
 
+#include "server/base/flags.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/lab/daemon.h"
@@ -14,35 +14,18 @@
 
 enum { LOCK_FD = 3, READY_FD = 4 }; /* Set by server/lab/ready.c. */
 
-static const struct argp_option flags[] = {
-    {"dir", 'd', "DIR", 0, "The lab's directory", 0},
-    {0},
-};
-
-static error_t parse(int key, char *text, struct argp_state *state)
-{
-    const char **dir = state->input;
-
-    switch (key) {
-    case 'd':
-        *dir = text;
-        return 0;
-    case ARGP_KEY_END:
-        if (!*dir)
-            argp_error(state, "--dir is missing");
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
-}
-
 int daemon_main(int argc, char **argv)
 {
-    static const struct argp argp = {flags, parse, NULL, "Internal: started by `cais lab up`.",
-                                     NULL,  NULL,  NULL};
     const char *dir = NULL;
+    const struct flag flags[] = {
+        {"dir", "DIR", "The lab's directory", FLAG_AT(&dir), .letter = 'd'}, {0}};
 
-    argp_parse(&argp, argc, argv, 0, NULL, &dir);
+    flags_parse(&(struct syntax){flags, .doc = "Internal: started by `cais lab up`."}, argc, argv,
+                NULL);
+    if (!dir) {
+        cli_failed(argv[0], "--dir is missing");
+        return EXIT_USAGE;
+    }
     if (fcntl(LOCK_FD, F_SETFD, FD_CLOEXEC) < 0 || fcntl(READY_FD, F_GETFD) < 0 || chdir("/") < 0)
         return cli_failed(argv[0], "this command is only started by `cais lab up`");
     signal(SIGPIPE, SIG_IGN);

@@ -463,31 +463,35 @@ static void check(struct argp_state *state, struct manager_options *out)
         settings_error(state, "--heartbeat-ms must be at most half of --election-timeout-ms");
 }
 
-static int parse(int key, char *arg, struct argp_state *state)
+static bool set_cluster_setting(struct argp_state *state, const struct flag *flag,
+                                const char *value)
 {
-    const struct flag *flag = flags_find(manager_flags, key);
-    const struct setting *setting = flag ? setting_named(flag->name) : NULL;
+    const struct setting *setting = setting_named(flag->name);
 
-    if (setting) {
-        settings_refuse(state, manager_options_set(state->input, setting, arg ? arg : "on"));
-        return 0;
-    }
-    if (key == ARGP_KEY_ARG)
-        argp_error(
-            state,
-            "this command runs a manager and takes only flags. Did you mean `cais managers %s`?",
-            arg);
-    if (key == ARGP_KEY_END) {
-        check(state, state->input);
-        return 0;
-    }
-    return flags_set(state, manager_flags, key, arg);
+    if (setting)
+        settings_refuse(state, manager_options_set(state->input, setting, value ? value : "on"));
+    return setting != NULL;
+}
+
+static void refuse_argument(struct argp_state *state, char *text)
+{
+    argp_error(state,
+               "this command runs a manager and takes only flags. Did you mean `cais managers %s`?",
+               text);
+}
+
+static void on_end(struct argp_state *state)
+{
+    check(state, state->input);
 }
 
 void manager_options_parse(int argc, char **argv, struct manager_options *out)
 {
-    static const struct argp argp = {
-        .parser = parse,
+    static const struct syntax syntax = {
+        .flags = manager_flags,
+        .on_flag = set_cluster_setting,
+        .on_argument = refuse_argument,
+        .on_end = on_end,
         .doc =
             "Run a manager: it votes in Raft, stores everything and serves the ECS API. Start a "
             "cluster's first manager with --bootstrap and the others with --join; to restart one, "
@@ -514,7 +518,7 @@ void manager_options_parse(int argc, char **argv, struct manager_options *out)
 
         must(!error);
     }
-    out->arguments = flags_parse(manager_flags, argp, argc, argv, out);
+    out->arguments = flags_parse_settings(&syntax, SETTINGS_FILE, argc, argv, out);
 }
 
 void manager_options_fini(struct manager_options *out)

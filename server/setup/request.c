@@ -1,6 +1,5 @@
 #include "server/setup/request.h"
 
-#include <argp.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,7 +8,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
-#include "server/base/options.h"
+#include "server/base/flags.h"
 #include "server/base/settings.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
@@ -19,75 +18,11 @@
 #include "server/setup/defaults.h"
 #include "server/worker/worker_options.h"
 
-enum {
-    OPT_JOIN = 256,
-    OPT_TOKEN,
-    OPT_TOKEN_FILE,
-    OPT_INSTANCE,
-    OPT_NO_BALANCER,
-    OPT_FORCE,
-    OPT_JSON,
-    OPT_PLAIN,
-    OPT_WAIT,
-    OPT_NODE_FIRST = 1024, /* First key for the node's own flags. */
-    MAX_WAIT_S = 24 * 60 * 60,
-};
-
-static const struct argp_option common_flags[] = {
-    {"name", 'n', "NAME", 0, "the node's name in the cluster [this machine's name]", 0},
-    {"address", 'a', "ADDRESS", 0,
-     "address at which other nodes reach it [this machine's source address towards --join, or "
-     "towards its gateway]",
-     0},
-    {"token", OPT_TOKEN, "TOKEN", 0, "the join token", 0},
-    {"token-file", OPT_TOKEN_FILE, "FILE", 0,
-     "read the join token from a file; - for standard input", 0},
-    {"force", OPT_FORCE, NULL, 0, "replace conflicting lines in the settings file", 0},
-    {"plain", OPT_PLAIN, NULL, 0,
-     "run the node as a background process, even if systemd is available", 0},
-    {"wait", OPT_WAIT, "TIME", 0,
-     "how long to wait for the node to join, even if no manager responds yet [2m; 10s without a "
-     "response]",
-     0},
-    {"json", OPT_JSON, NULL, 0, "print JSON", 0},
-    SETTINGS_OPTION,
-    {0},
-};
-
-static const struct argp_option own_manager_flags[] = {
-    {"join", OPT_JOIN, "HOST[:PORT]", 0, "a manager of the cluster to join [start a new cluster]",
-     0},
-    {"zone", 'z', "ZONE", 0, "the node's availability zone [this machine's name]", 0},
-    {"dir", 'd', "DIR", 0, "state directory [/var/lib/cais/manager]", 0},
-    {0},
-};
-
-static const struct argp_option own_worker_flags[] = {
-    {"join", OPT_JOIN, "HOST[:PORT],…", 0,
-     "managers of the cluster to join [this machine's manager, which needs no token]", 0},
-    {"zone", 'z', "ZONE", 0,
-     "the node's availability zone [the zone of this machine's manager, or this machine's name]",
-     0},
-    {"dir", 'd', "DIR", 0, "directory for state and tasks [/var/lib/cais/worker]", 0},
-    {"runtime", 'r', "process|runc|mixed", 0,
-     "how to run tasks [runc if crun or runc is installed, else process]", 0},
-    {"no-balancer", OPT_NO_BALANCER, NULL, 0,
-     "do not serve load balancers [serve them at --address if haproxy is installed]", 0},
-    {"instance", OPT_INSTANCE, "NAME", 0,
-     "set up an additional worker on this machine, with its own settings file, directory and unit",
-     0},
-    {0},
-};
+enum { MAX_WAIT_S = 24 * 60 * 60 };
 
 /* Flags that apply to a single start and must not be saved in the settings file. */
 static const char *const one_time_flags[] = {"bootstrap",    "recover", "decipher",
                                              "old-disk-key", "check",   NULL};
-
-struct parsing {
-    struct setup_request *request;
-    struct argp_option *options; /* Terminated by a zeroed entry. */
-    size_t count;
-};
 
 /* ---- settings */
 
@@ -105,44 +40,50 @@ static void add_setting(struct setup_request *request, const char *name, char *v
     request->settings[request->setting_count++] = (struct setup_setting){name, value};
 }
 
-/* Return the value to save for an option. Paths are made absolute, because the node has a different
+/* Return the value to save for a flag. Paths are made absolute, because the node has a different
  * working directory. The caller frees the result. */
-static char *value_of(const struct argp_option *option, const char *text)
+static char *value_of(const struct flag *flag, const char *text)
 {
     scope(text_free) char *cwd = getcwd(NULL, 0);
 
-    if (!option->arg)
+    if (!flag->value)
         return mem_string("true");
-    if (cwd && *text != '/' && (!strcmp(option->arg, "FILE") || !strcmp(option->arg, "DIR")))
+    if (cwd && *text != '/' && (!strcmp(flag->value, "FILE") || !strcmp(flag->value, "DIR")))
         return mem_format("%s/%s", cwd, text);
     return mem_string(text);
 }
 
-static void parse_setting(struct argp_state *state, struct setup_request *request,
-                          const struct argp_option *option, const char *text)
+/* A row with neither a type nor a setter is a line for the settings file. */
+static bool save_setting(struct argp_state *state, const struct flag *flag, const char *text)
 {
-    bool is_bind = request->role == TOKEN_MANAGER && option->key == 'a';
-    char *value = value_of(option, text);
+    struct setup_request *request = state->input;
+    bool is_bind = request->role == TOKEN_MANAGER && flag->letter == 'a';
+    char *value;
 
-    if (strcmp(option->name, "new-authority") == 0)
+    if (flag->type || flag->set)
+        return false;
+    value = value_of(flag, text);
+    if (strcmp(flag->name, "new-authority") == 0)
         argp_error(state, "--new-authority applies to a single run of `cais manager`: see \"With a "
                           "new authority\" in docs/guides/recovery.md");
     for (const char *const *name = one_time_flags; *name; name++)
-        if (strcmp(*name, option->name) == 0)
+        if (strcmp(*name, flag->name) == 0)
             argp_error(state,
                        "--%s applies to a single run of `cais %s` and cannot be saved in its "
                        "settings file",
                        *name, request->role_name);
     if (text && !*text)
-        argp_error(state, "--%s must not be empty", option->name);
+        argp_error(state, "--%s must not be empty", flag->name);
     if (!config_file_can_hold(value))
-        argp_error(state, "--%s: this value cannot be saved in a settings file", option->name);
-    add_setting(request, is_bind ? "bind" : option->name, value,
-                strstr(option->doc, "may be repeated") != NULL);
+        argp_error(state, "--%s: this value cannot be saved in a settings file", flag->name);
+    add_setting(request, is_bind ? "bind" : flag->name, value,
+                strstr(flag->help, "may be repeated") != NULL);
+    return true;
 }
 
-static void parse_join(struct argp_state *state, struct setup_request *request, const char *text)
+static void parse_join(struct argp_state *state, const char *text)
 {
+    struct setup_request *request = state->input;
     scope(text_free) char *list = mem_string(text);
     scope(buffer_fini) struct buffer managers = {0};
     char *rest = list, *host;
@@ -163,8 +104,9 @@ static void parse_join(struct argp_state *state, struct setup_request *request, 
 
 /* ---- the token */
 
-static void parse_token(struct argp_state *state, struct setup_request *request, const char *text)
+static void parse_token(struct argp_state *state, const char *text)
 {
+    struct setup_request *request = state->input;
     scope(text_free) char *given = mem_string(text);
     struct token token;
 
@@ -177,8 +119,7 @@ static void parse_token(struct argp_state *state, struct setup_request *request,
                    request->role_name, request->role_name);
 }
 
-static void parse_token_file(struct argp_state *state, struct setup_request *request,
-                             const char *path)
+static void parse_token_file(struct argp_state *state, const char *path)
 {
     FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
     char line[2 * TOKEN_TEXT];
@@ -187,85 +128,72 @@ static void parse_token_file(struct argp_state *state, struct setup_request *req
         argp_error(state, "--token-file %s: %s", path, strerror(errno));
         return;
     }
-    parse_token(state, request, fgets(line, sizeof line, in) ? line : "");
+    parse_token(state, fgets(line, sizeof line, in) ? line : "");
     if (in != stdin)
         fclose(in);
 }
 
 /* ---- parsing */
 
-static error_t parse(int key, char *text, struct argp_state *state)
+static const struct flag common_flags[] = {
+    {"name", "NAME", "the node's name in the cluster [this machine's name]", .letter = 'n'},
+    {"address", "ADDRESS",
+     "address at which other nodes reach it [this machine's source address towards --join, or "
+     "towards its gateway]",
+     .letter = 'a'},
+    {"token", "TOKEN", "the join token", .set = parse_token},
+    {"token-file", "FILE", "read the join token from a file; - for standard input",
+     .set = parse_token_file},
+    {"force", NULL, "replace conflicting lines in the settings file",
+     FLAG_FIELD(struct setup_request, force)},
+    {"plain", NULL, "run the node as a background process, even if systemd is available",
+     FLAG_FIELD(struct setup_request, plain)},
+    {"wait", "TIME",
+     "how long to wait for the node to join, even if no manager responds yet [2m; 10s without a "
+     "response]",
+     FLAG_FIELD(struct setup_request, wait_s), 1, MAX_WAIT_S},
+    {"json", NULL, "print JSON", FLAG_FIELD(struct setup_request, json)},
+    FLAG_CONFIG,
+    {0},
+};
+
+static const struct flag own_manager_flags[] = {
+    {"join", "HOST[:PORT]", "a manager of the cluster to join [start a new cluster]",
+     .set = parse_join},
+    {"zone", "ZONE", "the node's availability zone [this machine's name]", .letter = 'z'},
+    {"dir", "DIR", "state directory [/var/lib/cais/manager]", .letter = 'd'},
+    {0},
+};
+
+static const struct flag own_worker_flags[] = {
+    {"join", "HOST[:PORT],…",
+     "managers of the cluster to join [this machine's manager, which needs no token]",
+     .set = parse_join},
+    {"zone", "ZONE",
+     "the node's availability zone [the zone of this machine's manager, or this machine's name]",
+     .letter = 'z'},
+    {"dir", "DIR", "directory for state and tasks [/var/lib/cais/worker]", .letter = 'd'},
+    {"runtime", "process|runc|mixed",
+     "how to run tasks [runc if crun or runc is installed, else process]", .letter = 'r'},
+    {"no-balancer", NULL,
+     "do not serve load balancers [serve them at --address if haproxy is installed]",
+     FLAG_FIELD(struct setup_request, no_balancer)},
+    {"instance", "NAME",
+     "set up an additional worker on this machine, with its own settings file, directory and unit",
+     FLAG_FIELD(struct setup_request, instance)},
+    {0},
+};
+
+/* Append the rows whose names are new. The node's own flags are hidden, and only saved. */
+static void add_flags(struct flag **all, size_t *count, const struct flag *flags, bool of_node)
 {
-    struct parsing *parsing = state->input;
-    struct setup_request *request = parsing->request;
-
-    switch (key) {
-    case SETTINGS_KEY:
-        return 0;
-    case OPT_JOIN:
-        parse_join(state, request, text);
-        return 0;
-    case OPT_TOKEN:
-        parse_token(state, request, text);
-        return 0;
-    case OPT_TOKEN_FILE:
-        parse_token_file(state, request, text);
-        return 0;
-    case OPT_INSTANCE:
-        request->instance = text;
-        return 0;
-    case OPT_NO_BALANCER:
-        request->no_balancer = true;
-        return 0;
-    case OPT_FORCE:
-        request->force = true;
-        return 0;
-    case OPT_JSON:
-        request->json = true;
-        return 0;
-    case OPT_PLAIN:
-        request->plain = true;
-        return 0;
-    case OPT_WAIT:
-        request->wait_s = settings_duration(state, "wait", text, 1, MAX_WAIT_S);
-        return 0;
-    default:
-        break;
-    }
-    for (size_t i = 0; i < parsing->count; i++) {
-        if (parsing->options[i].key == key) {
-            parse_setting(state, request, &parsing->options[i], text);
-            return 0;
-        }
-    }
-    return ARGP_ERR_UNKNOWN;
-}
-
-static bool has_option(const struct parsing *parsing, const char *name)
-{
-    for (size_t i = 0; i < parsing->count; i++)
-        if (strcmp(parsing->options[i].name, name) == 0)
-            return true;
-    return false;
-}
-
-/* With `is_node_flags`, the options are hidden from the help and get keys that do not collide with
- * setup's own. */
-static void add_options(struct parsing *parsing, const struct argp_option *options,
-                        bool is_node_flags)
-{
-    for (const struct argp_option *at = options; at->name; at++) {
-        struct argp_option option = *at;
-
-        if (has_option(parsing, at->name))
+    for (const struct flag *at = flags; at->name; at++) {
+        if (*all && flags_find(*all, at->name))
             continue;
-        if (is_node_flags) {
-            option.key = OPT_NODE_FIRST + (int)parsing->count;
-            option.flags |= OPTION_HIDDEN;
-        }
-        parsing->options = mem_resize(parsing->options, parsing->count + 2, sizeof option);
-        parsing->options[parsing->count++] = option;
-        parsing->options[parsing->count] = (struct argp_option){0};
+        *all = mem_resize(*all, *count + 2, sizeof **all);
+        (*all)[(*count)++] =
+            of_node ? (struct flag){at->name, at->value, at->help, .is_hidden = true} : *at;
+        (*all)[*count] = (struct flag){0};
     }
 }
 
@@ -293,32 +221,27 @@ void setup_request_parse(enum token_role role, int argc, char **argv, struct set
                                      "It is safe to repeat the command.\vThe other flags of `cais "
                                      "worker` are also accepted, and are written to the file.";
     bool is_manager = role == TOKEN_MANAGER;
-    struct argp argp = {.parser = parse, .doc = is_manager ? manager_doc : worker_doc};
-    struct argp_option *node_options = flags_to_argp(is_manager ? manager_flags : worker_flags);
-    struct parsing parsing = {.request = out};
+    struct syntax syntax = {.doc = is_manager ? manager_doc : worker_doc, .on_flag = save_setting};
+    struct flag *flags = NULL;
+    size_t count = 0;
 
     *out = (struct setup_request){
         .program = argv[0], .role = role, .role_name = is_manager ? "manager" : "worker"};
-    add_options(&parsing, is_manager ? own_manager_flags : own_worker_flags, false);
-    add_options(&parsing, common_flags, false);
-    add_options(&parsing, node_options, true);
-    free(node_options);
-    argp.options = parsing.options;
-    if (settings_arguments(parsing.options, "/dev/null", argc, argv, &argc, &out->arguments) < 0)
-        exit(EXIT_USAGE);
-    options_parse(&argp, argc, out->arguments, 0, &parsing);
-    free(parsing.options);
+    add_flags(&flags, &count, is_manager ? own_manager_flags : own_worker_flags, false);
+    add_flags(&flags, &count, common_flags, false);
+    add_flags(&flags, &count, is_manager ? manager_flags : worker_flags, true);
+    syntax.flags = flags;
+    out->arguments = flags_parse_settings(&syntax, "/dev/null", argc, argv, out);
+    free(flags);
     set_file_paths(out);
 }
 
 void setup_request_parse_stop(int argc, char **argv, struct setup_request *out)
 {
     static const char *const questions[] = {"the manager or the worker?"};
-    const struct arguments_flag flags[] = {{.name = "instance",
-                                            .argument = "NAME",
-                                            .help = "An additional worker on this machine",
-                                            .text = &out->instance},
-                                           reply_json_flag(&out->json)};
+    const struct flag flags[] = {
+        {"instance", "NAME", "An additional worker on this machine", FLAG_AT(&out->instance)},
+        reply_json_flag(&out->json)};
 
     *out = (struct setup_request){.program = argv[0]};
     arguments_parse(

@@ -1,7 +1,5 @@
 #include "server/worker/check.h"
-#include "server/base/settings.h"
 
-#include <argp.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <linux/magic.h>
@@ -18,7 +16,8 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
-#include "server/base/options.h"
+#include "server/base/flags.h"
+#include "server/base/settings.h"
 #include "server/inspect/inspect.h"
 #include "server/worker/balancer/balancer.h"
 #include "server/worker/images/image_store.h"
@@ -367,41 +366,25 @@ struct check_options {
     const char *dir, *oci, *runtime, *balancer;
 };
 
-static error_t parse_option(int key, char *text, struct argp_state *state)
-{
-    struct check_options *parsed = state->input;
-
-    if (key == 'd')
-        parsed->dir = text;
-    else if (key == 'o')
-        parsed->oci = text;
-    else if (key == 'r')
-        parsed->runtime = text;
-    else if (key == 'b')
-        parsed->balancer = text;
-    else if (key != 'c' && key != SETTINGS_KEY)
-        return ARGP_ERR_UNKNOWN;
-    return 0;
-}
-
 int check_main(int argc, char **argv)
 {
-    static const struct argp_option options[] = {
-        {"check", 'c', NULL, 0, "run the checks", 0},
-        SETTINGS_OPTION,
-        {"dir", 'd', "DIR", 0, "the worker's directory [/var/lib/cais]", 0},
-        {"oci-runtime", 'o', "PROGRAM", 0, "check only this OCI runtime", 0},
-        {"runtime", 'r', "process|runc|mixed", 0,
+    static const struct flag flags[] = {
+        {"check", NULL, "run the checks", .type = FLAG_IGNORED, .letter = 'c'},
+        FLAG_CONFIG,
+        {"dir", "DIR", "the worker's directory [/var/lib/cais]",
+         FLAG_FIELD(struct check_options, dir), .letter = 'd'},
+        {"oci-runtime", "PROGRAM", "check only this OCI runtime",
+         FLAG_FIELD(struct check_options, oci), .letter = 'o'},
+        {"runtime", "process|runc|mixed",
          "how the worker would run tasks: with runc or mixed, a missing container requirement is "
          "BAD [process]",
-         0},
-        {"balancer", 'b', "ADDRESS,…", 0,
-         "the worker would serve load balancers: a missing haproxy is BAD", 0},
+         FLAG_FIELD(struct check_options, runtime), .letter = 'r'},
+        {"balancer", "ADDRESS,…", "the worker would serve load balancers: a missing haproxy is BAD",
+         FLAG_FIELD(struct check_options, balancer), .letter = 'b'},
         {0},
     };
-    static const struct argp argp = {
-        .options = options,
-        .parser = parse_option,
+    static const struct syntax syntax = {
+        .flags = flags,
         .doc = "Report which worker requirements this machine meets, and how to fix the rest. "
                "Exits with 1 if a worker cannot run here."};
     scope(buffer_fini) struct buffer lines = {0};
@@ -409,9 +392,7 @@ int check_main(int argc, char **argv)
     char **arguments;
     bool works;
 
-    if (settings_arguments(options, "/dev/null", argc, argv, &argc, &arguments) < 0)
-        return 2;
-    options_parse(&argp, argc, arguments, 0, &parsed);
+    arguments = flags_parse_settings(&syntax, "/dev/null", argc, argv, &parsed);
     works =
         check_machine(&(struct check_config){.dir = parsed.dir,
                                              .oci = parsed.oci,

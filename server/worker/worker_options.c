@@ -703,22 +703,21 @@ const struct flag worker_flags[] = {
 };
 FLAGS_ARE_SETTINGS(worker_flags);
 
-static int parse(int key, char *arg, struct argp_state *state)
+static void refuse_argument(struct argp_state *state, char *text)
+{
+    argp_error(state,
+               "this command runs a worker and takes only flags. Did you mean `cais workers %s`?",
+               text);
+}
+
+static void on_end(struct argp_state *state)
 {
     struct worker_options *out = state->input;
 
-    if (key == ARGP_KEY_ARG)
-        argp_error(
-            state,
-            "this command runs a worker and takes only flags. Did you mean `cais workers %s`?",
-            arg);
-    if (key != ARGP_KEY_END)
-        return flags_set(state, worker_flags, key, arg);
     check(state, out);
     add_groups(state, out);
     add_file_systems(state, out);
     add_host_policy(state, out);
-    return 0;
 }
 
 static uint32_t machine_cpu(void)
@@ -739,8 +738,10 @@ static uint32_t machine_memory(void)
 
 void worker_options_parse(int argc, char **argv, struct worker_options *out)
 {
-    static const struct argp argp = {
-        .parser = parse,
+    static const struct syntax syntax = {
+        .flags = worker_flags,
+        .on_argument = refuse_argument,
+        .on_end = on_end,
         .doc = "Run a worker, which runs the tasks that the managers assign to it. Tasks outlive "
                "the worker: the next worker on the same directory adopts them.\vEach flag can also "
                "be set by a line `flag = value` in " SETTINGS_FILE
@@ -762,7 +763,7 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
         .images.prefetch_mb = PREFETCH_MB,
         .overlay_port = OVERLAY_PORT,
     };
-    out->arguments = flags_parse(worker_flags, argp, argc, argv, out);
+    out->arguments = flags_parse_settings(&syntax, SETTINGS_FILE, argc, argv, out);
     add_machine(out);
     add_balancer(out);
     add_filter(out);

@@ -18,16 +18,10 @@ static const char *dir, *urls[MAX_VALUES], *positionals[MAX_POSITIONALS];
 static size_t url_count;
 static const char *const missing_messages[] = {"which file?"};
 
-static const struct arguments_flag flags[] = {
-    {.name = "json", .letter = 'j', .help = "Print JSON", .set = &json},
-    {.name = "dir", .letter = 'd', .argument = "DIR", .help = "Where", .text = &dir},
-    {.name = "url",
-     .letter = 'u',
-     .argument = "URL",
-     .help = "Whom",
-     .texts = urls,
-     .count = &url_count,
-     .max = MAX_VALUES},
+static const struct flag flags[] = {
+    {"json", NULL, "Print JSON", FLAG_AT(&json), .letter = 'j'},
+    {"dir", "DIR", "Where", FLAG_AT(&dir), .letter = 'd'},
+    {"url", "URL", "Whom", FLAG_LIST(urls, &url_count, MAX_VALUES), .letter = 'u'},
 };
 
 static const struct arguments arguments = {.flags = flags,

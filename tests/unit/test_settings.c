@@ -12,10 +12,11 @@
 #include "server/worker/worker_options.h"
 #include "tests/unit/cases.h"
 
-static const struct argp_option options[] = {
-    {"api-port", 'a', "PORT", 0, "", 0},
-    {"zone", 'z', "ZONE", 0, "", 0},
-    {"quiet", 'q', NULL, 0, "", 0},
+static uint16_t port;
+static const struct flag options[] = {
+    {"api-port", "PORT", "", FLAG_AT(&port), .letter = 'a'},
+    {"zone", "ZONE", "", .letter = 'z'},
+    {"quiet", NULL, "", .letter = 'q'},
     {0},
 };
 
@@ -193,17 +194,10 @@ TEST(what_is_no_comment_and_no_quote_stays)
     ck_assert_str_eq(argv[3], "--zone=\"a\" \"b\"");
 }
 
-static error_t parse_port(int key, char *arg, struct argp_state *state)
-{
-    if (key == 'a')
-        settings_number(state, "api-port", arg, 1, 65535);
-    return 0;
-}
-
 /* Return the error that a command prints about api-port before it exits. */
 static char *refusal(int typed_count, char **flags)
 {
-    static const struct argp argp = {.options = options, .parser = parse_port};
+    static const struct syntax syntax = {.flags = options};
     static char output[300];
     FILE *to = tmpfile();
     char **argv;
@@ -213,7 +207,7 @@ static char *refusal(int typed_count, char **flags)
     ck_assert_int_eq(settings_arguments(options, path, typed_count, flags, &argc, &argv), 0);
     if (fork() == 0) {
         dup2(fileno(to), STDERR_FILENO);
-        argp_parse(&argp, argc, argv, 0, NULL, NULL);
+        flags_parse(&syntax, argc, argv, NULL);
         _exit(0);
     }
     ck_assert_int_gt(wait(NULL), 0);

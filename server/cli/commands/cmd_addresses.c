@@ -14,12 +14,12 @@ static int add_main(int argc, char **argv)
 {
     bool has_api = false;
     const char *router_id = NULL;
-    const struct arguments_flag flags[] = {
-        {"api", .help = "also serve the API, the console, the registry and DNS at it",
-         .set = &has_api},
-        {"router-id", .argument = "N",
-         .help = "its VRRP router id, which no other device on the network may use [its last byte]",
-         .text = &router_id},
+    const struct flag flags[] = {
+        {"api", NULL, "also serve the API, the console, the registry and DNS at it",
+         FLAG_AT(&has_api)},
+        {"router-id", "N",
+         "its VRRP router id, which no other device on the network may use [its last byte]",
+         FLAG_AT(&router_id)},
     };
     struct operate operate = {.own = flags, .own_count = sizeof flags / sizeof *flags};
     uint64_t id = 0;

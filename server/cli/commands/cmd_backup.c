@@ -77,7 +77,7 @@ static int verify_main(int argc, char **argv)
     const char *name;
     scope(unlock_fini) struct unlock unlock = {0};
     bool json = false;
-    struct arguments_flag flags[1 + UNLOCK_FLAGS] = {reply_json_flag(&json)};
+    struct flag flags[1 + UNLOCK_FLAGS] = {reply_json_flag(&json)};
     const struct arguments arguments = {.flags = flags,
                                         .flag_count = sizeof flags / sizeof *flags,
                                         .usage = "FILE",
@@ -213,12 +213,12 @@ int restore_main(int argc, char **argv)
     scope(unlock_fini) struct unlock unlock = {0};
     bool json = false;
     struct restore_options options = {0};
-    struct arguments_flag flags[3 + UNLOCK_FLAGS] = {
+    struct flag flags[3 + UNLOCK_FLAGS] = {
         reply_json_flag(&json),
-        {"resume-copies", .help = "also restore backup-copy; only if the saved cluster is gone",
-         .set = &options.resumes_copies},
-        {"isolated", .help = "for a test: omit settings that point to other servers",
-         .set = &options.is_isolated},
+        {"resume-copies", NULL, "also restore backup-copy; only if the saved cluster is gone",
+         FLAG_AT(&options.resumes_copies)},
+        {"isolated", NULL, "for a test: omit settings that point to other servers",
+         FLAG_AT(&options.is_isolated)},
     };
     const struct arguments arguments = {
         .flags = flags,

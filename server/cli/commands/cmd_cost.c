@@ -204,31 +204,21 @@ static int print(const struct options *options, const json_t *request, const jso
 }
 
 /* `own` is the one flag in which the two commands differ. */
-static int run(int argc, char **argv, struct options *options, struct arguments_flag own,
-               const char *doc)
+static int run(int argc, char **argv, struct options *options, struct flag own, const char *doc)
 {
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         own,
-        {.name = "since",
-         .argument = "TIME",
-         .help = options->is_advice ? "Start time in UTC: a duration ago (30d), a month (2026-12) "
-                                      "or a day (2026-12-24) [14d]"
-                                    : "Start time in UTC: a duration ago (30d), a month (2026-12) "
-                                      "or a day (2026-12-24) [this month]",
-         .text = &options->since},
-        {.name = "until",
-         .argument = "TIME",
-         .help = "End time, exclusive [now]",
-         .text = &options->until},
-        {.name = "cluster",
-         .argument = "NAME",
-         .help = "Only this cluster",
-         .text = &options->cluster},
-        {.name = "service",
-         .argument = "NAME",
-         .help = "Only this service, or the standalone tasks of this family",
-         .text = &options->service},
-        {.name = "csv", .help = "Print CSV", .set = &options->csv},
+        {"since", "TIME",
+         options->is_advice ? "Start time in UTC: a duration ago (30d), a month (2026-12) "
+                              "or a day (2026-12-24) [14d]"
+                            : "Start time in UTC: a duration ago (30d), a month (2026-12) "
+                              "or a day (2026-12-24) [this month]",
+         FLAG_AT(&options->since)},
+        {"until", "TIME", "End time, exclusive [now]", FLAG_AT(&options->until)},
+        {"cluster", "NAME", "Only this cluster", FLAG_AT(&options->cluster)},
+        {"service", "NAME", "Only this service, or the standalone tasks of this family",
+         FLAG_AT(&options->service)},
+        {"csv", NULL, "Print CSV", FLAG_AT(&options->csv)},
     };
     json_t *request = json_pack("{s:[]}", "groupBy"), *report = NULL;
     int code = EXIT_USAGE;
@@ -252,13 +242,10 @@ static int run(int argc, char **argv, struct options *options, struct arguments_
 static int show_main(int argc, char **argv)
 {
     struct options options = {0};
-    const struct arguments_flag by = {.name = "by",
-                                      .argument = "LIST",
-                                      .help = "Group by cluster, service, launch-type, spot, zone, "
-                                              "and one of hour, day or month [cluster,service]",
-                                      .texts = options.by,
-                                      .count = &options.by_count,
-                                      .max = BY_MAX};
+    const struct flag by = {"by", "LIST",
+                            "Group by cluster, service, launch-type, spot, zone, "
+                            "and one of hour, day or month [cluster,service]",
+                            FLAG_LIST(options.by, &options.by_count, BY_MAX)};
 
     return run(argc, argv, &options, by,
                "Show the vCPU, GB and GPU hours that tasks reserved and used, and what the "
@@ -268,11 +255,9 @@ static int show_main(int argc, char **argv)
 static int advice_main(int argc, char **argv)
 {
     struct options options = {.is_advice = true};
-    const struct arguments_flag after = {
-        .name = "after",
-        .argument = "TIME",
-        .help = "Only tasks that were measured for at least this long [24h]",
-        .text = &options.after};
+    const struct flag after = {"after", "TIME",
+                               "Only tasks that were measured for at least this long [24h]",
+                               FLAG_AT(&options.after)};
 
     return run(argc, argv, &options, after,
                "Show the services and families whose tasks reserve far more than their peak usage, "

@@ -159,23 +159,16 @@ int events_main(int argc, char **argv)
     struct reading reading = {.program = argv[0], .cursor = -1};
     struct contact_options contact = {0};
     const char *after = NULL;
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         CONTACT_FLAGS(&contact),
-        {.name = "after",
-         .argument = "NUMBER",
-         .help = "show all events after this number; 0 shows all that are kept [the latest 50]",
-         .text = &after},
-        {.name = "aws",
-         .help = "print EventBridge JSON as rules receive it, one event per line",
-         .set = &reading.aws},
-        {.name = "follow",
-         .letter = 'f',
-         .help = "keep printing new events",
-         .set = &reading.follow},
-        {.name = "json",
-         .letter = 'j',
-         .help = "print one JSON object per line",
-         .set = &reading.operate.json},
+        {"after", "NUMBER",
+         "show all events after this number; 0 shows all that are kept [the latest 50]",
+         FLAG_AT(&after)},
+        {"aws", NULL, "print EventBridge JSON as rules receive it, one event per line",
+         FLAG_AT(&reading.aws)},
+        {"follow", NULL, "keep printing new events", FLAG_AT(&reading.follow), .letter = 'f'},
+        {"json", NULL, "print one JSON object per line", FLAG_AT(&reading.operate.json),
+         .letter = 'j'},
     };
     const struct arguments arguments = {
         .flags = flags,

@@ -311,22 +311,14 @@ int exec_main(int argc, char **argv)
     struct options options = {.cluster = "", .container = ""};
     static const char *const missing_errors[] = {"missing TASK argument",
                                                  "missing COMMAND argument"};
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         CONTACT_FLAGS(&options.contact),
-        {.name = "container",
-         .letter = 'c',
-         .argument = "NAME",
-         .help = "The container to run in; required if the task has several",
-         .text = &options.container},
-        {.name = "cluster",
-         .letter = 'C',
-         .argument = "NAME",
-         .help = "The service's cluster [default]",
-         .text = &options.cluster},
-        {.name = "no-terminal",
-         .letter = 'T',
-         .help = "Do not allocate a terminal, even when run from one",
-         .set = &options.no_terminal},
+        {"container", "NAME", "The container to run in; required if the task has several",
+         FLAG_AT(&options.container), .letter = 'c'},
+        {"cluster", "NAME", "The service's cluster [default]", FLAG_AT(&options.cluster),
+         .letter = 'C'},
+        {"no-terminal", NULL, "Do not allocate a terminal, even when run from one",
+         FLAG_AT(&options.no_terminal), .letter = 'T'},
     };
     const struct arguments arguments = {
         .flags = flags,

@@ -237,23 +237,17 @@ static int change(const struct options *options, json_t *price, price_editor *ed
 }
 
 /* `own` are the command's flags other than the conditions, at most RATES + 1. */
-static int run(int argc, char **argv, struct options *options, const struct arguments_flag *own,
+static int run(int argc, char **argv, struct options *options, const struct flag *own,
                size_t own_count, price_editor *edit, const char *doc)
 {
     enum { COMMON = 4 };
-    struct arguments_flag flags[COMMON + RATES + 1] = {
-        {.name = "launch-type",
-         .argument = "TYPE",
-         .help = "The price for EC2, FARGATE or EXTERNAL [any]",
-         .text = &options->launch_type},
-        {.name = "spot", .help = "The price for FARGATE_SPOT", .set = &options->spot},
-        {.name = "on-demand",
-         .help = "The price for everything except FARGATE_SPOT",
-         .set = &options->on_demand},
-        {.name = "zone",
-         .argument = "ZONE",
-         .help = "The price in this zone [any]",
-         .text = &options->zone},
+    struct flag flags[COMMON + RATES + 1] = {
+        {"launch-type", "TYPE", "The price for EC2, FARGATE or EXTERNAL [any]",
+         FLAG_AT(&options->launch_type)},
+        {"spot", NULL, "The price for FARGATE_SPOT", FLAG_AT(&options->spot)},
+        {"on-demand", NULL, "The price for everything except FARGATE_SPOT",
+         FLAG_AT(&options->on_demand)},
+        {"zone", "ZONE", "The price in this zone [any]", FLAG_AT(&options->zone)},
     };
     json_t *price = json_object();
     int code;
@@ -272,24 +266,13 @@ static int run(int argc, char **argv, struct options *options, const struct argu
 static int set_main(int argc, char **argv)
 {
     struct options options = {0};
-    const struct arguments_flag own[] = {
-        {.name = "vcpu",
-         .argument = "PRICE",
-         .help = "Hourly price of 1,024 CPU units",
-         .text = &options.rates[0]},
-        {.name = "gb",
-         .argument = "PRICE",
-         .help = "Hourly price of 1,024 MiB",
-         .text = &options.rates[1]},
-        {.name = "gpu",
-         .argument = "PRICE",
-         .help = "Hourly price of a GPU",
-         .text = &options.rates[2]},
-        {.name = "currency",
-         .argument = "CODE",
-         .help =
-             "Currency of all prices, such as EUR; existing prices are not converted [unchanged]",
-         .text = &options.currency},
+    const struct flag own[] = {
+        {"vcpu", "PRICE", "Hourly price of 1,024 CPU units", FLAG_AT(&options.rates[0])},
+        {"gb", "PRICE", "Hourly price of 1,024 MiB", FLAG_AT(&options.rates[1])},
+        {"gpu", "PRICE", "Hourly price of a GPU", FLAG_AT(&options.rates[2])},
+        {"currency", "CODE",
+         "Currency of all prices, such as EUR; existing prices are not converted [unchanged]",
+         FLAG_AT(&options.currency)},
     };
 
     return run(argc, argv, &options, own, sizeof own / sizeof *own, set_price,
@@ -300,8 +283,7 @@ static int set_main(int argc, char **argv)
 static int remove_main(int argc, char **argv)
 {
     struct options options = {0};
-    const struct arguments_flag all = {
-        .name = "all", .help = "Remove all prices", .set = &options.all};
+    const struct flag all = {"all", NULL, "Remove all prices", FLAG_AT(&options.all)};
 
     return run(argc, argv, &options, &all, 1, remove_price,
                "Remove the price that was set with the same flags.");

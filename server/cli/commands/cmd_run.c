@@ -27,22 +27,24 @@ struct run {
 static void read_arguments(int argc, char **argv, struct run *run, const struct arguments *base)
 {
     bool is_lab_command = run->contact.is_local;
-    const struct arguments_flag flags[] = {
-        {"name", 'n', "NAME", "The service's name (default: the image's)", .text = &run->name},
-        {"count", 'c', "N", "Number of tasks (default: the current count, or 3)",
-         .text = &run->count},
-        {"port", 'p', is_lab_command ? "PORT" : "[AT:]PORT",
+    const struct flag flags[] = {
+        {"name", "NAME", "The service's name (default: the image's)", FLAG_AT(&run->name),
+         .letter = 'n'},
+        {"count", "N", "Number of tasks (default: the current count, or 3)", FLAG_AT(&run->count),
+         .letter = 'c'},
+        {"port", is_lab_command ? "PORT" : "[AT:]PORT",
          is_lab_command ? "The port to serve on (default: the first free one from 8080)"
                         : "The port to serve on, and the port the image listens on (default: 80 "
                           "for both; 8080:80 in a lab)",
-         .text = &run->port},
-        {"env", 'e', "NAME=VALUE",
+         FLAG_AT(&run->port), .letter = 'p'},
+        {"env", "NAME=VALUE",
          base->max == 1 ? "Not supported: the task definition sets the variables"
                         : "Set an environment variable",
-         .texts = run->variables, .count = &run->variable_count, .max = VARIABLES_MAX},
-        {"health", 'H', "PATH", "The health check path (default: the current one, or /)",
-         .text = &run->path},
-        {"no-wait", 'w', NULL, "Do not wait until all tasks respond", .set = &run->no_wait},
+         FLAG_LIST(run->variables, &run->variable_count, VARIABLES_MAX), .letter = 'e'},
+        {"health", "PATH", "The health check path (default: the current one, or /)",
+         FLAG_AT(&run->path), .letter = 'H'},
+        {"no-wait", NULL, "Do not wait until all tasks respond", FLAG_AT(&run->no_wait),
+         .letter = 'w'},
         reply_json_flag(&run->json),
         CONTACT_FLAGS(&run->contact),
     };

@@ -122,7 +122,7 @@ int status_main(int argc, char **argv)
 {
     struct contact_options options = {.is_status = true};
     bool json = false;
-    const struct arguments_flag flags[] = {CONTACT_FLAGS(&options), reply_json_flag(&json)};
+    const struct flag flags[] = {CONTACT_FLAGS(&options), reply_json_flag(&json)};
     const struct arguments arguments = {
         .flags = flags,
         .flag_count = sizeof flags / sizeof *flags,

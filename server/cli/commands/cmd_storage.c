@@ -237,12 +237,10 @@ static int check_main(int argc, char **argv)
 {
     struct options options = {0};
     static const char *const missing_errors[] = {"missing DIR argument"};
-    struct arguments_flag flags[2 + UNLOCK_FLAGS] = {
-        {.name = "json", .letter = 'j', .help = "Print JSON", .set = &options.json},
-        {.name = "dump",
-         .letter = 'd',
-         .help = "Print every log entry and record instead, as one line of JSON each",
-         .set = &options.dump},
+    struct flag flags[2 + UNLOCK_FLAGS] = {
+        {"json", NULL, "Print JSON", FLAG_AT(&options.json), .letter = 'j'},
+        {"dump", NULL, "Print every log entry and record instead, as one line of JSON each",
+         FLAG_AT(&options.dump), .letter = 'd'},
     };
     const struct arguments arguments = {
         .flags = flags,

@@ -268,27 +268,16 @@ int top_main(int argc, char **argv)
     struct options options = {.service = "", .cluster = "", .sort = "cpu"};
     struct contact_options contact_options = {0};
     scope(contact_free) struct contact *contact = NULL;
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         CONTACT_FLAGS(&contact_options),
-        {.name = "sort",
-         .letter = 's',
-         .argument = "BY",
-         .help = "Sort by cpu, memory, network or disk [cpu]",
-         .text = &options.sort},
-        {.name = "containers",
-         .letter = 'c',
-         .help = "Show one line per container instead of per task",
-         .set = &options.containers},
-        {.name = "cluster",
-         .letter = 'C',
-         .argument = "NAME",
-         .help = "Show only this cluster [all]",
-         .text = &options.cluster},
-        {.name = "once",
-         .letter = '1',
-         .help = "Print all tasks once and exit",
-         .set = &options.once},
-        {.name = "json", .letter = 'j', .help = "Like --once, as JSON", .set = &options.json},
+        {"sort", "BY", "Sort by cpu, memory, network or disk [cpu]", FLAG_AT(&options.sort),
+         .letter = 's'},
+        {"containers", NULL, "Show one line per container instead of per task",
+         FLAG_AT(&options.containers), .letter = 'c'},
+        {"cluster", "NAME", "Show only this cluster [all]", FLAG_AT(&options.cluster),
+         .letter = 'C'},
+        {"once", NULL, "Print all tasks once and exit", FLAG_AT(&options.once), .letter = '1'},
+        {"json", NULL, "Like --once, as JSON", FLAG_AT(&options.json), .letter = 'j'},
     };
     const struct arguments arguments = {
         .flags = flags,

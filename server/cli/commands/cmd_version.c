@@ -70,11 +70,10 @@ int version_main(int argc, char **argv)
 {
     struct contact_options contact = {0};
     bool checks = false, json = false;
-    const struct arguments_flag flags[] = {
-        {.name = "check",
-         .help =
-             "Compare it with the cluster's managers and workers, and show what to upgrade next",
-         .set = &checks},
+    const struct flag flags[] = {
+        {"check", NULL,
+         "Compare it with the cluster's managers and workers, and show what to upgrade next",
+         FLAG_AT(&checks)},
         reply_json_flag(&json),
         CONTACT_FLAGS(&contact),
     };

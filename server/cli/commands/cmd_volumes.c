@@ -18,13 +18,11 @@ struct command {
     struct volume_ref volume;
 };
 
-static struct arguments_flag cluster_flag(struct command *command)
+static struct flag cluster_flag(struct command *command)
 {
-    return (struct arguments_flag){.name = "cluster",
-                                   .letter = 'c',
-                                   .argument = "NAME",
-                                   .help = "The volume's cluster, if several have one of that name",
-                                   .text = &command->volume.cluster};
+    return (struct flag){"cluster", "NAME",
+                         "The volume's cluster, if several have one of that name",
+                         FLAG_AT(&command->volume.cluster), .letter = 'c'};
 }
 
 /* Like operate_parse(), with --json and the flags in command->operate.own. */
@@ -46,9 +44,10 @@ static int list_main(int argc, char **argv)
 {
     struct command command = {0};
     const char *worker = NULL;
-    const struct arguments_flag flags[] = {
-        {"cluster", 'c', "NAME", "Only this cluster's volumes", .text = &command.volume.cluster},
-        {"worker", 'w', "NAME", "Only the copies on this worker", .text = &worker},
+    const struct flag flags[] = {
+        {"cluster", "NAME", "Only this cluster's volumes", FLAG_AT(&command.volume.cluster),
+         .letter = 'c'},
+        {"worker", "NAME", "Only the copies on this worker", FLAG_AT(&worker), .letter = 'w'},
     };
     json_auto_t *volumes = NULL;
 
@@ -69,7 +68,7 @@ static int list_main(int argc, char **argv)
 static int show_main(int argc, char **argv)
 {
     struct command command = {0};
-    const struct arguments_flag flags[] = {cluster_flag(&command)};
+    const struct flag flags[] = {cluster_flag(&command)};
     json_auto_t *response = NULL;
 
     OWN_FLAGS(command, flags);
@@ -91,10 +90,11 @@ static int remove_main(int argc, char **argv)
     struct command command = {0};
     const char *worker = NULL;
     bool is_confirmed = false;
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         cluster_flag(&command),
-        {"worker", 'w', "NAME", "Whose copy to delete, if there are several", .text = &worker},
-        {"yes", 'y', NULL, "Do not ask for confirmation", .set = &is_confirmed},
+        {"worker", "NAME", "Whose copy to delete, if there are several", FLAG_AT(&worker),
+         .letter = 'w'},
+        {"yes", NULL, "Do not ask for confirmation", FLAG_AT(&is_confirmed), .letter = 'y'},
     };
     int code;
 
@@ -125,7 +125,7 @@ static int run_job(struct command *command, const char *action, json_t *request)
 static int move_main(int argc, char **argv)
 {
     struct command command = {0};
-    const struct arguments_flag flags[] = {cluster_flag(&command)};
+    const struct flag flags[] = {cluster_flag(&command)};
 
     OWN_FLAGS(command, flags);
     parse(argc, argv, OPERATE_NO_WAIT, "NAME [WORKER]",
@@ -142,19 +142,17 @@ struct plan_flags {
     const char *repository, *secret, *every, *keep, *before, *after, *container;
 };
 
-static struct arguments_flag repository_flag(struct plan_flags *plan)
+static struct flag repository_flag(struct plan_flags *plan)
 {
-    return (struct arguments_flag){"repository", 'r', "URL",
-                                   "restic's repository [the volume's own]",
-                                   .text = &plan->repository};
+    return (struct flag){"repository", "URL", "restic's repository [the volume's own]",
+                         FLAG_AT(&plan->repository), .letter = 'r'};
 }
 
-static struct arguments_flag secret_flag(struct plan_flags *plan)
+static struct flag secret_flag(struct plan_flags *plan)
 {
-    return (struct arguments_flag){
-        "secret", 's', "NAME",
-        "The secret that has its password, or a JSON object of restic's variables",
-        .text = &plan->secret};
+    return (struct flag){"secret", "NAME",
+                         "The secret that has its password, or a JSON object of restic's variables",
+                         FLAG_AT(&plan->secret), .letter = 's'};
 }
 
 /* Return the plan, which the caller frees, or NULL after printing an error. */
@@ -198,20 +196,19 @@ static int backup_volume_main(int argc, char **argv)
     struct command command = {0};
     struct plan_flags given = {0};
     bool creates = false, is_plan_only = false;
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         cluster_flag(&command),
         repository_flag(&given),
         secret_flag(&given),
-        {"create-repository", 0, NULL, "Create the repository if it is missing", .set = &creates},
-        {"every", 0, "TIME", "Back up on a schedule: 30m, 6h, 1d, or off", .text = &given.every},
-        {"keep", 0, "N", "Keep only the newest N snapshots, or all", .text = &given.keep},
-        {"before", 0, "COMMAND", "Run this in the volume's task first", .text = &given.before},
-        {"after", 0, "COMMAND", "Run this in the volume's task afterwards", .text = &given.after},
-        {"container", 0, "NAME",
-         "Where --before and --after run [the first that mounts the volume]",
-         .text = &given.container},
-        {"plan-only", 0, NULL, "Change these settings without a backup; implied by --every off",
-         .set = &is_plan_only},
+        {"create-repository", NULL, "Create the repository if it is missing", FLAG_AT(&creates)},
+        {"every", "TIME", "Back up on a schedule: 30m, 6h, 1d, or off", FLAG_AT(&given.every)},
+        {"keep", "N", "Keep only the newest N snapshots, or all", FLAG_AT(&given.keep)},
+        {"before", "COMMAND", "Run this in the volume's task first", FLAG_AT(&given.before)},
+        {"after", "COMMAND", "Run this in the volume's task afterwards", FLAG_AT(&given.after)},
+        {"container", "NAME", "Where --before and --after run [the first that mounts the volume]",
+         FLAG_AT(&given.container)},
+        {"plan-only", NULL, "Change these settings without a backup; implied by --every off",
+         FLAG_AT(&is_plan_only)},
     };
     json_auto_t *plan = NULL;
     json_t *request;
@@ -247,13 +244,13 @@ static int restore_volume_main(int argc, char **argv)
     struct plan_flags given = {0};
     const char *snapshot = NULL;
     bool replaces = false;
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         cluster_flag(&command),
-        {"snapshot", 0, "ID", "restic's snapshot [the newest]", .text = &snapshot},
+        {"snapshot", "ID", "restic's snapshot [the newest]", FLAG_AT(&snapshot)},
         repository_flag(&given),
         secret_flag(&given),
-        {"replace", 0, NULL, "Replace the volume's data even if its worker is connected",
-         .set = &replaces},
+        {"replace", NULL, "Replace the volume's data even if its worker is connected",
+         FLAG_AT(&replaces)},
     };
     json_t *request;
 
@@ -286,7 +283,7 @@ static void print_cancelled(const struct command *command, const json_t *job)
 static int cancel_main(int argc, char **argv)
 {
     struct command command = {0};
-    const struct arguments_flag flags[] = {cluster_flag(&command)};
+    const struct flag flags[] = {cluster_flag(&command)};
     json_auto_t *response = NULL;
 
     OWN_FLAGS(command, flags);

@@ -183,9 +183,9 @@ static bool add_deadline(const char *program, const char *flag, const char *text
 static int drain_main(int argc, char **argv)
 {
     bool moves_volumes = false;
-    const struct arguments_flag flag = {
-        "move-volumes", 'm', NULL, "Move the volumes that pin tasks to it, one after the other",
-        .set = &moves_volumes};
+    const struct flag flag = {"move-volumes", NULL,
+                              "Move the volumes that pin tasks to it, one after the other",
+                              FLAG_AT(&moves_volumes), .letter = 'm'};
     struct operate operate = {.own = &flag, .own_count = 1};
     json_t *request;
 

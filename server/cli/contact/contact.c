@@ -21,39 +21,33 @@ enum { PROBE_MS = 3000 };
 
 /* ---- flags */
 
-struct arguments_flag contact_endpoint_flag(struct contact_options *options)
+struct flag contact_endpoint_flag(struct contact_options *options)
 {
-    return (struct arguments_flag){
-        .name = "endpoint",
-        .letter = options->is_status ? 'e' : 0,
-        .argument = "URL",
-        .help = options->is_status
-                    ? "A manager's API URL or local directory; may be repeated or comma-separated "
-                      "[the configured endpoint, or " DEFAULT_ENDPOINT ", or a local manager]"
-                    : "Call a manager's API, such as https://m1:4510, with an access key; several "
-                      "(repeated or comma-separated) are tried in turn",
-        .texts = options->endpoints,
-        .count = &options->endpoint_count,
-        .max = CONTACT_ENDPOINTS};
+    return (struct flag){
+        "endpoint", "URL",
+        options->is_status
+            ? "A manager's API URL or local directory; may be repeated or comma-separated "
+              "[the configured endpoint, or " DEFAULT_ENDPOINT ", or a local manager]"
+            : "Call a manager's API, such as https://m1:4510, with an access key; several "
+              "(repeated or comma-separated) are tried in turn",
+        FLAG_LIST(options->endpoints, &options->endpoint_count, CONTACT_ENDPOINTS),
+        .letter = options->is_status ? 'e' : 0};
 }
 
-struct arguments_flag contact_profile_flag(struct contact_options *options)
+struct flag contact_profile_flag(struct contact_options *options)
 {
-    return (struct arguments_flag){
-        .name = "profile",
-        .argument = "NAME",
-        .help = "With an endpoint, use the key of this profile in ~/.aws [same as the aws command]",
-        .text = &options->profile};
+    return (struct flag){
+        "profile", "NAME",
+        "With an endpoint, use the key of this profile in ~/.aws [same as the aws command]",
+        FLAG_AT(&options->profile)};
 }
 
-struct arguments_flag contact_authority_flag(struct contact_options *options)
+struct flag contact_authority_flag(struct contact_options *options)
 {
-    return (struct arguments_flag){
-        .name = "authority",
-        .argument = "FILE",
-        .help =
-            "For HTTPS, trust this CA certificate: a manager's identity/ca.pem [$AWS_CA_BUNDLE]",
-        .text = &options->authority};
+    return (struct flag){
+        "authority", "FILE",
+        "For HTTPS, trust this CA certificate: a manager's identity/ca.pem [$AWS_CA_BUNDLE]",
+        FLAG_AT(&options->authority)};
 }
 
 /* ---- targets */

@@ -35,15 +35,15 @@ struct contact_options {
     bool is_local;  /* Set by commands that are about this machine, and so ignore endpoints. */
 };
 
-/* The flags that set these options, as elements of a struct arguments_flag array. --dir is
+/* The flags that set these options, as elements of a struct flag array. --dir is
  * first. */
 #define CONTACT_FLAGS(options)                                                                     \
     find_manager_flag(&(options)->dir), contact_endpoint_flag(options),                            \
         contact_profile_flag(options), contact_authority_flag(options)
 
-struct arguments_flag contact_endpoint_flag(struct contact_options *options);
-struct arguments_flag contact_profile_flag(struct contact_options *options);
-struct arguments_flag contact_authority_flag(struct contact_options *options);
+struct flag contact_endpoint_flag(struct contact_options *options);
+struct flag contact_profile_flag(struct contact_options *options);
+struct flag contact_authority_flag(struct contact_options *options);
 
 struct contact;
 

@@ -390,18 +390,19 @@ static void parse(int argc, char **argv, struct rollout *out)
 {
     struct contact_options contact = {0};
     const char *timeout = "20m";
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         CONTACT_FLAGS(&contact),
         reply_json_flag(&out->operate.json),
-        {"dry-run", 'n', NULL, "Check the cluster and list the machines, but reboot none",
-         .set = &out->is_dry_run},
-        {"ignore", 'i', "NAME",
+        {"dry-run", NULL, "Check the cluster and list the machines, but reboot none",
+         FLAG_AT(&out->is_dry_run), .letter = 'n'},
+        {"ignore", "NAME",
          "Do not wait for this service, manager, worker or floating address; may be repeated",
-         .texts = out->readiness.ignored, .count = &out->readiness.ignored_count,
-         .max = READINESS_IGNORED_MAX},
-        {"timeout", 't', "TIME", "How long to wait for each machine [20m]", .text = &timeout},
-        {"force", 'f', NULL, "Proceed even if the managers lose their majority meanwhile",
-         .set = &out->operate.force},
+         FLAG_LIST(out->readiness.ignored, &out->readiness.ignored_count, READINESS_IGNORED_MAX),
+         .letter = 'i'},
+        {"timeout", "TIME", "How long to wait for each machine [20m]", FLAG_AT(&timeout),
+         .letter = 't'},
+        {"force", NULL, "Proceed even if the managers lose their majority meanwhile",
+         FLAG_AT(&out->operate.force), .letter = 'f'},
     };
     const struct arguments arguments = {
         .flags = flags,

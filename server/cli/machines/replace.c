@@ -209,13 +209,13 @@ static bool replace(struct replacement *replacement, const json_t *managers)
 int machines_replace_main(int argc, char **argv)
 {
     struct replacement replacement = {.program = argv[0]};
-    const struct arguments_flag flags[] = {
-        {"manager", 'm', "NAME", "The machine's manager, if it is not named like its worker",
-         .text = &replacement.manager_name},
-        {"gone", 0, NULL, "Also remove a worker that counts as connected but does not respond",
-         .set = &replacement.is_gone},
-        {"abandon-volumes", 0, NULL, "Proceed even if it has the only copy of a volume",
-         .set = &replacement.abandons_volumes},
+    const struct flag flags[] = {
+        {"manager", "NAME", "The machine's manager, if it is not named like its worker",
+         FLAG_AT(&replacement.manager_name), .letter = 'm'},
+        {"gone", NULL, "Also remove a worker that counts as connected but does not respond",
+         FLAG_AT(&replacement.is_gone)},
+        {"abandon-volumes", NULL, "Proceed even if it has the only copy of a volume",
+         FLAG_AT(&replacement.abandons_volumes)},
     };
     json_auto_t *managers = NULL;
     bool is_done;

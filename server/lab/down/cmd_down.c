@@ -1,7 +1,6 @@
 /*
  * `cais lab down`: asks the daemon to stop the lab, or stops it directly if there is no daemon.
  */
-#include <argp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +8,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
-#include "server/base/options.h"
+#include "server/base/flags.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
@@ -36,44 +35,20 @@ struct teardown {
     json_t *output;
 };
 
-static const struct argp_option flags[] = {
-    {"dir", 'd', "DIR", 0,
+static const struct flag flags[] = {
+    {"dir", "DIR",
      "The lab's directory (default $CAIS_LAB_DIR, or $XDG_STATE_HOME/cais/lab, or "
      "~/.local/state/cais/lab)",
-     0},
-    {"force", 'f', NULL, 0,
+     FLAG_FIELD(struct teardown, requested_dir), .letter = 'd'},
+    {"force", NULL,
      "Kill the whole lab immediately, like a power cut, even if parts of it hang or were killed "
      "earlier",
-     0},
-    {"purge", 'p', NULL, 0, "Remove the lab's directory too", 0},
-    {"json", 'j', NULL, 0, "Print JSON", 0},
+     FLAG_FIELD(struct teardown, forces), .letter = 'f'},
+    {"purge", NULL, "Remove the lab's directory too", FLAG_FIELD(struct teardown, purges),
+     .letter = 'p'},
+    {"json", NULL, "Print JSON", FLAG_FIELD(struct teardown, json), .letter = 'j'},
     {0},
 };
-
-static error_t parse(int key, char *text, struct argp_state *state)
-{
-    struct teardown *teardown = state->input;
-
-    switch (key) {
-    case 'd':
-        teardown->requested_dir = text;
-        return 0;
-    case 'f':
-        teardown->forces = true;
-        return 0;
-    case 'p':
-        teardown->purges = true;
-        return 0;
-    case 'j':
-        teardown->json = true;
-        return 0;
-    case ARGP_KEY_ARG:
-        argp_error(state, "unexpected argument: %s", text);
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
-}
 
 static int add_output(struct teardown *teardown, const char *line)
 {
@@ -248,16 +223,15 @@ static void print_output(const struct teardown *teardown)
 
 int down_main(int argc, char **argv)
 {
-    static const struct argp argp = {
-        .options = flags,
-        .parser = parse,
+    static const struct syntax syntax = {
+        .flags = flags,
         .doc = "Take the lab down: tasks, workers and managers. It can be restarted with its "
                "state, unless its files are purged.",
     };
     struct teardown teardown = {.program = argv[0]};
     int code;
 
-    options_parse(&argp, argc, argv, 0, &teardown);
+    flags_parse(&syntax, argc, argv, &teardown);
     teardown.dir = lab_dir_path(argv[0], teardown.requested_dir);
     if (!teardown.dir)
         return EXIT_FAILED;

@@ -181,12 +181,8 @@ static int read_arguments(int argc, char **argv, struct drive *drive)
     const char *layout = NULL, *seed = "1";
     scope(text_free) char *problem = NULL;
     bool json = false;
-    const struct arguments_flag flags[] = {
-        {.name = "seed",
-         .letter = 's',
-         .argument = "N",
-         .help = "Seed for `random` in statements (default 1)",
-         .text = &seed},
+    const struct flag flags[] = {
+        {"seed", "N", "Seed for `random` in statements (default 1)", FLAG_AT(&seed), .letter = 's'},
         reply_json_flag(&json),
     };
     const struct arguments arguments = {

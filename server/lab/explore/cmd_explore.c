@@ -49,29 +49,17 @@ static int64_t parse_limit_ms(const char *text)
 static char *read_arguments(int argc, char **argv, struct explore *explore)
 {
     const char *limit = "10min", *seed = "1", *after = NULL;
-    const struct arguments_flag flags[] = {
-        {.name = "for",
-         .argument = "TIME",
-         .help = "Start no new sequence after this time (default 10min). A failure is still shrunk "
-                 "and repeated",
-         .text = &limit},
-        {.name = "seed",
-         .letter = 's',
-         .argument = "N",
-         .help = "Seed for the sequences (default 1)",
-         .text = &seed},
-        {.name = "after",
-         .argument = "LINE",
-         .help = "Insert the faults after this line. By default they follow the start of the load",
-         .text = &after},
-        {.name = "only",
-         .argument = "KIND,...",
-         .help = "Inject only these kinds of fault",
-         .text = &explore->catalog.only},
-        {.name = "skip",
-         .argument = "KIND,...",
-         .help = "Do not draw these kinds of fault",
-         .text = &explore->catalog.skip},
+    const struct flag flags[] = {
+        {"for", "TIME",
+         "Start no new sequence after this time (default 10min). A failure is still shrunk "
+         "and repeated",
+         FLAG_AT(&limit)},
+        {"seed", "N", "Seed for the sequences (default 1)", FLAG_AT(&seed), .letter = 's'},
+        {"after", "LINE",
+         "Insert the faults after this line. By default they follow the start of the load",
+         FLAG_AT(&after)},
+        {"only", "KIND,...", "Inject only these kinds of fault", FLAG_AT(&explore->catalog.only)},
+        {"skip", "KIND,...", "Do not draw these kinds of fault", FLAG_AT(&explore->catalog.skip)},
         reply_json_flag(&explore->json),
     };
     static const char *const questions[] = {"which scenario?"};

@@ -1,12 +1,11 @@
 /*
  * `cais lab faults`: lists the fault kinds, and which of them work on this machine.
  */
-#include <argp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
-#include "server/base/options.h"
+#include "server/base/flags.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/lab/containers.h"
@@ -20,24 +19,12 @@ struct faults_options {
     bool json;
 };
 
-static const struct argp_option flags[] = {
-    {"dir", 'd', "DIR", 0, "The lab's directory. If it has no lab, report on a new one", 0},
-    {"json", 'j', NULL, 0, "Print JSON", 0},
+static const struct flag flags[] = {
+    {"dir", "DIR", "The lab's directory. If it has no lab, report on a new one",
+     FLAG_FIELD(struct faults_options, dir), .letter = 'd'},
+    {"json", NULL, "Print JSON", FLAG_FIELD(struct faults_options, json), .letter = 'j'},
     {0},
 };
-
-static error_t parse(int key, char *text, struct argp_state *state)
-{
-    struct faults_options *given = state->input;
-
-    if (key == 'd')
-        given->dir = text;
-    else if (key == 'j')
-        given->json = true;
-    else
-        return ARGP_ERR_UNKNOWN;
-    return 0;
-}
 
 /* Add the plain orders, which are not fault kinds. */
 static void add_orders(json_t *kinds)
@@ -110,9 +97,8 @@ static void print(const json_t *kinds, const char *no_relay)
 
 int faults_main(int argc, char **argv)
 {
-    static const struct argp argp = {
-        .options = flags,
-        .parser = parse,
+    static const struct syntax syntax = {
+        .flags = flags,
         .doc = "List the fault kinds, and show which do not work on this machine, and why.",
     };
     scope(record_free) struct record *record = NULL;
@@ -122,7 +108,7 @@ int faults_main(int argc, char **argv)
     struct faults_options given = {0};
     json_t *kinds;
 
-    options_parse(&argp, argc, argv, 0, &given);
+    flags_parse(&syntax, argc, argv, &given);
     dir = lab_dir_path(argv[0], given.dir);
     if (!dir)
         return EXIT_FAILED;

@@ -216,13 +216,14 @@ int sample_main(int argc, char **argv)
 {
     const char *callee = NULL, *calls = NULL, *endpoint = "", *warm_up = NULL;
     bool stores = false, in_memory = false;
-    const struct arguments_flag flags[] = {
-        {"call", 'c', "SERVICE", "Call this service for each request", .text = &callee},
-        {"times", 't', "N", "Number of sequential calls per request", .text = &calls},
-        {"api", 'a', "URL", "API endpoint for looking up its tasks", .text = &endpoint},
-        {"warm-up-ms", 'w', "MS", "Wait this long before listening", .text = &warm_up},
-        {"store", 's', NULL, "Store keys in the directory " SAMPLE_VOLUME, .set = &stores},
-        {"forget", 'f', NULL, "Store keys in memory only", .set = &in_memory},
+    const struct flag flags[] = {
+        {"call", "SERVICE", "Call this service for each request", FLAG_AT(&callee), .letter = 'c'},
+        {"times", "N", "Number of sequential calls per request", FLAG_AT(&calls), .letter = 't'},
+        {"api", "URL", "API endpoint for looking up its tasks", FLAG_AT(&endpoint), .letter = 'a'},
+        {"warm-up-ms", "MS", "Wait this long before listening", FLAG_AT(&warm_up), .letter = 'w'},
+        {"store", NULL, "Store keys in the directory " SAMPLE_VOLUME, FLAG_AT(&stores),
+         .letter = 's'},
+        {"forget", NULL, "Store keys in memory only", FLAG_AT(&in_memory), .letter = 'f'},
     };
     struct sample sample = {.keys_fd = -1};
     sigset_t signals;

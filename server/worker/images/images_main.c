@@ -1,6 +1,5 @@
 #include "server/worker/images/images_main.h"
 
-#include <argp.h>
 #include <errno.h>
 #include <jansson.h>
 #include <stdbool.h>
@@ -16,7 +15,7 @@
 #include "proto/base/text.h"
 #include "server/base/clock.h"
 #include "server/base/directory_lock.h"
-#include "server/base/options.h"
+#include "server/base/flags.h"
 #include "server/base/output.h"
 #include "server/base/settings.h"
 #include "server/worker/images/image_internal.h"
@@ -39,47 +38,33 @@ struct request {
     bool needs_operands;
 };
 
-static const struct argp_option options[] = {
-    {"dir", 'd', "DIR", 0,
-     "the worker's directory [from " SETTINGS_WORKER_FILE ", or /var/lib/cais]", 0},
-    SETTINGS_OPTION,
-    {"unused", 'u', NULL, 0, "remove: remove all images that no task uses", 0},
-    {"json", 'j', NULL, 0, "print JSON", 0},
+static const struct flag flags[] = {
+    {"dir", "DIR", "the worker's directory [from " SETTINGS_WORKER_FILE ", or /var/lib/cais]",
+     FLAG_FIELD(struct request, dir), .letter = 'd'},
+    FLAG_CONFIG,
+    {"unused", NULL, "remove: remove all images that no task uses",
+     FLAG_FIELD(struct request, unused), .letter = 'u'},
+    {"json", NULL, "print JSON", FLAG_FIELD(struct request, json), .letter = 'j'},
     {0},
 };
 
-static int parse(int key, char *arg, struct argp_state *state)
+static void add_operand(struct argp_state *state, char *text)
 {
     struct request *request = state->input;
 
-    switch (key) {
-    case 'd':
-        request->dir = arg;
-        return 0;
-    case SETTINGS_KEY:
-        return 0;
-    case 'j':
-        request->json = true;
-        return 0;
-    case 'u':
-        if (!text_ends_with(state->name, " remove"))
-            argp_error(state, "--unused is only for `cais images remove`");
-        request->unused = true;
-        return 0;
-    case ARGP_KEY_ARG:
-        if (!request->needs_operands)
-            argp_error(state, "unexpected argument: %s", arg);
-        if (request->count == OPERANDS_MAX)
-            argp_error(state, "at most %d images can be given at once", OPERANDS_MAX);
-        request->operands[request->count++] = arg;
-        return 0;
-    case ARGP_KEY_END:
-        if (request->needs_operands && !request->count && !request->unused)
-            argp_error(state, "which image?");
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    if (request->count == OPERANDS_MAX)
+        argp_error(state, "at most %d images can be given at once", OPERANDS_MAX);
+    request->operands[request->count++] = text;
+}
+
+static void check_request(struct argp_state *state)
+{
+    const struct request *request = state->input;
+
+    if (request->unused && !text_ends_with(state->name, " remove"))
+        argp_error(state, "--unused is only for `cais images remove`");
+    if (request->needs_operands && !request->count && !request->unused)
+        argp_error(state, "which image?");
 }
 
 static void request_fini(struct request request)
@@ -90,15 +75,19 @@ SCOPED(struct request, request_fini);
 
 static struct request parse_request(int argc, char **argv, const char *form, const char *doc)
 {
-    static const struct argp_option settings[] = {{.name = "dir", .arg = "DIR"}, {0}};
+    static const struct flag settings[] = {{.name = "dir", .value = "DIR"}, {0}};
     /* If the file is not readable, it belongs to another user's worker. */
     const char *file = access(SETTINGS_WORKER_FILE, R_OK) == 0 ? SETTINGS_WORKER_FILE : "/dev/null";
-    const struct argp argp = {.options = options, .parser = parse, .args_doc = form, .doc = doc};
+    const struct syntax syntax = {.flags = flags,
+                                  .usage = form,
+                                  .doc = doc,
+                                  .on_argument = form ? add_operand : NULL,
+                                  .on_end = check_request};
     struct request request = {.dir = "/var/lib/cais", .needs_operands = form != NULL};
 
     if (settings_arguments(settings, file, argc, argv, &argc, &request.arguments) < 0)
         exit(2);
-    options_parse(&argp, argc, request.arguments, 0, &request);
+    flags_parse(&syntax, argc, request.arguments, &request);
     return request;
 }
 

@@ -41,27 +41,27 @@ static size_t parse(struct run *run, int argc, char **argv, struct arguments arg
                     bool needs_cluster)
 {
     struct read_options *read = &run->read;
-    const struct arguments_flag common[] = {
-        {"file", 'f', "FILE",
+    const struct flag common[] = {
+        {"file", "FILE",
          "A compose file, or - for standard input; later ones override earlier ones",
-         .texts = read->files, .count = &read->file_count, .max = READ_REPEATS_MAX},
-        {"project-name", 'p', "NAME", "The project's name (default: that of its directory)",
-         .text = &read->name},
-        {"project-directory", 0, "DIR", "Where relative paths start (default: at the first file)",
-         .text = &read->dir},
-        {"profile", 0, "NAME", "Enable the services of a profile", .texts = read->profiles,
-         .count = &read->profile_count, .max = READ_REPEATS_MAX},
-        {"env-file", 0, "FILE", "Variables for interpolation (default: .env)",
-         .texts = read->env_files, .count = &read->env_file_count, .max = READ_REPEATS_MAX},
+         FLAG_LIST(read->files, &read->file_count, READ_REPEATS_MAX), .letter = 'f'},
+        {"project-name", "NAME", "The project's name (default: that of its directory)",
+         FLAG_AT(&read->name), .letter = 'p'},
+        {"project-directory", "DIR", "Where relative paths start (default: at the first file)",
+         FLAG_AT(&read->dir)},
+        {"profile", "NAME", "Enable the services of a profile",
+         FLAG_LIST(read->profiles, &read->profile_count, READ_REPEATS_MAX)},
+        {"env-file", "FILE", "Variables for interpolation (default: .env)",
+         FLAG_LIST(read->env_files, &read->env_file_count, READ_REPEATS_MAX)},
         reply_json_flag(&run->json),
         CONTACT_FLAGS(&run->contact_options),
     };
     const size_t count = sizeof common / sizeof *common - (needs_cluster ? 0 : CONTACT_FLAG_COUNT);
-    struct arguments_flag flags[ARGUMENTS_FLAGS];
+    struct flag flags[ARGUMENTS_FLAGS];
 
     for (size_t i = 0; i < arguments.flag_count + count; i++) {
         flags[i] = i < arguments.flag_count ? arguments.flags[i] : common[i - arguments.flag_count];
-        if (flags[i].text == &run->contact_options.profile)
+        if (flags[i].address == &run->contact_options.profile)
             flags[i].name = "aws-profile";
         for (size_t j = 0; j < i; j++) /* Docker's letters win, as in `up -d` and `logs -f`. */
             if (flags[j].letter == flags[i].letter)
@@ -74,11 +74,10 @@ static size_t parse(struct run *run, int argc, char **argv, struct arguments arg
     return arguments_parse(argc, argv, &arguments);
 }
 
-static struct arguments_flag timeout_flag(struct run *run)
+static struct flag timeout_flag(struct run *run)
 {
-    return (struct arguments_flag){"wait-timeout", 0, "SECONDS",
-                                   "How long to wait for a step (default: 600)",
-                                   .text = &run->timeout};
+    return (struct flag){"wait-timeout", "SECONDS", "How long to wait for a step (default: 600)",
+                         FLAG_AT(&run->timeout)};
 }
 
 /* Find the cluster, and create an empty plan. Return false if the project has errors. */
@@ -166,18 +165,19 @@ static int up_main(int argc, char **argv)
     const char *scales[NAMES_MAX];
     size_t scale_count = 0;
     bool is_detached;
-    const struct arguments_flag flags[] = {
-        {"scale", 0, "SERVICE=COUNT", "Override a service's number of tasks", .texts = scales,
-         .count = &scale_count, .max = NAMES_MAX},
-        {"build", .help = "Build images again", .set = &run.options.rebuilds},
-        {"force-recreate", .help = "Replace all tasks, pulling their images again",
-         .set = &run.options.recreates},
-        {"remove-orphans", .help = "Remove the project's services that are not in the file",
-         .set = &run.options.removes_orphans},
-        {"dry-run", .help = "Check the files against the cluster, and change nothing",
-         .set = &run.options.is_dry_run},
-        {"detach", 'd', .help = "Return once the services run (the default)", .set = &is_detached},
-        {"wait", .help = "The same as --detach", .set = &is_detached},
+    const struct flag flags[] = {
+        {"scale", "SERVICE=COUNT", "Override a service's number of tasks",
+         FLAG_LIST(scales, &scale_count, NAMES_MAX)},
+        {"build", NULL, "Build images again", FLAG_AT(&run.options.rebuilds)},
+        {"force-recreate", NULL, "Replace all tasks, pulling their images again",
+         FLAG_AT(&run.options.recreates)},
+        {"remove-orphans", NULL, "Remove the project's services that are not in the file",
+         FLAG_AT(&run.options.removes_orphans)},
+        {"dry-run", NULL, "Check the files against the cluster, and change nothing",
+         FLAG_AT(&run.options.is_dry_run)},
+        {"detach", NULL, "Return once the services run (the default)", FLAG_AT(&is_detached),
+         .letter = 'd'},
+        {"wait", NULL, "The same as --detach", FLAG_AT(&is_detached)},
         timeout_flag(&run),
     };
 
@@ -216,12 +216,11 @@ static int down_main(int argc, char **argv)
 {
     scope(run_fini) struct run run = {0};
     bool with_volumes = false;
-    const struct arguments_flag flags[] = {
-        {"volumes", 'v',
-         .help = "Also delete the volumes that the file names, except external ones",
-         .set = &with_volumes},
-        {"remove-orphans", .help = "Remove services that are not in the file (the default)",
-         .set = &run.options.removes_orphans},
+    const struct flag flags[] = {
+        {"volumes", NULL, "Also delete the volumes that the file names, except external ones",
+         FLAG_AT(&with_volumes), .letter = 'v'},
+        {"remove-orphans", NULL, "Remove services that are not in the file (the default)",
+         FLAG_AT(&run.options.removes_orphans)},
         timeout_flag(&run),
     };
     json_t *volumes;
@@ -294,10 +293,10 @@ static int compose_logs_main(int argc, char **argv)
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Logs logs = ASK__LOGS__INIT;
     bool follows = false, has_times = false;
-    const struct arguments_flag flags[] = {
-        {"follow", 'f', .help = "Keep printing, also from new tasks", .set = &follows},
-        {"tail", 'n', "N", "Start with the last N lines", .text = &tail},
-        {"timestamps", 't', .help = "Start each line with its time", .set = &has_times},
+    const struct flag flags[] = {
+        {"follow", NULL, "Keep printing, also from new tasks", FLAG_AT(&follows), .letter = 'f'},
+        {"tail", "N", "Start with the last N lines", FLAG_AT(&tail), .letter = 'n'},
+        {"timestamps", NULL, "Start each line with its time", FLAG_AT(&has_times), .letter = 't'},
     };
     const struct arguments arguments = {
         flags,
@@ -328,8 +327,7 @@ static int config_main(int argc, char **argv)
     scope(run_fini) struct run run = {0};
     scope(buffer_fini) struct buffer text = {0};
     const char *format = "yaml";
-    const struct arguments_flag flag = {"format", 0, "FORMAT", "yaml (the default) or json",
-                                        .text = &format};
+    const struct flag flag = {"format", "FORMAT", "yaml (the default) or json", FLAG_AT(&format)};
 
     parse(&run, argc, argv,
           (struct arguments){

@@ -43,26 +43,23 @@ static void parse(int argc, char **argv, unsigned accepts, const char *doc,
     struct contact_options contact = {0};
     const char *words[2] = {0}, *timeout = NULL, *revision = NULL, *program = argv[0];
     bool no_wait = false;
-    struct arguments_flag flags[ARGUMENTS_FLAGS] = {
+    struct flag flags[ARGUMENTS_FLAGS] = {
         CONTACT_FLAGS(&contact),
         reply_json_flag(&named->json),
-        {"cluster", .argument = "NAME", .help = "The service's cluster [default]",
-         .text = &named->cluster},
+        {"cluster", "NAME", "The service's cluster [default]", FLAG_AT(&named->cluster)},
     };
     size_t flag_count = CONTACT_FLAG_COUNT + 2, word_count = accepts & COUNT ? 2 : 1;
 
     *out = (struct command_line){.named = {.program = program, .cluster = "default"}};
     if (accepts & WAITS) {
-        flags[flag_count++] = (struct arguments_flag){
-            "no-wait", .help = "Return as soon as the change is accepted", .set = &no_wait};
-        flags[flag_count++] = (struct arguments_flag){
-            "timeout", .argument = "TIME", .help = "Fail if it takes longer: 90s, 1h [10m]",
-            .text = &timeout};
+        flags[flag_count++] = (struct flag){
+            "no-wait", NULL, "Return as soon as the change is accepted", FLAG_AT(&no_wait)};
+        flags[flag_count++] = (struct flag){
+            "timeout", "TIME", "Fail if it takes longer: 90s, 1h [10m]", FLAG_AT(&timeout)};
     }
     if (accepts & REVISION)
-        flags[flag_count++] = (struct arguments_flag){
-            "to", .argument = "REVISION", .help = "Deploy this revision of its task definition",
-            .text = &revision};
+        flags[flag_count++] = (struct flag){
+            "to", "REVISION", "Deploy this revision of its task definition", FLAG_AT(&revision)};
     arguments_parse(argc, argv,
                     &(struct arguments){.flags = flags,
                                         .flag_count = flag_count,
@@ -99,11 +96,10 @@ static int list_main(int argc, char **argv)
     struct contact_options options = {0};
     const char *cluster = NULL;
     bool json = false;
-    const struct arguments_flag flags[] = {
+    const struct flag flags[] = {
         CONTACT_FLAGS(&options),
         reply_json_flag(&json),
-        {"cluster", .argument = "NAME", .help = "List only this cluster's services",
-         .text = &cluster},
+        {"cluster", "NAME", "List only this cluster's services", FLAG_AT(&cluster)},
     };
 
     arguments_parse(
