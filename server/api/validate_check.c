@@ -14,7 +14,7 @@
 #include "proto/limits/names.h"
 #include "proto/task/listen_variables.h"
 #include "server/api/ecs/task/task_tags.h"
-#include "server/api/kit/fields.h"
+#include "server/api/kit/tag_list.h"
 
 void check_refuse(struct check *check, Command__ErrorCode code, const char *format, ...)
 {
@@ -104,7 +104,7 @@ void check_tag_key(struct check *check, const char *key)
         check_parameter(check, "Tag keys starting with 'aws:' are reserved for system use.");
 }
 
-static void check_tag(struct check *check, const Ecs__Tag *tag)
+static void check_tag(struct check *check, const Secrets__Tag *tag)
 {
     const char *value = tag->value ? tag->value : "";
 
@@ -121,39 +121,24 @@ static void check_tag(struct check *check, const Ecs__Tag *tag)
         check_parameter(check, "Tag '" QUOTED "' contains invalid characters.", tag->key);
 }
 
-void check_tags(struct check *check, size_t count, Ecs__Tag *const *tags)
+void check_tags(struct check *check, const char *member, size_t count, const void *list)
 {
-    check_count(check, "tags", count, LIMIT_TAGS);
+    const Secrets__Tag *const *tags = list;
+
+    check_count(check, member, count, LIMIT_TAGS);
     for (size_t i = 0; i < count && !check->problem; i++) {
         check_tag(check, tags[i]);
         for (size_t other = 0; other < i && !check->problem; other++)
             if (strcmp(tags[i]->key, tags[other]->key) == 0)
                 check_parameter(check, "Duplicate tag keys found: " QUOTED, tags[i]->key);
     }
-    if (!listen_variables_is_valid(listen_variables_tag(count, tags)))
+    if (!listen_variables_is_valid(listen_variables_tag(count, list)))
         check_parameter(check, "The tag " LISTEN_VARIABLES_TAG " must be on or off.");
-}
-
-void check_plain_tags(struct check *check, size_t count, const void *tags)
-{
-    const ProtobufCMessage *const *entries = tags;
-    Ecs__Tag plain[LIMIT_TAGS], *list[LIMIT_TAGS];
-
-    check_count(check, "Tags", count, LIMIT_TAGS);
-    if (count > LIMIT_TAGS)
-        return;
-    for (size_t i = 0; i < count; i++) {
-        ecs__tag__init(&plain[i]);
-        plain[i].key = (char *)(uintptr_t)field_text(entries[i], "key");
-        plain[i].value = (char *)(uintptr_t)field_text(entries[i], "value");
-        list[i] = &plain[i];
-    }
-    check_tags(check, count, list);
 }
 
 void check_tag_entry(struct check *check, const void *entry)
 {
-    check_plain_tags(check, 1, (const ProtobufCMessage *[]){entry});
+    check_tags(check, "Tags", 1, (const Secrets__Tag *[]){entry});
 }
 
 void check_client_token(struct check *check, const char *token, size_t max)

@@ -13,7 +13,6 @@
 #include <stdint.h>
 
 #include "proto/command.pb-c.h"
-#include "proto/ecs.pb-c.h"
 #include "server/api/text.h"
 
 struct check {
@@ -53,9 +52,8 @@ void check_name(struct check *check, const char *member, const char *name);
 
 /* Checks that users may write this key. */
 void check_tag_key(struct check *check, const char *key);
-void check_tags(struct check *check, size_t count, Ecs__Tag *const *tags);
-/* check_tags() for the other APIs. `tags` points to messages of any type with a key and a value. */
-void check_plain_tags(struct check *check, size_t count, const void *tags);
+/* `list` points to tags of any API (kit/tag_list.h). */
+void check_tags(struct check *check, const char *member, size_t count, const void *list);
 /* Check one such message. */
 void check_tag_entry(struct check *check, const void *entry);
 void check_client_token(struct check *check, const char *token, size_t max);

@@ -57,7 +57,7 @@ static void check_import(struct check *check, const void *message)
                 check,
                 "You can not apply tags when reimporting a certificate: use AddTagsToCertificate.");
     }
-    check_plain_tags(check, request->n_tags, request->tags);
+    check_tags(check, "Tags", request->n_tags, request->tags);
     if (!check->problem && certificate_check(&files, problem) != 0)
         check_valid(check, "%s", problem);
 }
@@ -100,7 +100,7 @@ static void check_request(struct check *check, const void *message)
     if (request->validation_method && request->certificate_authority_arn)
         check_valid(check, "The private authority validates nothing: omit ValidationMethod or "
                            "CertificateAuthorityArn.");
-    check_plain_tags(check, request->n_tags, request->tags);
+    check_tags(check, "Tags", request->n_tags, request->tags);
 }
 
 static void check_order(struct check *check, const void *message)

@@ -11,8 +11,8 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
-#include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
+#include "server/api/kit/tag_list.h"
 
 enum { PAGE = 50 }; /* Default and maximum page size. */
 

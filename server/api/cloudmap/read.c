@@ -8,8 +8,8 @@
 #include "server/api/cloudmap/endpoints.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
-#include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
+#include "server/api/kit/tag_list.h"
 #include "storage/log.h"
 
 enum {

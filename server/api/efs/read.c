@@ -5,6 +5,7 @@
 #include "server/api/efs/tables.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/text.h"
 
 #define AVAILABLE "available"

@@ -2,6 +2,7 @@
 
 #include "proto/codec/message.h"
 #include "server/api/kit/fields.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/operation.h"
 
 enum { QUOTED_ID_CHARS = 255 };

@@ -254,10 +254,9 @@ static void check_field(struct subject *s)
         check_unsupported(s->check, true, name_of(s));
     if (rule->is_name)
         check_name(s->check, name_of(s), element(s, 0));
-    if (rule->tags && s->field->descriptor == &ecs__tag__descriptor)
-        check_tags(s->check, count_of(s), elements_of(s));
-    else if (rule->tags)
-        check_plain_tags(s->check, count_of(s), elements_of(s));
+    if (rule->tags)
+        check_tags(s->check, s->field->descriptor == &ecs__tag__descriptor ? "tags" : "Tags",
+                   count_of(s), elements_of(s));
     for (size_t i = 0; has_elements && i < count_of(s) && !s->check->problem; i++)
         check_element(s, i);
     if (rule->list && !s->check->problem)

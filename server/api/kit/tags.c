@@ -1,54 +1,13 @@
 #include "server/api/kit/tags.h"
 
-#include <string.h>
-#include <strings.h>
-
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/api/kit/resource.h"
 #include "server/api/kit/tables_write.h"
 
-/* Return the index of the first tag with this key, or the count if there is none. An unvalidated
- * request may have tags without a key, which match nothing. */
-static size_t find(struct tag_list list, const char *key, enum tag_mode mode)
-{
-    for (size_t i = 0; key && i < *list.count; i++) {
-        const char *stored = (*list.tags)[i]->key;
-
-        if (stored && (mode == TAGS_IGNORE_CASE ? strcasecmp : strcmp)(stored, key) == 0)
-            return i;
-    }
-    return *list.count;
-}
-
-static void drop(struct tag_list list, const char *key, enum tag_mode mode)
-{
-    for (size_t at; (at = find(list, key, mode)) < *list.count;) {
-        message_free(&(*list.tags)[at]->base);
-        --*list.count;
-        memmove(*list.tags + at, *list.tags + at + 1, (*list.count - at) * sizeof **list.tags);
-        if (mode == TAGS_IN_PLACE)
-            return;
-    }
-}
-
-static void put(struct tag_list list, const Secrets__Tag *tag, enum tag_mode mode)
-{
-    size_t at;
-
-    if (mode != TAGS_IN_PLACE)
-        drop(list, tag->key, TAGS_APPEND);
-    at = mode == TAGS_IN_PLACE ? find(list, tag->key, mode) : *list.count;
-    if (at < *list.count)
-        message_free(&(*list.tags)[at]->base);
-    else
-        *list.tags = mem_resize(*list.tags, ++*list.count, sizeof **list.tags);
-    (*list.tags)[at] = (Secrets__Tag *)message_copy_as(list.type, &tag->base);
-}
-
 void tags_drop(void *record, const char *key)
 {
-    drop(tag_list_of(record), key, TAGS_APPEND);
+    tag_list_drop(tag_list_of(record), key, TAGS_APPEND);
 }
 
 bool tags_edit(void *record, const void *request, enum tag_mode mode)
@@ -62,15 +21,15 @@ bool tags_edit(void *record, const void *request, enum tag_mode mode)
         keys = protobuf_c_message_descriptor_get_field_by_name(type, "tags");
     if (keys && keys->type == PROTOBUF_C_TYPE_STRING)
         for (size_t i = 0; i < message_const_member(request, size_t, keys->quantifier_offset); i++)
-            drop(list, message_const_member(request, char **, keys->offset)[i], mode);
+            tag_list_drop(list, message_const_member(request, char **, keys->offset)[i], mode);
     if (!tags_field(type))
         return true;
     added = tag_list_of((ProtobufCMessage *)request);
     for (size_t i = 0; mode == TAGS_IGNORE_CASE && i < *added.count; i++)
-        drop(list, (*added.tags)[i]->key, mode);
+        tag_list_drop(list, (*added.tags)[i]->key, mode);
     for (size_t i = 0; i < *added.count; i++)
         if ((*added.tags)[i]->key)
-            put(list, (*added.tags)[i], mode);
+            tag_list_put(list, (*added.tags)[i], mode);
     return *list.count <= LIMIT_TAGS;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "server/api/kit/fields.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/state/apply_internal.h"
 
 struct api_resource;
@@ -19,12 +20,6 @@ int apply_tags(struct apply *a, const struct api_resource *resource,
 int tags_change(struct apply *a, const char *error, void *record, const void *request);
 
 /* ---- the parts of tags_change(), for APIs with rules of their own */
-
-enum tag_mode {
-    TAGS_APPEND,      /* A tag that is replaced moves to the end. */
-    TAGS_IGNORE_CASE, /* The same, and stored keys match in any case. */
-    TAGS_IN_PLACE,    /* It keeps its place. Only the first tag with a key is changed. */
-};
 
 /* Remove the request's keys from the record, then add copies of the request's tags. Return false
  * if that takes the record over LIMIT_TAGS. */

@@ -1,6 +1,6 @@
 /* Authorization for RDS: a call needs its action on every resource that it names, and
  * iam:PassRole for a monitoring role. */
-#include "server/api/kit/fields.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/rds/api.h"
 
 int access_db(struct access *access, const char *action, const struct db_kind *kind, const char *id)

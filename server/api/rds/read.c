@@ -3,6 +3,7 @@
 #include "proto/limits/api.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/rds/api.h"
 
 static int find(struct render *render, const struct db_kind *kind, const char *id, void *out)

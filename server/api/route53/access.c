@@ -1,5 +1,5 @@
 /* IAM requirements of Route 53's operations. Its ARNs have no region and no account. */
-#include "server/api/kit/fields.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/route53/api.h"
 #include "server/api/route53/names.h"
 #include "server/api/route53/tables.h"

@@ -5,6 +5,7 @@
 #include "proto/limits/route53.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/route53/api.h"
 #include "server/api/route53/describe.h"
 #include "server/api/route53/names.h"

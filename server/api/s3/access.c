@@ -29,7 +29,7 @@ static void put_request_keys(struct access *access, const struct s3_request *req
             access_key(access, all, access_text(access, "s3:%s", s3_key_headers[i]),
                        request->key_header_values[i]);
     for (size_t i = 0; i < request->bucket_tags.count; i++) {
-        const struct s3_tag *tag = &request->bucket_tags.items[i];
+        const Secrets__Tag *tag = request->bucket_tags.items[i];
 
         access_key(access, all, "aws:TagKeys", tag->key);
         access_key(access, all, access_text(access, "aws:RequestTag/%s", tag->key), tag->value);

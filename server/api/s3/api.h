@@ -10,6 +10,7 @@
  */
 #pragma once
 
+#include "proto/secrets.pb-c.h"
 #include "proto/wire/rest.h"
 #include "server/api/kit/rules.h"
 #include "server/api/kit/table.h"
@@ -62,9 +63,7 @@ void s3_refusal_fini(struct s3_refusal *refusal);
 
 /* See tags.h. All zeroes is an empty set. */
 struct s3_tags {
-    struct s3_tag {
-        char *key, *value; /* A NULL value means that the tag is to be removed. */
-    } * items;
+    Secrets__Tag **items; /* A NULL value means that the tag is to be removed. */
     size_t count;
 };
 

@@ -1,46 +1,38 @@
 #include "server/api/s3/tags.h"
 
+#include "proto/codec/message.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/text.h"
 
 enum { TAGS_MAX = 50, KEY_BYTES = 128, VALUE_BYTES = 256 };
 
 void s3_tags_fini(struct s3_tags *tags)
 {
-    for (size_t i = 0; i < tags->count; i++) {
-        free(tags->items[i].key);
-        free(tags->items[i].value);
-    }
+    for (size_t i = 0; i < tags->count; i++)
+        message_free(&tags->items[i]->base);
     free(tags->items);
 }
 
-static struct s3_tag *find(const struct s3_tags *tags, const char *key)
+static struct tag_list list_of(struct s3_tags *tags)
 {
-    for (size_t i = 0; i < tags->count; i++)
-        if (strcmp(tags->items[i].key, key) == 0)
-            return &tags->items[i];
-    return NULL;
+    return (struct tag_list){&tags->items, &tags->count, &secrets__tag__descriptor, NULL};
 }
 
 int s3_tags_put(struct s3_tags *tags, const char *key, const char *value,
                 struct s3_refusal *out_refusal)
 {
-    struct s3_tag *tag;
+    Secrets__Tag tag = SECRETS__TAG__INIT;
 
     if (!key || !*key || strlen(key) > KEY_BYTES || (value && strlen(value) > VALUE_BYTES))
         return s3_refuse(out_refusal, "InvalidTag", 400,
                          "A tag's key must have 1 to %d bytes, and its value at most %d.",
                          KEY_BYTES, VALUE_BYTES);
-    tag = find(tags, key);
-    if (!tag && tags->count == TAGS_MAX)
+    tag.key = (char *)key;
+    tag.value = (char *)value;
+    tag_list_put(list_of(tags), &tag, TAGS_IN_PLACE);
+    if (tags->count > TAGS_MAX)
         return s3_refuse(out_refusal, "InvalidTag", 400, "A bucket must have at most %d tags.",
                          TAGS_MAX);
-    if (!tag) {
-        tags->items = mem_resize(tags->items, tags->count + 1, sizeof *tag);
-        tag = &tags->items[tags->count++];
-        *tag = (struct s3_tag){.key = mem_string(key)};
-    }
-    free(tag->value);
-    tag->value = mem_string(value);
     return 0;
 }
 
@@ -57,7 +49,7 @@ int s3_tags_read(const struct s3_document *document, const char *path, struct s3
     return r;
 }
 
-static void print_tag(const struct s3_tag *tag, struct buffer *out)
+static void print_tag(const Secrets__Tag *tag, struct buffer *out)
 {
     buffer_append_text(out, "<Tag>");
     s3_print_element("Key", tag->key, out);
@@ -77,11 +69,12 @@ int s3_tags_merge(const char *tagging, const struct s3_tags *changes, struct buf
     if (r == 0)
         r = s3_tags_read(&document, "TagSet/Tag", &tags, out_refusal);
     for (size_t i = 0; i < changes->count && r == 0; i++)
-        if (changes->items[i].value || find(&tags, changes->items[i].key))
-            r = s3_tags_put(&tags, changes->items[i].key, changes->items[i].value, out_refusal);
+        if (changes->items[i]->value)
+            r = s3_tags_put(&tags, changes->items[i]->key, changes->items[i]->value, out_refusal);
+        else
+            tag_list_drop(list_of(&tags), changes->items[i]->key, TAGS_IN_PLACE);
     for (size_t i = 0; i < tags.count && r == 0; i++)
-        if (tags.items[i].value)
-            print_tag(&tags.items[i], out);
+        print_tag(tags.items[i], out);
     s3_tags_fini(&tags);
     return r;
 }

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/attributes.h"
 #include "server/api/sqs/errors.h"

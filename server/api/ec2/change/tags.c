@@ -3,6 +3,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/change/change.h"
+#include "server/api/kit/tag_list.h"
 
 enum { RESOURCES_MAX = 1000 };
 
@@ -70,37 +71,25 @@ const struct field_rule tagging_rules[] = {
 
 /* ---- changes */
 
-/* Return whether the resource has this key. *out_at receives its index, or the index at which it
- * would be inserted. */
-static bool has_tag(const Vpc__Resource *resource, const char *key, size_t *out_at)
+static struct tag_list tags_of(struct inventory *inventory, Vpc__Resource *resource)
 {
-    size_t at = 0;
+    struct tag_list list = tag_list_of(&resource->base);
 
-    for (size_t end = resource->n_tags; at < end;) {
-        size_t middle = (at + end) / 2;
-
-        if (strcmp(resource->tags[middle]->key, key) < 0)
-            at = middle + 1;
-        else
-            end = middle;
-    }
-    *out_at = at;
-    return at < resource->n_tags && same(resource->tags[at]->key, key);
+    list.arena = &inventory->arena;
+    return list;
 }
 
 static void put_tags(struct inventory *inventory, Vpc__Resource *resource, size_t count,
                      Ec2__Tag *const *requested)
 {
+    const struct tag_list list = tags_of(inventory, resource);
+
     for (size_t i = 0; i < count; i++) {
         Ec2__Tag *tag = inventory_message(inventory, &ec2__tag__descriptor);
-        size_t at;
 
         tag->key = requested[i]->key;
         tag->value = requested[i]->value ? requested[i]->value : UNCONST("");
-        if (has_tag(resource, tag->key, &at))
-            resource->tags[at] = tag;
-        else
-            INSERT(inventory, resource, tags, at, tag);
+        tag_list_put(list, tag, TAGS_SORTED);
     }
 }
 
@@ -139,6 +128,18 @@ int change_create_tags(struct ec2_change *c, const void *message)
 
 /* A tag specified with a value is deleted only if it has that value. If no tags are specified, all
  * are deleted. */
+static void delete_tags(struct tag_list list, size_t count, Ec2__Tag *const *requested)
+{
+    if (count == 0)
+        *list.count = 0;
+    for (size_t i = 0; i < count; i++) {
+        const Secrets__Tag *stored = tag_list_get(list, requested[i]->key, TAGS_SORTED);
+
+        if (stored && (!requested[i]->value || same(requested[i]->value, stored->value)))
+            tag_list_drop(list, stored->key, TAGS_SORTED);
+    }
+}
+
 int change_delete_tags(struct ec2_change *c, const void *message)
 {
     const Ec2__DeleteTagsRequest *request = message;
@@ -148,15 +149,7 @@ int change_delete_tags(struct ec2_change *c, const void *message)
 
         if (!resource)
             return APPLY_REFUSED;
-        if (request->n_tag == 0)
-            resource->n_tags = 0;
-        for (size_t n = 0, at; n < request->n_tag; n++) {
-            const Ec2__Tag *tag = request->tag[n];
-
-            if (has_tag(resource, tag->key, &at) &&
-                (!tag->value || same(tag->value, resource->tags[at]->value)))
-                REMOVE(resource, tags, at);
-        }
+        delete_tags(tags_of(c->inventory, resource), request->n_tag, request->tag);
     }
     return 0;
 }

@@ -1,7 +1,7 @@
 /* TagResource, UntagResource, ListTagsForResource. */
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
-#include "server/api/kit/fields.h"
+#include "server/api/kit/tag_list.h"
 #include "server/api/render.h"
 
 /* ECS's response is empty. */
