@@ -10,6 +10,7 @@
 #include "scheduler/view/textmap.h"
 #include "server/inspect/machine_job.h"
 #include "server/manager/consensus/members/member.h"
+#include "server/manager/dispatch/watch_server.h"
 #include "server/manager/remote/reboot_lock.h"
 #include "server/manager/remote/remote_sessions.h"
 #include "server/net/grpc/frame.h"
@@ -20,8 +21,9 @@ enum remote_state { READING_REQUEST, WAITING, CONNECTED };
 struct worker_listener {
     char *worker;
     uint64_t session;
-    uint64_t listened_ms;     /* When it last called Listen. */
-    struct grpc_call *listen; /* A pending Listen; NULL if it was answered or the worker is gone. */
+    uint64_t listened_ms; /* When it last called Listen. */
+    struct parked_call listen;
+    bool is_listening; /* Its last Listen was not answered: it is parked, or the worker is gone. */
     struct list sessions;
     size_t count;
 };
@@ -63,6 +65,7 @@ struct remote_sessions {
     uint64_t swept_ms;
     uint64_t watched_ms;      /* When task usage was last requested; 0 if never. */
     struct textmap listeners; /* By worker id. */
+    struct watch_server *listen_calls;
     struct reboot_lock reboot_lock;
 };
 
@@ -88,8 +91,11 @@ void remote_session_route_to_manager(struct remote_session *remote, uint64_t man
 
 /* worker_streams.c */
 
+void worker_listeners_open(struct remote_sessions *sessions);
+void worker_listeners_close(struct remote_sessions *sessions);
 struct worker_listener *worker_listener_of(struct remote_sessions *sessions, const char *worker_id);
-void worker_listener_free(struct worker_listener *listener);
+/* Return whether the connection of the worker's pending Listen has broken. */
+bool worker_listener_is_lost(const struct worker_listener *listener);
 /* Drop the workers that are gone. */
 void worker_listeners_sweep(struct remote_sessions *sessions, uint64_t now_ms);
 

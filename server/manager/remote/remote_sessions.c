@@ -407,8 +407,7 @@ static bool worker_is_gone(const struct remote_session *remote, uint64_t now_ms)
 {
     const struct worker_listener *listener = remote->listener;
 
-    if (listener->session != remote->session ||
-        (listener->listen && grpc_call_is_gone(listener->listen)))
+    if (listener->session != remote->session || worker_listener_is_lost(listener))
         return true;
     if (remote->read_input)
         return grpc_call_is_gone(remote->read_input);
@@ -449,6 +448,7 @@ struct remote_sessions *remote_sessions_new(const struct remote_sessions_config 
 
     sessions->config = *config;
     list_init(&sessions->all);
+    worker_listeners_open(sessions);
     return sessions;
 }
 
@@ -459,10 +459,7 @@ void remote_sessions_free(struct remote_sessions *sessions)
     sessions->is_closing = true;
     while (!list_is_empty(&sessions->all))
         remote_session_free(list_entry(sessions->all.next, struct remote_session, link));
-    for (size_t i = 0; i < sessions->listeners.cap; i++)
-        if (sessions->listeners.slots[i].key)
-            worker_listener_free(sessions->listeners.slots[i].value);
-    textmap_fini(&sessions->listeners);
+    worker_listeners_close(sessions);
     reboot_lock_release(&sessions->reboot_lock);
     free(sessions);
 }

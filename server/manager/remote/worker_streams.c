@@ -57,10 +57,17 @@ static void send_request(struct worker_listener *listener, struct remote_session
 
     response.talk = remote->number;
     response.question = remote->question;
-    reply(steal(listener->listen), &response.base);
+    parked_call_reply(&listener->listen, &response.base);
+    listener->is_listening = false;
     remote->state = CONNECTED;
     remote->session = listener->session;
     remote->since_ms = now_ms;
+}
+
+bool worker_listener_is_lost(const struct worker_listener *listener)
+{
+    return listener->is_listening &&
+           (!listener->listen.call || grpc_call_is_gone(listener->listen.call));
 }
 
 void worker_listener_serve(struct worker_listener *listener, uint64_t now_ms)
@@ -68,27 +75,47 @@ void worker_listener_serve(struct worker_listener *listener, uint64_t now_ms)
     list_each (link, &listener->sessions) {
         struct remote_session *remote = list_entry(link, struct remote_session, listener_link);
 
-        if (!listener->listen || remote->state != WAITING || remote->problem)
-            continue;
-        if (grpc_call_is_gone(listener->listen))
-            grpc_fail(steal(listener->listen), GRPC_CANCELLED, "");
-        else
+        if (listener->is_listening && !worker_listener_is_lost(listener) &&
+            remote->state == WAITING && !remote->problem)
             send_request(listener, remote, now_ms);
     }
 }
 
-void worker_listener_free(struct worker_listener *listener)
+static void worker_listener_free(struct worker_listener *listener)
 {
-    if (listener->listen)
-        grpc_fail(listener->listen, GRPC_UNAVAILABLE, "this manager is shutting down");
     free(listener->worker);
     free(listener);
+}
+
+/* Listen has no deadline, and is answered when a session begins. Polls only end broken calls. */
+static uint64_t poll_listen_calls(void *context)
+{
+    const struct remote_sessions *sessions = context;
+
+    return sessions->listen_calls->count > 0 ? WATCH_SWEEP_MS : WATCH_SLEEP;
+}
+
+void worker_listeners_open(struct remote_sessions *sessions)
+{
+    const struct watch_server_config config = {
+        .first_poll_ms = WATCH_SWEEP_MS, .poll = poll_listen_calls, .context = sessions};
+
+    sessions->listen_calls = watch_server_open(sessions->config.loop, &config);
+}
+
+void worker_listeners_close(struct remote_sessions *sessions)
+{
+    watch_server_close(sessions->listen_calls);
+    for (size_t i = 0; i < sessions->listeners.cap; i++)
+        if (sessions->listeners.slots[i].key)
+            worker_listener_free(sessions->listeners.slots[i].value);
+    textmap_fini(&sessions->listeners);
 }
 
 static bool is_gone(const struct worker_listener *listener, uint64_t now_ms)
 {
     return list_is_empty(&listener->sessions) && now_ms > listener->listened_ms + ASK_SILENT_MS &&
-           (!listener->listen || grpc_call_is_gone(listener->listen));
+           !listener->listen.call;
 }
 
 void worker_listeners_sweep(struct remote_sessions *sessions, uint64_t now_ms)
@@ -181,9 +208,10 @@ static void handle_listen(struct remote_sessions *sessions, struct grpc_call *ca
         return;
     }
     listener = worker_listener_of(sessions, request->worker_id);
-    if (listener->listen)
-        grpc_fail(listener->listen, GRPC_CANCELLED, "a newer call has replaced this one");
-    listener->listen = call;
+    if (listener->listen.call)
+        parked_call_fail(&listener->listen, GRPC_CANCELLED, "a newer call has replaced this one");
+    watch_server_park(sessions->listen_calls, &listener->listen, call, UINT64_MAX);
+    listener->is_listening = true;
     listener->session = request->session;
     listener->listened_ms = now_ms;
     worker_listener_serve(listener, now_ms);
