@@ -124,10 +124,10 @@ TEST(what_is_no_record_is_passed_over)
     lookup_begin(&lookup, &request);
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
         lookup_add_line(&lookup, (struct bytes){lines[i], strlen(lines[i])});
-    ck_assert_uint_eq(lookup.count, 0);
+    ck_assert_uint_eq(lookup.page.count, 0);
     /* A record whose members have the wrong types is still returned, with the usable parts. */
     lookup_add_line(&lookup, (struct bytes){odd, strlen(odd)});
-    ck_assert_uint_eq(lookup.count, 1);
+    ck_assert_uint_eq(lookup.page.count, 1);
     lookup_end(&lookup, (Cloudtrail__LookupEventsResponse *)response);
     message_free(response);
 }

@@ -7,10 +7,8 @@
 
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
-#include "server/api/kit/page_token.h"
+#include "server/api/kit/paging.h"
 #include "server/api/render.h"
-
-#define LISTING "LookupEvents"
 
 enum {
     TIME_CHARS = 13, /* Length of an id's time part: eight digits, a dash, four digits. */
@@ -72,23 +70,21 @@ bool record_time(struct bytes line, uint64_t *out_ms)
     return id != NULL;
 }
 
-/* ---- tokens */
+/* ---- pages */
 
-char *lookup_token(const char *event_id)
+static const struct merged_page_format format = {"LookupEvents", EVENT_ID_CHARS,
+                                                 .is_descending = true};
+
+void lookup_page_open(struct merged_page *page, const Cloudtrail__LookupEventsRequest *request)
 {
-    return page_token(LISTING, (struct bytes){event_id, strlen(event_id)});
+    merged_page_open(page, &format, request->next_token, PAGE_SIZE_OR(request, LOOKUP_EVENTS_MAX));
 }
 
-bool lookup_position(const char *token, char out[EVENT_ID_CHARS + 1])
+bool lookup_token_is_valid(const char *token)
 {
-    uint8_t position[PAGE_POSITION_MAX];
-    size_t len;
+    struct merged_page page;
 
-    if (page_position(LISTING, token, position, &len) != 0 || len != EVENT_ID_CHARS)
-        return false;
-    memcpy(out, position, len);
-    out[len] = '\0';
-    return is_id(out);
+    return merged_page_open(&page, &format, token, 0) && is_id(page.after);
 }
 
 /* ---- search criteria */
@@ -100,35 +96,26 @@ void lookup_begin(struct lookup *lookup, const Cloudtrail__LookupEventsRequest *
         .from_ms =
             request->has_start_time && request->start_time > 0 ? (uint64_t)request->start_time : 0,
         .to_ms = UINT64_MAX,
-        .max_events = request->has_max_results ? (size_t)request->max_results : LOOKUP_EVENTS_MAX,
     };
     if (request->has_end_time) /* Records show times in whole seconds. */
         lookup->to_ms = request->end_time > 0 ? (uint64_t)request->end_time / 1000 * 1000 + 999 : 0;
-    if (request->next_token)
-        (void)lookup_position(request->next_token, lookup->before);
-}
-
-/* Return whether the result has no space left for an older event. */
-static bool is_full(const struct lookup *lookup)
-{
-    return lookup->count > lookup->max_events;
+    lookup_page_open(&lookup->page, request);
 }
 
 bool lookup_wants(const struct lookup *lookup, uint64_t oldest_ms, uint64_t newest_ms)
 {
+    const char *oldest_kept = merged_page_bound(&lookup->page);
+
     return newest_ms >= lookup->from_ms && oldest_ms <= lookup->to_ms &&
-           (!*lookup->before || oldest_ms <= time_of(lookup->before)) &&
-           (!is_full(lookup) || newest_ms >= time_of(lookup->events[lookup->count - 1]->event_id));
+           (!lookup->page.has_after || oldest_ms <= time_of(lookup->page.after)) &&
+           (!oldest_kept || newest_ms >= time_of(oldest_kept));
 }
 
 static bool is_in_range(const struct lookup *lookup, const char *id)
 {
     uint64_t ms = time_of(id);
 
-    return ms >= lookup->from_ms && ms <= lookup->to_ms &&
-           (!*lookup->before || memcmp(id, lookup->before, EVENT_ID_CHARS) < 0) &&
-           (!is_full(lookup) ||
-            memcmp(id, lookup->events[lookup->count - 1]->event_id, EVENT_ID_CHARS) > 0);
+    return ms >= lookup->from_ms && ms <= lookup->to_ms && merged_page_wants(&lookup->page, id);
 }
 
 /* Return whether `text` would appear in a record verbatim, without JSON escapes. */
@@ -293,27 +280,6 @@ static bool matches_attributes(const struct lookup *lookup, const Cloudtrail__Ev
 
 /* ---- results */
 
-static void free_event(Cloudtrail__Event *event)
-{
-    message_free(&event->base);
-}
-
-/* Insert the event in order. One more event than the response holds is kept, to detect that there
- * are more. */
-static void insert_event(struct lookup *lookup, Cloudtrail__Event *event)
-{
-    size_t at;
-
-    if (is_full(lookup))
-        free_event(lookup->events[--lookup->count]);
-    for (at = lookup->count++; at > 0; at--) {
-        if (strcmp(lookup->events[at - 1]->event_id, event->event_id) > 0)
-            break;
-        lookup->events[at] = lookup->events[at - 1];
-    }
-    lookup->events[at] = event;
-}
-
 void lookup_add_line(struct lookup *lookup, struct bytes line)
 {
     const char *id = id_of(line);
@@ -327,25 +293,20 @@ void lookup_add_line(struct lookup *lookup, struct bytes line)
         return; /* Corrupt, or truncated by a power failure. */
     event = read_event(id, record, line);
     if (matches_attributes(lookup, event, record))
-        insert_event(lookup, event);
+        merged_page_add(&lookup->page, id, event);
     else
-        free_event(event);
+        message_free(&event->base);
     json_decref(record);
 }
 
 void lookup_end(struct lookup *lookup, Cloudtrail__LookupEventsResponse *response)
 {
-    size_t bytes = 0, count = 0;
+    Cloudtrail__Event *event;
+    size_t bytes = 0;
 
-    while (count < lookup->count && count < lookup->max_events && bytes < LOOKUP_BYTES) {
-        Cloudtrail__Event *event = lookup->events[count++];
-
+    while (bytes < LOOKUP_BYTES && (event = merged_page_next(&lookup->page))) {
         bytes += strlen(event->cloud_trail_event);
         ADD(response, events, event);
     }
-    if (count < lookup->count)
-        response->next_token = lookup_token(lookup->events[count - 1]->event_id);
-    for (; count < lookup->count; count++)
-        free_event(lookup->events[count]);
-    lookup->count = 0;
+    response->next_token = merged_page_end(&lookup->page);
 }

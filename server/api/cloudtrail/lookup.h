@@ -18,6 +18,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/cloudtrail.pb-c.h"
+#include "server/api/kit/merged_page.h"
 
 enum {
     LOOKUP_EVENTS_MAX = 50,   /* Maximum events per response, as in AWS. */
@@ -40,11 +41,8 @@ bool record_time(struct bytes line, uint64_t *out_ms);
 
 struct lookup {
     const Cloudtrail__LookupEventsRequest *request;
-    char before[EVENT_ID_CHARS + 1]; /* Match only events with smaller ids; "" matches all. */
     uint64_t from_ms, to_ms;
-    size_t max_events;
-    Cloudtrail__Event *events[LOOKUP_EVENTS_MAX + 1]; /* Newest first. */
-    size_t count;
+    struct merged_page page; /* Of events, by id, newest first. */
 };
 
 /* Borrows `request`, which must have been validated, until lookup_end(). */
@@ -59,8 +57,6 @@ void lookup_add_line(struct lookup *lookup, struct bytes line);
 /* Fill a response that has no events yet. Sets next_token if there are more. */
 void lookup_end(struct lookup *lookup, Cloudtrail__LookupEventsResponse *response);
 
-/* Return the token that continues after this event. The caller frees the result. */
-char *lookup_token(const char *event_id);
-
-/* Get the id of the event after which a token continues. Return false if the token is invalid. */
-bool lookup_position(const char *token, char out[EVENT_ID_CHARS + 1]);
+/* Start the page that a validated request asks for. */
+void lookup_page_open(struct merged_page *page, const Cloudtrail__LookupEventsRequest *request);
+bool lookup_token_is_valid(const char *token);

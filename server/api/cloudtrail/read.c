@@ -1,6 +1,4 @@
 /* Merges the events that the managers found in their records. */
-#include <string.h>
-
 #include "proto/cloudtrail.pb-c.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudtrail/api.h"
@@ -11,42 +9,22 @@ static const Cloudtrail__LookupEventsResponse *response_of(const struct manager_
     return (const void *)part->response;
 }
 
-/* Return the newest event that is older than `before`, or NULL. */
-static const Cloudtrail__Event *next_event(const struct render *render, const char *before)
+static void truncate_to(struct merged_page *page, const Cloudtrail__LookupEventsResponse *part)
 {
-    const Cloudtrail__Event *next = NULL;
+    const char *last = part->n_events > 0 ? part->events[part->n_events - 1]->event_id : NULL;
 
-    for (size_t i = 0; i < render->part_count; i++) {
-        const Cloudtrail__LookupEventsResponse *response = response_of(&render->parts[i]);
-
-        for (size_t n = 0; response && n < response->n_events; n++) {
-            const Cloudtrail__Event *event = response->events[n];
-
-            if (event_id_is_valid(event->event_id) &&
-                (!before || strcmp(event->event_id, before) < 0) &&
-                (!next || strcmp(event->event_id, next->event_id) > 0))
-                next = event;
-        }
-    }
-    return next;
+    if (part->next_token && event_id_is_valid(last))
+        merged_page_truncate(page, last);
 }
 
-/* Return the newest id at which any manager's response was truncated, or "". Events older than that
- * are not completely known yet. */
-static const char *end_of_parts(const struct render *render)
+static void add_events(struct merged_page *page, const Cloudtrail__LookupEventsResponse *part)
 {
-    const char *end = "";
+    for (size_t i = 0; part && i < part->n_events; i++) {
+        const Cloudtrail__Event *event = part->events[i];
 
-    for (size_t i = 0; i < render->part_count; i++) {
-        const Cloudtrail__LookupEventsResponse *response = response_of(&render->parts[i]);
-        const char *last = response && response->next_token && response->n_events > 0
-                               ? response->events[response->n_events - 1]->event_id
-                               : NULL;
-
-        if (last && event_id_is_valid(last) && strcmp(last, end) > 0)
-            end = last;
+        if (event_id_is_valid(event->event_id) && merged_page_wants(page, event->event_id))
+            merged_page_add(page, event->event_id, message_copy(&event->base));
     }
-    return end;
 }
 
 /* Create an event that reports this manager's records as missing. The caller frees the result. */
@@ -75,21 +53,20 @@ static Cloudtrail__Event *missing_event(const struct render *render, size_t part
 
 int render_lookup_events(struct render *render)
 {
-    const Cloudtrail__LookupEventsRequest *request = render->request;
     Cloudtrail__LookupEventsResponse *response = render->response;
-    size_t remaining = request->has_max_results ? (size_t)request->max_results : LOOKUP_EVENTS_MAX;
-    const char *end = end_of_parts(render), *last = NULL;
-    const Cloudtrail__Event *event;
+    Cloudtrail__Event *event;
+    struct merged_page page;
 
+    lookup_page_open(&page, render->request);
     for (size_t i = 0; i < render->part_count; i++)
-        if (!render->parts[i].response)
+        if (render->parts[i].response)
+            truncate_to(&page, response_of(&render->parts[i]));
+        else
             ADD(response, events, missing_event(render, i));
-    while ((event = next_event(render, last)) && remaining-- > 0 &&
-           strcmp(event->event_id, end) >= 0) {
-        last = event->event_id;
-        ADD(response, events, (Cloudtrail__Event *)message_copy(&event->base));
-    }
-    if (last && (event || *end))
-        response->next_token = lookup_token(last);
+    for (size_t i = 0; i < render->part_count; i++)
+        add_events(&page, response_of(&render->parts[i]));
+    while ((event = merged_page_next(&page)))
+        ADD(response, events, event);
+    response->next_token = merged_page_end(&page);
     return 0;
 }

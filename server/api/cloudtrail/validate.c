@@ -12,13 +12,6 @@ static void check_times(struct check *check, const void *request)
         check_parameter(check, "StartTime must not be after EndTime.");
 }
 
-static bool is_token(const char *text)
-{
-    char position[EVENT_ID_CHARS + 1];
-
-    return lookup_position(text, position);
-}
-
 #define KEYS                                                                                       \
     "EventId, EventName, ReadOnly, Username, ResourceType, ResourceName, EventSource and "         \
     "AccessKeyId."
@@ -40,7 +33,8 @@ const struct field_rule trail_rules[] = {
     {"max_results", .min = 1, .max = LOOKUP_EVENTS_MAX,
      .code = COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
      .error = "MaxResults must be from 1 to {max}."},
-    {"next_token", .valid = is_token, .code = COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
+    {"next_token", .valid = lookup_token_is_valid,
+     .code = COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST,
      .error = "NextToken is not a valid LookupEvents token."},
     {0},
 };

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "proto/cloudwatch.pb-c.h"
+#include "server/api/kit/merged_page.h"
 
 enum {
     METRICS_PER_PAGE = 500,        /* As in AWS. */
@@ -22,21 +23,13 @@ enum {
     METRIC_LIST_WORDS = 22,        /* A namespace, a name, and ten dimensions with values. */
 };
 
-struct listed_metric {
-    uint64_t hash;
-    Cloudwatch__Metric *metric;
-};
-
 struct metric_list {
     const Cloudwatch__ListMetricsRequest *request;
-    uint64_t after;    /* Match only metrics with a greater hash. */
-    uint64_t since_ms; /* Match only metrics with data since this time. */
-    struct listed_metric found[METRICS_PER_PAGE + 1]; /* Sorted by hash. */
-    size_t count;
+    uint64_t since_ms;       /* Match only metrics with data since this time. */
+    struct merged_page page; /* Of metrics, by hash. */
 };
 
-/* Get the hash after which a page starts. Return false if the token is invalid. */
-bool metric_list_position(const char *token, uint64_t *out_after);
+bool metric_list_token_is_valid(const char *token);
 
 /* Borrows `request`, which must have been validated, until metric_list_end(). */
 void metric_list_begin(struct metric_list *list, const Cloudwatch__ListMetricsRequest *request,

@@ -116,11 +116,6 @@ static void check_listed_name(struct check *check, const char *name)
     check_metric_name(check, "", name);
 }
 
-static bool is_token(const char *text)
-{
-    return metric_list_position(text, &(uint64_t){0});
-}
-
 #define TOO_MANY     METRIC_ERROR("The parameter {name} must not have more than {max} members.")
 #define INVALID(why) METRIC_ERROR("The value {value} for parameter {name} is invalid: " why)
 
@@ -136,7 +131,7 @@ const struct field_rule metric_rules[] = {
     {"dimensions", .max = FILTERS_MAX, TOO_MANY,
      .rules = RULES({"name", .name = "Dimensions.member.Name", METRIC_REQUIRED})},
     {"recently_active", .choices = CHOICES("PT3H"), INVALID("it must be PT3H.")},
-    {"next_token", .valid = is_token,
+    {"next_token", .valid = metric_list_token_is_valid,
      METRIC_ERROR("The parameter NextToken is not a valid ListMetrics token.")},
     {0},
 };

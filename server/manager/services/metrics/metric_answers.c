@@ -40,14 +40,13 @@ static void collect_series(void *context, struct bytes key, uint32_t newest_s)
 static int list(struct metrics *metrics, const struct peer_query *query, const void *request,
                 void *out)
 {
-    struct metric_list *found = mem_new(struct metric_list);
+    struct metric_list found;
     const char *words[METRIC_LIST_WORDS];
 
-    metric_list_begin(found, request, query->at_ms);
-    metric_store_each_with(metrics_store(metrics), words, metric_list_words(found, words),
-                           collect_series, found);
-    metric_list_end(found, out);
-    free(found);
+    metric_list_begin(&found, request, query->at_ms);
+    metric_store_each_with(metrics_store(metrics), words, metric_list_words(&found, words),
+                           collect_series, &found);
+    metric_list_end(&found, out);
     return 0;
 }
 
