@@ -22,12 +22,12 @@ target_link_libraries(history_check PRIVATE history house)
 add_executable(delivery_check history/delivery_check.c)
 target_link_libraries(delivery_check PRIVATE history house)
 
-# Facts of a cluster and what must hold of them; no I/O inside either. `look` tells facts from a manager's environment.
+# Facts of a cluster and what must hold of them; no I/O inside either. `inspection` reads facts from a manager's environment.
 file(GLOB checkers CONFIGURE_DEPENDS sim/check*.c)
 add_library(checkers STATIC ${checkers} sim/fact.c sim/idmap.c sim/picture.c)
 target_link_libraries(checkers PUBLIC history proto PRIVATE house)
-add_library(look STATIC sim/inspection.c)
-target_link_libraries(look PUBLIC checkers api PRIVATE house)
+add_library(inspection STATIC sim/inspection.c)
+target_link_libraries(inspection PUBLIC checkers api PRIVATE house)
 add_executable(facts_check sim/facts_check.c)
 target_link_libraries(facts_check PRIVATE checkers house)
 function(history name expected)
@@ -163,7 +163,7 @@ if(NOT CAIS_FUZZ)
     file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
     list(FILTER sim_sources EXCLUDE REGEX "sim/(run|check.*|fact.*|idmap|picture|inspection)\\.c$")
     add_library(sim STATIC ${sim_sources})
-    target_link_libraries(sim PUBLIC checkers look manager worker PRIVATE house schema_precompiled)
+    target_link_libraries(sim PUBLIC checkers inspection manager worker PRIVATE house schema_precompiled)
     target_link_options(sim INTERFACE -Wl,--wrap=txn_commit,--wrap=txn_sync_journal,--wrap=env_swap,--wrap=apply
                         -Wl,--wrap=env_space,--wrap=env_reserve,--wrap=env_release_reserve
                         -Wl,--wrap=sender_open,--wrap=sender_free,--wrap=sender_count,--wrap=sender_send
@@ -177,14 +177,14 @@ if(NOT CAIS_FUZZ)
                         -Wl,--wrap=receiver_error,--wrap=receiver_sleep,--wrap=receiver_stop)
     add_executable(sim_run sim/run.c)
     target_link_libraries(sim_run PRIVATE sim house)
-    file(GLOB stories CONFIGURE_DEPENDS sim/stories/*.sim)
-    foreach(story ${stories}) # A story is a file; adding one is adding the file.
-        get_filename_component(name ${story} NAME_WE)
-        cais_test(sim.${name} LABELS sim TARGETS sim_run COMMAND sim_run ${story} PROPERTIES TIMEOUT 60)
+    file(GLOB scripts CONFIGURE_DEPENDS sim/scripts/*.sim)
+    foreach(script ${scripts}) # A script is a file; adding one is adding the file.
+        get_filename_component(name ${script} NAME_WE)
+        cais_test(sim.${name} LABELS sim TARGETS sim_run COMMAND sim_run ${script} PROPERTIES TIMEOUT 60)
     endforeach()
 endif()
 
-# A fuzz target is a file tests/fuzz/fuzz_<input>.c. libFuzzer runs it, or a short look by replay.c.
+# A fuzz target is a file tests/fuzz/fuzz_<input>.c. libFuzzer runs it, or replay.c does briefly.
 file(GLOB targets CONFIGURE_DEPENDS fuzz/fuzz_*.c)
 if(NOT CAIS_FUZZ)
     add_library(fuzz_replay OBJECT fuzz/replay.c)

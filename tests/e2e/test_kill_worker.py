@@ -65,7 +65,7 @@ def test_a_paused_worker_is_replaced_and_then_obeys(lab):
 
 
 def test_a_worker_that_stands_still_for_a_moment_keeps_its_tasks(lab, monkeypatch):
-    """It wakes to find that its pull has timed out. tests/sim/stories/paused_agent.sim has pauses close to the limit."""
+    """It wakes to find that its pull has timed out. tests/sim/scripts/paused_agent.sim has pauses close to the limit."""
     lab.down()
     monkeypatch.setenv("CAIS_WORKER_LOST_MS", str(1000 * max(HANG_S, 30)))  # A pull is then held for 10 s, and is late after 11.
     lab.up(*LAB)

@@ -98,7 +98,7 @@ static void note(struct check *check, const struct fact *fact)
         check->reserved_index = fact->entry.index;
     if (fact->kind == FACT_LEADS)
         check->leads_us = fact->at_us;
-    if (fact->kind == FACT_LOOKED && fact->at.index > check->inspected_index)
+    if (fact->kind == FACT_SCAN_DONE && fact->at.index > check->inspected_index)
         check->inspected_index = fact->at.index;
 }
 

@@ -79,7 +79,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct capacity *c = (struct capacity *)checker;
 
-    if (fact->kind == FACT_LOOK)
+    if (fact->kind == FACT_SCAN)
         c->inspections++;
     else if (fact->kind == FACT_WORKER)
         check_within_capacity(c, fact, fact->worker.cpu_used, fact->worker.memory_used,
@@ -95,8 +95,8 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 const struct checker_type check_capacity = {
     .name = "S5",
     .size = sizeof(struct capacity),
-    .kinds = FACT_BIT(FACT_LOOK) | FACT_BIT(FACT_WORKER) | FACT_BIT(FACT_TASK) |
-             FACT_BIT(FACT_DAMAGE) | FACT_BIT(FACT_LOOKED),
+    .kinds = FACT_BIT(FACT_SCAN) | FACT_BIT(FACT_WORKER) | FACT_BIT(FACT_TASK) |
+             FACT_BIT(FACT_DAMAGE) | FACT_BIT(FACT_SCAN_DONE),
     .init = init,
     .on_fact = on_fact,
     .fini = fini,

@@ -133,7 +133,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 const struct checker_type check_desired = {
     .name = "L2",
     .size = sizeof(struct desired),
-    .kinds = FACT_BIT(FACT_LOOKED) | FACT_BIT(FACT_PLACED),
+    .kinds = FACT_BIT(FACT_SCAN_DONE) | FACT_BIT(FACT_PLACED),
     .init = init,
     .on_fact = on_fact,
     .fini = fini,

@@ -34,7 +34,7 @@ static void check_leaderless_time(struct leader *l)
 static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct leader *l = (struct leader *)checker;
-    bool changes_role = fact->kind != FACT_LOOKED && fact->kind != FACT_NOISE;
+    bool changes_role = fact->kind != FACT_SCAN_DONE && fact->kind != FACT_NOISE;
     bool has_leader = is_ready(check_picture(checker), changes_role ? fact : NULL);
 
     check_leaderless_time(l);
@@ -52,7 +52,7 @@ const struct checker_type check_leader = {
     .name = "L1",
     .size = sizeof(struct leader),
     .kinds = FACT_BIT(FACT_LEADS) | FACT_BIT(FACT_FOLLOWS) | FACT_BIT(FACT_DOWN) |
-             FACT_BIT(FACT_UP) | FACT_BIT(FACT_LOOKED) | FACT_BIT(FACT_NOISE),
+             FACT_BIT(FACT_UP) | FACT_BIT(FACT_SCAN_DONE) | FACT_BIT(FACT_NOISE),
     .on_fact = on_fact,
     .finish = finish,
 };

@@ -42,6 +42,6 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 const struct checker_type check_level = {
     .name = "L6",
     .size = sizeof(struct level),
-    .kinds = FACT_BIT(FACT_LOOKED),
+    .kinds = FACT_BIT(FACT_SCAN_DONE),
     .on_fact = on_fact,
 };

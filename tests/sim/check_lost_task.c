@@ -109,7 +109,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
         on_made(l, fact);
     else if (fact->kind == FACT_TASK)
         on_row(l, fact);
-    else if (fact->kind == FACT_LOOK)
+    else if (fact->kind == FACT_SCAN)
         l->inspections++;
     else if (!fact->at.some)
         on_absent(l, fact);
@@ -119,7 +119,7 @@ const struct checker_type check_lost_task = {
     .name = "S3",
     .size = sizeof(struct lost_task),
     .kinds =
-        FACT_BIT(FACT_MADE) | FACT_BIT(FACT_TASK) | FACT_BIT(FACT_LOOK) | FACT_BIT(FACT_LOOKED),
+        FACT_BIT(FACT_MADE) | FACT_BIT(FACT_TASK) | FACT_BIT(FACT_SCAN) | FACT_BIT(FACT_SCAN_DONE),
     .init = init,
     .on_fact = on_fact,
     .fini = fini,

@@ -134,7 +134,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 const struct checker_type check_pending = {
     .name = "L4",
     .size = sizeof(struct pending),
-    .kinds = FACT_BIT(FACT_LOOKED),
+    .kinds = FACT_BIT(FACT_SCAN_DONE),
     .init = init,
     .on_fact = on_fact,
     .fini = fini,

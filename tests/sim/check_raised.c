@@ -44,6 +44,6 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 const struct checker_type check_raised = {
     .name = "L7",
     .size = sizeof(struct raised),
-    .kinds = FACT_BIT(FACT_KNOWS) | FACT_BIT(FACT_RAISED) | FACT_BIT(FACT_LOOKED),
+    .kinds = FACT_BIT(FACT_KNOWS) | FACT_BIT(FACT_RAISED) | FACT_BIT(FACT_SCAN_DONE),
     .on_fact = on_fact,
 };

@@ -286,7 +286,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 const struct checker_type check_spread = {
     .name = "L3",
     .size = sizeof(struct spread),
-    .kinds = FACT_BIT(FACT_LOOKED),
+    .kinds = FACT_BIT(FACT_SCAN_DONE),
     .init = init,
     .on_fact = on_fact,
     .fini = fini,

@@ -169,7 +169,7 @@ static ProtobufCMessage *update_service(const struct sim_client_order *order)
 
     ecs__update_service_request__init(request);
     request->service = mem_string(order->name);
-    if (order->verb == CLIENT_SCALE) {
+    if (order->operation == CLIENT_SCALE) {
         request->has_desired_count = 1;
         request->desired_count = (int32_t)order->amount;
     } else {
@@ -289,7 +289,7 @@ static const struct {
     uint64_t (*read_value)(const struct sim_request *ask, const Command__CommandResult *result,
                            struct txn *txn);
     enum fact_op op;
-} operations[CLIENT_VERBS] = {
+} operations[CLIENT_OPERATIONS] = {
     [CLIENT_REGISTER] = {"RegisterTaskDefinition", register_definition, NULL, OP_ADD},
     [CLIENT_CREATE] = {"CreateService", create_service, NULL, OP_CREATE},
     [CLIENT_SCALE] = {"UpdateService", update_service, NULL, OP_UPDATE},
@@ -308,25 +308,25 @@ static const struct {
 
 static bool is_about_family(const struct sim_client_order *order)
 {
-    return order->verb == CLIENT_REGISTER || order->verb == CLIENT_SEE;
+    return order->operation == CLIENT_REGISTER || order->operation == CLIENT_SEE;
 }
 
 static bool is_about_worker(const struct sim_client_order *order)
 {
-    return order->verb == CLIENT_DRAIN || order->verb == CLIENT_ACTIVATE ||
-           order->verb == CLIENT_MOVE;
+    return order->operation == CLIENT_DRAIN || order->operation == CLIENT_ACTIVATE ||
+           order->operation == CLIENT_MOVE;
 }
 
 struct sim_request *client_request_new(const struct sim_client_order *order)
 {
     struct sim_request *ask = mem_new(struct sim_request);
 
-    ask->action = operations[order->verb].action;
+    ask->action = operations[order->operation].action;
     ask->stale = order->stale;
-    ask->extract = operations[order->verb].read_value;
-    ask->write = operations[order->verb].request != NULL;
+    ask->extract = operations[order->operation].read_value;
+    ask->write = operations[order->operation].request != NULL;
     if (ask->write)
-        ask->request = operations[order->verb].request(order);
+        ask->request = operations[order->operation].request(order);
     snprintf(ask->name, sizeof ask->name, "%s",
              is_about_family(order) ? order->family : order->name);
     return ask;
@@ -334,30 +334,30 @@ struct sim_request *client_request_new(const struct sim_client_order *order)
 
 const char *client_request_action(const struct sim_client_order *order)
 {
-    return operations[order->verb].action;
+    return operations[order->operation].action;
 }
 
 const char *client_request_object(const struct sim_client_order *order)
 {
-    if (order->verb == CLIENT_RUN)
+    if (order->operation == CLIENT_RUN)
         return "default";
-    if (order->verb == CLIENT_STOP || order->verb == CLIENT_DEPLOY || order->verb == CLIENT_OTHER ||
-        is_about_worker(order))
+    if (order->operation == CLIENT_STOP || order->operation == CLIENT_DEPLOY ||
+        order->operation == CLIENT_OTHER || is_about_worker(order))
         return NULL;
     return is_about_family(order) ? order->family : order->name;
 }
 
 enum fact_op client_request_op(const struct sim_client_order *order)
 {
-    return operations[order->verb].op;
+    return operations[order->operation].op;
 }
 
 /* For a service the value is its desired count plus one, because 0 means absent. */
 uint64_t client_request_value(const struct sim_client_order *order)
 {
-    if (order->verb == CLIENT_CREATE || order->verb == CLIENT_SCALE)
+    if (order->operation == CLIENT_CREATE || order->operation == CLIENT_SCALE)
         return (uint64_t)order->amount + 1;
-    return order->verb == CLIENT_RUN ? order->amount : 0;
+    return order->operation == CLIENT_RUN ? order->amount : 0;
 }
 
 static enum fact_outcome outcome_of_problem(const struct sim_client_order *order,
@@ -370,7 +370,7 @@ static enum fact_outcome outcome_of_problem(const struct sim_client_order *order
     case COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_ACTIVE:
         return RETURN_ABSENT;
     default:
-        return order->verb == CLIENT_CREATE && strstr(problem->text, "not idempotent")
+        return order->operation == CLIENT_CREATE && strstr(problem->text, "not idempotent")
                    ? RETURN_PRESENT
                    : RETURN_REFUSED;
     }

@@ -63,13 +63,13 @@ enum fact_kind {
     FACT_HEARD,   /* That fault is over. */
 
     /* An inspection of a manager's tables at one index; node is its number. See inspection.h. */
-    FACT_LOOK,    /* at: the facts up to FACT_LOOKED describe these tables. */
-    FACT_STATE,   /* state: the hash of all tables. */
-    FACT_DAMAGE,  /* note: the tables are inconsistent. */
-    FACT_WORKER,  /* worker: one row. */
-    FACT_SERVICE, /* service */
-    FACT_TASK,    /* task */
-    FACT_LOOKED,  /* at: all rows have been reported, unless at.some is set. */
+    FACT_SCAN,      /* at: the facts up to FACT_SCAN_DONE describe these tables. */
+    FACT_STATE,     /* state: the hash of all tables. */
+    FACT_DAMAGE,    /* note: the tables are inconsistent. */
+    FACT_WORKER,    /* worker: one row. */
+    FACT_SERVICE,   /* service */
+    FACT_TASK,      /* task */
+    FACT_SCAN_DONE, /* at: all rows have been reported, unless at.some is set. */
 
     /* An API call; node is the client. */
     FACT_CALL,   /* call: the call started. */
@@ -88,8 +88,8 @@ enum fact_kind {
     FACT_FREE,     /* That fault is over. */
 
     /* The world; node 0. */
-    FACT_FAULT,  /* note: a fault starts. Only for human readers. */
-    FACT_MENDED, /* note: a fault ends. */
+    FACT_FAULT,       /* note: a fault starts. Only for human readers. */
+    FACT_FAULT_ENDED, /* note: a fault ends. */
     /* The quiet phase starts: no faults, no client changes. The cluster must converge in time. */
     FACT_QUIET,
     FACT_NOISE, /* The quiet phase ends. */
@@ -206,7 +206,7 @@ struct fact {
     union {
         struct {
             uint64_t index;
-            uint64_t some; /* FACT_LOOK, FACT_LOOKED: 1 if only workers' rows are reported. */
+            uint64_t some; /* FACT_SCAN, FACT_SCAN_DONE: 1 if only workers' rows are reported. */
         } at;
         struct {
             uint64_t index, term;

@@ -508,7 +508,7 @@ static void repair(struct fault *fault)
         start_all(fault->faults->world);
     else if (fault->plan.kind == FAULT_POWER_ZONE)
         power_zone(fault, false);
-    report_fault(fault->faults, FACT_MENDED, &fault->plan);
+    report_fault(fault->faults, FACT_FAULT_ENDED, &fault->plan);
     if (fault->plan.kind != FAULT_POWER_WORKER || fault->plan.amount != 1)
         unhinder(fault);
 }

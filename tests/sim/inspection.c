@@ -434,7 +434,7 @@ int inspect_tables(struct inspector *inspector, struct txn *txn, uint64_t at_us,
                    enum inspect_depth depth)
 {
     struct walk walk = {inspector, .at_us = at_us};
-    struct fact begin = {.kind = FACT_LOOK}, end = {.kind = FACT_LOOKED};
+    struct fact begin = {.kind = FACT_SCAN}, end = {.kind = FACT_SCAN_DONE};
     struct log_applied applied;
     int r = log_applied_get(txn, &applied);
 

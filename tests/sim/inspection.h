@@ -45,7 +45,7 @@ int inspect_stored(struct inspector *inspector, struct txn *txn, uint64_t at_us,
                    uint64_t commit_index);
 int inspect_applied(struct inspector *inspector, struct txn *txn, uint64_t at_us);
 
-/* Report the table rows, between a FACT_LOOK and a FACT_LOOKED. */
+/* Report the table rows, between a FACT_SCAN and a FACT_SCAN_DONE. */
 int inspect_tables(struct inspector *inspector, struct txn *txn, uint64_t at_us,
                    enum inspect_depth depth);
 

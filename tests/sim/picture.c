@@ -157,7 +157,7 @@ static void add_inspection(struct seen_rows *rows, const struct fact *fact)
 {
     struct fact row = *fact;
 
-    if (fact->kind == FACT_LOOK) {
+    if (fact->kind == FACT_SCAN) {
         begin_rows(rows, fact);
     } else if (fact->kind == FACT_WORKER) {
         row.worker.zone = save_string(rows, fact->worker.zone);
@@ -205,7 +205,7 @@ void picture_add(struct picture *picture, const struct fact *fact)
         picture->quiet = fact->kind == FACT_QUIET;
         picture->quiet_us = fact->at_us;
         break;
-    case FACT_LOOK:
+    case FACT_SCAN:
     case FACT_WORKER:
     case FACT_SERVICE:
     case FACT_TASK:

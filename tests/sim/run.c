@@ -239,8 +239,9 @@ int main(int argc, char **argv)
     bool finished;
 
     run_options_parse(argc, argv, &run.options);
-    if (run.options.story_count > 0)
-        return stories_run(run.options.stories, run.options.story_count, &run.options.story) > 0;
+    if (run.options.script_count > 0)
+        return script_files_run(run.options.scripts, run.options.script_count,
+                                &run.options.script_options) > 0;
     strcpy(run.dir, "/dev/shm/cais-sim-XXXXXX");
     must(mkdtemp(run.dir) != NULL);
     trial_catch_signals();

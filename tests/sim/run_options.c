@@ -72,14 +72,14 @@ static const char usage[] =
     "                     [--managers N] [--workers N] [--clients N] [--no-shrink] "
     "[--until-found]\n"
     "       tests/sim/run --seed S [--trace FILE] [--facts FILE] [what a failure printed]\n"
-    "       tests/sim/run [--rewrite | --print] STORY.sim...\n"
+    "       tests/sim/run [--rewrite | --print] SCRIPT.sim...\n"
     "\n"
     "Try N seeds (100 unless given), each a cluster with faults of its own, of H hours of "
     "simulated\n"
     "time in all; or one seed again. Sizes are as each seed draws them unless given. --trace and\n"
     "--facts write what happens, - to standard output. Exits 1 if anything was found.\n"
     "\n"
-    "Or play stories: scripts, each with the lines that must come of it. --rewrite puts what "
+    "Or run scripts, each with the lines that must come of it. --rewrite puts what "
     "comes\n"
     "in their place, --print shows it.\n";
 
@@ -190,10 +190,10 @@ static void parse_option(int option, const char *text, struct run_options *out)
         out->commit = text;
         break;
     case REWRITE:
-        out->story.rewrite = true;
+        out->script_options.rewrite = true;
         break;
     case PRINT:
-        out->story.print = true;
+        out->script_options.print = true;
         break;
     default:
         fputs(usage, option == 'h' ? stdout : stderr);
@@ -223,10 +223,10 @@ void run_options_parse(int argc, char **argv, struct run_options *out)
     while ((option = getopt_long(argc, argv, "h", long_options, NULL)) != -1)
         if (!parse_trial_option(option, optarg, &out->trial))
             parse_option(option, optarg, out);
-    out->stories = (const char *const *)argv + optind;
-    out->story_count = (unsigned)(argc - optind);
-    for (unsigned i = 0; i < out->story_count; i++)
-        if (!story_is_path(out->stories[i]))
+    out->scripts = (const char *const *)argv + optind;
+    out->script_count = (unsigned)(argc - optind);
+    for (unsigned i = 0; i < out->script_count; i++)
+        if (!script_file_is_path(out->scripts[i]))
             usage_error("there are no such words");
     if (out->seeds == 0 || out->jobs == 0)
         usage_error("none is too few");

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "tests/sim/story.h"
+#include "tests/sim/script_file.h"
 #include "tests/sim/trial.h"
 
 struct run_options {
@@ -14,9 +14,9 @@ struct run_options {
     bool until_found; /* Stop after the first finding. */
     const char *commit;
     struct trial_config trial;  /* Settings shared by all trials. */
-    const char *const *stories; /* Scenario files. If any are given, they run instead of seeds. */
-    unsigned story_count;
-    struct story_options story;
+    const char *const *scripts; /* Script files. If any are given, they run instead of seeds. */
+    unsigned script_count;
+    struct script_file_options script_options;
 };
 
 /* Parse the options. If they are invalid, print an error and exit. */

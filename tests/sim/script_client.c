@@ -30,14 +30,14 @@ static const char *outcome_text(int outcome)
 /* Append what was read or created: "4 tasks", "revision 2", "t1 t2". */
 static void add_value(struct script *script, int outcome, uint64_t value, struct buffer *out)
 {
-    enum sim_client_verb verb = script->order.verb;
+    enum sim_client_operation operation = script->order.operation;
     bool ok = outcome == RETURN_DONE || outcome == RETURN_STALE;
 
-    if (ok && verb == CLIENT_READ && value > 0)
+    if (ok && operation == CLIENT_READ && value > 0)
         buffer_append_format(out, ", %llu tasks wanted", (unsigned long long)value - 1);
-    else if (ok && verb == CLIENT_READ)
+    else if (ok && operation == CLIENT_READ)
         buffer_append_text(out, ", no such service");
-    else if (ok && verb == CLIENT_REGISTER)
+    else if (ok && operation == CLIENT_REGISTER)
         buffer_append_format(out, ", revision %llu", (unsigned long long)value);
     for (size_t i = 0; ok && i < script->created_count; i++) {
         char id[33];
@@ -138,7 +138,7 @@ static void register_first(struct script *script, const struct statement *statem
 {
     const char *cpu = option(statement, 2, "cpu");
 
-    script->order = (struct sim_client_order){.verb = CLIENT_REGISTER};
+    script->order = (struct sim_client_order){.operation = CLIENT_REGISTER};
     NAME(family, family);
     if (cpu)
         script->order.amount = (uint32_t)script_number(script, cpu);
@@ -151,9 +151,9 @@ static bool read_order(struct script *script, const struct statement *statement)
 {
     static const struct {
         const char *word;
-        enum sim_client_verb verb;
+        enum sim_client_operation operation;
         size_t min_words;
-    } verbs[] = {
+    } commands[] = {
         {"register", CLIENT_REGISTER, 2}, {"service", CLIENT_CREATE, 2},
         {"scale", CLIENT_SCALE, 3},       {"deploy", CLIENT_DEPLOY, 2},
         {"delete", CLIENT_DELETE, 2},     {"run-task", CLIENT_RUN, 2},
@@ -165,18 +165,19 @@ static bool read_order(struct script *script, const struct statement *statement)
     char family[24];
     bool needs_definition;
 
-    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
-        if (strcmp(verbs[i].word, statement->words[0]) != 0)
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+        if (strcmp(commands[i].word, statement->words[0]) != 0)
             continue;
-        if (statement->count < verbs[i].min_words) {
-            script_fail(script, "%s: too few words", verbs[i].word);
+        if (statement->count < commands[i].min_words) {
+            script_fail(script, "%s: too few words", commands[i].word);
             return true;
         }
-        needs_definition = verbs[i].verb == CLIENT_CREATE || verbs[i].verb == CLIENT_DEPLOY;
+        needs_definition =
+            commands[i].operation == CLIENT_CREATE || commands[i].operation == CLIENT_DEPLOY;
         snprintf(family, sizeof family, needs_definition ? "%.16s-family" : "%.23s", name);
         if (needs_definition)
             register_first(script, statement, family);
-        script->order = (struct sim_client_order){.verb = verbs[i].verb};
+        script->order = (struct sim_client_order){.operation = commands[i].operation};
         NAME(name, name);
         NAME(family, family);
         return true;
@@ -192,15 +193,16 @@ static void read_details(struct script *script, const struct statement *statemen
     const char *cpu = option(statement, 2, "cpu");
     struct sim_client_order *order = &script->order;
 
-    if (order->verb == CLIENT_SCALE)
+    if (order->operation == CLIENT_SCALE)
         count = statement->words[2];
-    if (order->verb == CLIENT_REGISTER && cpu)
+    if (order->operation == CLIENT_REGISTER && cpu)
         order->amount = (uint32_t)script_number(script, cpu);
-    if (order->verb == CLIENT_SCALE || order->verb == CLIENT_CREATE || order->verb == CLIENT_RUN)
+    if (order->operation == CLIENT_SCALE || order->operation == CLIENT_CREATE ||
+        order->operation == CLIENT_RUN)
         order->amount = count ? (uint32_t)script_number(script, count) : COUNT_DEFAULT;
     if (token)
         NAME(token, token);
-    if (order->verb == CLIENT_DRAIN && within)
+    if (order->operation == CLIENT_DRAIN && within)
         order->amount = (uint32_t)script_number(script, within);
     if (option(statement, 2, "grace"))
         order->grace_s = (uint32_t)script_number(script, option(statement, 2, "grace"));
@@ -210,9 +212,9 @@ static void read_details(struct script *script, const struct statement *statemen
     order->no_rebalancing = has(statement, "unmoved");
     order->has_members = has(statement, "members");
     order->is_held = has(statement, "held");
-    if (order->verb == CLIENT_MOVE && statement->count > 2)
+    if (order->operation == CLIENT_MOVE && statement->count > 2)
         NAME(worker, statement->words[2]);
-    if (order->verb == CLIENT_STOP) {
+    if (order->operation == CLIENT_STOP) {
         const char *id = transcript_task(&script->transcript, statement->words[1]);
 
         if (id)

@@ -87,7 +87,7 @@ static void end_call(struct sim_client *client, enum fact_outcome outcome, uint6
 
     client->outcome = (int)outcome;
     client->value = value;
-    if (client->order.verb == CLIENT_ACTIVATE && outcome == RETURN_DONE)
+    if (client->order.operation == CLIENT_ACTIVATE && outcome == RETURN_DONE)
         client->drained = 0;
     client->answered++;
     client->done += outcome == RETURN_DONE || outcome == RETURN_STALE;
@@ -122,11 +122,11 @@ static void handle_result(struct sim_client *client, const struct sim_response *
 
     if (client->queues)
         queue_user_on_response(client->queues, result);
-    else if (client->order.verb == CLIENT_OTHER)
+    else if (client->order.operation == CLIENT_OTHER)
         others_learn(client->config.others, client->request_type, result);
-    if (client->order.verb == CLIENT_REGISTER && result)
+    if (client->order.operation == CLIENT_REGISTER && result)
         value = result->revision;
-    if (client->order.verb == CLIENT_RUN && outcome == RETURN_DONE)
+    if (client->order.operation == CLIENT_RUN && outcome == RETURN_DONE)
         for (size_t i = 0; i < result->n_task_ids; i++)
             record_created_task(client, result->task_ids[i]);
     end_call(client, outcome, value, response->index);
@@ -189,7 +189,7 @@ static struct sim_request *build_request(struct sim_client *client)
 {
     if (client->queues)
         return queue_user_next_request(client->queues, client->calm);
-    if (client->order.verb == CLIENT_OTHER)
+    if (client->order.operation == CLIENT_OTHER)
         return others_next_request(client->config.others, client->config.plan->services);
     return client_request_new(&client->order);
 }
@@ -249,7 +249,7 @@ static void draw_family(struct sim_client *client, struct sim_client_order *orde
 
 /* The percentage of requests of each kind. */
 static const struct {
-    enum sim_client_verb verb;
+    enum sim_client_operation operation;
     unsigned share;
 } request_mix[] = {
     {CLIENT_READ, 27},   {CLIENT_DRAIN, 3},    {CLIENT_SCALE, 20}, {CLIENT_RUN, 16},
@@ -257,7 +257,7 @@ static const struct {
     {CLIENT_SEE, 4},     {CLIENT_REGISTER, 3},
 };
 
-static enum sim_client_verb draw_verb(struct sim_client *client)
+static enum sim_client_operation draw_operation(struct sim_client *client)
 {
     uint64_t at = rng_below(&client->rng, 100);
 
@@ -267,7 +267,7 @@ static enum sim_client_verb draw_verb(struct sim_client *client)
         return at < 80 ? CLIENT_READ : CLIENT_SEE;
     for (size_t i = 0; i < sizeof request_mix / sizeof *request_mix; i++) {
         if (at < request_mix[i].share)
-            return request_mix[i].verb;
+            return request_mix[i].operation;
         at -= request_mix[i].share;
     }
     return CLIENT_READ;
@@ -275,9 +275,9 @@ static enum sim_client_verb draw_verb(struct sim_client *client)
 
 static void draw_amount(struct sim_client *client, struct sim_client_order *order)
 {
-    if (order->verb == CLIENT_RUN)
+    if (order->operation == CLIENT_RUN)
         order->amount = (uint32_t)sim_between(&client->rng, 1, 3);
-    else if (order->verb == CLIENT_CREATE || order->verb == CLIENT_SCALE)
+    else if (order->operation == CLIENT_CREATE || order->operation == CLIENT_SCALE)
         order->amount = (uint32_t)rng_below(&client->rng, client->config.plan->workers / 2 + 2);
 }
 
@@ -286,7 +286,7 @@ static void draw_names(struct sim_client *client, struct sim_client_order *order
     client->marks++;
     snprintf(order->mark, sizeof order->mark, "%s-%llu", client->name,
              (unsigned long long)client->marks);
-    if (order->verb == CLIENT_RUN && sim_chance(&client->rng, 700000))
+    if (order->operation == CLIENT_RUN && sim_chance(&client->rng, 700000))
         snprintf(order->token, sizeof order->token, "%s", order->mark);
 }
 
@@ -298,14 +298,14 @@ static void draw_task(struct sim_client *client, struct sim_client_order *order)
         snprintf(order->task, sizeof order->task, "%s",
                  client->tasks[rng_below(&client->rng, known)]);
     else
-        order->verb = CLIENT_READ;
+        order->operation = CLIENT_READ;
 }
 
 /* Drain one worker at a time: activate the drained worker before draining another. */
 static void draw_worker(struct sim_client *client, struct sim_client_order *order)
 {
     if (client->drained) {
-        order->verb = CLIENT_ACTIVATE;
+        order->operation = CLIENT_ACTIVATE;
     } else {
         client->drained = (uint32_t)rng_below(&client->rng, client->config.plan->workers) + 1;
         if (sim_chance(&client->rng, DEADLINE_PPM))
@@ -327,22 +327,22 @@ static bool wants_other_service(struct sim_client *client)
 static void draw(struct sim_client *client, struct sim_client_order *order)
 {
     if (client->queues || wants_other_service(client)) {
-        *order = (struct sim_client_order){.verb = CLIENT_OTHER};
+        *order = (struct sim_client_order){.operation = CLIENT_OTHER};
         return;
     }
-    *order = (struct sim_client_order){.verb = draw_verb(client)};
-    if (order->verb == CLIENT_DRAIN) {
+    *order = (struct sim_client_order){.operation = draw_operation(client)};
+    if (order->operation == CLIENT_DRAIN) {
         draw_worker(client, order);
         return;
     }
     if (client->grows > 0) {
-        order->verb = CLIENT_SCALE;
+        order->operation = CLIENT_SCALE;
         order->amount = (uint32_t)client->config.plan->workers + 1;
         snprintf(order->name, sizeof order->name, "s%zu", client->grows--);
         return;
     }
     if (client->deploys > 0) {
-        order->verb = CLIENT_DEPLOY;
+        order->operation = CLIENT_DEPLOY;
         draw_family(client, order);
         draw_service(client, order);
         draw_names(client, order);
@@ -350,17 +350,17 @@ static void draw(struct sim_client *client, struct sim_client_order *order)
         return;
     }
     if (client->config.number == 1 && client->registered < client->config.plan->families) {
-        order->verb = CLIENT_REGISTER;
+        order->operation = CLIENT_REGISTER;
         snprintf(order->family, sizeof order->family, "f%u", ++client->registered);
     } else {
         draw_family(client, order);
     }
     draw_service(client, order);
-    if (order->verb == CLIENT_STOP)
+    if (order->operation == CLIENT_STOP)
         draw_task(client, order);
     draw_amount(client, order);
     draw_names(client, order);
-    order->stale = order->verb == CLIENT_READ && sim_chance(&client->rng, 200000);
+    order->stale = order->operation == CLIENT_READ && sim_chance(&client->rng, 200000);
 }
 
 static void act(struct sim_client *client)

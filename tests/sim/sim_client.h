@@ -49,7 +49,7 @@ void sim_client_count(const struct sim_client *client, uint64_t *out_answered, u
 /* ---- scripted requests: a client that a script controls sends nothing by itself */
 void sim_client_idle(struct sim_client *client);
 
-enum sim_client_verb {
+enum sim_client_operation {
     CLIENT_REGISTER, /* RegisterTaskDefinition of family `name`, with `amount` cpu. */
     CLIENT_CREATE,   /* CreateService `name` of `family`, `amount` tasks. */
     CLIENT_SCALE,    /* UpdateService `name` to `amount`. */
@@ -63,11 +63,11 @@ enum sim_client_verb {
     CLIENT_ACTIVATE, /* Set worker `name` to ACTIVE. */
     CLIENT_MOVE,     /* Move the volume `name` to `worker`. */
     CLIENT_OTHER,    /* A call to another AWS service (client_other.h, queue_user.h). */
-    CLIENT_VERBS
+    CLIENT_OPERATIONS
 };
 
 struct sim_client_order {
-    enum sim_client_verb verb;
+    enum sim_client_operation operation;
     char name[24], family[24];
     char token[40]; /* For CLIENT_RUN. */
     char task[33];  /* For CLIENT_STOP. */

@@ -1,5 +1,5 @@
 /*
- * The transcript of a scenario: the script's actions and the trace lines whose topic it shows, each
+ * The transcript of a script: its actions and the trace lines whose topic it shows, each
  * with its time. Ids are replaced by short names: managers m1, workers w1, and tasks t1, t2, ... in
  * order of first appearance.
  *

@@ -74,8 +74,8 @@ static inline void check_history(const struct history *history)
     check_history_with(&config, history);
 }
 
-#define LOOK(at)   at " LOOK 1 index=4\n"
-#define LOOKED(at) at " LOOKED 1 index=4\n"
+#define SCAN(at)      at " SCAN 1 index=4\n"
+#define SCAN_DONE(at) at " SCAN_DONE 1 index=4\n"
 #define SERVICE(at, rest)                                                                          \
     at " SERVICE 1 seq=1 name=web deployment_seq=1 cpu=10 memory=10 " rest "\n"
 #define WORKER(at, n, id, zone, rest)                                                              \
@@ -85,5 +85,6 @@ static inline void check_history(const struct history *history)
        " service_seq=1 deployment_seq=1 cpu=10 version=1 " rest "\n"
 /* The same rows at two times, further apart than the bound. */
 #define TWICE(ROWS)                                                                                \
-    "1 QUIET 0\n" LOOK("1") ROWS("1") LOOKED("1") LOOK("6000000") ROWS("6000000") LOOKED("600000"  \
-                                                                                         "0")
+    "1 QUIET 0\n" SCAN("1") ROWS("1") SCAN_DONE("1") SCAN("6000000") ROWS("6000000")               \
+        SCAN_DONE("600000"                                                                         \
+                  "0")

@@ -169,40 +169,40 @@ static const struct history lost_task[] = {
     {"accepted, running, stopped, forgotten", NULL, "",
      "1 COMMITTED 1 index=4 term=1 hash=1\n"
      "1 MADE 1 call=1 id=" T1 "\n"
-     "2 LOOK 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=3 version=1\n2 LOOKED 1 index=4\n"
-     "3 LOOK 1 index=5\n3 TASK 1 seq=1 id=" T1 " state=7 version=2 desired_stopped=1 stop_code=3\n"
-     "3 LOOKED 1 index=5\n"
-     "10000004 LOOK 1 index=9\n10000004 LOOKED 1 index=9\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=3 version=1\n2 SCAN_DONE 1 index=4\n"
+     "3 SCAN 1 index=5\n3 TASK 1 seq=1 id=" T1 " state=7 version=2 desired_stopped=1 stop_code=3\n"
+     "3 SCAN_DONE 1 index=5\n"
+     "10000004 SCAN 1 index=9\n10000004 SCAN_DONE 1 index=9\n"},
     {"older tables, of another manager, need not have it", NULL, "",
      "1 COMMITTED 1 index=4 term=1 hash=1\n1 MADE 1 call=1 id=" T1 "\n"
-     "2 LOOK 2 index=3\n2 LOOKED 2 index=3\n"},
+     "2 SCAN 2 index=3\n2 SCAN_DONE 2 index=3\n"},
     {"an answered task is not in the tables", "S3",
      "task " T1 " was accepted by index 4, and m2 does not know it as of 4",
      "1 COMMITTED 1 index=4 term=1 hash=1\n1 MADE 1 call=1 id=" T1 "\n"
-     "2 LOOK 2 index=4\n2 LOOKED 2 index=4\n"},
+     "2 SCAN 2 index=4\n2 SCAN_DONE 2 index=4\n"},
     {"a running task is not there any more", "S3", "does not know it as of 6",
-     "2 LOOK 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=3 version=1\n2 LOOKED 1 index=4\n"
-     "3 LOOK 1 index=6\n3 LOOKED 1 index=6\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=3 version=1\n2 SCAN_DONE 1 index=4\n"
+     "3 SCAN 1 index=6\n3 SCAN_DONE 1 index=6\n"},
     {"a stopped task is forgotten too early", "S3", "does not know it as of 6",
-     "2 LOOK 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=7 version=1 desired_stopped=1 stop_code=3\n"
-     "2 LOOKED 1 index=4\n"
-     "9000000 LOOK 1 index=6\n9000000 LOOKED 1 index=6\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=7 version=1 desired_stopped=1 stop_code=3\n"
+     "2 SCAN_DONE 1 index=4\n"
+     "9000000 SCAN 1 index=6\n9000000 SCAN_DONE 1 index=6\n"},
     {"a look at workers only has no tasks", NULL, "",
-     "2 LOOK 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=3 version=1\n2 LOOKED 1 index=4\n"
-     "3 LOOK 1 index=6 some=1\n3 LOOKED 1 index=6 some=1\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=3 version=1\n2 SCAN_DONE 1 index=4\n"
+     "3 SCAN 1 index=6 some=1\n3 SCAN_DONE 1 index=6 some=1\n"},
     {"stopped for no reason", "S3", "STOPPED, and nothing says why",
-     "2 LOOK 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=7 version=1 desired_stopped=1\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=7 version=1 desired_stopped=1\n"},
     {"said to run, and runs nowhere", "S3", "is RUNNING on m1, and runs nowhere since 1",
      "1 QUIET 0\n"
-     "1 LOOK 1 index=4\n1 TASK 1 seq=1 id=" T1 " state=3 version=1\n1 LOOKED 1 index=4\n"
-     "4000000 LOOK 1 index=4\n4000000 TASK 1 seq=1 id=" T1 " state=3 version=1\n"
-     "4000000 LOOKED 1 index=4\n"
-     "6000000 LOOK 1 index=4\n6000000 TASK 1 seq=1 id=" T1 " state=3 version=1\n"},
+     "1 SCAN 1 index=4\n1 TASK 1 seq=1 id=" T1 " state=3 version=1\n1 SCAN_DONE 1 index=4\n"
+     "4000000 SCAN 1 index=4\n4000000 TASK 1 seq=1 id=" T1 " state=3 version=1\n"
+     "4000000 SCAN_DONE 1 index=4\n"
+     "6000000 SCAN 1 index=4\n6000000 TASK 1 seq=1 id=" T1 " state=3 version=1\n"},
     {"said to run, and runs", NULL, "",
      "1 QUIET 0\n1 START 2 id=" T1 "\n"
-     "1 LOOK 1 index=4\n1 TASK 1 seq=1 id=" T1 " state=3 version=1\n1 LOOKED 1 index=4\n"
-     "9000000 LOOK 1 index=4\n9000000 TASK 1 seq=1 id=" T1 " state=3 version=1\n"
-     "9000000 LOOKED 1 index=4\n"},
+     "1 SCAN 1 index=4\n1 TASK 1 seq=1 id=" T1 " state=3 version=1\n1 SCAN_DONE 1 index=4\n"
+     "9000000 SCAN 1 index=4\n9000000 TASK 1 seq=1 id=" T1 " state=3 version=1\n"
+     "9000000 SCAN_DONE 1 index=4\n"},
 };
 
 /* ---- tests */

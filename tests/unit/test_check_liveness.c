@@ -4,18 +4,19 @@
 /* ---- L1 */
 
 static const struct history leader[] = {
-    {"in time", NULL, "", "1 QUIET 0\n900000 LEADS 1 term=2 ready=1\n9000000 LOOKED 1 index=4\n"},
+    {"in time", NULL, "",
+     "1 QUIET 0\n900000 LEADS 1 term=2 ready=1\n9000000 SCAN_DONE 1 index=4\n"},
     {"again in time", NULL, "",
      "1 LEADS 1 term=2 ready=1\n1 QUIET 0\n3000000 DOWN 1\n3900000 LEADS 2 term=3 ready=1\n"
-     "9000000 LOOKED 1 index=4\n"},
+     "9000000 SCAN_DONE 1 index=4\n"},
     {"too late", "L1", "no manager is a ready leader, since 1999999 us",
      "1 QUIET 0\n2000000 LEADS 1 term=2 ready=1\n"},
     {"never", "L1", "no manager is a ready leader",
-     "1 LEADS 1 term=2\n1 QUIET 0\n2000000 LOOKED 1 index=4\n"},
+     "1 LEADS 1 term=2\n1 QUIET 0\n2000000 SCAN_DONE 1 index=4\n"},
     {"lost on the way", "L1", "no manager is",
-     "1 LEADS 1 term=2 ready=1\n1 QUIET 0\n3000000 FOLLOWS 1\n5000000 LOOKED 1 index=4\n"},
+     "1 LEADS 1 term=2 ready=1\n1 QUIET 0\n3000000 FOLLOWS 1\n5000000 SCAN_DONE 1 index=4\n"},
     {"while faults go on it may be", NULL, "",
-     "1 QUIET 0\n100000 NOISE 0\n5000000 LOOKED 1 index=4\n"},
+     "1 QUIET 0\n100000 NOISE 0\n5000000 SCAN_DONE 1 index=4\n"},
 };
 
 /* ---- L2 to L6 */
@@ -54,18 +55,19 @@ static const struct history leader[] = {
  * inspections. */
 #define BEHIND(voters, then)                                                                       \
     "1 QUIET 0\n1 UP 1 index=4\n1 VOTERS 1 bits=" voters                                           \
-    " index=1\n1 LEADS 1 term=1 ready=1\n1 UP 2 index=2\n" LOOK("1") LOOKED("1") LOOK("2")         \
-        LOOKED("2") then LOOK("6000000") LOOKED("6000000")
+    " index=1\n1 LEADS 1 term=1 ready=1\n1 UP 2 index=2\n" SCAN("1") SCAN_DONE("1") SCAN("2")      \
+        SCAN_DONE("2") then SCAN("6000000") SCAN_DONE("6000000")
 
 static const struct history liveness[] = {
     {"as desired", NULL, "", "1 START 1 id=" T1 "\n" TWICE(AS_DESIRED)},
     {"too many", "L2", "service web is to have 1 tasks, and has 2 running", TWICE(TOO_MANY)},
-    {"for a moment", NULL, "", "1 QUIET 0\n" LOOK("1") TOO_MANY("1") LOOKED("1")},
+    {"for a moment", NULL, "", "1 QUIET 0\n" SCAN("1") TOO_MANY("1") SCAN_DONE("1")},
     {"counted, but not running on workers", "L2", "1 run on workers",
      "1 START 1 id=" T1 "\n" TWICE(TOO_FEW_LIVE)},
     {"an old revision is left", "L2", "1 older", TWICE(OLD_ONE_LEFT)},
     {"while faults go on", NULL, "",
-     LOOK("1") TOO_MANY("1") LOOKED("1") LOOK("9000000") TOO_MANY("9000000") LOOKED("9000000")},
+     SCAN("1") TOO_MANY("1") SCAN_DONE("1") SCAN("9000000") TOO_MANY("9000000")
+         SCAN_DONE("9000000")},
     {"waits while there is room", "L4",
      "service web has 1 running and 0 pending of 2 tasks since 1 us, and worker 1 has room",
      TWICE(UNPLACED)},
@@ -80,7 +82,8 @@ static const struct history liveness[] = {
     {"a stopped task runs", "L5", "task " T1 " runs on w1, and nobody wants it since 1 us",
      "1 START 1 id=" T1 "\n" TWICE(UNWANTED)},
     {"a task that nobody knows runs", "L5", "nobody wants it",
-     "1 QUIET 0\n1 START 1 id=" T1 "\n" LOOK("1") LOOKED("1") LOOK("6000000") LOOKED("6000000")},
+     "1 QUIET 0\n1 START 1 id=" T1 "\n" SCAN("1") SCAN_DONE("1") SCAN("6000000")
+         SCAN_DONE("6000000")},
     {"a deleted service does not end", "L5", "service web was deleted", TWICE(DRAINING)},
     {"a deleted service ended", NULL, "", TWICE(INACTIVE)},
     {"a voter stays behind", "L6", "m2 votes and has applied 2, m1 had 4 at 2 us", BEHIND("3", "")},
@@ -97,14 +100,14 @@ static const struct history liveness[] = {
 /* ---- L3: three quiet inspections, a new deployment, then two further apart than the bound */
 
 #define ZONES(at, used) WORKER(at, "1", W1, "a", used) WORKER(at, "2", W2, "b", "")
-#define QUIET_LOOK(at)  LOOK(at) ZONES(at, "") LOOKED(at)
+#define QUIET_SCAN(at)  SCAN(at) ZONES(at, "") SCAN_DONE(at)
 #define NEWER(at, worker)                                                                          \
     at " SERVICE 1 seq=1 name=web deployment_seq=2 cpu=10 memory=10 desired=3 running=3\n" at      \
        " TASK 1 id=" T1 " worker_seq=1 service_seq=1 deployment_seq=2 state=3 version=1\n" at      \
        " TASK 1 id=" T2 " worker_seq=1 service_seq=1 deployment_seq=2 state=3 version=1\n" at      \
        " TASK 1 id=" T3 " worker_seq=" worker                                                      \
        " service_seq=1 deployment_seq=2 state=3 version=1\n"
-#define SPREAD_LOOK(at, worker, used) LOOK(at) ZONES(at, used) NEWER(at, worker) LOOKED(at)
+#define SPREAD_SCAN(at, worker, used) SCAN(at) ZONES(at, used) NEWER(at, worker) SCAN_DONE(at)
 #define RUNNING                       "1 START 1 id=" T1 "\n1 START 1 id=" T2 "\n1 START 1 id=" T3 "\n1 QUIET 0\n"
 
 /* A service that was left unbalanced and then gets one more task. */
@@ -112,10 +115,10 @@ static const struct history liveness[] = {
     at " TASK 1 id=" id " worker_seq=" worker " service_seq=1 deployment_seq=1 state=3 "           \
        "version=1\n"
 #define UNEVEN(at, rest)                                                                           \
-    LOOK(at)                                                                                       \
+    SCAN(at)                                                                                       \
     ZONES(at, "")                                                                                  \
     SERVICE(at, "desired=2 running=2")                                                             \
-    LIGHT(at, T1, "1") LIGHT(at, T2, "1") rest LOOKED(at)
+    LIGHT(at, T1, "1") LIGHT(at, T2, "1") rest SCAN_DONE(at)
 #define GROWS(worker)                                                                              \
     RUNNING UNEVEN("1", "") UNEVEN("2", "") UNEVEN("3", "") UNEVEN("4", "")                        \
         UNEVEN("5", LIGHT("5", T3, worker))
@@ -125,13 +128,13 @@ static const struct history spread[] = {
     {"it grows where it is thick", "L3",
      "given tasks in zone a, where it has 3 now, and has 0 in zone b", GROWS("1")},
     {"two and one", NULL, "",
-     RUNNING QUIET_LOOK("1") QUIET_LOOK("2") QUIET_LOOK("3") SPREAD_LOOK("4", "2", "")
-         SPREAD_LOOK("6000000", "2", "")},
+     RUNNING QUIET_SCAN("1") QUIET_SCAN("2") QUIET_SCAN("3") SPREAD_SCAN("4", "2", "")
+         SPREAD_SCAN("6000000", "2", "")},
     {"three and none", "L3", "service web has 3 tasks in zone a and 0 in zone b, since 4 us",
-     RUNNING QUIET_LOOK("1") QUIET_LOOK("2") QUIET_LOOK("3") SPREAD_LOOK("4", "1", "")
-         SPREAD_LOOK("6000000", "1", "")},
+     RUNNING QUIET_SCAN("1") QUIET_SCAN("2") QUIET_SCAN("3") SPREAD_SCAN("4", "1", "")
+         SPREAD_SCAN("6000000", "1", "")},
     {"placed while not all was calm", NULL, "",
-     RUNNING QUIET_LOOK("1") SPREAD_LOOK("4", "1", "") SPREAD_LOOK("6000000", "1", "")},
+     RUNNING QUIET_SCAN("1") SPREAD_SCAN("4", "1", "") SPREAD_SCAN("6000000", "1", "")},
 };
 
 /* The underused zone is full, so no task can be placed there. */
@@ -139,14 +142,14 @@ TEST(a_full_zone_holds_nobody_up)
 {
     static const struct history full = {
         "full", NULL, "",
-        RUNNING QUIET_LOOK("1") QUIET_LOOK("2") QUIET_LOOK("3")
-            LOOK("4") "4 WORKER 1 seq=1 id=" W1 " zone=a connected=1 cpu=100 memory=100\n"
+        RUNNING QUIET_SCAN("1") QUIET_SCAN("2") QUIET_SCAN("3")
+            SCAN("4") "4 WORKER 1 seq=1 id=" W1 " zone=a connected=1 cpu=100 memory=100\n"
                       "4 WORKER 1 seq=2 id=" W2
-                      " zone=b connected=1 cpu=5 memory=100\n" NEWER("4", "1") LOOKED("4") LOOK(
+                      " zone=b connected=1 cpu=5 memory=100\n" NEWER("4", "1") SCAN_DONE("4") SCAN(
                           "6000000") "6000000 WORKER 1 seq=1 id=" W1 " zone=a connected=1 cpu=100 "
                                      "memory=100\n"
                                      "6000000 WORKER 1 seq=2 id=" W2 " zone=b connected=1 cpu=5 "
-                                     "memory=100\n" NEWER("6000000", "1") LOOKED("6000000")};
+                                     "memory=100\n" NEWER("6000000", "1") SCAN_DONE("6000000")};
 
     check_history(&full);
 }
@@ -179,6 +182,6 @@ TEST(a_look_is_wanted_when_room_was_taken)
     feed_lines(check, "1 APPLIED 1 index=5\n");
     ck_assert_int_eq(check_wants(check, 1), CHECK_WORKERS);
     ck_assert_int_eq(check_wants(check, 2), CHECK_NOTHING);
-    feed_lines(check, "1 LOOK 1 index=5 some=1\n1 LOOKED 1 index=5 some=1\n");
+    feed_lines(check, "1 SCAN 1 index=5 some=1\n1 SCAN_DONE 1 index=5 some=1\n");
     ck_assert_int_eq(check_wants(check, 1), CHECK_NOTHING);
 }

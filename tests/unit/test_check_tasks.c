@@ -15,24 +15,24 @@ static const struct history places[] = {
     {"again after it ended", "S10", "ended on w1 at 2 us, and is started again",
      "1 START 1 id=" T1 "\n2 END 1 id=" T1 "\n3 START 1 id=" T1 "\n"},
     {"a state goes back", "S10", "is in state 3 as of index 6, and was in 7 as of 4",
-     "2 LOOK 1 index=4\n2 TASK 1 id=" T1 " state=7 version=1 desired_stopped=1 stop_code=3\n"
-     "2 LOOKED 1 index=4\n"
-     "3 LOOK 1 index=6\n3 TASK 1 id=" T1 " state=3 version=2 desired_stopped=1\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 id=" T1 " state=7 version=1 desired_stopped=1 stop_code=3\n"
+     "2 SCAN_DONE 1 index=4\n"
+     "3 SCAN 1 index=6\n3 TASK 1 id=" T1 " state=3 version=2 desired_stopped=1\n"},
     {"a stop is taken back", "S10", "was to stop as of index 4, and is to run as of 6",
-     "2 LOOK 1 index=4\n2 TASK 1 id=" T1
-     " state=3 version=1 desired_stopped=1\n2 LOOKED 1 index=4\n"
-     "3 LOOK 1 index=6\n3 TASK 1 id=" T1 " state=3 version=2\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 id=" T1
+     " state=3 version=1 desired_stopped=1\n2 SCAN_DONE 1 index=4\n"
+     "3 SCAN 1 index=6\n3 TASK 1 id=" T1 " state=3 version=2\n"},
     {"older tables, of another manager, may have it running", NULL, "",
-     "2 LOOK 1 index=4\n2 TASK 1 id=" T1 " state=7 version=2 desired_stopped=1 stop_code=3\n"
-     "2 LOOKED 1 index=4\n"
-     "3 LOOK 2 index=3\n3 TASK 2 id=" T1 " state=3 version=1\n3 LOOKED 2 index=3\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 id=" T1 " state=7 version=2 desired_stopped=1 stop_code=3\n"
+     "2 SCAN_DONE 1 index=4\n"
+     "3 SCAN 2 index=3\n3 TASK 2 id=" T1 " state=3 version=1\n3 SCAN_DONE 2 index=3\n"},
 };
 
 /* ---- S24 */
 
 #define EXCLUSIVE(at, node, id) at " START " node " id=" id " exclusive=1\n"
 #define STOPPED_ROW(at)                                                                            \
-    at " LOOK 1 index=4\n" at " TASK 1 id=" T1 " state=7 version=1 desired_stopped=1 "             \
+    at " SCAN 1 index=4\n" at " TASK 1 id=" T1 " state=7 version=1 desired_stopped=1 "             \
        "stop_code=3\n"
 
 static const struct history exclusive[] = {
@@ -89,26 +89,26 @@ static const struct history drained[] = {
 
 static const struct history capacity[] = {
     {"as much as it has", NULL, "",
-     "1 LOOK 1 index=4\n" WORKER_ROW(
+     "1 SCAN 1 index=4\n" WORKER_ROW(
          "100") "1 TASK 1 id=" T1 " worker_seq=1 state=3 cpu=60 version=1\n"
                 "1 TASK 1 id=" T2 " worker_seq=1 state=3 cpu=40 version=1\n"
                 "1 TASK 1 id=" T3 " worker_seq=1 state=7 cpu=40 version=1 "
                 "desired_stopped=1 stop_code=3\n"
-                "1 LOOKED 1 index=4\n"},
+                "1 SCAN_DONE 1 index=4\n"},
     {"more is taken than there is", "S5",
      "worker 1 has cpu 100 and memory 100, and 101 and 0 of it are taken by its record, on m1 as "
      "of "
      "index 4",
-     "1 LOOK 1 index=4 some=1\n" WORKER_ROW("101")},
+     "1 SCAN 1 index=4 some=1\n" WORKER_ROW("101")},
     {"more by its tasks", "S5", "120 and 0 of it are taken by its tasks",
-     "1 LOOK 1 index=4\n" WORKER_ROW(
+     "1 SCAN 1 index=4\n" WORKER_ROW(
          "60") "1 TASK 1 id=" T1 " worker_seq=1 state=3 cpu=60 version=1\n"
                "1 TASK 1 id=" T2 " worker_seq=1 state=3 cpu=60 version=1\n"
-               "1 LOOKED 1 index=4\n"},
+               "1 SCAN_DONE 1 index=4\n"},
     {"never given back", "S5", "counts cpu 60 and memory 0 as taken, its tasks take 0 and 0",
-     "1 LOOK 1 index=4\n" WORKER_ROW("60") "1 LOOKED 1 index=4\n"},
+     "1 SCAN 1 index=4\n" WORKER_ROW("60") "1 SCAN_DONE 1 index=4\n"},
     {"tables disagree", "S5", "the tables of m3 do not agree: cluster 1",
-     "1 LOOK 3 index=4\n1 DAMAGE 3 text=cluster%201\n"},
+     "1 SCAN 3 index=4\n1 DAMAGE 3 text=cluster%201\n"},
     {"who takes tasks is given one", NULL, "",
      "1 GIVEN 1 index=4 id=" T1 " worker_seq=1 status=0 connected=1\n"},
     {"who drains is given one", "S5", "worker 1 at index 4, which takes none: it is DRAINING",
@@ -143,13 +143,13 @@ static const struct history tokens[] = {
                         "\n2 MADE 1 call=1 id=" T3 "\n2 RETURN 1 call=1\n"},
     {"done twice, whatever was answered", "S6",
      "3 tasks were started by token x, for 2 that were asked for: the last is " T3,
-     RUN("1", "1", "x") "2 LOOK 1 index=4\n2 TASK 1 id=" T1 " token=x version=1\n2 TASK 1 id=" T2
+     RUN("1", "1", "x") "2 SCAN 1 index=4\n2 TASK 1 id=" T1 " token=x version=1\n2 TASK 1 id=" T2
                         " token=x version=1\n2 TASK 1 id=" T3 " token=x version=1\n"},
     {"the same two seen twice", NULL, "",
-     RUN("1", "1", "x") "2 LOOK 1 index=4\n2 TASK 1 id=" T1 " token=x version=1\n2 TASK 1 id=" T2
-                        " token=x version=1\n2 LOOKED 1 index=4\n"
-                        "3 LOOK 1 index=4\n3 TASK 1 id=" T1 " token=x version=1\n3 TASK 1 id=" T2
-                        " token=x version=1\n3 LOOKED 1 index=4\n"},
+     RUN("1", "1", "x") "2 SCAN 1 index=4\n2 TASK 1 id=" T1 " token=x version=1\n2 TASK 1 id=" T2
+                        " token=x version=1\n2 SCAN_DONE 1 index=4\n"
+                        "3 SCAN 1 index=4\n3 TASK 1 id=" T1 " token=x version=1\n3 TASK 1 id=" T2
+                        " token=x version=1\n3 SCAN_DONE 1 index=4\n"},
 };
 
 /* ---- S7, S8 */
@@ -169,11 +169,11 @@ static const struct history growth[] = {
     {"a term goes back", "S7", "m1 leads term 2, having led 3",
      "1 LEADS 1 term=3\n2 LEADS 1 term=2\n"},
     {"a change without a new version", "S7", "is of version 1 as of index 6",
-     "2 LOOK 1 index=4\n2 TASK 1 id=" T1 " state=1 version=1\n2 LOOKED 1 index=4\n"
-     "3 LOOK 1 index=6\n3 TASK 1 id=" T1 " state=3 version=1\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 id=" T1 " state=1 version=1\n2 SCAN_DONE 1 index=4\n"
+     "3 SCAN 1 index=6\n3 TASK 1 id=" T1 " state=3 version=1\n"},
     {"a version goes back", "S7", "was another of version 3 as of 4",
-     "2 LOOK 1 index=4\n2 TASK 1 id=" T1 " state=1 version=3\n2 LOOKED 1 index=4\n"
-     "3 LOOK 1 index=6\n3 TASK 1 id=" T1 " state=3 version=2\n"},
+     "2 SCAN 1 index=4\n2 TASK 1 id=" T1 " state=1 version=3\n2 SCAN_DONE 1 index=4\n"
+     "3 SCAN 1 index=6\n3 TASK 1 id=" T1 " state=3 version=2\n"},
     {"an older order", "S7", "w1 obeys version 4 after 5",
      "1 LEADS 1 term=2\n2 ORDER 1 term=2 version=5\n3 ORDER 1 term=2 version=4\n"},
     {"orders of newer terms", NULL, "",
@@ -206,25 +206,25 @@ static const struct history healthy[] = {
      "1 AGENT 1 id=" W1 "\n1 AGENT 2 id=" W2 "\n2 HINDERED 1\n4000000 LOST 1 index=4 id=" W2 "\n"},
     {"stopped, as somebody asked", NULL, "",
      "1 START 1 id=" T1 "\n2 END 1 id=" T1 "\n"
-     "2 LOOK 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
+     "2 SCAN 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
      "2 TASK 1 id=" T1 " worker_seq=1 state=3 desired_stopped=1 stop_code=3 version=1\n"},
     {"stopped, as its worker was given up", NULL, "",
      "1 AGENT 1 id=" W1 "\n1 HINDERED 1\n1 START 1 id=" T1 "\n2 LOST 1 index=4 id=" W1 "\n"
      "2 END 1 id=" T1 "\n"
-     "2 LOOK 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
+     "2 SCAN 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
      "2 TASK 1 id=" T1 " worker_seq=1 state=7 desired_stopped=1 has_reason=1 version=1\n"},
     {"stopped by itself", NULL, "",
      "1 START 1 id=" T1 "\n2 END 1 id=" T1 " how=1\n"
-     "2 LOOK 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
+     "2 SCAN 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
      "2 TASK 1 id=" T1 " worker_seq=1 state=3 version=1\n"},
     {"stopped though it was to run", "S9",
      "task " T1 " was stopped on w1 at 2 us, and nobody had asked for it",
      "1 START 1 id=" T1 "\n2 END 1 id=" T1 "\n"
-     "2 LOOK 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
+     "2 SCAN 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
      "2 TASK 1 id=" T1 " worker_seq=1 state=3 version=1\n"},
     {"older tables do not know yet that somebody asked", NULL, "",
      "1 START 1 id=" T1 "\n1 COMMITTED 1 index=5 term=1 hash=1\n2 END 1 id=" T1 "\n"
-     "2 LOOK 2 index=4\n2 WORKER 2 seq=1 id=" W1 " cpu=9 memory=9\n"
+     "2 SCAN 2 index=4\n2 WORKER 2 seq=1 id=" W1 " cpu=9 memory=9\n"
      "2 TASK 2 id=" T1 " worker_seq=1 state=3 version=1\n"},
 };
 

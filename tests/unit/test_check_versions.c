@@ -18,9 +18,9 @@ static const struct history levels[] = {
     {"twice", "S11", "the cluster rises to level 2 at index 9, and did so at 8",
      BOTH_NEW "3 RAISED 1 level=2 index=8\n4 RAISED 1 level=2 index=9\n"},
     {"it stays as it is", "L7", "all managers know level 2, and the cluster is of 1 since 3 us",
-     BOTH_NEW "3 QUIET 0\n3 LOOKED 1 index=4\n6000000 LOOKED 1 index=4\n"},
+     BOTH_NEW "3 QUIET 0\n3 SCAN_DONE 1 index=4\n6000000 SCAN_DONE 1 index=4\n"},
     {"it stays for a manager that is older", NULL, "",
-     OLD_AND_NEW "3 QUIET 0\n3 LOOKED 1 index=4\n6000000 LOOKED 1 index=4\n"},
+     OLD_AND_NEW "3 QUIET 0\n3 SCAN_DONE 1 index=4\n6000000 SCAN_DONE 1 index=4\n"},
 };
 
 TEST(managers_of_two_versions_are_judged, .rows = ROWS(levels))

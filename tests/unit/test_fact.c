@@ -17,7 +17,7 @@ static void fill(struct fact *fact, enum fact_kind kind)
     memcpy(fact, words, sizeof *fact);
     fact->kind = kind;
     fact->node = 7;
-    if (kind == FACT_DAMAGE || kind == FACT_FAULT || kind == FACT_MENDED)
+    if (kind == FACT_DAMAGE || kind == FACT_FAULT || kind == FACT_FAULT_ENDED)
         fact->note.text = "two words, 100% = all";
     else if (kind == FACT_WORKER)
         fact->worker.zone = "a b";

@@ -1,4 +1,4 @@
-#include "tests/sim/story.h"
+#include "tests/sim/script_file.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -17,14 +17,14 @@ enum { CONTEXT = 3, LINES_MAX = 4000, SECONDS_MAX = 120, DIR_CHARS = 40 };
 
 static const char separator[] = "----\n";
 
-struct story {
+struct script_file {
     const char *path;
     struct buffer file;
     const char *script;   /* NUL-terminated. */
     const char *expected; /* The text after the separator. */
 };
 
-bool story_is_path(const char *path)
+bool script_file_is_path(const char *path)
 {
     size_t len = strlen(path);
 
@@ -33,40 +33,40 @@ bool story_is_path(const char *path)
 
 /* ---- files */
 
-static bool read_story(struct story *story)
+static bool read_script_file(struct script_file *test)
 {
-    FILE *file = fopen(story->path, "re");
+    FILE *file = fopen(test->path, "re");
     char part[4096];
     char *at;
     size_t len;
 
     if (!file) {
-        printf("%s: %s\n", story->path, strerror(errno));
+        printf("%s: %s\n", test->path, strerror(errno));
         return false;
     }
     while ((len = fread(part, 1, sizeof part, file)) > 0)
-        buffer_append(&story->file, part, len);
+        buffer_append(&test->file, part, len);
     fclose(file);
-    story->script = buffer_text(&story->file);
-    if (strncmp(story->script, "# ", 2) != 0) {
-        printf("%s: the first line is a comment that says what the story is\n", story->path);
+    test->script = buffer_text(&test->file);
+    if (strncmp(test->script, "# ", 2) != 0) {
+        printf("%s: the first line is a comment that says what the script tests\n", test->path);
         return false;
     }
-    at = strstr((char *)story->file.base, separator);
-    story->expected = at ? at + strlen(separator) : "";
+    at = strstr((char *)test->file.base, separator);
+    test->expected = at ? at + strlen(separator) : "";
     if (at)
         *at = '\0';
     return true;
 }
 
-static bool write_story(const struct story *story, const char *lines)
+static bool write_script_file(const struct script_file *test, const char *lines)
 {
-    FILE *file = fopen(story->path, "we");
+    FILE *file = fopen(test->path, "we");
     bool ok;
 
     if (!file)
         return false;
-    ok = fprintf(file, "%s%s%s", story->script, separator, lines) >= 0;
+    ok = fprintf(file, "%s%s%s", test->script, separator, lines) >= 0;
     return fclose(file) == 0 && ok;
 }
 
@@ -120,49 +120,49 @@ static void print_difference(const char *expected, const char *actual)
     print_lines(' ', &old, old_end, old_end + CONTEXT);
 }
 
-/* ---- one scenario */
+/* ---- one script */
 
-static bool check_transcript(struct story *story, const struct story_options *options,
+static bool check_transcript(struct script_file *test, const struct script_file_options *options,
                              const char *lines, const char *failure)
 {
     if (*failure) {
-        printf("%s%s: %s\n", lines, story->path, failure);
+        printf("%s%s: %s\n", lines, test->path, failure);
         return false;
     }
     if (options->print) {
         printf("%s", lines);
         return true;
     }
-    if (!strcmp(story->expected, lines))
+    if (!strcmp(test->expected, lines))
         return true;
-    if (options->rewrite && write_story(story, lines)) {
-        printf("%s: rewritten\n", story->path);
+    if (options->rewrite && write_script_file(test, lines)) {
+        printf("%s: rewritten\n", test->path);
         return true;
     }
-    print_difference(story->expected, lines);
-    printf("%s: another story\n", story->path);
+    print_difference(test->expected, lines);
+    printf("%s: the transcript differs\n", test->path);
     return false;
 }
 
 static void dir_of(int pid, char out[DIR_CHARS])
 {
-    snprintf(out, DIR_CHARS, "/dev/shm/cais-story-%d", pid);
+    snprintf(out, DIR_CHARS, "/dev/shm/cais-script-%d", pid);
 }
 
-static bool run_scenario(const char *path, const struct story_options *options)
+static bool run_script_file(const char *path, const struct script_file_options *options)
 {
-    struct story story = {.path = path};
+    struct script_file test = {.path = path};
     struct buffer lines = {0};
     char failure[SCRIPT_FAILURE_CHARS], dir[DIR_CHARS];
     bool ok = false;
 
-    if (read_story(&story)) {
+    if (read_script_file(&test)) {
         dir_of(getpid(), dir);
-        script_run(story.script, dir, &lines, failure);
-        ok = check_transcript(&story, options, buffer_text(&lines), failure);
+        script_run(test.script, dir, &lines, failure);
+        ok = check_transcript(&test, options, buffer_text(&lines), failure);
     }
     buffer_fini(&lines);
-    buffer_fini(&story.file);
+    buffer_fini(&test.file);
     return ok;
 }
 
@@ -182,8 +182,8 @@ static void report_crash(const char *path, int pid, int number)
     printf("%s: ended by signal %d\n", path, number);
 }
 
-/* Run the scenario in a child process, so that a crash counts as a failure. */
-static bool run_in_child(const char *path, const struct story_options *options)
+/* Run the script in a child process, so that a crash counts as a failure. */
+static bool run_in_child(const char *path, const struct script_file_options *options)
 {
     int status = 0;
     int pid;
@@ -195,7 +195,7 @@ static bool run_in_child(const char *path, const struct story_options *options)
         bool ok;
 
         alarm(SECONDS_MAX);
-        ok = run_scenario(path, options);
+        ok = run_script_file(path, options);
         fflush(stdout);
         _exit(ok ? 0 : 1);
     }
@@ -206,12 +206,13 @@ static bool run_in_child(const char *path, const struct story_options *options)
     return WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
 
-unsigned stories_run(const char *const *paths, unsigned count, const struct story_options *options)
+unsigned script_files_run(const char *const *paths, unsigned count,
+                          const struct script_file_options *options)
 {
     unsigned failed = 0;
 
     for (unsigned i = 0; i < count; i++)
         failed += !run_in_child(paths[i], options);
-    printf("%u stories as they were told, %u not\n", count - failed, failed);
+    printf("%u scripts passed, %u failed\n", count - failed, failed);
     return failed;
 }
