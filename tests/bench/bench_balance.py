@@ -28,7 +28,7 @@ GROUPS, TARGETS_EACH = common.size((100, 10), (1, 2))
 LOST_ZONES = common.size(harness.ZONES, harness.ZONES[:1])
 TASK_ROUNDS = common.size(5, 1)
 CHECK_S = 5
-ASK_EVERY_S, PATIENCE_S = 0.05, 2  # For the probes that find out which targets still get requests.
+ASK_EVERY_S, PROBE_TIMEOUT_S = 0.05, 2  # For the probes that find out which targets still get requests.
 DEFAULTS = """
 global
     nbthread 1
@@ -137,7 +137,7 @@ class Balancer:
 
     def wait_answering(self, bound=20):
         for node in self.nodes:
-            harness.wait_until(f"{node} answers", lambda node=node: harness.fetch((node, PORT), PATIENCE_S) is not None, bound, every=0.002)
+            harness.wait_until(f"{node} answers", lambda node=node: harness.fetch((node, PORT), PROBE_TIMEOUT_S) is not None, bound, every=0.002)
 
 
 def throughput(lab, balancer, rounds):
@@ -161,7 +161,7 @@ def throughput(lab, balancer, rounds):
 def logged_throughput(lab, balancer, per_s):
     """One round with an access log: its cost, including the managers' share, and how many lines HAProxy drops."""
     def dropped():
-        infos = (told(lab.directory / name, "@1 show info") for name in NODES)
+        infos = (query_haproxy(lab.directory / name, "@1 show info") for name in NODES)
         return sum(int(info.partition("DroppedLogs:")[2].split()[0]) for info in infos)
 
     balancer.log_requests(lab, True)
@@ -182,11 +182,11 @@ def first_request(lab, balancer, rounds):
     from_running = []
     for _ in range(rounds or TASK_ROUNDS):
         ecs.update_service(service="web", desiredCount=1)
-        harness.wait_until("the task answers", lambda: harness.fetch((balancer.nodes[0], PORT), PATIENCE_S), 20, every=0.002)
+        harness.wait_until("the task answers", lambda: harness.fetch((balancer.nodes[0], PORT), PROBE_TIMEOUT_S), 20, every=0.002)
         answered = time.time()
         from_running.append((answered - lab.tasks()[0].started.timestamp()) * 1000)
         ecs.update_service(service="web", desiredCount=0)
-        harness.wait_until("it has gone", lambda: not lab.tasks() and harness.fetch((balancer.nodes[0], PORT), PATIENCE_S) is None, 30)
+        harness.wait_until("it has gone", lambda: not lab.tasks() and harness.fetch((balancer.nodes[0], PORT), PROBE_TIMEOUT_S) is None, 30)
     by_hand, registered = balancer.group("hand"), []
     balancer.forward_now(lab, by_hand)
     for number in range(1, (rounds or TASK_ROUNDS) + 1):
@@ -195,7 +195,7 @@ def first_request(lab, balancer, rounds):
         balancer.wait_answering()
         registered.append((time.monotonic() - begun) * 1000)
         balancer.deregister(by_hand, [f"127.21.0.{number}"])
-        harness.wait_until("it has gone", lambda: harness.fetch((balancer.nodes[0], PORT), PATIENCE_S) is None, 20)
+        harness.wait_until("it has gone", lambda: harness.fetch((balancer.nodes[0], PORT), PROBE_TIMEOUT_S) is None, 20)
     return {"balance_task_to_request_ms": round(sorted(from_running)[len(from_running) // 2]),
             "balance_task_to_request_most_ms": round(max(from_running)),
             "balance_register_ms": round(sorted(registered)[len(registered) // 2])}
@@ -211,7 +211,7 @@ def memory_mib(directory):
     return round(sum(int(line.split()[1]) for lines in rollups for line in lines if line.startswith("Pss:")) / 1024, 1)
 
 
-def told(node, command):
+def query_haproxy(node, command):
     """Return the response of a node's HAProxy on its master socket."""
     directory = os.open(node / "balancer", os.O_PATH)
     try:
@@ -226,8 +226,8 @@ def told(node, command):
 
 def targets_of(node):
     """The addresses and ports that get requests from a node's HAProxy."""
-    worker = next(row.split()[0] for row in told(node, "show proc").splitlines() if " worker " in row)
-    rows = [row.split() for row in told(node, f"@!{worker} show servers state").splitlines()]
+    worker = next(row.split()[0] for row in query_haproxy(node, "show proc").splitlines() if " worker " in row)
+    rows = [row.split() for row in query_haproxy(node, f"@!{worker} show servers state").splitlines()]
     return [(row[4], int(row[18])) for row in rows if len(row) > 18 and row[5] == "2"]  # State 2 means running.
 
 
@@ -244,9 +244,9 @@ def lose_task(lab, balancer, group, how):
                        balancer.healthy(group) == 2, 60)
     task = lab.tasks()[0]
     pids, asked = [pid for pid, _ in harness.processes_of_tasks()[task.id]], []
-    with concurrent.futures.ThreadPoolExecutor(int(PATIENCE_S / ASK_EVERY_S) + 1) as clients:
+    with concurrent.futures.ThreadPoolExecutor(int(PROBE_TIMEOUT_S / ASK_EVERY_S) + 1) as clients:
         def is_out():
-            asked.append(clients.submit(harness.fetch, (balancer.nodes[0], PORT), PATIENCE_S))
+            asked.append(clients.submit(harness.fetch, (balancer.nodes[0], PORT), PROBE_TIMEOUT_S))
             return not has(task, any)
 
         begun = time.monotonic()
@@ -283,7 +283,7 @@ def node_death(lab, balancer):
 
     def answering(api, count):
         hosts = harness.resolve(name, api)
-        return len(hosts) == count and all(harness.fetch((host, PORT), PATIENCE_S) for host in hosts)
+        return len(hosts) == count and all(harness.fetch((host, PORT), PROBE_TIMEOUT_S) for host in hosts)
 
     for zone in LOST_ZONES:
         api = next(manager["api"] for manager in lab.managers().values() if manager["zone"] != zone)

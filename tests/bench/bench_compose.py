@@ -34,7 +34,7 @@ def run(rounds):
     with common.running_lab("compose", "--workers", "3", "--runtime", "runc") as lab:
         project = compose.Project(lab, lab.directory / "bench", IMAGE=container_images.make_image(lab.directory / "image"))
         for worker in lab.workers():
-            lab.verb("images", "pull", "--dir", lab.directory / worker, project.variables["IMAGE"])
+            lab.run_cais("images", "pull", "--dir", lab.directory / worker, project.variables["IMAGE"])
         project.write({"web": proxy("app", ports=["$PORT:80"]), "app": proxy("db"), "db": {**SERVER, "command": "httpd -f -h /etc", "volumes": ["data:/d"]}},
                       volumes={"data": None}, configs={name: {"content": f"P:/:http://{name}/"} for name in ("app", "db")})
         samples = [measure(project) for _ in range(rounds or common.size(5, 1))]

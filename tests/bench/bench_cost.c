@@ -53,7 +53,7 @@ static Metrics__Ledger *accounts_of(unsigned services)
     return usage;
 }
 
-static void fill(struct metric_store *ledger, unsigned services, unsigned days)
+static void fill(struct metric_store *store, unsigned services, unsigned days)
 {
     Metrics__Ledger *usage = accounts_of(services);
     struct rng rng;
@@ -74,15 +74,15 @@ static void fill(struct metric_store *ledger, unsigned services, unsigned days)
             entry->peak_memory = (uint32_t)rng_below(&rng, 1024);
         }
         begin_ms = cpu_time_ms();
-        must_succeed(usage_store_add(ledger, usage));
+        must_succeed(usage_store_add(store, usage));
         storing_ms += cpu_time_ms() - begin_ms;
-        must_succeed(metric_store_maintain(ledger, usage->to_s));
+        must_succeed(metric_store_maintain(store, usage->to_s));
     }
     printf("cost_accounts: %zu\ncost_store_ms: %.1f\n", usage->n_entries, storing_ms / days);
     message_free(&usage->base);
 }
 
-static void report(struct metric_store *ledger, unsigned days, unsigned query_days, char *period)
+static void report(struct metric_store *store, unsigned days, unsigned query_days, char *period)
 {
     const Operator__GetPricesResponse prices = OPERATOR__GET_PRICES_RESPONSE__INIT;
     Operator__GetCostRequest request = OPERATOR__GET_COST_REQUEST__INIT;
@@ -95,7 +95,7 @@ static void report(struct metric_store *ledger, unsigned days, unsigned query_da
     request.period = period;
     request.group_by = group_by;
     request.n_group_by = period ? 0 : 1;
-    response = cost_report(ledger, &(struct cost_query){&request, &prices, end_ms - 1, NULL});
+    response = cost_report(store, &(struct cost_query){&request, &prices, end_ms - 1, NULL});
     must(response != NULL);
     printf("cost_%u_days_by_%s_ms: %.0f\n", query_days, period ? period : service,
            cpu_time_ms() - begin_ms);
@@ -112,17 +112,17 @@ int main(int argc, char **argv)
                                                .dir = mkdtemp(dir),
                                                .max_bytes = UINT64_MAX,
                                                .max_series = USAGE_STORE_SERIES_MAX};
-    struct metric_store *ledger;
+    struct metric_store *store;
     struct metric_store_size size;
 
     must(config.dir != NULL);
-    must_succeed(metric_store_open(&config, &ledger));
-    fill(ledger, services, days);
-    metric_store_size(ledger, &size);
+    must_succeed(metric_store_open(&config, &store));
+    fill(store, services, days);
+    metric_store_size(store, &size);
     printf("cost_files_mb: %.1f\n", (double)size.bytes / 1e6);
-    report(ledger, days, 30, NULL);
-    report(ledger, days, days, NULL);
-    report(ledger, days, days, month);
-    metric_store_close(ledger);
+    report(store, days, 30, NULL);
+    report(store, days, days, NULL);
+    report(store, days, days, month);
+    metric_store_close(store);
     return nftw(dir, remove_one, 8, FTW_DEPTH | FTW_PHYS) == 0 ? 0 : 1;
 }

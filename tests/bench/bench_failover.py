@@ -188,7 +188,7 @@ def hand_over(lab, number):
     with Writer(f"127.0.0.1:{lab.port}", f"transfer-{number}") as writer:
         harness.wait_until("writes are acknowledged", lambda: len(writer.acknowledged) > WARM_UP_WRITES, 10, every=0.01)
         leader, before = lab.leader(), len(writer.acknowledged)
-        done = lab.verb("managers", "transfer", "--dir", lab.directory / leader)
+        done = lab.run_cais("managers", "transfer", "--dir", lab.directory / leader)
         if done.returncode != 0:
             raise common.Failed(done.stdout + done.stderr)
         ended = time.monotonic()

@@ -37,7 +37,7 @@ def chaos(_rounds: int | None) -> dict[str, float]:
         if common.SMALLEST:
             # `cais lab run` reports the errors of all its files, and runs none if there is an error.
             (path / "wrong.lab").write_text("nonsense\n")
-            done = harness.Lab.verb("lab", "run", CHAOS, path / "wrong.lab")
+            done = harness.Lab.run_cais("lab", "run", CHAOS, path / "wrong.lab")
             if ["wrong.lab: line 1" in line for line in done.stderr.splitlines()] != [True]:
                 raise common.Failed(f"{CHAOS.name} is not valid: {done.stderr}")
             return {}

@@ -21,7 +21,7 @@ def run(rounds):
         path = stack.enter_context(common.scratch("rest"))
         key = path / "key"
         key.write_text("a passphrase for a benchmark\n")
-        systems = {"plain": begin(stack, path / "plain", 1), "enciphered": begin(stack, path / "enciphered", 2, "--disk-key", key)}
+        systems = {"plain": begin(stack, path / "plain", 1), "encrypted": begin(stack, path / "encrypted", 2, "--disk-key", key)}
         found = {}
         for number in range(rounds or ROUNDS):
             for what in ("read", "commit"):
@@ -31,7 +31,7 @@ def run(rounds):
                     found.setdefault((what, name), []).append(figures["per_s"])
     figures = {f"rest_{what}_{name}_per_s": round(statistics.median(each)) for (what, name), each in found.items()}
     for what in ("read", "commit"):
-        ratios = [common.ratio(one, other) for one, other in zip(found[what, "enciphered"], found[what, "plain"])]
+        ratios = [common.ratio(one, other) for one, other in zip(found[what, "encrypted"], found[what, "plain"])]
         figures[f"rest_{what}_ratio"] = round(statistics.median(ratios), 2)
     return figures
 

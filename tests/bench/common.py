@@ -109,7 +109,7 @@ def build(targets):
 def run(words, timeout, cwd=ROOT, **variables):
     """Run a program to completion, and return its output."""
     done = subprocess.run([str(w) for w in words], cwd=cwd, env={**os.environ, **variables}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True, timeout=timeout * harness.PATIENCE)
+                          stderr=subprocess.PIPE, text=True, timeout=timeout * harness.SLOWDOWN)
     if done.returncode != 0:
         raise Failed(f"{' '.join(map(str, words))}: exit status {done.returncode}\n{done.stdout[-4000:]}{done.stderr}")
     return done.stdout
@@ -207,7 +207,7 @@ def ready_index(api):
 class Api:
     """One keep-alive connection to the ECS API, opened on demand."""
 
-    def __init__(self, address, timeout=5 * harness.PATIENCE):
+    def __init__(self, address, timeout=5 * harness.SLOWDOWN):
         self.host, port = address.rsplit(":", 1)
         self.port = int(port)
         self.timeout = timeout

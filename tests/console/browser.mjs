@@ -1,4 +1,4 @@
-// Debian's Chromium, driven by Playwright, with what all stories check of every page.
+// Debian's Chromium, driven by Playwright, with what all tests check of every page.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 /** @typedef {import('playwright-core').Page} Page */
 
 const tools = createRequire(`${process.env.CAIS_BROWSER_TOOLS}/`);
-const PATIENCE = Number(process.env.CAIS_PATIENCE ?? 1);
+const SLOWDOWN = Number(process.env.CAIS_PATIENCE ?? 1);
 
 /** @param {string[]} args */
 export function launch(args = []) {
@@ -31,7 +31,7 @@ export async function open(browser, options = {}) {
     const wrongs = [];
     const hosts = new Set();
 
-    context.setDefaultTimeout(120e3 * PATIENCE); // Only against hanging.
+    context.setDefaultTimeout(120e3 * SLOWDOWN); // Only against hanging.
     page.on('pageerror', error => wrongs.push(String(error.stack)));
     page.on('console', message => /Content Security|Trusted/i.test(message.text()) && wrongs.push(message.text()));
     page.on('request', request => request.url().startsWith('http') && hosts.add(new URL(request.url()).hostname));
@@ -68,9 +68,9 @@ export const button = (page, name) => page.getByRole('button', { name, exact: tr
 
 /**
  * Say yes to the dialog, and wait until it has closed.
- * @type {(page: Page, verb: string) => Promise<void>}
+ * @type {(page: Page, label: string) => Promise<void>}
  */
-export async function confirm(page, verb) {
-    await page.getByRole('dialog').getByRole('button', { name: verb, exact: true }).click();
+export async function confirm(page, label) {
+    await page.getByRole('dialog').getByRole('button', { name: label, exact: true }).click();
     await page.getByRole('dialog').waitFor({ state: 'detached' });
 }

@@ -10,7 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "tests/crash/story.h"
+#include "tests/crash/durable.h"
 
 enum { CHUNK_BYTES = 700 };
 
@@ -48,7 +48,7 @@ int adoption_begin(struct adoption *adoption, struct env *env, const char *dir)
     adoption->incoming = mem_format("%s/incoming", dir);
     if (mkdir(adoption->incoming, 0700) < 0)
         return err_new(-errno);
-    return err_up(snapshot_writer_open(adoption->incoming, STORY_MAP_BYTES, false, env_keys(env),
+    return err_up(snapshot_writer_open(adoption->incoming, DURABLE_MAP_BYTES, false, env_keys(env),
                                        &adoption->writer));
 }
 

@@ -25,7 +25,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "tests/crash/disk.h"
-#include "tests/crash/story.h"
+#include "tests/crash/durable.h"
 
 enum {
     JOBS_MAX = 64,
@@ -66,8 +66,8 @@ struct trace {
 
 /* The durability guarantees given up to a point in the trace. */
 struct promise {
-    struct story_mark acknowledged; /* turn 0: nothing yet. */
-    struct story_mark intended;
+    struct durable_mark acknowledged; /* turn 0: nothing yet. */
+    struct durable_mark intended;
 };
 
 /* ---- one image */
@@ -91,14 +91,14 @@ static struct finding failed(enum verdict verdict, const char *what, int r, char
     return finding;
 }
 
-static bool same_state(const struct story_state *a, const struct story_mark *mark)
+static bool same_state(const struct durable_state *a, const struct durable_mark *mark)
 {
     return mark->turn > 0 && a->digest == mark->state.digest;
 }
 
-static struct finding evaluate(const struct story_state *state, const struct promise *promise)
+static struct finding evaluate(const struct durable_state *state, const struct promise *promise)
 {
-    const struct story_state *promised = &promise->acknowledged.state;
+    const struct durable_state *promised = &promise->acknowledged.state;
 
     if (same_state(state, &promise->acknowledged) || same_state(state, &promise->intended))
         return found(VERDICT_OK, NULL);
@@ -116,20 +116,20 @@ static struct finding evaluate(const struct story_state *state, const struct pro
 static struct finding open_and_check(const char *dir, const struct promise *promise,
                                      struct env **out_env)
 {
-    struct story_state state;
+    struct durable_state state;
     struct finding finding;
     char *text = NULL;
-    int r = story_start(dir, STORY_MAP_BYTES, out_env);
+    int r = durable_start(dir, DURABLE_MAP_BYTES, out_env);
 
     if (r < 0)
         return failed(VERDICT_UNOPENABLE, "open", r, NULL);
-    r = story_inspect_env(*out_env, &state, &text);
+    r = durable_inspect_env(*out_env, &state, &text);
     if (r < 0)
         return failed(VERDICT_UNOPENABLE, "look", r, text);
     finding = evaluate(&state, promise);
     if (finding.verdict != VERDICT_OK)
         return finding;
-    r = story_continue(*out_env, &text);
+    r = durable_continue(*out_env, &text);
     return r < 0 ? failed(VERDICT_STUCK, "go on", r, text) : finding;
 }
 
@@ -207,10 +207,10 @@ static void cut_here(struct job_context *c, uint64_t points)
 
 static void note_mark(struct promise *promise, const void *data)
 {
-    struct story_mark mark;
+    struct durable_mark mark;
 
     memcpy(&mark, data, sizeof mark);
-    if (mark.word == STORY_ACKNOWLEDGED)
+    if (mark.word == DURABLE_ACKNOWLEDGED)
         promise->acknowledged = mark;
     else
         promise->intended = mark;
@@ -255,7 +255,7 @@ static const char *replay(const struct trace *trace, struct job_context *c)
             fprintf(stderr, "%s\n", name);
         free(name);
         free(to_name);
-        if (event.kind == TRACE_MARK && event.data_len == sizeof(struct story_mark))
+        if (event.kind == TRACE_MARK && event.data_len == sizeof(struct durable_mark))
             note_mark(&c->promise, data);
         if (!error && trace->points > 0)
             cut_here(c, trace->points);

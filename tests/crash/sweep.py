@@ -63,13 +63,13 @@ def spread(calls, most):
 class Sweep:
     """Injects every failure, one after the other on each host."""
 
-    def __init__(self, chosen, story, work, hosts):
-        self.chosen, self.story, self.work, self.hosts = chosen, story, work, hosts
+    def __init__(self, chosen, test, work, hosts):
+        self.chosen, self.test, self.work, self.hosts = chosen, test, work, hosts
 
     def count(self, kind, error):
         """Count the calls of one kind in a run."""
         home = pathlib.Path(tempfile.mkdtemp(dir=self.work))
-        why = self.story.count(home, self.hosts[0], environment(self.chosen, home, kind, error, 0))
+        why = self.test.count(home, self.hosts[0], environment(self.chosen, home, kind, error, 0))
         if why:
             raise SystemExit(f"it does not even live without failures: {why}")
         calls = int((home / "told").read_text())
@@ -81,7 +81,7 @@ class Sweep:
         home = pathlib.Path(tempfile.mkdtemp(dir=self.work))
         host = self.hosts.pop()
         try:
-            wrong = self.story.meet(home, host, environment(self.chosen, home, kind, error, k), kind)
+            wrong = self.test.meet(home, host, environment(self.chosen, home, kind, error, k), kind)
             return kind, error, k, (home / "told").exists(), wrong
         finally:
             self.hosts.append(host)
@@ -93,21 +93,21 @@ class Sweep:
             for error in KINDS[kind]:
                 calls = self.count(kind, error)
                 print(f"{kind} {error}: {calls} calls", flush=True)
-                chosen = [self.chosen.call] if self.chosen.call else spread(calls + self.story.more, self.chosen.most)
+                chosen = [self.chosen.call] if self.chosen.call else spread(calls + self.test.more, self.chosen.most)
                 wanted += [(kind, error, k) for k in chosen]
         for done in concurrent.futures.as_completed([pool.submit(self.meet, *each) for each in wanted]):
             yield done.result()
 
 
-def sweep(chosen, open_story):
+def sweep(chosen, open_test):
     """Sweep a scenario, which is opened as a context manager with its own directory and the hosts. Returns the exit status."""
     injected = wrong = 0
     began = time.monotonic()
     work = pathlib.Path(tempfile.mkdtemp(prefix="cais-inject-", dir="/dev/shm"))
     hosts = [f"127.{64 + os.getpid() % 64}.{os.getpid() // 64 % 256}.{1 + i}" for i in range(chosen.jobs)]
     try:
-        with open_story(work, list(hosts)) as story, concurrent.futures.ThreadPoolExecutor(chosen.jobs) as pool:
-            for kind, error, k, there, why in Sweep(chosen, story, work, hosts).run(pool):
+        with open_test(work, list(hosts)) as test, concurrent.futures.ThreadPoolExecutor(chosen.jobs) as pool:
+            for kind, error, k, there, why in Sweep(chosen, test, work, hosts).run(pool):
                 injected += there
                 if why:
                     wrong += 1

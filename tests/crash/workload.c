@@ -18,7 +18,7 @@
 #include "storage/log.h"
 #include "storage/rewrite.h"
 #include "tests/crash/adoption.h"
-#include "tests/crash/story.h"
+#include "tests/crash/durable.h"
 #include "tests/crash/trace.h"
 #include "tests/fuzz/apply_ops.h"
 
@@ -54,12 +54,13 @@ static bool one_in(struct work *work, unsigned n)
     return rng_below(&work->rng, n) == 0;
 }
 
-static int emit_mark(struct work *work, enum story_mark_kind word, const struct story_state *state)
+static int emit_mark(struct work *work, enum durable_mark_kind word,
+                     const struct durable_state *state)
 {
     __typeof__(&trace_mark) record_mark = dlsym(RTLD_DEFAULT, "trace_mark");
-    struct story_mark mark = {.word = word, .turn = work->turn, .state = *state};
+    struct durable_mark mark = {.word = word, .turn = work->turn, .state = *state};
 
-    printf("%s %u %016llx\n", word == STORY_INTENDS ? "intends" : "acknowledged", work->turn,
+    printf("%s %u %016llx\n", word == DURABLE_INTENDS ? "intends" : "acknowledged", work->turn,
            (unsigned long long)state->digest);
     fflush(stdout);
     if (record_mark)
@@ -97,7 +98,7 @@ static void next_command(struct work *work, struct buffer *out)
     if (work->command_count >= OPS_SETUP)
         ops_next(&source, out);
     if (work->command_count < OPS_SETUP || !is_known(out))
-        story_command((unsigned)work->command_count, out);
+        durable_command((unsigned)work->command_count, out);
     work->command_count++;
 }
 
@@ -134,7 +135,7 @@ static int follow_another(struct work *work, struct txn *txn)
 static int apply_some(struct work *work, struct txn *txn)
 {
     work->applied += rng_below(&work->rng, work->last - work->applied + 1);
-    return err_up(story_apply(txn, work->applied));
+    return err_up(durable_apply(txn, work->applied));
 }
 
 /* Trim some of the entries that have been applied. */
@@ -178,10 +179,10 @@ static int change_rest(struct work *work, struct txn *txn)
     return err_up(r);
 }
 
-static int must_inspect(struct txn *log, struct txn *tables, struct story_state *out)
+static int must_inspect(struct txn *log, struct txn *tables, struct durable_state *out)
 {
     char *text = NULL;
-    int r = story_inspect(log, tables, out, &text);
+    int r = durable_inspect(log, tables, out, &text);
 
     must(text == NULL);
     return err_up(r);
@@ -190,17 +191,17 @@ static int must_inspect(struct txn *log, struct txn *tables, struct story_state 
 /* Commit the turn's transaction, with a mark before and after. */
 static int commit(struct work *work)
 {
-    struct story_state state = {0};
+    struct durable_state state = {0};
     int r = change_rest(work, work->txn);
 
     if (r == 0)
         r = must_inspect(work->txn, work->txn, &state);
     if (r < 0)
         return err_up(r);
-    emit_mark(work, STORY_INTENDS, &state);
+    emit_mark(work, DURABLE_INTENDS, &state);
     r = txn_commit(steal(work->txn));
     work->committed = work->applied;
-    return r < 0 ? err_up(r) : emit_mark(work, STORY_ACKNOWLEDGED, &state);
+    return r < 0 ? err_up(r) : emit_mark(work, DURABLE_ACKNOWLEDGED, &state);
 }
 
 /* Secure only the turn's log changes, with the same marks. What is applied afterwards is not
@@ -208,7 +209,7 @@ static int commit(struct work *work)
 static int secure(struct work *work)
 {
     scope(txn_abort) struct txn *committed = NULL;
-    struct story_state state = {0};
+    struct durable_state state = {0};
     int r = env_read(work->env, &committed);
 
     if (r == 0)
@@ -216,13 +217,13 @@ static int secure(struct work *work)
     if (r < 0)
         return err_up(r);
     txn_abort(steal(committed));
-    emit_mark(work, STORY_INTENDS, &state);
+    emit_mark(work, DURABLE_INTENDS, &state);
     r = txn_sync_journal(work->txn);
     if (r == ENV_JOURNAL_FULL)
         return err_up(commit(work));
     if (r < 0)
         return err_up(r);
-    emit_mark(work, STORY_ACKNOWLEDGED, &state);
+    emit_mark(work, DURABLE_ACKNOWLEDGED, &state);
     return err_up(apply_some(work, work->txn));
 }
 
@@ -251,7 +252,7 @@ static void read_for_a_while(struct work *work)
 
 /* ---- snapshots */
 
-static int inspect_snapshot(struct work *work, struct story_state *out)
+static int inspect_snapshot(struct work *work, struct durable_state *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     int r = env_read(work->adoption.next, &txn);
@@ -281,7 +282,7 @@ static int commit_if_open(struct work *work)
 
 static int adopt(struct work *work)
 {
-    struct story_state state = {0};
+    struct durable_state state = {0};
     int r = commit_if_open(work);
 
     if (r == 0)
@@ -291,20 +292,20 @@ static int adopt(struct work *work)
     if (r < 0)
         return err_up(r);
     txn_abort(steal(work->reader));
-    emit_mark(work, STORY_INTENDS, &state);
+    emit_mark(work, DURABLE_INTENDS, &state);
     r = env_swap(work->env, work->adoption.next);
     if (r < 0)
         return err_up(r);
     work->applied = work->committed = work->last = work->adoption.index;
     work->adopted = true;
-    emit_mark(work, STORY_ACKNOWLEDGED, &state);
+    emit_mark(work, DURABLE_ACKNOWLEDGED, &state);
     return err_up(env_journal_enable(work->env, JOURNAL_CAPACITY));
 }
 
 /* Encrypt a plaintext state or decrypt an encrypted one. Its contents must not change. */
 static int rewrite(struct work *work)
 {
-    struct story_state state = {0};
+    struct durable_state state = {0};
     char *incoming;
     int r = commit_if_open(work);
 
@@ -316,13 +317,13 @@ static int rewrite(struct work *work)
     txn_abort(steal(work->reader));
     if (r < 0)
         return err_up(r);
-    emit_mark(work, STORY_INTENDS, &state);
+    emit_mark(work, DURABLE_INTENDS, &state);
     incoming = mem_format("%s/incoming", work->dir);
-    r = state_rewrite(work->env, incoming, env_keys(work->env) ? NULL : story_keys());
+    r = state_rewrite(work->env, incoming, env_keys(work->env) ? NULL : durable_keys());
     free(incoming);
     if (r < 0)
         return err_up(r);
-    emit_mark(work, STORY_ACKNOWLEDGED, &state);
+    emit_mark(work, DURABLE_ACKNOWLEDGED, &state);
     return err_up(env_journal_enable(work->env, JOURNAL_CAPACITY));
 }
 
@@ -331,7 +332,7 @@ static int receive(struct work *work)
 {
     struct adoption *adoption = &work->adoption;
 
-    if (!adoption->incoming && story_keys() && one_in(work, 12))
+    if (!adoption->incoming && durable_keys() && one_in(work, 12))
         return err_up(rewrite(work));
     if (!adoption->incoming)
         return work->turn == FIRST_SNAPSHOT || one_in(work, 12)
@@ -349,7 +350,7 @@ static int receive(struct work *work)
 
 static int start(struct work *work)
 {
-    int r = story_start(work->dir, work->map_bytes, &work->env);
+    int r = durable_start(work->dir, work->map_bytes, &work->env);
 
     return r < 0 ? err_up(r) : err_up(env_journal_enable(work->env, JOURNAL_CAPACITY));
 }
@@ -397,14 +398,14 @@ static int run(struct work *work, uint32_t turn_count)
 static int inspect_dir(const char *dir)
 {
     scope(env_free) struct env *env = NULL;
-    struct story_state state = {0};
+    struct durable_state state = {0};
     char *text = NULL;
-    int r = story_start(dir, STORY_MAP_BYTES, &env);
+    int r = durable_start(dir, DURABLE_MAP_BYTES, &env);
 
     if (r == 0)
-        r = story_inspect_env(env, &state, &text);
+        r = durable_inspect_env(env, &state, &text);
     if (r == 0)
-        r = story_continue(env, &text);
+        r = durable_continue(env, &text);
     free(text);
     if (r < 0)
         return err_up(r);
@@ -423,7 +424,7 @@ int main(int argc, char **argv)
         return 2;
     }
     work->dir = argv[1];
-    work->map_bytes = STORY_MAP_BYTES;
+    work->map_bytes = DURABLE_MAP_BYTES;
     rng_seed(&work->rng, strtoull(argv[2], NULL, 10));
     r = argc == 3 ? inspect_dir(argv[1]) : run(work, (uint32_t)strtoul(argv[3], NULL, 10));
     if (r < 0)

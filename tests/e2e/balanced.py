@@ -66,9 +66,9 @@ def drain_worker(lab):
 
 
 def evacuate_zone(lab):
-    assert lab.verb("zone", "evacuate", "us-east-1b", "--dir", lab.directory).returncode == 0
+    assert lab.run_cais("zone", "evacuate", "us-east-1b", "--dir", lab.directory).returncode == 0
     assert lab.zones(lab.tasks(service="hello"))[1] == 0
-    assert lab.verb("zone", "return", "us-east-1b", "--dir", lab.directory).returncode == 0
+    assert lab.run_cais("zone", "return", "us-east-1b", "--dir", lab.directory).returncode == 0
     wait_until("it is even again", lambda: lab.zones(lab.tasks(service="hello")) == (1, 1, 1))
 
 

@@ -43,7 +43,7 @@ class Project:
         return {task.id for task in self.tasks(service)}
 
     def shell(self, service, command):
-        return self.lab.verb("exec", "--dir", self.lab.directory, self.tasks(service)[0].id, "--", "sh", "-c", command).stdout.strip()
+        return self.lab.run_cais("exec", "--dir", self.lab.directory, self.tasks(service)[0].id, "--", "sh", "-c", command).stdout.strip()
 
 
 def inventory(lab):
@@ -56,4 +56,4 @@ def inventory(lab):
 
 
 def volumes(lab):
-    return [each["name"] for each in json.loads(lab.verb("volumes", "list", "--json", "--dir", lab.directory).stdout)["volumes"]]
+    return [each["name"] for each in json.loads(lab.run_cais("volumes", "list", "--json", "--dir", lab.directory).stdout)["volumes"]]

@@ -57,7 +57,7 @@ class Site:
                 self.reader.type(step)
 
     def cais(self, *words):
-        done = self.lab.verb(*words, "--dir", self.lab.directory, timeout=3 * harness.HANG_S)
+        done = self.lab.run_cais(*words, "--dir", self.lab.directory, timeout=3 * harness.HANG_S)
         assert done.returncode == 0, f"cais {words}: {done.stdout}{done.stderr}"
         return done.stdout
 

@@ -17,7 +17,7 @@ import time
 import msgpack
 
 
-def say(**fields):
+def print_json(**fields):
     os.write(1, json.dumps(fields).encode() + b"\n")
 
 
@@ -39,21 +39,21 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     configuration = pathlib.Path(sys.argv[1]).read_text()
     included = re.search(r"(?i)^@include '?([^'\n]+)", configuration, re.MULTILINE)
-    say(configuration=configuration, included=included and pathlib.Path(included[1]).read_text(), environment=dict(os.environ))
+    print_json(configuration=configuration, included=included and pathlib.Path(included[1]).read_text(), environment=dict(os.environ))
     while not os.path.exists("/tmp/gate/open"):
         time.sleep(0.01)
-    doors, senders = listeners(configuration), {}
+    servers, senders = listeners(configuration), {}
     while True:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
-        readable = select.select([*doors, *senders], [], [])[0]
+        readable = select.select([*servers, *senders], [], [])[0]
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
         for ready in readable:
-            if ready in doors:
+            if ready in servers:
                 senders[ready.accept()[0]] = msgpack.Unpacker(ext_hook=event_time)
             elif data := ready.recv(1 << 16):
                 senders[ready].feed(data)
                 for tag, when, record in senders[ready]:
-                    say(tag=tag, time=when, record=record)
+                    print_json(tag=tag, time=when, record=record)
             else:
                 del senders[ready]
                 ready.close()

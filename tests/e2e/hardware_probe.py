@@ -37,12 +37,12 @@ TRIALS = {
     "wait": wait,
 }
 
-with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as door:
-    door.bind("\0probe-" + os.environ["CAIS_TASK_ID"])
+with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as server:
+    server.bind("\0probe-" + os.environ["CAIS_TASK_ID"])
     while True:
-        question, asker = door.recvfrom(64)
+        question, asker = server.recvfrom(64)
         try:
             answer = TRIALS[question.decode()]()
         except OSError as error:
             answer = errno.errorcode[error.errno]
-        door.sendto(str(answer).encode(), asker)
+        server.sendto(str(answer).encode(), asker)

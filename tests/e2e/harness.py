@@ -1,4 +1,4 @@
-"""A lab of real processes for one story, the clients to talk to it, and ways to wait."""
+"""A lab of real processes for one test, the clients to talk to it, and ways to wait."""
 import contextlib
 import functools
 import http.client
@@ -32,11 +32,11 @@ SIGNED = {
                      "SignedHeaders=host;x-amz-date, Signature=" + "0" * 64,
 }
 ZONES = ("us-east-1a", "us-east-1b", "us-east-1c")
-PATIENCE = float(os.environ.get("CAIS_PATIENCE", "1"))  # How much longer than here things may take on a slow machine.
-HANG_S = int(120 * PATIENCE)  # The only upper bound on wall time: what takes longer counts as hanging.
+SLOWDOWN = float(os.environ.get("CAIS_PATIENCE", "1"))  # How much longer than here things may take on a slow machine.
+HANG_S = int(120 * SLOWDOWN)  # The only upper bound on wall time: what takes longer counts as hanging.
 # Tests run managers with these, so that a busy machine causes no election and loses no worker. Benchmarks keep the defaults.
-ELECTION_TIMEOUT_MS = int(1000 * max(1, PATIENCE))
-WORKER_LOST_MS = int(6000 * max(1, PATIENCE))
+ELECTION_TIMEOUT_MS = int(1000 * max(1, SLOWDOWN))
+WORKER_LOST_MS = int(6000 * max(1, SLOWDOWN))
 COMMIT_DELAY = "CAIS_TEST_COMMIT_DELAY_MS"
 OWNER = "E2E_OWNER"  # Marks the processes of one test file. cais refuses variables that begin with CAIS_ and that it does not know.
 REPORTS = "E2E_SANITIZER_REPORTS"  # The directory for them, while a test file runs.
@@ -52,7 +52,7 @@ def wait_until(what, condition, bound=0, every=0.1):
     It fails after HANG_S. A `bound` in seconds can only lengthen that, for work that is known to take minutes.
     """
     last = None
-    bound = max(HANG_S, bound * PATIENCE)
+    bound = max(HANG_S, bound * SLOWDOWN)
     until = time.monotonic() + bound
     while True:
         is_last = time.monotonic() > until  # An answer from before a stall does not decide.
@@ -202,7 +202,7 @@ def exposed(api):
 @functools.cache
 def no_containers():
     """Why this machine runs no tasks in containers, by `cais worker --check`; None if it does."""
-    for line in Lab.verb("worker", "--check").stdout.splitlines():
+    for line in Lab.run_cais("worker", "--check").stdout.splitlines():
         verdict, what, said = line.split(maxsplit=2)
         if what in ("rights", "limits", "containers", "images", "networks") and verdict != "ok":
             return f"{what}: {said}"
@@ -285,23 +285,25 @@ class Lab:
         self.port = port or free_port()
         self.endpoint = f"http://127.0.0.1:{self.port}"
 
-    # ---- the lab's own verbs
+    # ---- the lab's own commands
 
-    def cais(self, verb, *words, check=True, timeout=90):
-        """Run `cais lab VERB …` for this lab."""
-        line = [self.program, "lab", verb, "--dir", self.directory, *words]
+    def cais(self, command, *words, check=True, timeout=90):
+        """Run `cais lab COMMAND …` for this lab."""
+        line = [self.program, "lab", command, "--dir", self.directory, *words]
         if "--purge" in words:
             keep_sanitizer_reports(self.directory.glob("*/log"))
         done = subprocess.run([str(w) for w in line], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True, timeout=timeout, env=environment_for(self.program))
-        assert not check or done.returncode == 0, f"cais lab {verb} {words}: {done.stdout}{done.stderr}"
+        assert not check or done.returncode == 0, f"cais lab {command} {words}: {done.stdout}{done.stderr}"
         return done
 
     @staticmethod
-    def verb(*words, timeout=60):
-        """Run `cais VERB ...`, one that is not the lab's."""
+    def run_cais(*words, timeout=60):
+        """Run `cais COMMAND ...`, one that is not the lab's."""
         return subprocess.run([str(w) for w in (CAIS, *words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True, timeout=timeout)
+
+    verb = run_cais  # The name that tests/released/take calls.
 
     def up(self, *words, check=True, relay=bool(os.environ.get("E2E_RELAY"))):
         """A new lab gets no relay unless asked, so that tasks connect as on real workers. `relay` leaves it to `cais lab up`."""
@@ -384,7 +386,7 @@ class Lab:
         finally:
             connection.close()
 
-    # ---- the web service of the stories
+    # ---- the web service of the tests
 
     def web(self, count):
         """A service `web` of `count` sample tasks, made unless it is there: all its tasks, answering."""

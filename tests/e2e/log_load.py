@@ -137,15 +137,15 @@ def tail(lab: harness.Lab, group: str):
             reader.join()
 
 
-def burn(load: Load, is_timed: bool, workers: list[str], *verb: str) -> collections.Counter:
+def burn(load: Load, is_timed: bool, workers: list[str], *command: str) -> collections.Counter:
     """Kill these workers with their tasks. Returns how many lines each of their writers wrote early enough to be stored."""
-    writers, safe_ms = load.on(workers), now_ms() - SAFE_MS * harness.PATIENCE
+    writers, safe_ms = load.on(workers), now_ms() - SAFE_MS * harness.SLOWDOWN
 
     def early() -> collections.Counter:
         return collections.Counter({writer: sum(line.ms < safe_ms for line in load.written(writer)) for writer in writers})
     if not is_timed:
         wait_until("the managers have the early lines", lambda: all(early().values()) and not early() - load.kept(writers))
-    load.lab.cais(*verb)
+    load.lab.cais(*command)
     due = early()
     assert writers and all(due.values()), due
     wait_until("the managers have what was written early enough", lambda: not due - load.kept(writers))
@@ -164,7 +164,7 @@ def outlive_faults(lab: harness.Lab, per_worker: int, lines_per_s: float, betwee
     in_zone = [name for name, worker in workers.items() if worker["zone"] == zone and name != last]
     survivors = load.on(set(workers) - {last, *in_zone})
     with tail(lab, load.group) as seen:
-        load.run_for(SAFE_MS * harness.PATIENCE, survivors[0])
+        load.run_for(SAFE_MS * harness.SLOWDOWN, survivors[0])
         wait_until("the tail has begun", lambda: seen)
         due = burn(load, is_timed, [last], "kill", "--tasks", last)
         load.run_for(between_ms, survivors[0])

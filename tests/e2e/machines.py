@@ -328,7 +328,7 @@ class Machines:
         """A boto3 client of the manager that leads now."""
         return harness.client(f"http://{self.leader().machine.address}:{API_PORT}", service)
 
-    def verb(self, *words, **how):
+    def run_cais(self, *words, **how):
         """Run `cais WORDS` on the leader's machine, and return its output."""
         leader = self.leader()
         return leader.machine.run(harness.CAIS, *words, "--dir", leader.directory, **how).stdout

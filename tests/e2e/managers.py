@@ -41,13 +41,15 @@ class Managers:
                                      lambda params, **_: params["headers"].update({"X-Cais-Consistency": "stale"}))
         return ecs
 
-    def verb(self, name, *words, check=True, program=harness.CAIS):
+    def run_cais(self, name, *words, check=True, program=harness.CAIS):
         """Run an operator command at one manager, and return its output."""
         done = subprocess.run([str(program), *map(str, words), "--dir", str(self.path / name)], stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=harness.HANG_S,
                               env=harness.environment_for(program))
         assert not check or done.returncode == 0, f"{words}: {done.stdout}{done.stderr}"
         return done.stdout
+
+    verb = run_cais  # The name that tests/released/take calls.
 
     def three(self):
         """Start m1, m2 and m3 as voters, with m1 as the leader."""

@@ -27,7 +27,7 @@ VERSIONS = [release.name for release in RELEASES]
 
 def tool(name, *words, **environment):
     return subprocess.run([sys.executable, "-B", TOOLS / name, *map(str, words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True, timeout=600 * harness.PATIENCE, env={**os.environ, **environment})
+                          stderr=subprocess.PIPE, text=True, timeout=600 * harness.SLOWDOWN, env={**os.environ, **environment})
 
 
 def program(version):
@@ -75,7 +75,7 @@ class State(managers.Managers):
 
     def open_backup(self, *more, name="k1.backup"):
         for words in (("backup", "verify", self.release / name), ("restore", self.release / name, self.path / "m1")):
-            done = harness.Lab.verb(*words, *self.disk_key)
+            done = harness.Lab.run_cais(*words, *self.disk_key)
             assert done.returncode == 0, done.stderr
         self.differences.append(TOOLS / "not-in-backups.txt")
         self.bootstrap("m1", "a", *self.disk_key, *more)
@@ -99,7 +99,7 @@ class State(managers.Managers):
         return done.stdout
 
     def assert_whole(self, name):
-        done = harness.Lab.verb("storage", "check", self.path / name, *self.disk_key)
+        done = harness.Lab.run_cais("storage", "check", self.path / name, *self.disk_key)
         assert done.returncode == 0, done.stdout + done.stderr
 
     def assert_as_before(self, name):

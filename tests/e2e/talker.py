@@ -48,7 +48,7 @@ def outcome(name, seconds):
     return errno.errorcode.get(kept[name].getsockopt(socket.SOL_SOCKET, socket.SO_ERROR), "connected")
 
 
-def hear(name, size=1, timeout=120):
+def receive(name, size=1, timeout=120):
     kept[name].settimeout(timeout)
     while size > 0:
         data = kept[name].recv(size)
@@ -62,7 +62,7 @@ def echo(name, size=1, timeout=120):
     began = time.monotonic()
     kept[name].settimeout(timeout)
     kept[name].sendall(b"x" * size)
-    hear(name, size, timeout)
+    receive(name, size, timeout)
     return time.monotonic() - began
 
 

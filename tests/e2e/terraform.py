@@ -54,8 +54,8 @@ def terraform_in(work, lab, wrapper=()):
                    "TF_VAR_endpoint": lab.endpoint}
     environment.pop("AWS_CA_BUNDLE", None)  # With one, provider 5 cannot be configured a second time.
 
-    def run(verb, *words):
-        done = subprocess.run([INSTALLED / "bin" / "terraform", verb, "-no-color", *words], cwd=work, env=environment,
+    def run(command, *words):
+        done = subprocess.run([INSTALLED / "bin" / "terraform", command, "-no-color", *words], cwd=work, env=environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
                               timeout=5 * harness.HANG_S)  # An aws_lb alone waits for a minute.
         assert done.returncode == 0, done.stdout[-6000:]

@@ -34,7 +34,7 @@ def cluster(tmp_path_factory):
 
 def make(cluster, name, *more):
     """Create an access key with the CLI, and return it in the form that a client needs."""
-    said = json.loads(cluster.verb("m1", "keys", "create", name, "--json", *more))
+    said = json.loads(cluster.run_cais("m1", "keys", "create", name, "--json", *more))
     return {"aws_access_key_id": said["key"]["id"], "aws_secret_access_key": said["secret"]}
 
 
@@ -59,9 +59,9 @@ def test_a_key_is_good_at_every_manager_until_it_is_deleted(cluster):
     keys = make(cluster, "ann")
     wait_known(cluster, keys)
     cluster.client("m3", keys=keys).create_cluster(clusterName="blue")
-    listed = cluster.verb("m2", "keys", "list")
+    listed = cluster.run_cais("m2", "keys", "list")
     assert keys["aws_access_key_id"] in listed and keys["aws_secret_access_key"] not in listed
-    cluster.verb("m2", "keys", "delete", keys["aws_access_key_id"])
+    cluster.run_cais("m2", "keys", "delete", keys["aws_access_key_id"])
     for name in NAMES:
         harness.wait_until(f"{name} has forgotten the key",
                            lambda: refused_as("UnrecognizedClientException", cluster.client(name, keys=keys)))
@@ -119,7 +119,7 @@ def test_a_read_only_key_changes_nothing_and_reads_no_secret(cluster):
 
 
 def test_the_printed_lines_are_what_the_aws_cli_needs(cluster):
-    exports = cluster.verb("m1", "keys", "create", "shell")
+    exports = cluster.run_cais("m1", "keys", "create", "shell")
     command = f"{exports}exec {harness.AWS} --endpoint-url http://{cluster.api('m1')} ecs list-clusters"
     done = subprocess.run(["sh", "-c", command], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=harness.HANG_S,
                           env={"PATH": os.environ["PATH"], "AWS_DEFAULT_REGION": harness.REGION, "AWS_PAGER": "",

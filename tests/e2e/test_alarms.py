@@ -137,7 +137,7 @@ def kill_leader(lab, dead=None):
 
 
 @pytest.fixture(scope="module")
-def story(lab, hook, tmp_path_factory):
+def cloudwatch(lab, hook, tmp_path_factory):
     """Run the scenario, and provide a CloudWatch client to check its results."""
     work = tmp_path_factory.mktemp("alarms")
     names = [name for name, (_, mark) in CLIENTS.items() if not mark.args[0]]
@@ -177,14 +177,14 @@ def story(lab, hook, tmp_path_factory):
     until("the hook has heard, and there are more tasks", lambda: have_said_last("ALARM") and have_tasks(2, 2))
     (work / "load").unlink()
     lab.cais("start", kill_leader(lab, dead))  # Before the drop in load is measured.
-    wait_until(f"{away} leads", lambda: lab.verb("managers", "transfer", "--dir", lab.directory, away).returncode == 0)
+    wait_until(f"{away} leads", lambda: lab.run_cais("managers", "transfer", "--dir", lab.directory, away).returncode == 0)
     until("the hook has heard, and there are fewer tasks", lambda: have_said_last("OK") and have_tasks(1, 0))
     return cloudwatch
 
 
-def changes(story, alarm):
+def changes(cloudwatch, alarm):
     """Newest first."""
-    return story.describe_alarm_history(AlarmName=alarm, HistoryItemType="StateUpdate")["AlarmHistoryItems"]
+    return cloudwatch.describe_alarm_history(AlarmName=alarm, HistoryItemType="StateUpdate")["AlarmHistoryItems"]
 
 
 def causes(lab, service):
@@ -194,24 +194,24 @@ def causes(lab, service):
 
 
 @pytest.mark.parametrize("name", [pytest.param(name, marks=mark) for name, (_, mark) in CLIENTS.items()])
-def test_load_is_heard_of_and_brings_more_tasks_until_it_has_gone(lab, hook, story, name):
+def test_load_is_heard_of_and_brings_more_tasks_until_it_has_gone(lab, hook, cloudwatch, name):
     message = next(message for subject, message in hook.heard if subject == f'ALARM: "{name}" in US East (N. Virginia)')
     assert [message["Trigger"][member] for member in ("MetricName", "Statistic", "Threshold")] == ["CPUUtilization", "AVERAGE", 80]
     assert causes(lab, name)[:2] == [f"monitor alarm {name} in state OK triggered policy fewer",
                                      f"monitor alarm {name} in state ALARM triggered policy more"]
 
 
-def test_an_application_s_own_metric_scales_to_zero_and_back(lab, story):
-    assert json.loads(changes(story, "waiting")[1]["HistoryData"])["newState"]["stateReasonData"]["recentDatapoints"] == [7.0]
+def test_an_application_s_own_metric_scales_to_zero_and_back(lab, cloudwatch):
+    assert json.loads(changes(cloudwatch, "waiting")[1]["HistoryData"])["newState"]["stateReasonData"]["recentDatapoints"] == [7.0]
     assert causes(lab, "queue")== [f"monitor alarm waiting in state {state} triggered policy {policy}"
                                     for state, policy in (("OK", "fewer"), ("ALARM", "more"), ("OK", "fewer"))]
 
 
-def test_a_leader_that_was_away_when_a_sample_came_changes_no_alarm(story):
-    assert changes(story, "once")[0]["HistorySummary"].endswith("to ALARM")
+def test_a_leader_that_was_away_when_a_sample_came_changes_no_alarm(cloudwatch):
+    assert changes(cloudwatch, "once")[0]["HistorySummary"].endswith("to ALARM")
 
 
-def test_deliveries_are_counted(lab, story):
+def test_deliveries_are_counted(lab, cloudwatch):
     api = lab.managers()[lab.leader()]["api"]
     before = exposed(api)["cais_notifications_delivered_total"]
     sns = lab.client(service="sns")
@@ -220,18 +220,18 @@ def test_deliveries_are_counted(lab, story):
                and found["cais_notifications_waiting"] == found["cais_notifications_given_up_total"] == 0)
 
 
-def test_containers_are_measured_one_by_one(lab, story):
+def test_containers_are_measured_one_by_one(lab, cloudwatch):
     named = {"ClusterName": "default", "ServiceName": "cli", "TaskId": lab.tasks(service="cli")[0].id, "ContainerName": "main"}
     now = datetime.datetime.now(datetime.timezone.utc)
-    points = story.get_metric_statistics(
+    points = cloudwatch.get_metric_statistics(
         Namespace="ECS/ContainerInsights", MetricName="ContainerMemoryUtilization", Period=60, Statistics=["Maximum"],
         Dimensions=[{"Name": name, "Value": value} for name, value in named.items()],
         StartTime=now - datetime.timedelta(minutes=10), EndTime=now + datetime.timedelta(minutes=2))
     assert 0 < max(point["Maximum"] for point in points["Datapoints"]) < 100
 
 
-def test_a_task_s_secret_is_in_no_metric_no_alarm_and_no_event(lab, hook, story):
-    told = json.dumps([list(story.get_paginator("list_metrics").paginate()), story.describe_alarms(), story.describe_alarm_history(),
+def test_a_task_s_secret_is_in_no_metric_no_alarm_and_no_event(lab, hook, cloudwatch):
+    told = json.dumps([list(cloudwatch.get_paginator("list_metrics").paginate()), cloudwatch.describe_alarms(), cloudwatch.describe_alarm_history(),
                        hook.heard, lab.service("cli")["events"], causes(lab, "cli"), lab.client(service="cloudtrail").lookup_events()], default=str)
     assert "ContainerCpuUtilized" in told and "has started 1 tasks" in told
     assert SECRET not in told

@@ -87,7 +87,7 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
     call(cluster, "StopServiceDeployment", serviceDeploymentArn=deployment["serviceDeploymentArn"], stopType="ABORT")
     ecs.update_service(service="job", desiredCount=0)
     cluster.kill_worker("w8")
-    cluster.verb("m1", "workers", "drain", "w8")
+    cluster.run_cais("m1", "workers", "drain", "w8")
     shows(cluster, "m2", {f"cais_workers_connected{ZONE}": 1, f"cais_workers_lost{ZONE}": 1, f"cais_workers_draining{ZONE}": 1,
                           f"cais_service_tasks_running{WEB}": 1, "cais_deployments_failed": 1})
 

@@ -29,12 +29,12 @@ def task_of(lab, family, *containers):
 
 def test_logs_are_told_by_every_manager_also_after_the_end(lab):
     arn = task_of(lab, "talker", TALKER)
-    wait_until("it has written all", lambda: lab.verb("logs", "--stderr", arn, "--dir", lab.directory).stdout)
+    wait_until("it has written all", lambda: lab.run_cais("logs", "--stderr", arn, "--dir", lab.directory).stdout)
     for name in lab.managers():
-        said = lab.verb("logs", arn, "--dir", lab.directory / name)
+        said = lab.run_cais("logs", arn, "--dir", lab.directory / name)
         assert (said.returncode, said.stdout) == (0, "first\nsecond\n"), said
     task = arn.rsplit("/", 1)[1]
-    assert lab.verb("logs", "--stderr", task[:20], "--dir", lab.directory).stdout == "wrong\n"
+    assert lab.run_cais("logs", "--stderr", task[:20], "--dir", lab.directory).stdout == "wrong\n"
     line = [CAIS, "logs", "-f", "--tail", "1", task, "--dir", lab.directory]
     with open("/dev/full", "w") as full:  # It stops following when it cannot write its output.
         assert subprocess.run(line, stdout=full, timeout=HANG_S).returncode == 1
@@ -43,10 +43,10 @@ def test_logs_are_told_by_every_manager_also_after_the_end(lab):
         lab.client().stop_task(task=arn)
         assert following.read() == ""
     wait_until("its worker has put it away", lambda: list(lab.directory.glob(f"w*/ended/{task}")))
-    assert lab.verb("logs", task, "--tail", "1", "--dir", lab.directory).stdout == "second\n"
-    unknown = lab.verb("logs", "nothing", "--dir", lab.directory)
+    assert lab.run_cais("logs", task, "--tail", "1", "--dir", lab.directory).stdout == "second\n"
+    unknown = lab.run_cais("logs", "nothing", "--dir", lab.directory)
     assert unknown.returncode == 1 and "there is no task nothing" in unknown.stderr
-    unknown = lab.verb("top", "nothing", "--dir", lab.directory)
+    unknown = lab.run_cais("top", "nothing", "--dir", lab.directory)
     assert unknown.returncode == 1 and "there is no service nothing" in unknown.stderr
 
 
@@ -54,24 +54,24 @@ def test_logs_of_a_service_are_those_of_all_its_tasks(lab):
     ecs = lab.client()
     ecs.create_cluster()
 
-    def roll_out(script, verb, **more):
+    def roll_out(script, operation, **more):
         ecs.register_task_definition(family="many", containerDefinitions=[{**TALKER, "command": ["sh", "-c", script]}])
-        return verb(taskDefinition="many", **more)["service"]
+        return operation(taskDefinition="many", **more)["service"]
 
-    def said(*words):
-        done = lab.verb("logs", "many", "--dir", lab.directory, *words)
+    def read_logs(*words):
+        done = lab.run_cais("logs", "many", "--dir", lab.directory, *words)
         assert done.returncode == 0, done
         return done.stdout.splitlines(), done.stderr
     roll_out("echo well; echo wrong >&2; exec sleep 1000", ecs.create_service, serviceName="many", desiredCount=5)
     wait_until("they run", lambda: ecs.describe_services(services=["many"])["services"][0]["runningCount"] == 5)
     tasks = [arn.rsplit("/", 1)[1][-8:] for arn in ecs.list_tasks(serviceName="many")["taskArns"]]
-    wait_until("all have spoken", lambda: len(said()[0]) == 10)
-    assert sorted(said()[0]) == sorted(f"{task} | {word}" for task in tasks for word in ("well", "wrong"))
-    assert said("--stderr", "--tail", "1") == ([f"{line.split()[0]} | wrong" for line in said("--stderr")[0]], "")
+    wait_until("all have spoken", lambda: len(read_logs()[0]) == 10)
+    assert sorted(read_logs()[0]) == sorted(f"{task} | {word}" for task in tasks for word in ("well", "wrong"))
+    assert read_logs("--stderr", "--tail", "1") == ([f"{line.split()[0]} | wrong" for line in read_logs("--stderr")[0]], "")
     roll_out("echo no such table >&2; exit 3", ecs.update_service, service="many")
-    hint = wait_until("it says what fails", lambda: said()[1])
+    hint = wait_until("it says what fails", lambda: read_logs()[1])
     assert "failed recently" in hint and "no such table" in hint and hint.count("\n") == 1, hint
-    assert lab.verb("logs", *hint.split("cais logs ")[-1].split()).stdout == "no such table\n", "as it says"
+    assert lab.run_cais("logs", *hint.split("cais logs ")[-1].split()).stdout == "no such table\n", "as it says"
     ecs.delete_service(service="many", force=True)
 
 
@@ -141,9 +141,9 @@ class Terminal:
 def test_commands_run_beside_a_container_at_a_terminal_or_not(lab):
     task = task_of(lab, "sleeper", SLEEPER)
     beside = ("exec", "--dir", lab.directory, task)
-    said = lab.verb(*beside, "sh", "-c", "echo $HUE; cat /proc/self/cgroup; echo wrong >&2; exit 7")
+    said = lab.run_cais(*beside, "sh", "-c", "echo $HUE; cat /proc/self/cgroup; echo wrong >&2; exit 7")
     assert (said.returncode, said.stdout.splitlines()[0], said.stderr) == (7, "blue", "wrong\n")
-    said = lab.verb(*beside, "sh", "-c", "echo well >/dev/stdout; echo wrong >/dev/stderr")
+    said = lab.run_cais(*beside, "sh", "-c", "echo well >/dev/stdout; echo wrong >/dev/stderr")
     assert (said.returncode, said.stdout, said.stderr) == (0, "well\n", "wrong\n"), "scripts write so"
     piped = subprocess.run([str(w) for w in (CAIS, *beside, "wc", "-c")], input=b"x" * 300000, capture_output=True,
                            timeout=HANG_S, check=True)
@@ -168,13 +168,13 @@ def test_commands_run_beside_a_container_at_a_terminal_or_not(lab):
     assert shell.end() == 3
 
     def measured():
-        said = lab.verb("top", "--json", "sleeper", "--dir", lab.directory)
+        said = lab.run_cais("top", "--json", "sleeper", "--dir", lab.directory)
         return said.returncode == 0 and json.loads(said.stdout)["tasks"]
     line, = wait_until("what it uses is known", measured)
     assert line["task"] == task.rsplit("/", 1)[1] and line["group"] == "family:sleeper" and line["memoryBytes"] > 0
     lab.client().stop_task(task=task)
-    wait_until("it is over", lambda: lab.verb(*beside, "true").returncode == 1)
-    assert "is not running" in lab.verb(*beside, "true").stderr
+    wait_until("it is over", lambda: lab.run_cais(*beside, "true").returncode == 1)
+    assert "is not running" in lab.run_cais(*beside, "true").stderr
 
 
 def test_late_input_does_not_hide_the_exit_status(lab):
@@ -186,7 +186,7 @@ def test_late_input_does_not_hide_the_exit_status(lab):
         try:
             go.touch()
             wait_until("the command has ended", lambda: not processes_naming(f"beside {task}"))
-            lab.verb("exec", "--dir", lab.directory, task, "true")  # Meanwhile the manager closes the first connection.
+            lab.run_cais("exec", "--dir", lab.directory, task, "true")  # Meanwhile the manager closes the first connection.
             client.stdin.write("too late\n")
             client.stdin.flush()
         finally:
@@ -224,8 +224,8 @@ def test_a_task_asks_about_itself_and_protects_itself(lab):
     ecs.register_task_definition(family="self", containerDefinitions=[SLEEPER])
     ecs.create_service(serviceName="self", taskDefinition="self", desiredCount=1, tags=[{"key": "cost", "value": "ours"}], propagateTags="SERVICE")
     wait_until("it runs", lambda: ecs.describe_services(services=["self"])["services"][0]["runningCount"] == 1)
-    told = lab.verb("exec", "--dir", lab.directory, "self", "sh", "-c",
-                    "echo $ECS_CONTAINER_METADATA_URI_V4; echo $ECS_AGENT_URI")
+    told = lab.run_cais("exec", "--dir", lab.directory, "self", "sh", "-c",
+                        "echo $ECS_CONTAINER_METADATA_URI_V4; echo $ECS_AGENT_URI")
     assert told.returncode == 0, told
     metadata, agent = told.stdout.split()
 

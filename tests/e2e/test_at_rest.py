@@ -11,7 +11,7 @@ import managers
 SECRET = "correct-horse-battery-staple"
 PARAMETER = "parameter-that-nobody-may-read"
 VARIABLE = "variable-of-a-task-definition"
-LATER = "put-while-it-was-enciphered"
+LATER = "put-while-it-was-encrypted"
 THREE = ("m1", "m2", "m3")
 
 
@@ -148,7 +148,7 @@ def change_now(cluster, key, backup):
         cluster.children[name].send_signal(signal.SIGHUP)
     for name in THREE:
         harness.wait_until("its key is changed", lambda name=name: "disk.key_changed" in cluster.log(name))
-    cluster.verb("m1", "backup", backup)
+    cluster.run_cais("m1", "backup", backup)
     checks(0, "index", "backup", "verify", backup, "--disk-key", key)
 
 
@@ -157,7 +157,7 @@ def refused_after_stop(cluster, name, *more):
     return refused(cluster, name, *more)
 
 
-def test_it_is_enciphered_from_its_first_day(cluster, keys, tmp_path):
+def test_it_is_encrypted_from_its_first_day(cluster, keys, tmp_path):
     key, other = keys
     cluster.more = ["--disk-key", key]
     cluster.three()
@@ -167,10 +167,10 @@ def test_it_is_enciphered_from_its_first_day(cluster, keys, tmp_path):
     assert not found_in(cluster.path, texts)
 
     file = tmp_path / "backup"
-    assert "encrypted" in cluster.verb(leader, "backup", file)
+    assert "encrypted" in cluster.run_cais(leader, "backup", file)
     assert not found_in(file, texts)
     own = tmp_path / "own.backup"
-    cluster.verb(leader, "backup", own, "--disk-key", other)
+    cluster.run_cais(leader, "backup", own, "--disk-key", other)
     checks(0, "index", "backup", "verify", own, "--disk-key", other)
     checks(1, "this key does not decrypt it", "backup", "verify", own, "--disk-key", key)
 

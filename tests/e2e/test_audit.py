@@ -29,7 +29,7 @@ def lookup(client, **attributes):
 
 def audit(lab, *words, where=""):
     """Run `cais audit` at a manager. Return its records and its error output."""
-    done = lab.verb("audit", "--json", "--dir", f"{lab.directory}/{where}".rstrip("/"), *words)
+    done = lab.run_cais("audit", "--json", "--dir", f"{lab.directory}/{where}".rstrip("/"), *words)
     assert done.returncode == 0, done.stderr
     return [json.loads(line) for line in done.stdout.splitlines()], done.stderr
 
@@ -100,7 +100,7 @@ def test_each_manager_tells_what_all_have_recorded(lab):
 
 
 def test_what_the_operator_orders_is_recorded(lab):
-    assert lab.verb("keys", "create", "carl", "--dir", f"{lab.directory}/m1").returncode == 0
+    assert lab.run_cais("keys", "create", "carl", "--dir", f"{lab.directory}/m1").returncode == 0
     records, _ = audit(lab, "--resource", "carl")
     assert records[-1]["eventName"] == "CreateAccessKey" and records[-1]["sourceIPAddress"] == "operator.sock"
     assert records[-1]["requestParameters"]["secret"] == records[-1]["responseElements"]["secret"] == "HIDDEN_DUE_TO_SECURITY_REASONS"
@@ -118,14 +118,14 @@ def test_nobody_without_a_key_fills_the_trail(one):
     one.signing = []
     one.bootstrap()
     one.leader()
-    made = json.loads(one.verb("m1", "keys", "create", "dora", "--read-only", "--json"))
+    made = json.loads(one.run_cais("m1", "keys", "create", "dora", "--read-only", "--json"))
     for secret in (made["secret"], "x" * 40):
         client = one.client("m1", keys={"aws_access_key_id": made["key"]["id"], "aws_secret_access_key": secret})
         with pytest.raises(client.exceptions.ClientError):
             client.create_cluster(clusterName="hers")
     with pytest.raises(client.exceptions.ClientError):
         one.client("m1").create_cluster(clusterName="hers")
-    records = [json.loads(line) for line in one.verb("m1", "audit", "--json").splitlines()]
+    records = [json.loads(line) for line in one.run_cais("m1", "audit", "--json").splitlines()]
     assert [(each["eventName"], each["userIdentity"]["userName"], each.get("errorCode")) for each in records] == [
         ("CreateAccessKey", "root", None), ("CreateCluster", "dora", "AccessDeniedException")]
 

@@ -50,7 +50,7 @@ def server(tmp_path):
 
 
 def listed(cluster, name):
-    return json.loads(cluster.verb(name, "backups", "--json", check=False) or "{}")
+    return json.loads(cluster.run_cais(name, "backups", "--json", check=False) or "{}")
 
 
 def made_by(cluster, name):
@@ -63,7 +63,7 @@ def files(directory):
 
 def restored(cluster, file, name, *key):
     """Return the clusters of a manager that is restored from this backup."""
-    done = harness.Lab.verb("restore", file, cluster.path / name, *key)
+    done = harness.Lab.run_cais("restore", file, cluster.path / name, *key)
     assert done.returncode == 0, done.stderr
     cluster.more = ["--backup-schedule", "off", *key]
     cluster.bootstrap(name)
@@ -75,7 +75,7 @@ def restored(cluster, file, name, *key):
 
 def lead(cluster, name):
     def leads():
-        cluster.verb(name, "managers", "transfer", name, check=False)
+        cluster.run_cais(name, "managers", "transfer", name, check=False)
         return cluster.status(name)["ready"]
     wait_until(f"{name} leads", leads)
 
@@ -89,12 +89,12 @@ def test_one_backup_for_each_due_time_whoever_leads(cluster, tmp_path):
                            "m2": {"CAIS_BACKUP_SCHEDULE": "off"}, "m3": {"CAIS_BACKUP_SCHEDULE": "1s"}}
     cluster.three()
     # The cluster may have adopted the key while m1 was its only manager. The exit status reports that m1 keeps its flag.
-    cluster.verb("m1", "settings", "unset", "backup-key", check=False)
+    cluster.run_cais("m1", "settings", "unset", "backup-key", check=False)
     cluster.client("m1").create_cluster(clusterName="kept")
 
     # The target is not mounted. Backups are still taken, and every manager reports the problem.
     wait_until("a copy has failed", lambda: exposed(cluster.api("m3"))["cais_backup_copy_failing"])
-    assert "The last copy failed on m1" in cluster.verb("m2", "backups")
+    assert "The last copy failed on m1" in cluster.run_cais("m2", "backups")
     assert exposed(cluster.api("m2"))["cais_backup_last_success_timestamp_seconds"] > 0
     assert "backup.copies_plain" in cluster.log("m3") and "backup.copies_plain" not in cluster.log("m1")
 
@@ -187,7 +187,7 @@ def test_what_cannot_work_is_told(cluster, tmp_path):
     cluster.again("m1")
     cluster.leader()
     wait_until("the first backup, which had failed, is made up for", lambda: made_by(cluster, "m1"))
-    assert "The schedule is 12h and keeps 5 backups; the next is due at " in cluster.verb("m1", "backups")
+    assert "The schedule is 12h and keeps 5 backups; the next is due at " in cluster.run_cais("m1", "backups")
     with contextlib.chdir(cluster.path):
-        cluster.verb("m1", "backup", "list")  # As in 0.1.0, that word names a file.
+        cluster.run_cais("m1", "backup", "list")  # As in 0.1.0, that word names a file.
     assert (cluster.path / "list").is_file()

@@ -181,10 +181,10 @@ def test_a_service_whose_command_does_not_exist_backs_off(lab):
     register(ecs, "absent", command=["/no/such/command"])
     ecs.create_service(serviceName="absent", taskDefinition="absent", desiredCount=2)
 
-    def told():
+    def failure_events():
         events = lab.service("absent")["events"]
         return events if any("unable to consistently start tasks" in e["message"] for e in events) else None
-    events = wait_until("the service says that it cannot", told)
+    events = wait_until("the service says that it cannot", failure_events)
     assert any("failed to start" in e["message"] and "/no/such/command" in e["message"] for e in events)
     # Without a pause it would have tried some hundred times by then.
     wait_until("it pauses", lambda: longest_pause_between_starts(lab.service("absent")["events"]) > 1.5)

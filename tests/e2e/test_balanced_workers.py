@@ -18,8 +18,8 @@ def test_workers_that_fail_every_task_are_avoided(lab):
     ecs.create_service(serviceName="picky", taskDefinition="picky", desiredCount=3)
 
     # Both workers of the zone, one after the other.
-    said = lambda: [event for event in lab.service("picky")["events"] if " avoids (container-instance " in event["message"]]
-    wait_until("the service says so of two", lambda: len(said()) == 2)
+    avoidance_events = lambda: [event for event in lab.service("picky")["events"] if " avoids (container-instance " in event["message"]]
+    wait_until("the service says so of two", lambda: len(avoidance_events()) == 2)
     wait_until("all run elsewhere", lambda: sum(lab.zones(lab.tasks(service="picky"))) == 3)
     assert lab.zones(lab.tasks(service="picky"))[0] == 0
     ecs.delete_service(service="picky", force=True)

@@ -22,7 +22,7 @@ def cluster(tmp_path_factory):
     made = managers.Managers(tmp_path_factory.mktemp("balancer"))
     made.bootstrap()
     made.leader()
-    made.token = made.verb("m1", "token", "create", "worker").split()[0]
+    made.token = made.run_cais("m1", "token", "create", "worker").split()[0]
     start_worker(made)
     yield made
     harness.kill_tasks(task.name for task in (made.path / "w60" / "tasks").iterdir())

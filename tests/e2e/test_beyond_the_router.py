@@ -30,7 +30,7 @@ def admit(ec2, group, port, *callers):
 @pytest.fixture(scope="module")
 def world(tmp_path_factory):
     """The nodes a and b share a segment, and c is behind the router. Each has a task of the group web."""
-    if "ok    balancers" not in harness.Lab.verb("worker", "--check").stdout:
+    if "ok    balancers" not in harness.Lab.run_cais("worker", "--check").stdout:
         pytest.skip("there is no haproxy")
     path = tmp_path_factory.mktemp("beyond")
     image = container_images.make_image(path / "image")
@@ -57,7 +57,7 @@ def world(tmp_path_factory):
                 {"name": "web", "image": image, "memory": 64, "command": ["sh", "-c", SERVE], "stopTimeout": 1,
                  "portMappings": [{"containerPort": 80, "hostPort": port}]}])
         ecs.put_cluster_capacity_providers(cluster="default", capacityProviders=["FARGATE"], defaultCapacityProviderStrategy=[])
-        wait_until("c is there", lambda: "FARGATE" in site.verb("workers", "list"))
+        wait_until("c is there", lambda: "FARGATE" in site.run_cais("workers", "list"))
 
         def awsvpc(public):
             return {"taskDefinition": "awsvpc", "networkConfiguration": {"awsvpcConfiguration": {

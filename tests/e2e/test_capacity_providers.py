@@ -66,7 +66,7 @@ def test_a_spot_machine_is_reclaimed(lab):
 
     manager = lab.directory / lab.leader()
     machine = SPOT[tasks[0]["availabilityZone"]]
-    done = lab.verb("workers", "reclaim", machine, "--notice", "3s", "--dir", manager)
+    done = lab.run_cais("workers", "reclaim", machine, "--notice", "3s", "--dir", manager)
     assert done.returncode == 0 and "is reclaimed" in done.stdout, done.stdout + done.stderr
 
     def interrupted():
@@ -79,4 +79,4 @@ def test_a_spot_machine_is_reclaimed(lab):
     assert (stopped["stoppingAt"] - stopped["startedAt"]).total_seconds() >= 1
     wait_until("the service is whole elsewhere", lambda: sum(providers(lab, "web").values()) == 3)
     assert "SpotInterruption" in {task.raw["stopCode"] for task in lab.tasks(desired="STOPPED")}  # The service's task was interrupted too.
-    assert lab.verb("workers", "activate", machine, "--dir", manager).returncode == 0
+    assert lab.run_cais("workers", "activate", machine, "--dir", manager).returncode == 0

@@ -208,7 +208,7 @@ def test_a_token_of_a_new_authority_takes_a_worker_over(cluster):
     cluster.bootstrap()
     cluster.leader()
     start_worker(cluster, "--token-file", cluster.path / "m1" / "worker.token")
-    cluster.verb("m1", "backup", cluster.path / "backup")
+    cluster.run_cais("m1", "backup", cluster.path / "backup")
     cluster.kill("m1")
     subprocess.run([str(harness.CAIS), "restore", str(cluster.path / "backup"), str(cluster.path / "m2")], check=True,
                    stdout=subprocess.DEVNULL, timeout=harness.HANG_S)

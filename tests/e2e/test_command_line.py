@@ -9,7 +9,7 @@ def cais(tmp_path, monkeypatch):
     monkeypatch.setenv("CAIS_LAB_DIR", str(tmp_path))
     monkeypatch.chdir(tmp_path)
     (tmp_path / "lab.lock").touch()
-    return lambda line: harness.Lab.verb(*line.split())
+    return lambda line: harness.Lab.run_cais(*line.split())
 
 
 @pytest.mark.parametrize("line, meant", [

@@ -11,11 +11,11 @@ from harness import wait_until
 WITHOUT_RESULT = {"manager", "worker", "exec"}  # They print a log, or the remote command's output.
 # These change the machine, or need an image or a responding service. Only their flags are checked here.
 NOT_RUN = {"setup manager", "setup worker", "setup stop", "images pull", "lab open", "lab capacity"}
-NOT_RUN |= {f"volumes {verb}" for verb in "show move backup restore cancel remove".split()}  # See test_volume_commands.py.
+NOT_RUN |= {f"volumes {command}" for command in "show move backup restore cancel remove".split()}  # See test_volume_commands.py.
 NOT_RUN |= {"lab explore"}  # See test_lab_explore.py.
 NOT_RUN |= {"doctor"}  # It finds risks in any lab. See test_doctor.py.
 NOT_RUN |= {"machines reboot", "machines replace"}  # See test_reboots.py.
-NOT_RUN |= {f"compose {verb}" for verb in ("up", "ps", "logs")}  # See test_compose_applications.py.
+NOT_RUN |= {f"compose {command}" for command in ("up", "ps", "logs")}  # See test_compose_applications.py.
 LINES = {"logs", "events", "audit"}  # They print one object per line.
 
 # Each command with its arguments, in an order in which all succeed. Add a line for each new command.
@@ -101,12 +101,12 @@ lab down:
 STEPS = [tuple(part.strip() for part in line.split(":", 1)) for line in SCRIPT.strip().splitlines()]
 
 
-def walk(*verb):
+def walk(*command):
     """Return the help text of each command below this one, by its full name."""
-    text = harness.Lab.verb(*verb, "--help").stdout
+    text = harness.Lab.run_cais(*command, "--help").stdout
     if " COMMAND [OPTION...]" not in text.splitlines()[0]:
-        return {" ".join(verb): text}
-    return {words: page for name in re.findall(r"^  ([a-z][a-z-]*) ", text, re.M) for words, page in walk(*verb, name).items()}
+        return {" ".join(command): text}
+    return {words: page for name in re.findall(r"^  ([a-z][a-z-]*) ", text, re.M) for words, page in walk(*command, name).items()}
 
 
 @pytest.fixture(scope="module")
@@ -118,29 +118,29 @@ def has(page, flag):
     return re.search(rf"^ +(-\w, )?{flag}[ =]", page, re.M) is not None
 
 
-def test_the_tables_of_verbs_have_the_flags(pages):
-    assert {verb for verb, page in pages.items() if not has(page, "--json")} == WITHOUT_RESULT
-    asking = {verb for verb, page in pages.items() if "local manager's directory" in " ".join(page.split()) and not verb.startswith("lab ")}
+def test_the_tables_of_commands_have_the_flags(pages):
+    assert {command for command, page in pages.items() if not has(page, "--json")} == WITHOUT_RESULT
+    asking = {command for command, page in pages.items() if "local manager's directory" in " ".join(page.split()) and not command.startswith("lab ")}
     assert {"zone list", "logs", "exec"} < asking
-    assert [verb for verb in asking if not all(has(pages[verb], flag) for flag in ("--endpoint", "--profile", "--authority"))] == []
-    assert set(pages) - WITHOUT_RESULT - NOT_RUN == {verb for verb, _ in STEPS}, "SCRIPT has a line for each verb"
+    assert [command for command in asking if not all(has(pages[command], flag) for flag in ("--endpoint", "--profile", "--authority"))] == []
+    assert set(pages) - WITHOUT_RESULT - NOT_RUN == {command for command, _ in STEPS}, "SCRIPT has a line for each command"
 
 
-def test_each_verb_prints_json_and_nothing_else(pages, fresh_lab, tmp_path):
+def test_each_command_prints_json_and_nothing_else(pages, fresh_lab, tmp_path):
     (tmp_path / "short.lab").write_text("heal\n")
     known = {"port": fresh_lab.port, "lab": fresh_lab.directory, "tmp": tmp_path, "samples": harness.ROOT / "docs/samples"}
-    for verb, template in STEPS:
+    for command, template in STEPS:
         words = shlex.split(template.format(**known))
-        place = ["--dir", fresh_lab.directory] if has(pages[verb], "--dir") and "--dir" not in words else []
+        place = ["--dir", fresh_lab.directory] if has(pages[command], "--dir") and "--dir" not in words else []
 
         def run():
-            done = harness.Lab.verb(*verb.split(), "--json", *place, *words)
-            assert done.returncode == 0 or verb in ("logs", "managers promote", "managers demote", "managers remove"), f"{verb}: {done.stderr}"
+            done = harness.Lab.run_cais(*command.split(), "--json", *place, *words)
+            assert done.returncode == 0 or command in ("logs", "managers promote", "managers demote", "managers remove"), f"{command}: {done.stderr}"
             return done.returncode == 0 and done.stdout
-        printed = wait_until(f"cais {verb} prints a result", run)
-        results = [json.loads(text) for text in (printed.splitlines() if verb in LINES else [printed])]
-        assert all(isinstance(result, dict) for result in results), f"{verb}: {printed}"
-        if verb == "token rotate":
+        printed = wait_until(f"cais {command} prints a result", run)
+        results = [json.loads(text) for text in (printed.splitlines() if command in LINES else [printed])]
+        assert all(isinstance(result, dict) for result in results), f"{command}: {printed}"
+        if command == "token rotate":
             known["token"] = results[0]["description"]["id"]
-        elif verb == "keys create":
+        elif command == "keys create":
             known["key"] = results[0]["key"]["id"]

@@ -238,6 +238,6 @@ def test_a_built_image_reaches_the_workers_as_a_file_or_through_the_registry(lab
     assert project.up()["changes"] == [] and project.get() == "one"
     assert "registry" in project.fails("--build", "--endpoint", lab.endpoint)
     with container_images.Registry(tmp_path / "registry") as registry:
-        assert lab.verb("settings", "set", "--dir", lab.directory, f"registry=http://{registry.address}").returncode == 0
+        assert lab.run_cais("settings", "set", "--dir", lab.directory, f"registry=http://{registry.address}").returncode == 0
         project.up("--build", "--endpoint", lab.endpoint)
     assert project.get() == project.shell("b", "cat /srv/index.html") == "two"

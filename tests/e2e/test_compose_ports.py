@@ -35,7 +35,7 @@ def project(lab, tmp_path_factory):
 
 
 def show(project: compose.Project, name: str) -> dict:
-    return json.loads(project.lab.verb("services", "show", f"p-{name}", "--json", "--dir", project.lab.directory).stdout)
+    return json.loads(project.lab.run_cais("services", "show", f"p-{name}", "--json", "--dir", project.lab.directory).stdout)
 
 
 def get(project: compose.Project, name: str) -> str | None:

@@ -39,12 +39,12 @@ def usage_each_second():
 
 @pytest.fixture(scope="module")
 def browse():
-    """Run a test from tests/console/stories.mjs in a new profile of a shared browser. A failure leaves a screenshot."""
-    words = ["node", harness.ROOT / "tests/console/stories.mjs", f"--host-resolver-rules=MAP manager.test {NET}1"]
+    """Run a test from tests/console/tests.mjs in a new profile of a shared browser. A failure leaves a screenshot."""
+    words = ["node", harness.ROOT / "tests/console/tests.mjs", f"--host-resolver-rules=MAP manager.test {NET}1"]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                           env={**os.environ, "CAIS_BROWSER_TOOLS": str(TOOLS)}) as child:
-        def play(story, endpoint, **given):
-            given |= {"story": story, "console": f"{endpoint}/console", "screenshot": str(KEPT / f"console-{story}.png")}
+        def play(test, endpoint, **given):
+            given |= {"test": test, "console": f"{endpoint}/console", "screenshot": str(KEPT / f"console-{test}.png")}
             print(json.dumps(given), file=child.stdin, flush=True)
             wrong = json.loads(child.stdout.readline() or '"the browser has ended"')
             assert wrong is None, wrong
@@ -270,7 +270,7 @@ def test_the_buttons_work_without_any_manager(browse, cluster):
 def test_cost_is_drawn_and_downloaded(browse, cluster):
     harness.wait_until("usage is on record", lambda: any(
         row["zone"] == "us-east-1b" for row in cluster.post('{"groupBy": ["zone"]}', "Cais.GetCost")[1]["rows"]))
-    sheet = cluster.verb("cost", "--dir", cluster.directory, "--by", "zone", "--csv").stdout
+    sheet = cluster.run_cais("cost", "--dir", cluster.directory, "--by", "zone", "--csv").stdout
     browse("download_cost", cluster.endpoint, columns=sheet.splitlines()[0])
 
 
@@ -280,7 +280,7 @@ def test_a_real_manager_asks_for_a_key_and_for_https(browse, tmp_path):
         managers.bootstrap("m1", "a", "--backup-schedule", "1s", "--backup-keep", 2)
         managers.leader()
         managers.worker("w1", "--token-file", tmp_path / "m1" / "worker.token")
-        keys = [dict(zip(("id", "secret"), re.findall(r"=(\S+)", managers.verb("m1", "keys", "create", *words))))
+        keys = [dict(zip(("id", "secret"), re.findall(r"=(\S+)", managers.run_cais("m1", "keys", "create", *words))))
                 for words in (["bob"], ["board", "--read-only"])]
         harness.wait_until("there is a backup", lambda: harness.exposed(managers.api("m1")).get("cais_backup_last_success_timestamp_seconds"))
         browse("plain_http", f"http://manager.test:{managers.port}")

@@ -56,12 +56,12 @@ class Tasks:
         placed = wait_until("a place", lambda: self.ecs.run_task(taskDefinition="one")["tasks"])
         return placed[0]["taskArn"]
 
-    def look(self, arns):
+    def describe(self, arns):
         return [harness.Task(task) for task in self.ecs.describe_tasks(tasks=arns)["tasks"]]
 
     def wait(self, arns, status):
         def there():
-            tasks = self.look(arns)
+            tasks = self.describe(arns)
             return tasks if all(task.status == status for task in tasks) else None
         return wait_until(f"{len(arns)} tasks {status}", there, every=0.05)
 
@@ -303,7 +303,7 @@ def test_lines_are_found_in_the_journal(tasks):
 @pytest.mark.skipif(os.path.exists(JOURNAL), reason="this machine has a journal")
 def test_a_log_says_that_there_is_no_journal(tasks, lab):
     task = tasks.wait(tasks.run("echo err >&2", logConfiguration={"logDriver": "journald"}), "STOPPED")[0]
-    said = lab.verb("logs", task.id, "--stderr", "--dir", lab.directory)
+    said = lab.run_cais("logs", task.id, "--stderr", "--dir", lab.directory)
     assert "this machine has no journal: the lines are only here]\nerr\n" in said.stdout + said.stderr
 
 

@@ -21,7 +21,7 @@ def entries_each_second():
 
 
 def cost(lab, *words, code=0):
-    done = lab.verb("cost", *words, "--dir", lab.directory)
+    done = lab.run_cais("cost", *words, "--dir", lab.directory)
     assert done.returncode == code, done.stdout + done.stderr
     return done
 
@@ -69,9 +69,9 @@ def test_costs_are_those_of_the_tasks_own_times(lab):
     killed = time.time()
 
     def recorded_until():
-        done = lab.verb("cost", "--json", "--dir", lab.directory)
+        done = lab.run_cais("cost", "--json", "--dir", lab.directory)
         return json.loads(done.stdout).get("recordedUntil", 0) if done.returncode == 0 else 0
-    wait_until("the next leader keeps the ledger", lambda: recorded_until() > killed + 1)
+    wait_until("the next leader records usage", lambda: recorded_until() > killed + 1)
     ecs.delete_service(service="-idle", force=True)
 
     def stopped():

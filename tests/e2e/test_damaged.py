@@ -60,7 +60,7 @@ def damage(managers, where):
 def do_as_it_says(managers):
     """Remove the manager's directory, and join the cluster again."""
     leader = managers.leader()
-    managers.verb(leader, "managers", "remove", "m3")
+    managers.run_cais(leader, "managers", "remove", "m3")
     shutil.rmtree(managers.path / "m3")
     managers.join("m3", "m3", at=leader)
     managers.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
@@ -72,7 +72,7 @@ def last_line(managers):
     return managers.log("m3").splitlines()[-1]
 
 
-def test_a_damaged_entry_is_refused_by_name_and_joining_anew_helps(managers):
+def test_a_damaged_entry_is_refused_by_name_and_joining_again_helps(managers):
     said = damage(managers, "log entry")
     entry = said[said.index("log entry"):].split(":")[0]
     managers.again("m3")

@@ -85,13 +85,13 @@ def put_on(managers, victim, role):
     def leads():
         if managers.quiet(leader).get("ready"):
             return True
-        managers.verb(leader, "managers", "transfer", leader, check=False)  # A machine that is busy may take too long.
+        managers.run_cais(leader, "managers", "transfer", leader, check=False)  # A machine that is busy may take too long.
         return False
 
     harness.wait_until(f"{leader} leads", leads)
 
 
-def live_through(managers, victim, role, die, mend):
+def live_through(managers, victim, role, die, repair):
     """Fail and then repair the victim's disk under load. Return its exit status and its last output."""
     put_on(managers, victim, role)
     with Writes(managers) as writes:
@@ -100,7 +100,7 @@ def live_through(managers, victim, role, die, mend):
         status = managers.children.pop(victim).wait(harness.HANG_S)
         said = managers.log(victim)
         writes.wait_for(60)
-        mend()
+        repair()
         managers.again(victim)
         harness.wait_until(f"{victim} votes again", lambda: managers.quiet(victim).get("member") == "voter")
         writes.wait_for(60)
@@ -165,7 +165,7 @@ class Disk:
             subprocess.run(["umount", self.where], check=True, timeout=harness.HANG_S)
         self.where = None
 
-    def mend(self):
+    def repair(self):
         """Remount the disk with only the synced data, as after a power cut.
 
         A copy is mounted. Another test's mount namespace may keep the dead file system alive, and mounting the same image
@@ -173,7 +173,7 @@ class Disk:
         """
         where = self.where
         self.take_away()
-        self.image = shutil.copyfile(self.image, f"{self.image}.mended")
+        self.image = shutil.copyfile(self.image, f"{self.image}.repaired")
         self.mount(where)
 
 
@@ -194,7 +194,7 @@ def test_a_file_system_that_dies(managers, disk, tmp_path, role):
     try:
         disk.put_under(tmp_path / victim)
         managers.again(victim)
-        status, said = live_through(managers, victim, role, disk.die, disk.mend)
+        status, said = live_through(managers, victim, role, disk.die, disk.repair)
     finally:
         managers.end()
         disk.take_away()
@@ -219,7 +219,7 @@ def test_pages_that_cannot_be_read(managers, tmp_path, role):
     last = said.splitlines()[-1]
     assert "m2 error storage.unreadable" in last and f"cais storage check {tmp_path / victim}" in last, last
     survivor = managers.leader()
-    managers.verb(survivor, "managers", "remove", victim)
+    managers.run_cais(survivor, "managers", "remove", victim)
     shutil.rmtree(tmp_path / victim)
     managers.join(victim, "m2", at=survivor)
     managers.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})

@@ -21,7 +21,7 @@ def probed(lab):
 
 
 def listed(lab, name):
-    workers = json.loads(lab.verb("workers", "list", "--json", "--dir", lab.directory).stdout)["workers"]
+    workers = json.loads(lab.run_cais("workers", "list", "--json", "--dir", lab.directory).stdout)["workers"]
     return next(worker for worker in workers if worker["name"] == name)
 
 

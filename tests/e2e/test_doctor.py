@@ -109,7 +109,7 @@ def cluster(tmp_path_factory):
 def test_a_cluster_with_one_address_for_its_api_reports_nothing(cluster):
     done = cluster.reports(r"^risk \[address\] cluster: the API has no floating address", "^Problems: 0. Risks: 1. Unchecked: 0.")
     assert done.returncode == 4
-    cluster.site.verb("addresses", "add", ADDRESS, "--api")
+    cluster.site.run_cais("addresses", "add", ADDRESS, "--api")
     assert cluster.is_healthy()
 
 
@@ -122,7 +122,7 @@ def test_a_node_behind_a_closed_input_chain_leaves_dns_and_the_printed_commands_
               for port in ("80/tcp", "vrrp", "4514/udp", "4530-4561/tcp", "61000-65535/tcp")),
             r"^problem \[port\] worker c: 80/tcp \(a listener\) at 192.168.1.13 does not respond\n +Seen from manager m1, manager m2, worker")
         assert done.returncode == 3
-        assert re.search("^less +firewall .* blocks 80/tcp", cluster.site.verb("workers", "check", "c", timeout=harness.HANG_S), re.M)
+        assert re.search("^less +firewall .* blocks 80/tcp", cluster.site.run_cais("workers", "check", "c", timeout=harness.HANG_S), re.M)
         cluster.await_dns(a, b)
         for command in re.findall("Run `(nft .*)` there", done.stdout):
             c.run(*command.split())
@@ -179,7 +179,7 @@ def test_setup_refuses_a_manager_that_the_leader_could_not_reach(cluster):
         done = e.run(harness.CAIS, "setup", "manager", "--join", cluster.a.address, "--token", token, check=False, timeout=harness.HANG_S)
     assert done.returncode == 1
     assert "nft insert rule inet office input tcp dport 4512 accept" in done.stderr and "blocks 4511/tcp" in done.stderr
-    assert len(json.loads(cluster.site.verb("managers", "list", "--json"))["managers"]) == 3
+    assert len(json.loads(cluster.site.run_cais("managers", "list", "--json"))["managers"]) == 3
 
 
 def test_what_would_not_survive_and_what_does_not_run(cluster):

@@ -7,7 +7,7 @@ LAB = ("--workers", "6")
 
 
 def operate(lab, *words):
-    done = lab.verb(*words, "--dir", lab.directory / lab.leader())
+    done = lab.run_cais(*words, "--dir", lab.directory / lab.leader())
     assert done.returncode == 0, f"{words}: {done.stdout}{done.stderr}"
     return done.stdout
 
@@ -51,7 +51,7 @@ def test_the_operator_drains_by_name_and_sets_a_deadline(lab):
     assert operate(lab, "workers", "activate", name) == f"{name} is active: 0 tasks\n"
 
 
-def test_a_deregistered_instance_stops_all_and_returns_when_its_agent_is_started_anew(lab):
+def test_a_deregistered_instance_stops_all_and_returns_when_its_agent_is_started_again(lab):
     before = lab.web(6)
     instance, name = before[0].worker, worker_of(lab, before[0])
     gone = lab.aws("deregister-container-instance", "--container-instance", instance, "--force")

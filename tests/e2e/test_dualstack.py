@@ -39,7 +39,7 @@ def cluster(tmp_path):
     with contextlib.closing(managers.Managers(tmp_path)) as made:
         made.bootstrap()
         made.leader()
-        token = made.verb("m1", "token", "create", "worker").split()[0]
+        token = made.run_cais("m1", "token", "create", "worker").split()[0]
         made.worker("w60", "--balancer", f"{made.host('m50')}-{made.host('m51')}", "--balancer-ipv6", FIRST, "--token", token)
         wait_until("the worker has joined", lambda: made.client("m1").list_container_instances()["containerInstanceArns"])
         yield made

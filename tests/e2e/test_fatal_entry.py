@@ -68,7 +68,7 @@ def test_who_ends_alone_holds_up_nobody_and_takes_the_others_state(cluster):
     cluster.programs = {"m3": FAULTY}
     cluster.three()
     if cluster.leader() == "m3":
-        cluster.verb("m3", "managers", "transfer", "m1")
+        cluster.run_cais("m3", "managers", "transfer", "m1")
     write(cluster, "ends-by-null")
     write(cluster, "after")
     harness.wait_until("m3 has both", lambda: clusters_of(cluster, "m3") == ["after", "ends-by-null"])

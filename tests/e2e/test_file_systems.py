@@ -56,7 +56,7 @@ def test_work_goes_on_in_the_next_zone(fresh_lab):
     first, began, saved = start(0)
     assert began == 0
     (machine,) = [name for name, worker in lab.workers().items() if worker["zone"] == first]
-    done = lab.verb("workers", "reclaim", machine, "--notice", "1s", "--dir", lab.directory / lab.leader())
+    done = lab.run_cais("workers", "reclaim", machine, "--notice", "1s", "--dir", lab.directory / lab.leader())
     assert done.returncode == 0, done.stderr
     second, began, saved_next = start(1)
     assert began >= saved

@@ -121,7 +121,7 @@ def test_secrets_stay_off_the_disk_outlive_the_agent_and_go_with_the_task(files,
     lab.cais("kill", "w1")
     lab.cais("start", "w1")
     for task in tasks:
-        wait_until("the secret is there", lambda task=task: secret in lab.verb(
+        wait_until("the secret is there", lambda task=task: secret in lab.run_cais(
             "exec", "--dir", lab.directory, task.id, "--", "sh", "-c", "echo $V; cat /f").stdout)
     on_disk = harness.read_below(worker, lambda path: not path.is_symlink() and path.stat().st_dev == worker.stat().st_dev)
     assert [path for path, content in on_disk.items() if secret.encode() in content] == []

@@ -93,7 +93,7 @@ def test_all_lines_reach_a_router_that_listens_only_after_their_container_has_en
     pieces = [record for record in records if record.get("partial_message") == "true"]
     assert [(piece["partial_ordinal"], piece["partial_last"]) for piece in pieces] == [("1", "false"), ("2", "false"), ("3", "true")]
     assert len({piece["partial_id"] for piece in pieces}) == 1
-    shown = lab.verb("logs", task.id, "--container", "app", "--dir", lab.directory).stdout
+    shown = lab.run_cais("logs", task.id, "--container", "app", "--dir", lab.directory).stdout
     assert "line 2999\n" in shown and "[cais:" not in task.log("app.stderr")
 
 

@@ -50,7 +50,7 @@ def in_tasks(fis, service, actions, alarm=None):
     return fis.start_experiment(experimentTemplateId=template["experimentTemplate"]["id"])["experiment"]["id"]
 
 
-def saboteurs(task_id):
+def fault_processes(task_id):
     return [int(line.split()[0]) for line in processes_naming(task_id) if " sabotage " in line]
 
 
@@ -139,15 +139,15 @@ def test_stress_ends_with_the_agent_and_the_next_one_takes_it_up(lab, fis):
     (task,) = lab.web(1)
     lab.client().tag_resource(resourceArn=lab.service()["serviceArn"], tags=[{"key": "cais:lost-after", "value": "never"}])
     experiment = in_tasks(fis, "web", {"cpu-stress": {"duration": LONG, "percent": "2"}})
-    (first,) = wait_until("the stress has begun", lambda: saboteurs(task.id))
+    (first,) = wait_until("the stress has begun", lambda: fault_processes(task.id))
     wait_until("it counts for the task", lambda: pathlib.Path(f"/proc/{first}/comm").read_text() == f"stress:{task.runtime_id}\n")
     assert pathlib.Path(f"/proc/{first}/cgroup").read_text() == pathlib.Path(f"/proc/{task.runtime_id}/cgroup").read_text()
     worker = harness.worker_of(lab, task)
     lab.cais("kill", worker)
     lab.cais("start", worker)
-    wait_until("another has begun", lambda: first not in saboteurs(task.id) and saboteurs(task.id))
+    wait_until("another has begun", lambda: first not in fault_processes(task.id) and fault_processes(task.id))
     fis.stop_experiment(id=experiment)
-    wait_until("it has ended", lambda: not saboteurs(task.id))
+    wait_until("it has ended", lambda: not fault_processes(task.id))
 
 
 def test_what_cannot_be_done_fails_with_the_reason(lab, fis):
@@ -182,14 +182,14 @@ def impair_containers(lab, image):
         "network-latency": {"duration": LONG, "delayMilliseconds": "400", "jitterMilliseconds": "0", "sources": "us-east-1a"},
         "network-blackhole-port": {"duration": LONG, "port": "81", "trafficType": "ingress"},
     }, alarms.describe_alarms()["MetricAlarms"][0]["AlarmArn"])
-    wait_until("port 80 is slow", lambda: len(saboteurs(task_id)) == 2 and (seconds_to_fetch(slowed) or 0) >= 0.4)
+    wait_until("port 80 is slow", lambda: len(fault_processes(task_id)) == 2 and (seconds_to_fetch(slowed) or 0) >= 0.4)
     wait_until("port 81 is cut off", lambda: not harness.fetch(cut, timeout=1.5))
     alarms.set_alarm_state(AlarmName="slow", StateValue="ALARM", StateReason="Too slow.")
     assert "Too slow." in ends(fis, experiment, "stopped")
-    wait_until("all is undone", lambda: not saboteurs(task_id) and harness.fetch(cut) and (seconds_to_fetch(slowed) or 1) < 0.4)
+    wait_until("all is undone", lambda: not fault_processes(task_id) and harness.fetch(cut) and (seconds_to_fetch(slowed) or 1) < 0.4)
 
     experiment = in_tasks(fis, "own", {"io-stress": {"duration": LONG}})
-    (stressor,) = wait_until("the stress has begun", lambda: saboteurs(task_id))
+    (stressor,) = wait_until("the stress has begun", lambda: fault_processes(task_id))
     wait_until("it writes", lambda: proc_field(stressor, "io", "wchar:") > 1 << 20, every=0.02)
     assert task_id in pathlib.Path(f"/proc/{stressor}/cgroup").read_text()
     fis.stop_experiment(id=experiment)
@@ -204,7 +204,7 @@ def test_faults_in_containers_end_with_an_alarm(tmp_path):
         pytest.skip(missing)
     image = container_images.make_image(tmp_path / "busybox")
 
-    def story():
+    def run_test():
         lab = harness.Lab(tmp_path / "lab")
         lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "runc")
         try:
@@ -212,4 +212,4 @@ def test_faults_in_containers_end_with_an_alarm(tmp_path):
         finally:
             lab.down()
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

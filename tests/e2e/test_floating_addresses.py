@@ -151,17 +151,17 @@ def cluster(tmp_path_factory):
             elb.create_listener(LoadBalancerArn=balancer, Protocol="HTTP", Port=80, DefaultActions=[{"Type": "forward", "TargetGroupArn": group}])
             for node in made.nodes:
                 wait_until(f"{node.name} serves", lambda: site.fetch(made.office, node.address))
-            site.verb("addresses", "add", ADDRESS, "--api")
+            site.run_cais("addresses", "add", ADDRESS, "--api")
             made.settled(made.nodes[0])
             yield made
 
 
 @pytest.fixture
 def report(capsys):
-    def say(text):
+    def print_uncaptured(text):
         with capsys.disabled():
             print(f"\n{text}")
-    return say
+    return print_uncaptured
 
 
 def test_a_shared_address_is_served_when_it_comes_to_a_node(cluster):
@@ -184,7 +184,7 @@ def test_the_api_and_dns_are_served_at_it(cluster):
 def test_the_registry_is_served_at_it(cluster):
     trusted = ssl.create_default_context(cafile=cluster.site.path / "m1" / "identity" / "ca.pem")
     with serving(http.server.ThreadingHTTPServer((TARGET[0], 0), Store)) as store:
-        cluster.site.verb("settings", "set", f"registry=http://{TARGET[0]}:{store.server_port}")
+        cluster.site.run_cais("settings", "set", f"registry=http://{TARGET[0]}:{store.server_port}")
         ecr = cluster.site.client("ecr")
         ecr.create_repository(repositoryName="web")
         token = ecr.get_authorization_token()["authorizationData"][0]["authorizationToken"]
@@ -192,7 +192,7 @@ def test_the_registry_is_served_at_it(cluster):
         with machines.inside(cluster.office.network()):
             blob = wait_until("a blob", lambda: urllib.request.urlopen(request, context=trusted, timeout=harness.HANG_S).read())
         assert int(blob) == store.server_port
-        cluster.site.verb("settings", "unset", "registry")
+        cluster.site.run_cais("settings", "unset", "registry")
         store.shutdown()
 
 
@@ -228,16 +228,16 @@ def test_udp_listeners_are_served_at_it(cluster):
 
 
 def test_addresses_spread_and_are_released(cluster):
-    cluster.site.verb("addresses", "add", SECOND)
-    cluster.site.verb("addresses", "add", "192.168.7.7")
+    cluster.site.run_cais("addresses", "add", SECOND)
+    cluster.site.run_cais("addresses", "add", "192.168.7.7")
     cluster.settled(cluster.nodes[1], SECOND)
     assert cluster.site.fetch(cluster.office, SECOND, timeout=harness.HANG_S) == "ok"
     assert cluster.site.fetch(cluster.office, SECOND, port=machines.API_PORT, timeout=1) is None
     wait_until("each node says why it cannot hold the other", lambda: set(cluster.states("192.168.7.7").values()) == {
         "no connected interface of this machine is in its network"})
-    assert cluster.site.verb("addresses", "list").count(" holding ") == 2
+    assert cluster.site.run_cais("addresses", "list").count(" holding ") == 2
     for address in (SECOND, "192.168.7.7"):
-        cluster.site.verb("addresses", "remove", address)
+        cluster.site.run_cais("addresses", "remove", address)
     wait_until("nothing is left of it", lambda: not cluster.holders(SECOND) and not any(
         node.file(f"/run/cais-addresses/{SECOND}").exists() for node in cluster.nodes))
 
@@ -246,10 +246,10 @@ def test_planned_moves_fail_no_request(cluster, report):
     a, b, _ = cluster.nodes
     began = time.monotonic()
     with cluster.load() as load:
-        cluster.site.verb("workers", "drain", "a")
+        cluster.site.run_cais("workers", "drain", "a")
         assert cluster.moved_from(a) is b
         a.reboot()
-        cluster.site.verb("workers", "activate", "a")
+        cluster.site.run_cais("workers", "activate", "a")
         cluster.settled(a)
         for daemon in (a.agent, cluster.manager(a)):  # An upgrade, without a drain.
             daemon.stop()
@@ -334,7 +334,7 @@ def test_a_manager_at_all_addresses_answers_from_the_floating_one(cluster):
     cluster.manager(c).words += ["--bind", "0.0.0.0", "--advertise", c.address]
     cluster.manager(c).start()
     for node in (a, b):
-        cluster.site.verb("workers", "drain", node.name)
+        cluster.site.run_cais("workers", "drain", node.name)
     cluster.settled(c)
     for transport in ("+notcp", "+tcp"):
         assert cluster.dig(transport, "NS", "elb.internal") == ["ns.elb.internal."]

@@ -39,7 +39,7 @@ class Probes:
         self.tries = self.served = 0
         self.listening = set()  # A database is RUNNING a moment before it listens.
 
-    def look(self):
+    def refresh_tasks(self):
         ecs = self.site.client()
         arns = ecs.list_tasks()["taskArns"]
         tasks = [task for task in ecs.describe_tasks(tasks=arns)["tasks"] if task["lastStatus"] == "RUNNING"]
@@ -112,12 +112,12 @@ class Probes:
 
     def round(self, ask=True):
         if ask:
-            self.look()
+            self.refresh_tasks()
         self.try_as_strangers()
         failed = self.try_as_clients()
         self.judge_strangers()
         if failed and ask:
-            self.look()
+            self.refresh_tasks()
         wanted = {id_of(task) for tasks in self.tasks.values() for task in tasks}
         refused = [(address_of(client), address_of(database), error) for client, database, error in failed
                    if {id_of(client), id_of(database)} <= wanted and self.are_there(client, database)]

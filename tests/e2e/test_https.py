@@ -52,14 +52,14 @@ def make_certificate(path, name):
 def test_the_aws_cli_comes_by_https(cluster):
     cluster.bootstrap()
     cluster.leader()
-    words = ["aws", "--endpoint-url", f"https://{cluster.api('m1')}", "ecs", "create-cluster", "--cluster-name", "enciphered"]
+    words = ["aws", "--endpoint-url", f"https://{cluster.api('m1')}", "ecs", "create-cluster", "--cluster-name", "encrypted"]
     keys = {"AWS_ACCESS_KEY_ID": "any", "AWS_SECRET_ACCESS_KEY": "any", "AWS_DEFAULT_REGION": harness.REGION, "AWS_MAX_ATTEMPTS": "1"}
     stranger = subprocess.run(words, env={**os.environ, **keys}, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
                               check=False, timeout=harness.HANG_S)
     assert stranger.returncode != 0 and "certificate verify failed" in stranger.stderr, stranger.stderr
     subprocess.run(words, env={**os.environ, **keys, "AWS_CA_BUNDLE": str(authority(cluster))}, stdin=subprocess.DEVNULL,
                    stdout=subprocess.DEVNULL, check=True, timeout=harness.HANG_S)
-    assert "enciphered" in str(cluster.client("m1").list_clusters()["clusterArns"]), "HTTP at the same port"
+    assert "encrypted" in str(cluster.client("m1").list_clusters()["clusterArns"]), "HTTP at the same port"
 
 
 def test_the_certificate_is_renewed_and_nobody_is_disturbed(cluster):
@@ -99,7 +99,7 @@ def test_requests_of_other_machines_are_refused_without_it(tmp_path):
     if os.geteuid() != 0:
         pytest.skip("a network of its own takes root")
 
-    def story():
+    def run_test():
         subprocess.run("ip link add out type bridge; ip address add 10.9.0.1/24 dev out; ip link set out up", shell=True, check=True)
         cluster = Managers(tmp_path)
         try:
@@ -112,4 +112,4 @@ def test_requests_of_other_machines_are_refused_without_it(tmp_path):
         finally:
             cluster.close()
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

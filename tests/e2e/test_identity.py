@@ -22,7 +22,7 @@ def test_the_cli_makes_a_user_with_a_key_and_a_policy(lab, tmp_path):
     key = iam(lab, "create-access-key", "--user-name", "ann")["AccessKey"]
     iam(lab, "put-user-policy", "--user-name", "ann", "--policy-name", "look", "--policy-document", f"file://{document}")
     assert iam(lab, "get-user-policy", "--user-name", "ann", "--policy-name", "look")["PolicyDocument"] == ALLOW
-    listed = lab.verb("keys", "list", "--dir", lab.directory / lab.leader()).stdout
+    listed = lab.run_cais("keys", "list", "--dir", lab.directory / lab.leader()).stdout
     assert any(line.split()[:4] == [key["AccessKeyId"], "ann", "as", "user"] for line in listed.splitlines()), listed
     iam(lab, "delete-user-policy", "--user-name", "ann", "--policy-name", "look")
     iam(lab, "delete-access-key", "--user-name", "ann", "--access-key-id", key["AccessKeyId"])

@@ -46,7 +46,7 @@ def test_tasks_go_elsewhere_while_it_lasts(lab, tmp_path):
     away = images.rename(images.with_name("away"))
     images.touch()
     told = wait_health(lab, "IMPAIRED", "OK")
-    listed = json.loads(lab.verb("workers", "list", "--json", "--dir", lab.directory / "m1").stdout)["workers"]
+    listed = json.loads(lab.run_cais("workers", "list", "--json", "--dir", lab.directory / "m1").stdout)["workers"]
     assert [worker["name"] for worker in listed if "images" in worker.get("impairment", "")] == ["w1"]
 
     main = {"name": "main", "image": container_images.make_image(tmp_path / "image"), "memory": 32, "command": ["sleep", "3600"]}

@@ -69,7 +69,7 @@ def test_its_key_is_in_no_log_and_no_dump(lab, files):
         assert not any(form in text for form in forms), log
     for name in lab.managers():
         def dumped(name=name):
-            dump = lab.verb("storage", "check", lab.directory / name, "--dump").stdout
+            dump = lab.run_cais("storage", "check", lab.directory / name, "--dump").stdout
             return dump if f'"id":"{arn[-36:]}"' in dump else None
         dump = wait_until("the dump has it", dumped)
         assert '"private_key":"(not shown)"' in dump and not any(form in dump for form in forms)

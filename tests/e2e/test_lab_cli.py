@@ -84,7 +84,7 @@ def test_a_directory_that_cannot_be_made(tmp_path):
     assert processes_naming(str(lab.directory)) == []
 
 
-def test_verbs_without_a_lab(tmp_path):
+def test_commands_without_a_lab(tmp_path):
     lab = Lab(tmp_path / "nothing")
     for words in (("status",), ("kill", "m1"), ("heal",), ("fail-zone", "us-east-1a")):
         refused(lab.cais(*words, check=False))
@@ -135,7 +135,7 @@ def test_a_lab_comes_up_as_its_operator_left_it(fresh_lab):
     ecs.update_container_instances_state(containerInstances=drained, status="DRAINING")
     for order in ("zone fence us-east-1b", "workers remove w3", f"managers demote {held}", f"managers remove {removed}"):
         # The leader refuses a membership change while one of its own is in progress.
-        wait_until(order, lambda: lab.verb(*order.split(), "--dir", lab.directory / leader).returncode == 0)
+        wait_until(order, lambda: lab.run_cais(*order.split(), "--dir", lab.directory / leader).returncode == 0)
     lab.cais("down")
     lab.up()
     assert lab.managers()[held]["member"] == "standby"
@@ -155,11 +155,11 @@ def test_up_returns_when_the_workers_are_back(fresh_lab):
     assert wait_until("a leader", lambda: (status := fresh_lab.status())["leader"] and status)["workers_awaited"] == 0
 
 
-def test_help_of_every_verb():
-    verbs = ("up", "status", "kill", "stop", "cont", "start", "cut", "heal", "delay", "fail-zone", "restore-zone", "down")
-    for verb in verbs:
-        done = subprocess.run([CAIS, "lab", verb, "--help"], stdout=subprocess.PIPE, text=True, timeout=HANG_S)
-        assert done.returncode == 0 and f"cais lab {verb}" in done.stdout
-    for verb in ("manager", "worker", "lab", "status", "logs", "storage", "version"):
-        done = subprocess.run([CAIS, verb, "--help"], stdout=subprocess.PIPE, text=True, timeout=HANG_S)
-        assert done.returncode == 0 and f"cais {verb}" in done.stdout
+def test_help_of_every_command():
+    commands = ("up", "status", "kill", "stop", "cont", "start", "cut", "heal", "delay", "fail-zone", "restore-zone", "down")
+    for command in commands:
+        done = subprocess.run([CAIS, "lab", command, "--help"], stdout=subprocess.PIPE, text=True, timeout=HANG_S)
+        assert done.returncode == 0 and f"cais lab {command}" in done.stdout
+    for command in ("manager", "worker", "lab", "status", "logs", "storage", "version"):
+        done = subprocess.run([CAIS, command, "--help"], stdout=subprocess.PIPE, text=True, timeout=HANG_S)
+        assert done.returncode == 0 and f"cais {command}" in done.stdout

@@ -161,7 +161,7 @@ def fill(lab, image):
     wait_until("all run", lambda: all(lab.service(name)["runningCount"] == 3 for name in ("plain", "boxed")))
 
 
-def test_every_kind_of_fault_is_in_the_story(tmp_path):
+def test_every_kind_of_fault_is_in_the_scenario(tmp_path):
     kinds = json.loads(harness.Lab(tmp_path, port=1).cais("faults", "--json").stdout)["kinds"]
     assert {kind["kind"] for kind in kinds if "is_order" not in kind} <= {words[0] for words in FAULTS}
 

@@ -56,12 +56,12 @@ def serve(lab, name, count, command, image="none"):
 
 
 def ask(task, trial):
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as door:
-        door.bind("")
-        door.settimeout(harness.HANG_S)
-        wait_until("the task listens", lambda: door.connect_ex(f"\0probe-{task}") == 0)
-        door.send(trial.encode())
-        return door.recv(64).decode()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as connection:
+        connection.bind("")
+        connection.settimeout(harness.HANG_S)
+        wait_until("the task listens", lambda: connection.connect_ex(f"\0probe-{task}") == 0)
+        connection.send(trial.encode())
+        return connection.recv(64).decode()
 
 
 def ahead_s(task):

@@ -29,8 +29,8 @@ Server((os.environ["HOST"], int(os.environ["PORT"])), Handler).serve_forever()
 
 
 def run(directory, text, *words):
-    (directory / "story.lab").write_text(without_deadlines(text))
-    done = subprocess.run([str(word) for word in (CAIS, "lab", "run", directory / "story.lab", *words)], stdin=subprocess.DEVNULL,
+    (directory / "scenario.lab").write_text(without_deadlines(text))
+    done = subprocess.run([str(word) for word in (CAIS, "lab", "run", directory / "scenario.lab", *words)], stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=2 * HANG_S, env={**os.environ, "TMPDIR": str(directory)})
     assert processes_naming(str(directory)) == []
     return done
@@ -180,11 +180,11 @@ def test_chaos_undoes_its_faults_and_the_history_is_linearizable(tmp_path):
 
 
 def test_a_value_that_no_client_wrote_is_not_linearizable(lab, tmp_path):
-    (tmp_path / "story.lab").write_text("wait until poisoned running 0 within 3min\nexpect history linearizable\n")
+    (tmp_path / "scenario.lab").write_text("wait until poisoned running 0 within 3min\nexpect history linearizable\n")
     cluster = "arn:aws:ecs:us-east-1:000000000000:cluster/default"
     ecs = lab.client()
     ecs.list_tags_for_resource(resourceArn=cluster)
-    with subprocess.Popen([CAIS, "lab", "run", tmp_path / "story.lab", "--dir", lab.directory], stdout=subprocess.PIPE, text=True) as running:
+    with subprocess.Popen([CAIS, "lab", "run", tmp_path / "scenario.lab", "--dir", lab.directory], stdout=subprocess.PIPE, text=True) as running:
         for _ in range(30):  # Each time a read is as likely to come next as a write.
             [key] = wait_until("a client has written", lambda: [
                 tag["key"] for tag in ecs.list_tags_for_resource(resourceArn=cluster)["tags"] if tag["value"] != "999999999"], every=0.01)

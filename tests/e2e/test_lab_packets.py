@@ -270,7 +270,7 @@ def test_faults_reach_containers_and_are_healed(tmp_path):
     old = container_images.make_image(tmp_path / "old")
     new = container_images.make_image(tmp_path / "new", {"Env": ["PATH=/bin", "NEW=1"]})
 
-    def story():
+    def run_test():
         lab = harness.Lab(tmp_path / "lab")
         with container_images.Registry(tmp_path / "registry") as registry, make_outside():
             os.environ["CAIS_INSECURE_REGISTRY"] = registry.address
@@ -286,4 +286,4 @@ def test_faults_reach_containers_and_are_healed(tmp_path):
             finally:
                 lab.down()
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

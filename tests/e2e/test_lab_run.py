@@ -18,8 +18,8 @@ SVG = "{http://www.w3.org/2000/svg}"
 def run(tmp_path):
     """Run a scenario, given as text, and check that nothing is left of its lab."""
     def play(text, *words):
-        (tmp_path / "story.lab").write_text(without_deadlines(text))
-        line = [CAIS, "lab", "run", tmp_path / "story.lab", *words]
+        (tmp_path / "scenario.lab").write_text(without_deadlines(text))
+        line = [CAIS, "lab", "run", tmp_path / "scenario.lab", *words]
         done = subprocess.run([str(w) for w in line], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True, timeout=HANG_S, env={**os.environ, "TMPDIR": str(tmp_path)})
         nothing_is_left(tmp_path)

@@ -43,7 +43,7 @@ def test_it_holds(tmp_path, name):
 
 def test_an_unhealthy_task_is_stopped_though_its_replacement_is_unhealthy_too(tmp_path):
     """The core of cascading-restart.lab, without the service whose health check must never fail, as it could on a busy machine."""
-    (tmp_path / "story.lab").write_text(without_deadlines("""
+    (tmp_path / "scenario.lab").write_text(without_deadlines("""
         managers 1; zones 1; workers 1
         service back count 1
         wait until every task of back answers within 60s
@@ -52,12 +52,12 @@ def test_an_unhealthy_task_is_stopped_though_its_replacement_is_unhealthy_too(tm
         pause back
         wait until some task of deep restarted within 2min
         """))
-    done = run(tmp_path, tmp_path / "story.lab")
+    done = run(tmp_path, tmp_path / "scenario.lab")
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_a_sample_has_memory_for_many_calls_that_wait_also_without_control_groups(tmp_path):
-    (tmp_path / "story.lab").write_text(without_deadlines("""
+    (tmp_path / "scenario.lab").write_text(without_deadlines("""
         managers 1; zones 1; workers 1
         service back count 1
         service front count 1 calls back
@@ -68,12 +68,12 @@ def test_a_sample_has_memory_for_many_calls_that_wait_also_without_control_group
         wait 2s
         expect no task restarted
         """))
-    done = run(tmp_path, tmp_path / "story.lab", CAIS_CGROUP="off")
+    done = run(tmp_path, tmp_path / "scenario.lab", CAIS_CGROUP="off")
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_the_workers_beyond_the_first_hundred_are_started_too(tmp_path):
     """thundering-herd.lab needs this."""
-    (tmp_path / "story.lab").write_text("managers 1; workers 103; runtime hollow\nwait until every worker connected within 2min\n")
-    done = run(tmp_path, tmp_path / "story.lab")
+    (tmp_path / "scenario.lab").write_text("managers 1; workers 103; runtime hollow\nwait until every worker connected within 2min\n")
+    done = run(tmp_path, tmp_path / "scenario.lab")
     assert "yes: 103 of 103 are connected" in done.stdout, done.stdout + done.stderr

@@ -106,7 +106,7 @@ def test_programs_see_connections_as_ever(lab, app):
     assert app("echo('v6', 100000)") > 0
     assert app(f"begin('c', {host!r}, {port})") == "EINPROGRESS"
     assert app("outcome('c', 120)") == "connected"
-    assert app("kept['c'].shutdown(socket.SHUT_WR) or hear('c')") == "EOFError"
+    assert app("kept['c'].shutdown(socket.SHUT_WR) or receive('c')") == "EOFError"
     for timeout in (None, 120):
         assert app(f"dial('c', '127.0.0.1', 1, {timeout})") == "ConnectionRefusedError"
 
@@ -131,7 +131,7 @@ def test_a_cut_holds_bytes_and_calls_until_it_is_healed(lab, app):
     assert app(f"outcome('c', {SHORT_S})") == "waits"
     app("kept.pop('gives up').close()")
     lab.cais("heal")
-    assert app("hear('b')") is None
+    assert app("receive('b')") is None
     assert app("outcome('c', 120)") == "connected" and app.is_quick("c", HANG_S)
 
 
@@ -141,7 +141,7 @@ def test_a_cut_of_one_way_lets_the_other_pass(lab, app):
         with outside.accept()[0] as peer:
             lab.cais("cut", "app", "outside", "for", "10min", "--one-way")
             peer.sendall(b"in")
-            assert app("hear('out', 2)") is None and app.is_held("out") and app.is_quick("a", HANG_S)
+            assert app("receive('out', 2)") is None and app.is_held("out") and app.is_quick("a", HANG_S)
             with pytest.raises(BlockingIOError):
                 peer.recv(1, socket.MSG_DONTWAIT)
             lab.cais("heal")
@@ -170,13 +170,13 @@ def test_loss_stalls_a_stream_and_loses_nothing_of_it(lab, app):
     lab.cais("inject", "loss", "app", "db", "100%")
     assert app.is_held("a")
     lab.cais("heal")
-    assert app("hear('a')") is None and app.is_quick("a", 0.2, 100000)
+    assert app("receive('a')") is None and app.is_quick("a", 0.2, 100000)
 
 
 def test_the_connections_of_two_tasks_share_a_bandwidth(lab, app):
     app.dial("c", lab.db_a.at)
     lab.cais("inject", "bandwidth", "app", "db", "1mbit", "one-way")
-    assert app("timed(lambda: [kept[c].sendall(b'x' * 20000) for c in 'ac'] + [hear(c, 20000) for c in 'ac'])") >= 0.32
+    assert app("timed(lambda: [kept[c].sendall(b'x' * 20000) for c in 'ac'] + [receive(c, 20000) for c in 'ac'])") >= 0.32
     lab.cais("heal")
     assert app.is_quick("a", 0.32, 40000)
 
@@ -185,7 +185,7 @@ def test_a_flapping_line_is_cut_and_passes_in_turn(lab, app):
     lab.cais("inject", "flap", "app", "db", "every", "400ms")
     for _ in range(2):
         wait_until("it is cut", lambda: app.is_held("a"))
-        assert app("hear('a')") is None
+        assert app("receive('a')") is None
 
 
 def test_latencies_part_the_zones(lab, app):
@@ -206,7 +206,7 @@ def test_a_load_balancer_s_calls_are_delayed(lab, app):
     wait_until("a quick answer", lambda: seconds() < 0.2)
     app.dial("balancer", lab.balancer)
     lab.cais("reset", "app", "balancer")
-    assert app("hear('balancer')") == "ConnectionResetError"
+    assert app("receive('balancer')") == "ConnectionResetError"
 
 
 def test_a_command_beside_a_task_has_its_faults(lab, app):

@@ -35,7 +35,7 @@ def task(lab):
     logs, ecs = lab.client(service="logs"), lab.client()
     logs.create_log_group(logGroupName=GROUP)
     put_filter(logs, "errors", "ERROR", "1", defaultValue=0)
-    put_filter(logs, "ms", "[verb = GET, path, ms]", "$ms", dimensions={"Path": "$path"}, unit="Milliseconds")
+    put_filter(logs, "ms", "[method = GET, path, ms]", "$ms", dimensions={"Path": "$path"}, unit="Milliseconds")
     lab.client(service="cloudwatch").put_metric_alarm(
         AlarmName="errors", Namespace="shop", MetricName="errors", Statistic="Sum", Period=10, EvaluationPeriods=1,
         Threshold=0, ComparisonOperator="GreaterThanThreshold")
@@ -117,7 +117,7 @@ def test_lines_of_errors_raise_an_alarm(lab, task):
 
 def test_logs_are_shown_when_the_worker_has_burned_down(lab, task):
     def logs(*words):
-        return lab.verb("logs", "--dir", lab.directory, *words)
+        return lab.run_cais("logs", "--dir", lab.directory, *words)
 
     assert logs(task).stdout.splitlines() == WRITTEN and not logs(task).stderr
     worker, = lab.workers()

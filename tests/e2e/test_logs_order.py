@@ -33,7 +33,7 @@ def written(lab, tmp_path_factory):
 
 
 def logs(lab, *words):
-    done = lab.verb("logs", "--dir", lab.directory, *words)
+    done = lab.run_cais("logs", "--dir", lab.directory, *words)
     assert (done.returncode, done.stderr) == (0, "")
     return done.stdout.splitlines()
 
@@ -65,14 +65,14 @@ def test_the_short_id_names_the_task(lab, written):
     worker, = [path.parts[-3] for path in lab.directory.glob(f"w*/tasks/{task}")]
     for words in ([task[-8:]], [task[:24]], [task[-8:], "--worker", worker]):
         assert logs(lab, "--both", *words) == ["line 0", "line 3", "line 6", "line 9"]
-    assert lab.verb("exec", "--dir", lab.directory, task[-8:], "printenv", "CAIS_TASK_ID").stdout == f"{task}\n"
-    wait_until("top shows it", lambda: f"\n{task[-8:]} " in lab.verb("top", "--dir", lab.directory).stdout)
+    assert lab.run_cais("exec", "--dir", lab.directory, task[-8:], "printenv", "CAIS_TASK_ID").stdout == f"{task}\n"
+    wait_until("top shows it", lambda: f"\n{task[-8:]} " in lab.run_cais("top", "--dir", lab.directory).stdout)
     lab.cais("inject", f"pause task:{task[-8:]} for 100ms")
 
 
 def test_several_names_must_all_be_services(lab, written):
     for name, error in (("nothing", "no service of that name"), (written[0][1], "is a task")):
-        done = lab.verb("logs", "--dir", lab.directory, "front", name)
+        done = lab.run_cais("logs", "--dir", lab.directory, "front", name)
         assert (done.returncode, done.stdout) == (1, "") and error in done.stderr
 
 
@@ -106,9 +106,9 @@ def test_a_dead_worker_does_not_hold_back_the_other_tasks_for_a_minute(lab, writ
     ecs.register_task_definition(family="held", containerDefinitions=[{
         "name": "main", "image": "none", "memory": 32, "command": ["sh", "-c", "echo here; exec sleep 1000"]}])
     ecs.create_service(serviceName="held", taskDefinition="held", desiredCount=2, tags=[{"key": "cais:members", "value": "on"}])
-    wait_until("both have written", lambda: lab.verb("logs", "--dir", lab.directory, "held").stdout.count("here") == 2)
+    wait_until("both have written", lambda: lab.run_cais("logs", "--dir", lab.directory, "held").stdout.count("here") == 2)
     before = requests()
     lab.cais("fail-zone", "b")
-    done = lab.verb("logs", "--dir", lab.directory, "held")
+    done = lab.run_cais("logs", "--dir", lab.directory, "held")
     assert (done.returncode, done.stdout.count("here")) == (1, 1) and "worker w2" in done.stderr
     assert 1 <= requests() - before <= 3

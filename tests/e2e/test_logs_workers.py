@@ -12,7 +12,7 @@ def test_following_reports_the_tasks_that_it_omits(lab):
     ecs.register_task_definition(family="all", containerDefinitions=[{
         "name": "main", "image": "none", "memory": 32, "command": ["sh", "-c", "echo here; exec sleep 1000"]}])
     ecs.create_service(serviceName="all", taskDefinition="all", schedulingStrategy="DAEMON")
-    wait_until("all have written", lambda: lab.verb("logs", "all", "--dir", lab.directory).stdout.count("here") == 26, every=1)
+    wait_until("all have written", lambda: lab.run_cais("logs", "all", "--dir", lab.directory).stdout.count("here") == 26, every=1)
     line = ["timeout", str(HANG_S), CAIS, "logs", "-f", "all", "--dir", lab.directory]
     with subprocess.Popen(line, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as following:
         warning = following.stderr.readline()

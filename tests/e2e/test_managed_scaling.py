@@ -39,7 +39,7 @@ def test_workers_follow_a_service_from_zero_to_zero(fresh_lab, monkeypatch, tmp_
     monkeypatch.setenv("CAIS_CAPACITY_IN_AFTER_MS", "2000")
     monkeypatch.setenv("CAIS_METRICS_EVERY_MS", "1000")
     lab.up("--workers", "0", "--spare-workers", "4", "--runtime", "process")
-    assert lab.verb("token", "rotate", "worker", "--dir", lab.directory / "m1").returncode == 0
+    assert lab.run_cais("token", "rotate", "worker", "--dir", lab.directory / "m1").returncode == 0
     os.utime(lab.directory / "m1" / "worker.token", (0, 0))  # As in an old lab, the first token is no longer usable.
     ecs = lab.client()
     ecs.create_capacity_provider(name="own", autoScalingGroupProvider={
@@ -75,7 +75,7 @@ def test_workers_follow_a_service_from_zero_to_zero(fresh_lab, monkeypatch, tmp_
     wait_until("all workers have gone", lambda: not lab.workers() and not instances("DRAINING"))
     assert not instances("ACTIVE")
 
-    assert lab.verb("zone", "evacuate", ZONES[0], "--dir", lab.directory / lab.leader()).returncode == 0
+    assert lab.run_cais("zone", "evacuate", ZONES[0], "--dir", lab.directory / lab.leader()).returncode == 0
     ecs.update_service(service="web", desiredCount=1)
     wait_until("two have come back, and the one in an open zone stays",
                lambda: runs(1) and [w["zone"] for w in lab.workers().values()] == [ZONES[1]])

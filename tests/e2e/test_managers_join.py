@@ -121,18 +121,18 @@ def taken_by_another(host, port):
     return taken
 
 
-DOORS = {"the API": 0, "workers": 1, "peers": 2}
+PORT_OFFSETS = {"the API": 0, "workers": 1, "peers": 2}
 
 
-@pytest.mark.parametrize("door", DOORS)
-def test_whose_port_is_another_s_becomes_no_member_and_leaves_nothing_behind(cluster, door):
+@pytest.mark.parametrize("listener", PORT_OFFSETS)
+def test_whose_port_is_another_s_becomes_no_member_and_leaves_nothing_behind(cluster, listener):
     cluster.bootstrap()
     cluster.leader()
-    with taken_by_another(cluster.host("m2"), cluster.port + DOORS[door]):
+    with taken_by_another(cluster.host("m2"), cluster.port + PORT_OFFSETS[listener]):
         cluster.join("m2", "b")
         assert cluster.wait_end("m2") != 0
     said = cluster.log("m2")
-    assert f'what="listen for {door}" where="{cluster.host("m2")}:{cluster.port + DOORS[door]}"' in said
+    assert f'what="listen for {listener}" where="{cluster.host("m2")}:{cluster.port + PORT_OFFSETS[listener]}"' in said
     assert "address already in use" in said.lower()
     assert "name=m2" not in cluster.log("m1")
     assert not (cluster.path / "m2" / "identity").exists()
@@ -147,7 +147,7 @@ def test_who_waits_to_join_owns_its_ports_and_lets_nobody_in(cluster):
     cluster.kill("m1")
     cluster.join("m2", "b")
     harness.wait_until("it waits", lambda: "join.waits" in cluster.log("m2"))
-    for offset in DOORS.values():
+    for offset in PORT_OFFSETS.values():
         with socket.create_connection((cluster.host("m2"), cluster.port + offset), timeout=harness.HANG_S) as guest:
             assert guest.recv(1) == b""
         with pytest.raises(OSError, match="in use"):

@@ -33,14 +33,14 @@ def helps():
 
     def visit(words):
         found[words] = output(harness.CAIS, *words[1:], "--help")
-        for verb in verbs_in(found[words]) | ({"verify"} if words == ("cais", "backup") else set()):
-            visit((*words, verb))
+        for command in commands_in(found[words]) | ({"verify"} if words == ("cais", "backup") else set()):
+            visit((*words, command))
     visit(("cais",))
     assert {("cais", "lab", "up"), ("cais", "setup", "worker"), ("cais", "version")} < found.keys()
     return found
 
 
-def verbs_in(text):
+def commands_in(text):
     return set(re.findall(r"^  ([a-z][a-z0-9-]*) ", text, re.M)) if " COMMAND [OPTION...]" in text.splitlines()[0] else set()
 
 
@@ -52,13 +52,13 @@ def squeezed(text):
     return re.sub(r"[\s`]|.\x08", "", text.replace("…", "..."))
 
 
-def test_each_verb_has_a_page_with_all_that_its_help_says(share, helps):
+def test_each_command_has_a_page_with_all_that_its_help_says(share, helps):
     assert {page.stem for page in (share / "man" / "man1").iterdir()} == {"-".join(words) for words in helps}
     for words, text in helps.items():
         page = squeezed(output("mandoc", "-Tutf8", share / "man" / "man1" / f"{'-'.join(words)}.1"))
         for line in ARGP_NOTE.sub("", text).splitlines():
             line = re.sub(r"^(Usage:|  or: )", "", line)
-            if verbs_in(text):
+            if commands_in(text):
                 line = re.sub(r"^  ([a-z]\S*) .*  ", rf"{'-'.join(words)}-\1(1)", line)
             assert squeezed(line) in page, words
 
@@ -133,10 +133,10 @@ def bare(word):
 
 
 @pytest.mark.parametrize("shell", [in_bash, in_zsh, in_fish])
-def test_a_shell_completes_verbs_flags_and_values(shell, share, helps, tmp_path):
+def test_a_shell_completes_commands_flags_and_values(shell, share, helps, tmp_path):
     directory = tmp_path / "work"
     (directory / "state").mkdir(parents=True)
-    (directory / "story.lab").touch()
+    (directory / "storm.lab").touch()
     expected = {
         "cais lab fail-": {"fail-zone"},
         "cais worker --runtime ": {"process", "runc", "mixed", "hollow"},
@@ -144,16 +144,16 @@ def test_a_shell_completes_verbs_flags_and_values(shell, share, helps, tmp_path)
         "cais worker -r ru": {"runc"},
         "cais worker --name st": set(),
         "cais lab up --dir st": {"state"},
-        "cais lab run --seed 3 st": {"state", "story.lab"},
+        "cais lab run --seed 3 st": {"state", "storm.lab"},
         "cais backup ve": {"verify"},
-        "cais backup verify sto": {"story.lab"},
+        "cais backup verify sto": {"storm.lab"},
         "cais setup stop ": {"manager", "worker"},
         "cais workers drain st": set(),
         "cais workers drain list --dea": {"--deadline"},
     }
     for words, text in helps.items():
-        if verbs_in(text):
-            expected[f"{' '.join(words)} "] = verbs_in(text)
+        if commands_in(text):
+            expected[f"{' '.join(words)} "] = commands_in(text)
         else:
             expected[f"{' '.join(words)} --"] = flags_in(text)
     offered = shell(share, directory, list(expected))

@@ -198,10 +198,10 @@ def is_stale(inside, web):
 
 def lose_the_agent(lab, inside, web):
     (server,) = name_servers(lab)
-    for lose, mend in (("stop", "cont"), ("kill", "start")):
+    for lose, recover in (("stop", "cont"), ("kill", "start")):
         lab.cais(lose, "w1")
         wait_until("the answer is an old one", lambda: is_stale(inside, web))
-        lab.cais(mend, "w1")
+        lab.cais(recover, "w1")
         wait_until("the answer is a new one", lambda: not is_stale(inside, web))
     assert name_servers(lab) == [server]
     os.kill(server, signal.SIGKILL)
@@ -235,7 +235,7 @@ def test_names_resolve_in_containers(tmp_path):
         pytest.skip(missing)
     image = container_images.make_image(tmp_path / "busybox")
 
-    def story():
+    def run_test():
         outside, resolv_conf = Outside("127.0.0.53", "192.0.2.1"), pathlib.Path("/run/resolv.conf")
         resolv_conf.write_text("nameserver 127.0.0.53\nsearch example.org\n")
         subprocess.run(["mount", "--bind", resolv_conf, "/etc/resolv.conf"], check=True)
@@ -263,4 +263,4 @@ def test_names_resolve_in_containers(tmp_path):
             lab.cais("kill", "--tasks", "w1")
             wait_until("the server has ended with the last task", lambda: not name_servers(lab))
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

@@ -112,10 +112,10 @@ def test_who_enters_a_container_is_its_user(tasks, lab):
     arns = tasks.run("until test -s /tmp/checked; do sleep 0.02; done; cat /tmp/checked; echo; exec sleep 600", user="www", healthCheck=check)
     tasks.wait(arns, "RUNNING")
     wait_until("it was checked", lambda: log_of(lab, arns[0]).strip() == "1000")
-    said = lab.verb("exec", "--dir", lab.directory, arns[0].rsplit("/", 1)[1], "sh", "-c", "id -u; cat /proc/self/uid_map").stdout.split()
+    said = lab.run_cais("exec", "--dir", lab.directory, arns[0].rsplit("/", 1)[1], "sh", "-c", "id -u; cat /proc/self/uid_map").stdout.split()
     assert said[:2] == ["1000", "0"] and int(said[2]) >= IDS_FIRST
     beside = ("exec", "--dir", lab.directory, arns[0].rsplit("/", 1)[1])
-    said = lab.verb(*beside, "sh", "-c", "echo well >/dev/stdout; echo wrong >/dev/stderr")
+    said = lab.run_cais(*beside, "sh", "-c", "echo well >/dev/stdout; echo wrong >/dev/stderr")
     assert (said.returncode, said.stdout, said.stderr) == (0, "well\n", "wrong\n"), "scripts write so"
     shell = Terminal(harness.CAIS, *beside, "sh")
     shell.type("stty size\n")

@@ -107,7 +107,7 @@ def test_tasks_have_networks(tmp_path):
         pytest.skip(missing)
     image = container_images.make_image(tmp_path / "busybox")
 
-    def story():
+    def run_test():
         lab = harness.Lab(tmp_path / "lab")
         lab.up("--managers", "1", "--workers", "2", "--zones", "2", "--runtime", "runc")
         try:
@@ -119,7 +119,7 @@ def test_tasks_have_networks(tmp_path):
         assert not pathlib.Path("/run/cais").exists()
         assert "cais" not in pathlib.Path("/proc/net/dev").read_text()
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)
 
 
 def sample(name, image):
@@ -150,7 +150,7 @@ def test_services_call_each_other_over_zones(tmp_path):
         pytest.skip(missing)
     image = container_images.make_image(tmp_path / "busybox")
 
-    def story():
+    def run_test():
         lab = harness.Lab(tmp_path / "lab")
         lab.up("--managers", "1", "--workers", "3", "--zones", "3", "--runtime", "runc")
         try:
@@ -158,4 +158,4 @@ def test_services_call_each_other_over_zones(tmp_path):
         finally:
             lab.down()
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

@@ -28,23 +28,23 @@ class Relay(socketserver.ThreadingTCPServer):
 
 
 class Talk(socketserver.StreamRequestHandler):
-    def say(self, line):
+    def reply(self, line):
         self.wfile.write(line.encode() + b"\r\n")
 
     def handle(self):
-        self.say("220 relay")
+        self.reply("220 relay")
         recipients = []
         while line := self.rfile.readline().decode().strip():
-            verb = line[:4].upper()
-            if verb == "RCPT":
+            command = line[:4].upper()
+            if command == "RCPT":
                 recipients.append(re.search("<(.*)>", line)[1])
-            if verb == "DATA":
-                self.say("354 go on")
+            if command == "DATA":
+                self.reply("354 go on")
                 text = b"".join(iter(self.rfile.readline, b".\r\n"))
                 self.server.mails.append((recipients, email.message_from_bytes(text)))
                 recipients = []
-            self.say("221 bye" if verb == "QUIT" else "250 well")
-            if verb == "QUIT":
+            self.reply("221 bye" if command == "QUIT" else "250 well")
+            if command == "QUIT":
                 return
 
 

@@ -9,7 +9,7 @@ from harness import CAIS, HANG_S, Lab, Writers, on_every_manager, wait_until
 
 def operate(lab, manager, *words, fails=False):
     """Run `cais WORDS --dir …` on a manager's directory. Return its output or its error message."""
-    done = lab.verb(*words, "--dir", lab.directory / manager)
+    done = lab.run_cais(*words, "--dir", lab.directory / manager)
     assert (done.returncode != 0) == fails, f"{words}: {done.stdout}{done.stderr}"
     return done.stderr if fails else done.stdout
 
@@ -26,7 +26,7 @@ def test_every_manager_lists_what_the_leader_knows(lab):
         assert told == leader
         assert [m["role"] for m in managers.values()] == ["voter"] * 3
         assert [n for n, m in managers.items() if m["leader"]] == [leader]
-        wait_until("all were heard lately", lambda: all(m["silentMs"] < 2000 for m in listed(lab, name)[1].values()))
+        wait_until("all were heard recently", lambda: all(m["silentMs"] < 2000 for m in listed(lab, name)[1].values()))
     socket = (lab.directory / leader / "operator.sock").stat()
     assert stat.S_ISSOCK(socket.st_mode) and stat.S_IMODE(socket.st_mode) == 0o600
 
@@ -79,12 +79,12 @@ def test_events_are_followed_across_a_change_of_leaders(lab, tmp_path):
     assert [event["number"] for event in events] == list(range(1, len(events) + 1))
     assert {event["kind"] for event in events} >= {"task", "instance", "deployment"}
 
-    wait_until("it answers again", lambda: lab.verb("events", "--dir", lab.directory / leader).returncode == 0)
+    wait_until("it answers again", lambda: lab.run_cais("events", "--dir", lab.directory / leader).returncode == 0)
     everything = operate(lab, leader, "events", "--json", "--after", "0").splitlines()
     assert [json.loads(line) for line in everything[:len(events)]] == events
     line = rf"^\d+ \S+Z task default {task} RUNNING desired=RUNNING version=\d+$"
     assert re.search(line, operate(lab, beside, "events"), re.MULTILINE)
-    dump = lab.verb("storage", "check", lab.directory / beside, "--dump").stdout.splitlines()
+    dump = lab.run_cais("storage", "check", lab.directory / beside, "--dump").stdout.splitlines()
     stored = [entry for row in map(json.loads, dump) if row.get("table") == "state_change" for entry in row["value"]]
     assert [entry["id"] for entry in stored[:len(events)]] == [event.get("id", "") for event in events]
     assert "expected an event number" in operate(lab, beside, "events", "--after", "x", fails=True)
@@ -140,8 +140,8 @@ def test_what_is_wrong_is_said(lab):
     assert all(word in said for word in ('there is no manager "m9"', "m1", "m2", "m3"))
     for words in (("managers", "remove"), ("managers", "list", "x"), ("token", "create"),
                   ("token", "create", "manager", "--ttl", "5x"), ("managers", "fly"), ("token",)):
-        assert lab.verb(*words).returncode == 2, words
-    none = lab.verb("managers", "list", "--dir", lab.directory / "no-such")
+        assert lab.run_cais(*words).returncode == 2, words
+    none = lab.run_cais("managers", "list", "--dir", lab.directory / "no-such")
     assert none.returncode == 1 and "no manager is running there" in none.stderr
 
 
@@ -161,6 +161,6 @@ def test_the_majority_is_guarded_and_force_is_force(lab):
     assert list(listed(lab, leader)[1]) == [leader]
 
 
-def test_a_verb_has_no_flag_of_another():
-    said = Lab.verb("workers", "reclaim", "--help").stdout
+def test_a_command_has_no_flag_of_another():
+    said = Lab.run_cais("workers", "reclaim", "--help").stdout
     assert "--notice" in said and "--no-wait" not in said

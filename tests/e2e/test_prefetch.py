@@ -15,7 +15,7 @@ TOGETHER = [{"type": "binpack", "field": "memory"}]
 
 
 def stored(lab, worker):
-    listed = json.loads(lab.verb("images", "list", "--json", "--dir", lab.directory / worker).stdout)
+    listed = json.loads(lab.run_cais("images", "list", "--json", "--dir", lab.directory / worker).stdout)
     return {f"sha256:{image['digest']}" for image in listed["images"]}
 
 

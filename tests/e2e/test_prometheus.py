@@ -114,7 +114,7 @@ def test_each_minute_arrives_once(front, prometheus, fresh_lab):
 
     # A manager that was down meanwhile resumes where the last leader stopped.
     lab.cais("start", dead)
-    wait_until("it leads again", lambda: lab.verb("managers", "transfer", "--dir", lab.directory, dead).returncode == 0)
+    wait_until("it leads again", lambda: lab.run_cais("managers", "transfer", "--dir", lab.directory, dead).returncode == 0)
     again = wait_until("it has taken over", lambda: (found := counts(lab, dead))["until_seconds"] >= done["until_seconds"] and found)
     assert again["samples_total"] == 0
     assert len([body for body in front.passed if b"shop_web" in body]) == 4

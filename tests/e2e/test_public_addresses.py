@@ -63,7 +63,7 @@ def world(tmp_path_factory):
                  "portMappings": [{"containerPort": 80, "hostPort": 80}]}])
         ecs.put_cluster_capacity_providers(cluster="default", capacityProviders=["FARGATE", "FARGATE_SPOT"],
                                            defaultCapacityProviderStrategy=[{"capacityProvider": "FARGATE", "weight": 1}])
-        wait_until("both workers are there", lambda: site.verb("workers", "list").count("FARGATE") == 2)
+        wait_until("both workers are there", lambda: site.run_cais("workers", "list").count("FARGATE") == 2)
         subnet = make_subnet(ec2)
 
         def network(group, public="ENABLED"):

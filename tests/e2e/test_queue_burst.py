@@ -123,7 +123,7 @@ def go_through_faults(lab, directory, ecs, sqs):
     drained = next(task for task in lab.tasks(ecs, "tracked") if task.zone != zone and task.status == "RUNNING")
     worker = next(name for name, it in lab.workers().items() if it["zone"] == drained.zone)
     at_full_speed(7500)
-    done = lab.verb("workers", "drain", worker, "--deadline", "1s", "--dir", lab.directory / lab.leader())
+    done = lab.run_cais("workers", "drain", worker, "--deadline", "1s", "--dir", lab.directory / lab.leader())
     assert done.returncode == 0, done.stdout + done.stderr
     wait_until("its task has stopped", lambda: ecs.describe_tasks(tasks=[drained.arn])["tasks"][0]["lastStatus"] == "STOPPED")
     at_full_speed(MESSAGES)

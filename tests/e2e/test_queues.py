@@ -165,5 +165,5 @@ def test_messages_and_their_timers_outlive_the_leader(lab):
     sqs.send_message_batch(QueueUrl=url, Entries=entries)
     counts = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"]
     assert (counts["ApproximateNumberOfMessages"], counts["ApproximateNumberOfMessagesNotVisible"]) == ("0", "10")
-    checked = lab.verb("storage", "check", lab.directory / others[0])
+    checked = lab.run_cais("storage", "check", lab.directory / others[0])
     assert checked.returncode == 0, checked.stdout + checked.stderr

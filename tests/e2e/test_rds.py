@@ -48,7 +48,7 @@ class Site:
         self.ec2.authorize_security_group_ingress(GroupId=self.group, IpProtocol="tcp", FromPort=3306, ToPort=5440, CidrIp="0.0.0.0/0")
 
     def cais(self, command, *words):
-        done = self.lab.verb(command, "--dir", self.lab.directory, *words)
+        done = self.lab.run_cais(command, "--dir", self.lab.directory, *words)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -301,9 +301,9 @@ def test_a_final_snapshot_has_every_commit(site, application):
 def test_security_groups_guard_it(site, application):
     site.ec2.revoke_security_group_ingress(GroupId=site.group, IpProtocol="tcp", FromPort=3306, ToPort=5440, CidrIp="0.0.0.0/0")
     probe = ("exec", "--dir", site.lab.directory, application.id, "--", "pg_isready", "-h", "again.rds.internal", "-t", "1")
-    wait_until("it is shut", lambda: "no response" in site.lab.verb(*probe).stdout)
+    wait_until("it is shut", lambda: "no response" in site.lab.run_cais(*probe).stdout)
     site.ec2.authorize_security_group_ingress(GroupId=site.group, IpProtocol="tcp", FromPort=5432, ToPort=5432, CidrIp="0.0.0.0/0")
-    wait_until("it is open", lambda: "accepting connections" in site.lab.verb(*probe).stdout)
+    wait_until("it is open", lambda: "accepting connections" in site.lab.run_cais(*probe).stdout)
 
 
 def test_deletion_leaves_only_manual_snapshots(site):

@@ -57,7 +57,7 @@ class Shop:
                         program=unit)
             site.instance(node.name)
         self.create_services(guide.make_nginx(site.path / "nginx"))
-        site.verb("addresses", "add", ADDRESS, "--api")
+        site.run_cais("addresses", "add", ADDRESS, "--api")
         wait_until("the cluster is healthy", lambda: "would be" in self.command("reboot", "--dry-run").stdout, every=0.5)
 
     def create_services(self, image):
@@ -109,7 +109,7 @@ class Shop:
         return done.stderr
 
     def worker(self, name):
-        return next(each for each in json.loads(self.site.verb("workers", "list", "--json"))["workers"] if each["name"] == name)
+        return next(each for each in json.loads(self.site.run_cais("workers", "list", "--json"))["workers"] if each["name"] == name)
 
     def journal(self):
         return next((self.site.path / "b" / "volumes").rglob("journal")).read_text().split()
@@ -129,7 +129,7 @@ class TestReboot:
 
     def test_all_machines_in_turn_fail_no_request(self, shop, capsys):
         step, load, began = STEPS[0], Load(api=False), time.monotonic()
-        wait_until("the address is served", lambda: shop.site.fetch(shop.office, ADDRESS) and "no manager" not in shop.site.verb("addresses", "list"))
+        wait_until("the address is served", lambda: shop.site.fetch(shop.office, ADDRESS) and "no manager" not in shop.site.run_cais("addresses", "list"))
         with contextlib.ExitStack() as running:
             with machines.inside(shop.office.network()):
                 running.enter_context(in_background(load.run))
@@ -226,7 +226,7 @@ class TestReboot:
         assert "--abandon-volumes" in shop.refusal("replace", "b", "--gone")
 
     def test_an_operators_drain_outlasts_the_boot(self, shop):
-        shop.site.verb("workers", "drain", "b")
+        shop.site.run_cais("workers", "drain", "b")
         shop.nodes[1].agent.start()
         wait_until("it has been back for a while", lambda: "not today" in shop.refusal("reboot", "b", "--ignore", "db"))
         assert shop.worker("b")["status"] == "DRAINING"
@@ -239,7 +239,7 @@ class TestReboot:
 
     @slow
     def test_without_managers_the_worker_stops_its_tasks_itself(self, shop):
-        shop.site.verb("workers", "activate", "b")
+        shop.site.run_cais("workers", "activate", "b")
         wait_until("the database is back", lambda: shop.journal()[-1] == "started")
         shop.site.leader().kill()
         shop.nodes[1].agent.kill(signal.SIGPWR)

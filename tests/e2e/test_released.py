@@ -58,6 +58,6 @@ def test_a_loss_is_noticed(release, state):
         assert f"\n{member}" in f"\n{compared.stdout}"
 
 
-def test_every_verb_and_flag_is_still_there(release):
+def test_every_command_and_flag_is_still_there(release):
     there = set(released.tool("flags.py", harness.CAIS).stdout.splitlines())
     assert not set((release / "flags.txt").read_text().splitlines()) - there

@@ -136,9 +136,9 @@ def tasks(lab):
     return found
 
 
-def test_the_verbs_work_by_an_endpoint(lab, admin, tasks, tmp_path):
+def test_the_commands_work_by_an_endpoint(lab, admin, tasks, tmp_path):
     assert admin.json("status")["leader"] == admin.json("managers", "list")["leader"] == lab.leader()
-    assert admin.json("workers", "list")["workers"] == json.loads(lab.verb("workers", "list", "--json", "--dir", lab.directory).stdout)["workers"]
+    assert admin.json("workers", "list")["workers"] == json.loads(lab.run_cais("workers", "list", "--json", "--dir", lab.directory).stdout)["workers"]
     assert any(check["subject"] == "machine" for check in admin.json("workers", "check", "w1")["checks"])
     assert admin.json("zone", "return", "us-east-1a")["status"] == "OPEN"
     token = admin.json("token", "create", "worker")["description"]["id"]
@@ -395,7 +395,7 @@ def test_secrets_do_not_cross_a_network_in_the_clear(tmp_path):
     if os.geteuid() != 0:
         pytest.skip("a network of its own takes root")
 
-    def story():
+    def run_test():
         subprocess.run(f"ip link add out type bridge; ip address add {OUTSIDE}/24 dev out; ip link set out up", shell=True, check=True)
         cluster = Managers(tmp_path)
         cluster.signing = []
@@ -404,7 +404,7 @@ def test_secrets_do_not_cross_a_network_in_the_clear(tmp_path):
             cluster.leader()
             plain, secure = (f"{scheme}://{OUTSIDE}:{cluster.port}" for scheme in ("http", "https"))
             laptop = Laptop(tmp_path, secure, AWS_CA_BUNDLE=str(tmp_path / "m1" / "identity" / "ca.pem"))
-            made = [json.loads(cluster.verb("m1", "keys", "create", *words, "--json")) for words in (["ann"], ["board", "--read-only"])]
+            made = [json.loads(cluster.run_cais("m1", "keys", "create", *words, "--json")) for words in (["ann"], ["board", "--read-only"])]
             ann, board = (laptop.having({"AccessKeyId": key["key"]["id"], "SecretAccessKey": key["secret"]}) for key in made)
 
             assert ann.json("token", "create", "worker")["token"] and ann.json("token", "list", endpoint=plain)["tokens"]
@@ -421,4 +421,4 @@ def test_secrets_do_not_cross_a_network_in_the_clear(tmp_path):
         finally:
             cluster.close()
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

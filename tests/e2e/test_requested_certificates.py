@@ -237,7 +237,7 @@ def test_an_untrusted_acme_server_is_refused_until_a_setting_names_its_authority
     with pebble.running(DAY_S):
         arn = site.request()
         site.wait_for(arn, Status="PENDING_VALIDATION", FailureReason="OTHER")
-        site.verb("m1", "settings", "set", f"acme-authority={pebble.files}.pem")
+        site.run_cais("m1", "settings", "set", f"acme-authority={pebble.files}.pem")
         site.advance(15)
         site.wait_for(arn, FailureReason="DOMAIN_VALIDATION_DENIED")  # It got as far as the challenge.
     assert "CERTIFICATE_VERIFY_FAILED" in site.log("m1") and "Traceback" not in site.log("m1")
@@ -249,10 +249,10 @@ def test_a_restored_cluster_renews_and_a_new_authority_replaces_the_private_one(
     arn = site.request(KeyAlgorithm="EC_secp384r1")
     site.wait_for(arn, Status="ISSUED", KeyAlgorithm="EC_secp384r1")
     saved = site.acm.get_certificate(CertificateArn=arn)
-    site.verb("m1", "backup", site.path / "backup")
+    site.run_cais("m1", "backup", site.path / "backup")
     for name, flags in (("m2", ()), ("m3", ("--new-authority",))):
         site.stop(site.leader())
-        assert harness.Lab.verb("restore", site.path / "backup", site.path / name).returncode == 0
+        assert harness.Lab.run_cais("restore", site.path / "backup", site.path / name).returncode == 0
         site.bootstrap(name, "a", *flags)
         site.connect()
         if not flags:
@@ -260,7 +260,7 @@ def test_a_restored_cluster_renews_and_a_new_authority_replaces_the_private_one(
         wait_until("it is renewed", lambda: site.acm.get_certificate(CertificateArn=arn)["Certificate"] != saved["Certificate"])
         assert (site.acm.get_certificate(CertificateArn=arn)["CertificateChain"] != saved["CertificateChain"]) == bool(flags)
     site.stop("m3")
-    dump = harness.Lab.verb("storage", "check", site.path / "m3", "--dump").stdout
+    dump = harness.Lab.run_cais("storage", "check", site.path / "m3", "--dump").stdout
     assert '"authority_key":"(not shown)","account_key":"(not shown)"' in dump
 
 

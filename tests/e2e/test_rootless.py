@@ -25,7 +25,7 @@ def start(*words, user=USER, **more):
     return subprocess.Popen(
         [ROOTLESS, *words], cwd="/", stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **more,
         env={"HOME": user.pw_dir, "PATH": "/usr/local/bin:/usr/bin:/bin", "CAIS": str(harness.CAIS.resolve()),
-             "CAIS_PATIENCE": str(harness.PATIENCE), **harness.passed_on(), "PYTHONPATH": str(harness.ROOT / "tests" / "e2e")})
+             "CAIS_PATIENCE": str(harness.SLOWDOWN), **harness.passed_on(), "PYTHONPATH": str(harness.ROOT / "tests" / "e2e")})
 
 
 def run(*words, timeout=60, **more):
@@ -60,33 +60,33 @@ def serve(lab):
     return lab.wait_serving(TASKS)
 
 
-def story():
+def run_test():
     """The part of the test that runs inside deploy/rootless."""
     check = ("worker", "--check", "--runtime", "runc", "--dir", pathlib.Path.home() / "worker")
-    wait_until("a container can be started", lambda: harness.Lab.verb(*check).returncode == 0)
-    up = lab_verb("up", *LAB)
+    wait_until("a container can be started", lambda: harness.Lab.run_cais(*check).returncode == 0)
+    up = run_lab_command("up", *LAB)
     assert "tasks     containers" in up, up
     lab = harness.Lab(pathlib.Path.home() / ".local/state/cais/lab", 4510)
     first, *others = serve(lab)
-    assert lab.verb("logs", "web").stdout.count("here I am") == TASKS
-    assert lab.verb("exec", first.id, "--", "id", "-u").stdout == "0\n"
+    assert lab.run_cais("logs", "web").stdout.count("here I am") == TASKS
+    assert lab.run_cais("exec", first.id, "--", "id", "-u").stdout == "0\n"
     lab.client().stop_task(task=first.arn)
     wait_until("it has stopped", lambda: first.id in {t.id for t in lab.tasks(desired="STOPPED") if t.status == "STOPPED"})
     assert {t.id for t in others} < {t.id for t in lab.wait_serving(TASKS)}
-    lab_verb("down", "--purge")
+    run_lab_command("down", "--purge")
     assert not lab.directory.exists()
 
 
-def lab_verb(*words):
+def run_lab_command(*words):
     """Run a command as a user types it, without naming the lab's directory."""
-    done = harness.Lab.verb("lab", *words)
+    done = harness.Lab.run_cais("lab", *words)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
 
 @rootless
 def test_a_lab_runs_containers():
-    status, out, problem = run("/usr/bin/python3", "-B", "-c", "import test_rootless; test_rootless.story()", timeout=3 * harness.HANG_S)
+    status, out, problem = run("/usr/bin/python3", "-B", "-c", "import test_rootless; test_rootless.run_test()", timeout=3 * harness.HANG_S)
     assert status == 0, out + problem
 
 

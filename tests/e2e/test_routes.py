@@ -82,7 +82,7 @@ def talks(site, caller, callee):
 
 
 def listed(site, name):
-    return next(each for each in json.loads(site.verb("workers", "list", "--json"))["workers"] if each["name"] == name)
+    return next(each for each in json.loads(site.run_cais("workers", "list", "--json"))["workers"] if each["name"] == name)
 
 
 def subnet_of(site, name):
@@ -121,7 +121,7 @@ def test_tasks_reach_each_other_as_themselves(site):
     a = site.machines["a"]
     assert device_to(a, subnet_of(site, "b")) == "eth0"
     assert device_to(a, subnet_of(site, "c")).startswith("wgcais")
-    row = next(line.split() for line in site.verb("workers", "list").splitlines() if line.startswith("c "))
+    row = next(line.split() for line in site.run_cais("workers", "list").splitlines() if line.startswith("c "))
     assert row[-2:] == [str(subnet_of(site, "c")), "auto:4514"]
 
 
@@ -245,7 +245,7 @@ def test_who_asks_for_a_taken_subnet_gets_another_and_keeps_it(site):
     talks(site, site.own["a"], task)
 
     d.power_off()
-    site.verb("workers", "remove", "d")
+    site.run_cais("workers", "remove", "d")
     wait_until("the others forget it", lambda: not device_to(site.machines["a"], subnet))
 
 
@@ -264,12 +264,12 @@ def test_two_workers_of_one_machine_have_their_own_ways(site):
     assert listed(site, "b2")["overlayPort"] == 4515
     stop(site, task)
     second.stop()
-    site.verb("workers", "remove", "b2")
+    site.run_cais("workers", "remove", "b2")
     talks(site, site.own["b"], site.own["c"])
 
 
 def test_a_node_without_containers_reaches_tasks(site):
-    if "ok    balancers" not in harness.Lab.verb("worker", "--check").stdout:
+    if "ok    balancers" not in harness.Lab.run_cais("worker", "--check").stdout:
         pytest.skip("there is no haproxy")
     node = site.machine("node", segment=2)
     node.worker("--runtime", "process", "--balancer", node.address)

@@ -45,7 +45,7 @@ def test_a_contested_subnet_is_given_up_when_its_tasks_have_ended(tmp_path):
 
         ecs.stop_task(task=tasks[loser.name]["taskArn"])
         subnet = wait_until("it has moved", lambda: next(
-            each.get("subnet") for each in json.loads(site.verb("workers", "list", "--json"))["workers"] if each["name"] == loser.name))
+            each.get("subnet") for each in json.loads(site.run_cais("workers", "list", "--json"))["workers"] if each["name"] == loser.name))
         (task,) = site.start_tasks(loser.name, **AWSVPC)
         assert ipaddress.ip_address(address_of(task)) in ipaddress.ip_network(subnet)
         wait_until("the other's task reaches it", lambda: site.fetch(tasks[winner.name], address_of(task)) == "here")

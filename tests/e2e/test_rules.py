@@ -123,7 +123,7 @@ def test_an_event_runs_a_task_whose_changes_reach_all_kinds_of_targets(lab, even
     lines = wait_until("the log group has it", lambda: logs.filter_log_events(logGroupName="/aws/events/failed-jobs")["events"])
     assert [(line["logStreamName"], json.loads(line["message"])) for line in lines] == [("failed", changes[-1])]
 
-    shown = [json.loads(line) for line in Lab.verb("events", "--aws", "--after", "0", "--dir", lab.directory / lab.leader()).stdout.splitlines()]
+    shown = [json.loads(line) for line in Lab.run_cais("events", "--aws", "--after", "0", "--dir", lab.directory / lab.leader()).stdout.splitlines()]
     own = [event for event in shown if event["resources"] == changes[0]["resources"]]
     assert [event["id"] for event in own] == [event["id"] for event in changes] and own[-1] == changes[-1]
     assert "exitCode" not in own[0]["detail"]["containers"][0] and own[0]["detail"]["lastStatus"] == changes[0]["detail"]["lastStatus"]

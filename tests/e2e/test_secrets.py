@@ -31,17 +31,17 @@ def register(lab, family, value_from):
 
 def told_by(lab, task):
     """Return the digest that a task printed of its variable, or None if there is none yet."""
-    said = lab.verb("logs", task.id, "--dir", lab.directory).stdout.split()
+    said = lab.run_cais("logs", task.id, "--dir", lab.directory).stdout.split()
     return said[0] if said else None
 
 
 def wait_told(lab, service, count, text):
     """Wait until `count` tasks run, each of which received this value."""
-    def told():
+    def updated_tasks():
         tasks = lab.tasks(service=service)
         return tasks if len(tasks) == count and all(
             task.status == "RUNNING" and told_by(lab, task) == digest(text) for task in tasks) else None
-    return wait_until(f"{count} tasks with the newest value", told)
+    return wait_until(f"{count} tasks with the newest value", updated_tasks)
 
 
 def run_to_its_end(ecs, family):
@@ -156,7 +156,7 @@ def test_values_are_in_no_log_no_dump_and_no_metric(lab):
 
 
 def dumped(lab, name, text):
-    dump = lab.verb("storage", "check", lab.directory / name, "--dump").stdout
+    dump = lab.run_cais("storage", "check", lab.directory / name, "--dump").stdout
     return dump if text in dump else None
 
 

@@ -20,11 +20,11 @@ TIMED_OUT = 28  # curl's exit code.
 LISTENER, DNS = 8080, 5353
 
 
-def curl(task, address, patience_s):
+def curl(task, address, timeout_s):
     """Return the exit code of a call from a task or, for None, from the machine."""
     spaces = pathlib.Path("/run/cais").glob(f"*/{task['taskArn'].rsplit('/', 1)[1]}/namespaces/*") if task else []
     entering = [word for space in spaces for word in ("nsenter", f"--net={space}")]
-    return subprocess.run([*entering, "curl", "-so", "/dev/null", "--connect-timeout", str(patience_s), f"http://{address}/"], timeout=harness.HANG_S).returncode
+    return subprocess.run([*entering, "curl", "-so", "/dev/null", "--connect-timeout", str(timeout_s), f"http://{address}/"], timeout=harness.HANG_S).returncode
 
 
 def wait_reached(task, address):
@@ -184,7 +184,7 @@ def test_security_groups_filter(tmp_path):
         pytest.skip(missing)
     image = container_images.make_image(tmp_path / "busybox")
 
-    def story():
+    def run_test():
         lab = harness.Lab(tmp_path / "lab")
         lab.up("--managers", "1", "--workers", "2", "--zones", "2", "--runtime", "runc")
         try:
@@ -196,4 +196,4 @@ def test_security_groups_filter(tmp_path):
             lab.down()
         assert not filter_tables()
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

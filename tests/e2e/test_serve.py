@@ -41,7 +41,7 @@ def hello(lab):
 def test_progress_goes_to_standard_error_and_python_s_output_is_not_buffered(lab, hello):
     assert hello.stdout == f"hello runs 1 times: http://{hello.host}:8080\n"
     assert re.search(r"^hello: [01] of 1 task started", hello.stderr, re.M)
-    wait_until("its output", lambda: "| starting\n" in lab.verb("logs", "hello", "--dir", lab.directory).stdout)
+    wait_until("its output", lambda: "| starting\n" in lab.run_cais("logs", "hello", "--dir", lab.directory).stdout)
 
 
 @pytest.mark.parametrize("line, error", [
@@ -57,7 +57,7 @@ def test_progress_goes_to_standard_error_and_python_s_output_is_not_buffered(lab
 def test_a_refused_command_changes_nothing(lab, hello, line, error):
     before = resources(lab)
     with socket.create_server((hello.host, 8099)):
-        done = lab.verb(*line.split(), "--dir", lab.directory)
+        done = lab.run_cais(*line.split(), "--dir", lab.directory)
     assert done.returncode == 1 and error in done.stderr and done.stderr.count("\n") == 1, done.stderr
     assert resources(lab) == before
 
@@ -80,7 +80,7 @@ def test_a_first_deployment_that_fails_is_explained_and_removed(lab, hello):
             assert done.returncode == 1 and re.search(MISTAKES[name][1], done.stderr), done.stderr
             assert done.stderr.endswith(f"{name} was removed again\n"), done.stderr
     assert resources(lab) == before
-    assert "flask_nope" in lab.verb("logs", "crash", "--dir", lab.directory).stdout
+    assert "flask_nope" in lab.run_cais("logs", "crash", "--dir", lab.directory).stdout
 
 
 def test_a_new_version_that_fails_leaves_the_service_as_it_was(lab, hello):
@@ -99,5 +99,5 @@ def test_options_act_on_a_service_that_exists(lab, hello):
 def test_an_image_that_listens_elsewhere_gets_advice(fresh_lab, tmp_path):
     fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "runc")
     image = make_image(tmp_path / "image", {"Cmd": ["httpd", "-f", "-p", "3000"]})
-    done = fresh_lab.verb("run", image, "--name", "web", "--port", "8089:80", "--dir", fresh_lab.directory, timeout=3 * harness.HANG_S)
+    done = fresh_lab.run_cais("run", image, "--name", "web", "--port", "8089:80", "--dir", fresh_lab.directory, timeout=3 * harness.HANG_S)
     assert done.returncode == 1 and ":3000, not on port 80: pass --port PORT:3000" in done.stderr, done.stderr

@@ -36,7 +36,7 @@ class Served:
                 ["task definition" for _ in self.definitions()] + ["target group" for one in groups if one["TargetGroupName"] == self.name])
 
     def remove(self):
-        done = self.lab.verb("services", "remove", self.name, "--json", "--dir", self.lab.directory)
+        done = self.lab.run_cais("services", "remove", self.name, "--json", "--dir", self.lab.directory)
         assert done.returncode == 0, done.stderr
         result = json.loads(done.stdout)
         return [one["type"] for one in result["removed"]], {one["type"]: one["reason"] for one in result["kept"]}

@@ -17,7 +17,7 @@ def readings_each_second():
 
 
 def services(lab, *words, status=0):
-    done = lab.verb("services", *words, "--dir", lab.directory, timeout=2 * HANG_S)
+    done = lab.run_cais("services", *words, "--dir", lab.directory, timeout=2 * HANG_S)
     assert done.returncode == status, done.stdout + done.stderr
     return done
 
@@ -188,6 +188,6 @@ def test_commands_avoid_a_paused_manager(lab):
     first = next(path.name for path in lab.directory.iterdir() if (path / "operator.sock").exists())
     lab.cais("stop", first)
     try:
-        wait_until("another one responds", lambda: lab.verb("services", "--dir", lab.directory).returncode == 0)
+        wait_until("another one responds", lambda: lab.run_cais("services", "--dir", lab.directory).returncode == 0)
     finally:
         lab.cais("cont", first)

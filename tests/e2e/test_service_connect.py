@@ -146,7 +146,7 @@ def test_services_call_each_other_by_name(tmp_path):
         pytest.skip(missing)
     image = container_images.make_image(tmp_path / "busybox")
 
-    def story():
+    def run_test():
         os.environ["CAIS_METRICS_EVERY_MS"] = "1000"
         lab = harness.Lab(tmp_path / "lab")
         lab.up("--managers", "1", "--workers", "2", "--zones", "2", "--runtime", "runc")
@@ -159,4 +159,4 @@ def test_services_call_each_other_by_name(tmp_path):
             lab.down()
         assert not proxies(front)
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

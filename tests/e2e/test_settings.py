@@ -38,7 +38,7 @@ def cluster(tmp_path):
 
 
 def run(cluster, *words, at="m1"):
-    return harness.Lab.verb("settings", *words, "--dir", cluster.path / at, timeout=HANG_S)
+    return harness.Lab.run_cais("settings", *words, "--dir", cluster.path / at, timeout=HANG_S)
 
 
 def listed(cluster, at="m1"):
@@ -75,7 +75,7 @@ def secret_file(path, text):
 def test_a_bad_value_is_refused_and_nothing_is_stored(three, words, error):
     done = run(three, "set", "scale-in-after-ms=5000", *words, at="m2")
     assert done.returncode == 1 and error in done.stderr
-    assert three.verb("m1", "settings", "get", "scale-in-after-ms") == "300000\n"
+    assert three.run_cais("m1", "settings", "get", "scale-in-after-ms") == "300000\n"
 
 
 def test_notify_acts_under_each_leader_and_the_history_names_what_was_not_delivered(three):
@@ -90,7 +90,7 @@ def test_notify_acts_under_each_leader_and_the_history_names_what_was_not_delive
         return [json.loads(item["HistoryData"]) for item in items if item["HistorySummary"].startswith("Failed to deliver")]
 
     with serving(Hooks()) as hooks:
-        three.verb("m2", "settings", "set", "notify", "127.0.0.1")
+        three.run_cais("m2", "settings", "set", "notify", "127.0.0.1")
         topic = sns.create_topic(Name="alarms")["TopicArn"]
         sns.subscribe(TopicArn=topic, Protocol="http", Endpoint=hooks.url + "/a")
         token = wait_until("a request to confirm", lambda: hooks.messages("/a", "SubscriptionConfirmation"))[0]["Token"]
@@ -98,12 +98,12 @@ def test_notify_acts_under_each_leader_and_the_history_names_what_was_not_delive
         cloudwatch.put_metric_alarm(AlarmName="down", Namespace="shop", MetricName="errors", Statistic="Sum", Period=60, EvaluationPeriods=1,
                                     Threshold=1, ComparisonOperator="GreaterThanThreshold", AlarmActions=[topic])
         for name in reversed(ALL):
-            wait_until(f"{name} leads", lambda: (three.verb("m1", "managers", "transfer", name, check=False), three.leader())[1] == name)
+            wait_until(f"{name} leads", lambda: (three.run_cais("m1", "managers", "transfer", name, check=False), three.leader())[1] == name)
             ring(f"led by {name}")
             wait_until("the message arrives", lambda: any(f"led by {name}" in text for text in hooks.texts("/a")))
         wait_until("the deliveries are recorded", lambda: not harness.exposed(three.api(three.leader()))["cais_notifications_waiting"])
         assert failures() == []
-        three.verb("m3", "settings", "unset", "notify")
+        three.run_cais("m3", "settings", "unset", "notify")
         ring("lost")
         failure = wait_until("the history has the failure", failures)[0]
         assert (failure["actionState"], failure["subscriptionArn"]) == ("Failed", hook) and "notify" in failure["error"]
@@ -139,12 +139,12 @@ def test_the_object_store_is_added_replaced_and_removed(three, tmp_path):
     wait_until("the worker has joined", lambda: three.client("m1").list_container_instances()["containerInstanceArns"])
     for _ in range(2):
         with serving(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Store)) as store:
-            three.verb("m1", "settings", "set", f"s3=http://127.0.0.1:{store.server_port}", f"s3-keys={keys}")
+            three.run_cais("m1", "settings", "set", f"s3=http://127.0.0.1:{store.server_port}", f"s3-keys={keys}")
             assert {read(name) for name in ALL} == {store.server_port}
             store.shutdown()
     wait_until("the worker can fetch files", workers_with_files)
     assert "together" in run(three, "unset", "s3").stderr
-    three.verb("m1", "settings", "unset", "s3", "s3-keys")
+    three.run_cais("m1", "settings", "unset", "s3", "s3-keys")
     with pytest.raises(botocore.exceptions.ClientError, match="--s3"):
         read("m2")
     wait_until("the worker cannot fetch files", lambda: not workers_with_files())
@@ -159,11 +159,11 @@ def test_the_registry_and_remote_write_start_and_stop(three):
     ecr = three.client("m2", service="ecr")
     with serving(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Store)) as store:
         url = f"http://127.0.0.1:{store.server_port}"
-        three.verb("m1", "settings", "set", f"registry={url}", "registry-name=images.example", f"prometheus={url}/write")
+        three.run_cais("m1", "settings", "set", f"registry={url}", "registry-name=images.example", f"prometheus={url}/write")
         assert ecr.create_repository(repositoryName="web")["repository"]["repositoryUri"] == "images.example/web"
         assert pull() == store.server_port
         wait_until("the leader writes", lambda: harness.exposed(three.api(three.leader()))["cais_remote_write_until_seconds"])
-        three.verb("m1", "settings", "unset", "registry", "prometheus")
+        three.run_cais("m1", "settings", "unset", "registry", "prometheus")
         with pytest.raises(urllib.error.HTTPError, match="503"):
             pull()
         assert "cais_remote_write_until_seconds" not in harness.exposed(three.api("m1"))
@@ -177,14 +177,14 @@ def test_a_manager_that_is_down_or_lacks_a_file_is_named(three, tmp_path):
     three.leader()
     done = run(three, "set", "backup-schedule=2s", f"backup-key={key}", f"backup-copy={copies}")
     assert done.returncode == 1 and "down or cut off" in done.stdout and "is stored" in done.stderr
-    wait_until("an encrypted copy", lambda: any("encrypted" in harness.Lab.verb("backup", "verify", copy).stdout for copy in copies.glob("*.backup")))
+    wait_until("an encrypted copy", lambda: any("encrypted" in harness.Lab.run_cais("backup", "verify", copy).stdout for copy in copies.glob("*.backup")))
     key.rename(tmp_path / "away")
     three.again("m3")
     wait_differences(three, {("m3", "backup-key"): "pending", ("m3", "backup-schedule"): "pending"})
     assert f"{key}: " in run(three, "list").stdout
     (tmp_path / "away").rename(key)
     wait_differences(three, {})
-    three.verb("m1", "settings", "unset", "backup-schedule", "backup-key", "backup-copy")
+    three.run_cais("m1", "settings", "unset", "backup-schedule", "backup-key", "backup-copy")
 
 
 def test_flags_are_inherited_compared_and_overridden(cluster):
@@ -202,14 +202,14 @@ def test_flags_are_inherited_compared_and_overridden(cluster):
         return [cluster.client(name, service="ecr").describe_repositories()["repositories"][0]["repositoryUri"].split(".")[0] for name in ALL]
 
     assert hosts() == ["one", "one", "three"]
-    assert "m3 differs from the cluster in registry-name" in cluster.verb("m2", "managers", "list")
-    findings = json.loads(cluster.verb("m2", "doctor", "--json", check=False))["findings"]
+    assert "m3 differs from the cluster in registry-name" in cluster.run_cais("m2", "managers", "list")
+    findings = json.loads(cluster.run_cais("m2", "doctor", "--json", check=False))["findings"]
     assert [each["subject"] for each in findings if each["check"] == "settings"] == ["manager m3"]
     assert [harness.exposed(cluster.api(name))["cais_settings_differing"] for name in ALL] == [0, 0, 1]
-    assert "this flag is ignored" in cluster.verb("m1", "settings", "set", "registry-name=one.example", "voters=3")
+    assert "this flag is ignored" in cluster.run_cais("m1", "settings", "set", "registry-name=one.example", "voters=3")
     assert hosts() == ["one"] * 3
     cluster.wait_roles(dict.fromkeys(ALL, "voter"))
-    assert "restart it" in cluster.verb("m1", "settings", "set", "metrics-every-ms=5000")
+    assert "restart it" in cluster.run_cais("m1", "settings", "set", "metrics-every-ms=5000")
     for name in ALL:
         cluster.stop(name)
         cluster.again(name)
@@ -223,17 +223,17 @@ def test_settings_need_level_three(cluster):
     for words in (["list"], ["set", "voters=5"]):
         done = run(cluster, *words)
         assert done.returncode == 1 and "level" in done.stderr
-    cluster.verb("m1", "backup", cluster.path / "saved")
-    assert "has no settings" in harness.Lab.verb("restore", cluster.path / "saved", cluster.path / "m2").stdout
+    cluster.run_cais("m1", "backup", cluster.path / "saved")
+    assert "has no settings" in harness.Lab.run_cais("restore", cluster.path / "saved", cluster.path / "m2").stdout
 
 
 def test_a_restore_does_not_reach_the_real_servers_by_accident(cluster, tmp_path):
     cluster.bootstrap("m1", "a", "--notify", "127.0.0.1", "--backup-copy", tmp_path, "--https-only")
     listed(cluster)
-    cluster.verb("m1", "backup", tmp_path / "saved")
+    cluster.run_cais("m1", "backup", tmp_path / "saved")
     watched = {"notify", "backup-copy", "https-only"}
     for name, flags, dropped in (("m2", [], {"backup-copy"}), ("m3", ["--resume-copies"], set()), ("m4", ["--isolated"], {"notify", "backup-copy"})):
-        printed = harness.Lab.verb("restore", tmp_path / "saved", tmp_path / name, *flags).stdout
+        printed = harness.Lab.run_cais("restore", tmp_path / "saved", tmp_path / name, *flags).stdout
         assert set(printed.partition("not restored")[2].split()) & watched == dropped
         cluster.bootstrap(name)
         assert {each["name"] for each in listed(cluster, name)["settings"] if each["source"] == "default"} & watched == dropped
@@ -258,11 +258,11 @@ def test_https_only_acts_at_once_and_after_a_restore(tmp_path):
             client(f"http://{OUTSIDE}:{cluster.port}", "").list_clusters()
             with pytest.raises(botocore.exceptions.SSLError):
                 client(f"https://{second}:{cluster.port}", tmp_path / "m1/identity/ca.pem").list_clusters()
-            cluster.verb("m1", "settings", "set", "https-only=on", f"api-names={second}")
+            cluster.run_cais("m1", "settings", "set", "https-only=on", f"api-names={second}")
             assert_strict(cluster, "m1")
-            cluster.verb("m1", "backup", tmp_path / "saved")
+            cluster.run_cais("m1", "backup", tmp_path / "saved")
             cluster.kill("m1")
-            assert "https-only api-names" in harness.Lab.verb("restore", tmp_path / "saved", tmp_path / "m2").stdout
+            assert "https-only api-names" in harness.Lab.run_cais("restore", tmp_path / "saved", tmp_path / "m2").stdout
             cluster.bootstrap("m2")
             cluster.leader()
             assert_strict(cluster, "m2")

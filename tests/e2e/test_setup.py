@@ -205,15 +205,15 @@ def test_a_worker_that_runs_without_its_cluster_is_not_called_set_up(site):
     assert traces(d) == before
 
 
-def test_an_interrupted_setup_keeps_the_key_of_what_is_enciphered(site):
+def test_an_interrupted_setup_keeps_the_key_of_what_is_encrypted(site):
     d = site.machines["d"]
     file, log = d.file("/etc/cais/worker.conf"), d.file("/var/lib/cais/worker/log")
     before = file.read_text()
     d.file("/run/disk.key").write_text("a passphrase that is long enough\n")
     d.file("/run/disk.key").chmod(0o600)
-    setup = d.daemon("enciphering", *clean_environment(), "PATH=/usr/local/bin:/usr/bin",
+    setup = d.daemon("encrypting", *clean_environment(), "PATH=/usr/local/bin:/usr/bin",
                      *"cais setup worker --disk-key /run/disk.key --ended-logs 200 --wait 5m".split())
-    wait_until("it is enciphered, and waits", lambda: "worker.apart" in setup.log())
+    wait_until("it is encrypted, and waits", lambda: "worker.apart" in setup.log())
     rounds = log.read_text().count("worker.apart")
     setup.kill(signal.SIGINT)
     assert file.read_text() == before + "disk-key = /run/disk.key\n"
@@ -233,14 +233,14 @@ def test_a_further_worker_has_files_of_its_own_and_is_stopped_and_started(site):
     wait_until("it is the same worker", lambda: connected(site) == ["a", "a-two", "b", "c"])
 
 
-def test_every_verb_takes_a_file_of_settings(site):
+def test_every_command_takes_a_file_of_settings(site):
     a = site.machines["a"]
     a.file("/run/elsewhere.conf").write_text("dir = /run/elsewhere\n")
-    for verb in ("managers list", "events", "top", "audit", "images list"):
-        for words in (f"{verb} --config /run/elsewhere.conf", f"--config=/run/elsewhere.conf {verb}"):
+    for command in ("managers list", "events", "top", "audit", "images list"):
+        for words in (f"{command} --config /run/elsewhere.conf", f"--config=/run/elsewhere.conf {command}"):
             assert "/run/elsewhere" in refusal(a, f"cais {words}"), words
-    for verb in ("manager", "worker", "worker --check", "status", "storage check x", "lab serve x y", "setup worker"):
-        assert "/run/absent.conf: No such file" in refusal(a, f"cais {verb} --config /run/absent.conf"), verb
+    for command in ("manager", "worker", "worker --check", "status", "storage check x", "lab serve x y", "setup worker"):
+        assert "/run/absent.conf: No such file" in refusal(a, f"cais {command} --config /run/absent.conf"), command
     assert "nginx" in shell(a, "cais images list").stdout
 
 

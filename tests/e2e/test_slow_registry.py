@@ -80,7 +80,7 @@ def watch_it_come(lab, link, image):
 
     told = "Pulling image: 5 of 10 MB"  # 1 MB of that is busybox, which is already present.
     wait_until(told, lambda: reasons() == [("PENDING", told)] * 2)
-    listed = lab.verb("images", "list", "--dir", lab.directory / "w1").stdout
+    listed = lab.run_cais("images", "list", "--dir", lab.directory / "w1").stdout
     assert re.search(f"^{image}  {told}", listed, re.MULTILINE), listed
     assert f'reason="{told}"' in (lab.directory / "w1" / "log").read_text()
     link.released.set()

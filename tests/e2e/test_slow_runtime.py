@@ -12,8 +12,8 @@ pytestmark = pytest.mark.skipif(harness.no_containers() is not None, reason=str(
 
 # Wraps the real runtime. It hangs at a command while a file of that name exists, and outlives what it has started.
 RUNTIME = """#!/bin/sh
-for verb in run exec; do
-    case " $* " in *" $verb --detach "*) test -e {dir}/$verb && echo $$ >{dir}/hangs && exec sleep 600 ;; esac
+for command in run exec; do
+    case " $* " in *" $command --detach "*) test -e {dir}/$command && echo $$ >{dir}/hangs && exec sleep 600 ;; esac
 done
 {real} "$@"
 code=$?
@@ -43,8 +43,8 @@ class Slow:
             return task if task.status == status else None
         return wait_until(status, there)
 
-    def hang(self, verb):
-        (self.directory / verb).touch()
+    def hang(self, command):
+        (self.directory / command).touch()
 
     def hanging(self):
         """The pid of the runtime, once it hangs."""

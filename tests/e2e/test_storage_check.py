@@ -25,7 +25,7 @@ def data_of(lab, manager):
 
 
 def check(lab, manager, *options):
-    return lab.verb("storage", "check", lab.directory / manager, *options)
+    return lab.run_cais("storage", "check", lab.directory / manager, *options)
 
 
 def reported(lab, manager):
@@ -73,12 +73,12 @@ def test_a_damaged_entry_is_named(filled):
 def test_a_file_of_noise_is_refused(filled, tmp_path):
     for name in ("data.mdb", "lock.mdb"):
         (tmp_path / name).write_bytes(b"\xa5" * 65536)
-    done = filled.verb("storage", "check", tmp_path)
+    done = filled.run_cais("storage", "check", tmp_path)
     assert done.returncode == 1
     assert str(tmp_path) in done.stderr
 
 
 def test_a_directory_without_state_is_refused(filled, tmp_path):
-    done = filled.verb("storage", "check", tmp_path / "nothing")
+    done = filled.run_cais("storage", "check", tmp_path / "nothing")
     assert done.returncode == 1
     assert "no manager state found" in done.stderr

@@ -13,7 +13,7 @@ from harness import wait_until
 LAB = ("--managers", "1", "--workers", "1", "--zones", "1")
 GROUPS = pathlib.Path("/sys/fs/cgroup")
 UNIT = harness.ROOT / "deploy" / "cais-worker.service"
-SERVICE = "cais-story.service"
+SERVICE = "cais-test.service"
 
 
 def why_not():

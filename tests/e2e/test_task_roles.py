@@ -38,7 +38,7 @@ def status(method, path, **headers):
     connection.request(method, path, "{}" if method == "POST" else None, headers)
     return connection.getresponse().status
 
-def look(role):
+def check_role(role):
     task = os.environ["CAIS_TASK_ID"]
     arn = client("sts").get_caller_identity()["Arn"]
     assert arn == f"arn:aws:sts::000000000000:assumed-role/{role}/{task}", arn
@@ -78,7 +78,7 @@ def knock(ports):
 def go_on():
     client("ecs").list_clusters()
     print("has credentials", flush=True)
-    # Each round is a program that begins anew: it asks its worker for credentials, and the API for clusters.
+    # Each round is a new process: it asks its worker for credentials, and the API for clusters.
     while not any(arn.endswith("/enough") for arn in client("ecs").list_clusters()["clusterArns"]):
         pass
 """
@@ -111,13 +111,13 @@ def ends_well(lab, arn):
         (task,) = lab.client().describe_tasks(tasks=[arn])["tasks"]
         return task if task["lastStatus"] == "STOPPED" else None
     task = wait_until("the program has ended", stopped)
-    said = lab.verb("logs", "--dir", lab.directory, arn)
+    said = lab.run_cais("logs", "--dir", lab.directory, arn)
     assert task["containers"][0].get("exitCode") == 0, f"{task}\n{said.stdout}{said.stderr}"
 
 
 def test_a_process_has_its_role(lab):
     lab.client().create_cluster()
-    register(lab, "plain", make_role(lab, "looker"), "look('looker')")
+    register(lab, "plain", make_role(lab, "looker"), "check_role('looker')")
     ends_well(lab, run(lab, "plain"))
 
 
@@ -189,7 +189,7 @@ def test_a_task_goes_on_while_the_leader_is_killed(lab):
     ecs.create_cluster()
     register(lab, "lasting", make_role(lab, "lasting"), "go_on()")
     arn = run(lab, "lasting")
-    wait_until("its worker keeps credentials", lambda: "has credentials" in lab.verb("logs", "--dir", lab.directory, arn).stdout)
+    wait_until("its worker keeps credentials", lambda: "has credentials" in lab.run_cais("logs", "--dir", lab.directory, arn).stdout)
     for _ in range(2):
         leader, others = lab.leader(), lab.followers()
         lab.cais("kill", leader)
@@ -214,14 +214,14 @@ def test_containers_have_their_roles(tmp_path):
     image = container_images.make_image(tmp_path / "python", layers=[
         container_images.layer(links={"lib": "usr/lib", "lib64": "usr/lib64"}, folders=("usr",))])
 
-    def story():
+    def run_test():
         lab = harness.Lab(tmp_path / "lab")
         lab.up("--managers", "3", "--workers", "1", "--zones", "1", "--runtime", "runc")
         try:
             lab.client().create_cluster()
             tasks = []
             for mode in ("awsvpc", "bridge", "host"):
-                program = f"look('role-of-{mode}')" + (f"\nknock({listeners()!r})" if mode == "awsvpc" else "")
+                program = f"check_role('role-of-{mode}')" + (f"\nknock({listeners()!r})" if mode == "awsvpc" else "")
                 register(lab, mode, make_role(lab, f"role-of-{mode}"), program, image, networkMode=mode)
                 tasks.append(run(lab, mode))
             for task in tasks:
@@ -229,4 +229,4 @@ def test_containers_have_their_roles(tmp_path):
         finally:
             lab.down()
 
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

@@ -35,7 +35,7 @@ def cluster(tmp_path):
     with contextlib.closing(managers.Managers(tmp_path)) as made:
         made.bootstrap()
         made.leader()
-        made.token = made.verb("m1", "token", "create", "worker").split()[0]
+        made.token = made.run_cais("m1", "token", "create", "worker").split()[0]
         start_worker(made)
         yield made
     harness.kill_tasks(task.name for task in (tmp_path / "w60" / "tasks").iterdir())

@@ -35,14 +35,14 @@ def state(version, tmp_path):
     made.end()
 
 
-def said(program, *words):
+def output_of(program, *words):
     return subprocess.run([program, *words], check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
                           timeout=harness.HANG_S, env=harness.environment_for(program)).stdout
 
 
 def connected(program, directory):
     """Return the number of connected workers, according to that version's CLI."""
-    workers = json.loads(said(program, "workers", "list", "--json", "--dir", directory))["workers"]
+    workers = json.loads(output_of(program, "workers", "list", "--json", "--dir", directory))["workers"]
     return sum(worker["connected"] for worker in workers)
 
 
@@ -89,8 +89,8 @@ class Service:
         for program in (self.old, NEW):
             assert connected(program, directory) == 2
             for task in newest:
-                assert said(program, "logs", "--dir", directory, task) == "here\n"
-                assert said(program, "exec", "--dir", directory, task, "echo", "there") == "there\n"
+                assert output_of(program, "logs", "--dir", directory, task) == "here\n"
+                assert output_of(program, "exec", "--dir", directory, task, "echo", "there") == "there\n"
 
 
 @pytest.fixture
@@ -117,7 +117,7 @@ def default_rule(cluster):
 
 
 def test_forth_and_back_and_forth(cluster, service, old, old_level):
-    new_level = json.loads(said(NEW, "version", "--json"))["highestLevel"]
+    new_level = json.loads(output_of(NEW, "version", "--json"))["highestLevel"]
     rule = default_rule(cluster) if old_level > 1 else None  # 0.1.0 has no security groups.
     service.worker("w11", old)
     service.worker("w12", NEW)
@@ -170,7 +170,7 @@ def test_a_directory_goes_back_until_the_level_rises(old, state):
     state.programs["m1"] = NEW
     state.start("m1")
     harness.wait_until("the level rises", lambda: state.status("m1")["level"] > state.level)
-    state.verb("m1", "backup", state.path / "new.backup")
+    state.run_cais("m1", "backup", state.path / "new.backup")
     stop(state, "m1")
     state.programs["m1"] = old
     state.start("m1")
@@ -214,4 +214,4 @@ def test_an_older_manager_is_named_where_its_records_are_missing(cluster):
     for name in ("m3", "m1"):
         replace(cluster, name, NEW)
     harness.wait_until("the level rises", lambda: listed(cluster)["level"] > 1)
-    harness.wait_until("that is recorded", lambda: '"RaiseLevel"' in cluster.verb("m1", "audit", "--json"))
+    harness.wait_until("that is recorded", lambda: '"RaiseLevel"' in cluster.run_cais("m1", "audit", "--json"))

@@ -81,5 +81,5 @@ def test_an_operator_finds_a_task_as_soon_as_it_is_started(lab):
     ecs = lab.client(lab.managers()[leader]["api"])
     ecs.register_task_definition(family="logged", containerDefinitions=CONTAINERS)
     task = ecs.run_task(taskDefinition="logged")["tasks"][0]["taskArn"].rsplit("/", 1)[1]
-    done = lab.verb("logs", "--dir", lab.directory / leader, task)
+    done = lab.run_cais("logs", "--dir", lab.directory / leader, task)
     assert f"there is no task {task}" not in done.stderr  # Its worker may not have started it yet.

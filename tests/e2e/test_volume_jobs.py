@@ -117,7 +117,7 @@ def restart(lab, node):
 
 
 def operate(lab, *words):
-    done = lab.verb(*words, "--dir", lab.directory)
+    done = lab.run_cais(*words, "--dir", lab.directory)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
@@ -283,7 +283,7 @@ def test_credentials_are_shown_nowhere(fresh_lab):
     said += json.dumps(shown) + wait_until("the audit trail", lambda: (trail := operate(lab, "audit", "--json")).count("BackupVolume") >= 3 and trail)
     said += "".join(harness.logs_below(lab.directory).values())
     lab.cais("down")
-    dump = lab.verb("storage", "check", lab.directory / "m1", "--dump").stdout
+    dump = lab.run_cais("storage", "check", lab.directory / "m1", "--dump").stdout
     assert "backup_plan" in dump and b"hush".hex() not in dump
     assert re.findall(".{0,80}hush.", said + dump) == []
 

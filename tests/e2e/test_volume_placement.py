@@ -133,7 +133,7 @@ def test_managers_that_are_restored_do_not_delete_a_volume_again(cluster):
     cluster.kill_worker(home)
     cluster.volumes("remove", "db", "--yes")
     cluster.wait_copies("db", **{home: "removing"})
-    cluster.verb("m1", "backup", cluster.path / "old.backup")
+    cluster.run_cais("m1", "backup", cluster.path / "old.backup")
     cluster.start_workers(home)
     cluster.wait_copies("db")
     (cluster.path / home / "volumes/db").mkdir()
@@ -141,7 +141,7 @@ def test_managers_that_are_restored_do_not_delete_a_volume_again(cluster):
 
     cluster.kill("m1")
     (cluster.path / "m1").rename(cluster.path / "m1.old")
-    assert harness.Lab.verb("restore", cluster.path / "old.backup", cluster.path / "m1").returncode == 0
+    assert harness.Lab.run_cais("restore", cluster.path / "old.backup", cluster.path / "m1").returncode == 0
     cluster.bootstrap()
     cluster.wait_copies("db", **{home: "present"})
     cluster.ecs.update_service(service="db", desiredCount=1)

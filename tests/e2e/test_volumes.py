@@ -10,7 +10,7 @@ from harness import wait_until
 LAB = ("--managers", "1", "--workers", "1", "--zones", "1")
 ALONE = {"minimumHealthyPercent": 0, "maximumPercent": 100}
 # Like a database, it locks its directory and is slow to stop: it waits while a file `hold` exists, and a little longer.
-KEEPER = """exec 9>lock; flock -n 9 || echo $CAIS_TASK_ID met another one >>complaints
+WRITER = """exec 9>lock; flock -n 9 || echo $CAIS_TASK_ID met another one >>complaints
             trap 'while [ -e hold ]; do sleep 0.05; done; sleep 1.5; echo $CAIS_TASK_ID >>ended; exit' TERM; echo $CAIS_TASK_ID >>began; while :; do sleep 0.05 9>&-; done"""
 
 
@@ -20,16 +20,16 @@ class Service:
     def __init__(self, lab, directory):
         self.lab, self.ecs, self.directory = lab, lab.client(), directory
         self.ecs.create_cluster()
-        self.ecs.register_task_definition(family="keeper", containerDefinitions=[{
-            "name": "keeper", "image": "keeper", "memory": 64, "workingDirectory": str(directory), "command": ["sh", "-c", KEEPER],
+        self.ecs.register_task_definition(family="writer", containerDefinitions=[{
+            "name": "writer", "image": "writer", "memory": 64, "workingDirectory": str(directory), "command": ["sh", "-c", WRITER],
             "stopTimeout": 120}])
-        self.ecs.create_service(serviceName="keeper", taskDefinition="keeper", desiredCount=1, deploymentConfiguration=ALONE)
+        self.ecs.create_service(serviceName="writer", taskDefinition="writer", desiredCount=1, deploymentConfiguration=ALONE)
         self.instance = self.ecs.list_container_instances()["containerInstanceArns"][0]
         self.task = self.next()
 
     def tasks(self):
         """Return the tasks whose desired status is RUNNING."""
-        return self.lab.tasks(service="keeper")
+        return self.lab.tasks(service="writer")
 
     def next(self, *before):
         """Wait until the service has a new task that holds the directory, and return it."""
@@ -39,7 +39,7 @@ class Service:
         return self.task
 
     def deploy(self):
-        self.ecs.update_service(service="keeper", forceNewDeployment=True)
+        self.ecs.update_service(service="writer", forceNewDeployment=True)
 
     @contextlib.contextmanager
     def held(self):
@@ -103,7 +103,7 @@ def test_a_task_begins_when_the_one_before_it_has_ended(lab, tmp_path):
         service.deploy()
         assert wait_until("one waits", service.waits) == f"Waiting for task {before.id} to end, which can write to the same volume"
     service.next(before.id)
-    service.ecs.delete_service(service="keeper", force=True)
+    service.ecs.delete_service(service="writer", force=True)
 
 
 @pytest.mark.skipif(container_images.missing() is not None or harness.no_containers() is not None, reason="no containers here")
@@ -113,21 +113,21 @@ def test_a_volume_is_one_by_whatever_name_it_is_reached(fresh_lab, tmp_path):
                 while :; do sleep 0.05; done"""
     fresh_lab.up(*LAB, "--runtime", "runc")
     volume = fresh_lab.directory / "w1" / "volumes" / "data"
-    container = {"name": "keeper", "image": container_images.make_image(tmp_path / "image"), "memory": 64, "command": ["sh", "-c", script],
+    container = {"name": "writer", "image": container_images.make_image(tmp_path / "image"), "memory": 64, "command": ["sh", "-c", script],
                  "mountPoints": [{"sourceVolume": "data", "containerPath": "/data"}]}
     ecs = fresh_lab.client()
     ecs.create_cluster()
 
     def register(**how):
-        made = ecs.register_task_definition(family="keeper", networkMode="none", containerDefinitions=[container], volumes=[{"name": "data", **how}])
+        made = ecs.register_task_definition(family="writer", networkMode="none", containerDefinitions=[container], volumes=[{"name": "data", **how}])
         return made["taskDefinition"]["taskDefinitionArn"].rsplit("/", 1)[1]
 
     def runs(definition):
-        return [task for task in fresh_lab.tasks(service="keeper") if task.status == "RUNNING" and task.definition == definition]
+        return [task for task in fresh_lab.tasks(service="writer") if task.status == "RUNNING" and task.definition == definition]
     first = register(dockerVolumeConfiguration={"scope": "shared", "autoprovision": True})
-    ecs.create_service(serviceName="keeper", taskDefinition=first, desiredCount=1, deploymentConfiguration=ALONE)
+    ecs.create_service(serviceName="writer", taskDefinition=first, desiredCount=1, deploymentConfiguration=ALONE)
     wait_until("the first runs", lambda: runs(first) and (volume / "lock").exists())
     second = register(host={"sourcePath": str(volume)})
-    ecs.update_service(service="keeper", taskDefinition=second)
+    ecs.update_service(service="writer", taskDefinition=second)
     wait_until("the second runs", lambda: runs(second) and (volume / "lock").exists())
     assert not (volume / "complaints").exists()

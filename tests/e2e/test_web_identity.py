@@ -128,8 +128,8 @@ def cluster(tmp_path_factory, issuer):
             {"Federated": made.provider}, Condition={"StringLike": {f"{issuer.url().removeprefix('https://')}:sub": "repo:shop/web:*"}}))
         made.iam.attach_role_policy(RoleName="ci", PolicyArn="arn:aws:iam::aws:policy/AmazonEC2ContainerRegistryFullAccess")
         assert "has not allowed" in error_of(assume, made, issuer.token()) and not issuer.requested
-        made.verb("m1", "settings", "set", f"oidc-authority={issuer.path}/ca.pem",
-                  "oidc-issuers=" + ",".join(map(issuer.url, ("stalled", "ci", "second", "elsewhere", "moved"))))
+        made.run_cais("m1", "settings", "set", f"oidc-authority={issuer.path}/ca.pem",
+                      "oidc-issuers=" + ",".join(map(issuer.url, ("stalled", "ci", "second", "elsewhere", "moved"))))
         wait_until("the keys have arrived", lambda: not error_of(assume, made, issuer.token()))
         yield made
         for name in list(made.children):
@@ -224,8 +224,8 @@ def test_keys_rotate_across_a_change_of_leader_until_the_issuer_is_no_longer_tru
     token = issuer.token("ES256", "new")
     wait_until("the new key counts", lambda: not error_of(assume, cluster, token))
     assert "InvalidIdentityToken" in error_of(assume, cluster, issuer.token())
-    cluster.verb("m2", "settings", "unset", "oidc-authority", check=False)  # m1 cannot confirm it.
+    cluster.run_cais("m2", "settings", "unset", "oidc-authority", check=False)  # m1 cannot confirm it.
     wait_until("its certificate is refused", lambda: re.search("oidc.fetch_failed.*/ci .*certificate", (cluster.path / "m2.log").read_text()))
     wait_until("its keys are gone", lambda: "IDPCommunicationError" in error_of(assume, cluster, token))
-    cluster.verb("m2", "settings", "unset", "oidc-issuers", check=False)
+    cluster.run_cais("m2", "settings", "unset", "oidc-issuers", check=False)
     wait_until("it is not allowed", lambda: "has not allowed" in error_of(assume, cluster, token))

@@ -6,7 +6,7 @@ import harness
 
 def verdicts(tmp_path, *flags):
     """Return the verdict and message of each check, and the exit status."""
-    done = harness.Lab.verb("worker", "--check", "--dir", tmp_path / "w", *flags)
+    done = harness.Lab.run_cais("worker", "--check", "--dir", tmp_path / "w", *flags)
     return {words[1]: (words[0], words[2]) for words in (line.split(maxsplit=2) for line in done.stdout.splitlines())}, done.returncode
 
 

@@ -50,9 +50,9 @@ def look_after(cluster, image, old, arns):
         cluster.kill_worker(name)
         start(cluster, name, program)
     for task in tasks:
-        wait_until("it is reached", lambda task=task: cluster.verb("m1", "logs", task.id, check=False) == "here\n")
+        wait_until("it is reached", lambda task=task: cluster.run_cais("m1", "logs", task.id, check=False) == "here\n")
         assert harness.fetch(task.address) == "here"
-        done = harness.Lab.verb("exec", "--dir", cluster.path / "m1", task.id, "rm", "/kept/up")
+        done = harness.Lab.run_cais("exec", "--dir", cluster.path / "m1", task.id, "rm", "/kept/up")
         assert done.returncode == 0, done.stderr
     wait("healthStatus", "UNHEALTHY")
     for task in tasks:
@@ -70,7 +70,7 @@ def test_containers_are_handed_on(version, tmp_path):
     old = released.program(version)
     image = container_images.make_image(tmp_path / "busybox")
 
-    def story():
+    def run_test():
         cluster = managers.Managers(tmp_path)
         arns = []
         try:
@@ -78,4 +78,4 @@ def test_containers_are_handed_on(version, tmp_path):
         finally:
             cluster.end()
             harness.kill_tasks(arn.rsplit("/", 1)[1] for arn in arns)
-    on_a_machine_of_its_own(story)
+    on_a_machine_of_its_own(run_test)

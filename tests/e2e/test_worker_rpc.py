@@ -144,7 +144,7 @@ def test_only_a_valid_inventory_of_the_current_session_is_stored(cluster, worker
                         ({"inventory": {"directories": [{"name": "../data"}]}}, grpc.StatusCode.INVALID_ARGUMENT)):
         assert worker.refusal("SyncVolumes", **valid | wrong) == code
     assert worker.call("SyncVolumes", **valid, results=[{"volume": "x" * 1000, "job_id": 1, "step": 99}]).stored
-    assert "data" in cluster.verb("m1", "volumes", "list", "--worker", "python")
+    assert "data" in cluster.run_cais("m1", "volumes", "list", "--worker", "python")
 
 
 def test_a_prefetch_has_the_login_and_no_other_secret(cluster, worker, messages):
@@ -203,7 +203,7 @@ def test_a_token_does_not_give_the_place_of_another(cluster, worker, messages):
 def test_one_that_was_removed_has_no_use_of_its_certificate(cluster, worker, messages):
     worker.join(token_of(cluster))
     assert worker.register().outcome == messages.OK
-    cluster.verb("m1", "workers", "remove", "python")
+    cluster.run_cais("m1", "workers", "remove", "python")
     assert worker.call("Report", session=worker.session).outcome == messages.REGISTER
     for answer in (worker.register(), worker.certify(token_of(cluster))):
         assert answer.outcome == messages.REFUSED and "removed" in answer.message

@@ -39,7 +39,7 @@ def test_it_is_impaired_until_its_clock_is_right(cluster):
     wait_status(cluster, "w8", "IMPAIRED")
     wait_status(cluster, "w9", "OK")
     assert "worker.clock_off ahead_ms=" in cluster.log("w8")
-    assert "the clock is ahead of the managers' by seconds" in cluster.verb("m1", "workers", "list", "--json")
+    assert "the clock is ahead of the managers' by seconds" in cluster.run_cais("m1", "workers", "list", "--json")
 
     cluster.kill_worker("w8")
     start(cluster, "w8")

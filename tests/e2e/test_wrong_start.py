@@ -24,23 +24,23 @@ def says(cluster, name, *words):
 
 def test_a_directory_has_one_master(cluster):
     new, m1 = cluster.path / "new", cluster.path / "m1"
-    done = harness.Lab.verb("manager", "--dir", new, "--name", "new", "--zone", "a")
+    done = harness.Lab.run_cais("manager", "--dir", new, "--name", "new", "--zone", "a")
     assert done.returncode != 0 and "holds no state: use --bootstrap" in done.stderr
     assert not new.exists() or not list(new.iterdir())
 
-    done = harness.Lab.verb("worker", "--dir", m1, "--name", "w1", "--zone", "a", "--address", cluster.host("w2"),
-                            "--managers", cluster.api("m1"))
+    done = harness.Lab.run_cais("worker", "--dir", m1, "--name", "w1", "--zone", "a", "--address", cluster.host("w2"),
+                                "--managers", cluster.api("m1"))
     assert done.returncode != 0 and "is a manager's directory: give this worker a different --dir" in done.stderr
-    done = harness.Lab.verb("images", "list", "--dir", m1)
+    done = harness.Lab.run_cais("images", "list", "--dir", m1)
     assert done.returncode != 0 and "not a worker's directory" in done.stderr
     assert not (m1 / "images").exists() and not (m1 / "db").exists()
 
-    done = harness.Lab.verb("manager", "--dir", m1)
+    done = harness.Lab.run_cais("manager", "--dir", m1)
     assert done.returncode != 0 and f"process {cluster.children['m1'].pid} (cais)" in done.stderr
 
     cluster.worker("w3", "--token-file", m1 / "worker.token")
     says(cluster, "w3", "worker.registered")
-    done = harness.Lab.verb("manager", "--dir", cluster.path / "w3", "--name", "m3", "--zone", "a", "--bootstrap")
+    done = harness.Lab.run_cais("manager", "--dir", cluster.path / "w3", "--name", "m3", "--zone", "a", "--bootstrap")
     assert done.returncode != 0 and "is a worker's directory: give this manager another (--dir)" in done.stderr
     cluster.kill_worker("w3")
 
@@ -69,8 +69,8 @@ def test_a_worker_without_a_token_and_one_with_a_revoked_one(cluster):
     assert "worker.connect_failed" not in cluster.log("w10")
     cluster.kill_worker("w10")
 
-    token = cluster.verb("m1", "token", "create", "worker").split()[0]
-    cluster.verb("m1", "token", "revoke", token.split("-")[3])
+    token = cluster.run_cais("m1", "token", "create", "worker").split()[0]
+    cluster.run_cais("m1", "token", "revoke", token.split("-")[3])
     cluster.worker("w11", "--token", token)
     says(cluster, "w11", "this token was revoked", "cais token create worker")
     cluster.kill_worker("w11")
@@ -88,7 +88,7 @@ def test_an_address_of_another_machine(cluster):
 
 def test_an_unknown_cluster_is_nothing_for_the_log(cluster):
     harness.wait_until("earlier workers were found lost, which is an entry", lambda: not any(
-        worker.get("connected") for worker in json.loads(cluster.verb("m1", "workers", "list", "--json"))["workers"]))
+        worker.get("connected") for worker in json.loads(cluster.run_cais("m1", "workers", "list", "--json"))["workers"]))
     index = cluster.status("m1")["applied_index"]
     cluster.worker("w14", "--token-file", cluster.path / "m1" / "worker.token", "--cluster", "nosuch")
     says(cluster, "w14", "there is no cluster", "nosuch", "--cluster")
@@ -110,10 +110,10 @@ def test_a_worker_at_the_address_of_another_one(cluster):
         cluster.kill_worker(name)
 
 
-def test_verbs_find_a_manager_below_a_directory_and_one_that_listens_elsewhere(cluster):
-    listed = harness.Lab.verb("managers", "list", "--dir", cluster.path)
+def test_commands_find_a_manager_below_a_directory_and_one_that_listens_elsewhere(cluster):
+    listed = harness.Lab.run_cais("managers", "list", "--dir", cluster.path)
     assert listed.returncode == 0 and "m1" in listed.stdout
-    status = harness.Lab.verb("status", "--endpoint", cluster.path / "m1")
+    status = harness.Lab.run_cais("status", "--endpoint", cluster.path / "m1")
     assert status.returncode == 0 and " yes " in status.stdout
 
 
@@ -121,16 +121,16 @@ def test_a_follower_that_serves_is_called_ready(cluster):
     cluster.join("m17", "b")
     harness.wait_until("it follows", lambda: cluster.quiet("m17").get("leader_name") == "m1"
                        and cluster.quiet("m17").get("member") != "none")
-    status = harness.Lab.verb("status", "--endpoint", f"http://{cluster.api('m17')}")
+    status = harness.Lab.run_cais("status", "--endpoint", f"http://{cluster.api('m17')}")
     assert cluster.status("m17")["serves"] and cluster.status("m1")["serves"]
     assert " follower " in status.stdout and " yes " in status.stdout, status.stdout
-    cluster.verb("m1", "managers", "remove", "m17", "--force")
+    cluster.run_cais("m1", "managers", "remove", "m17", "--force")
 
 
 def test_status_over_https_trusts_whom_it_is_told_to(cluster, monkeypatch):
     endpoint = f"https://{cluster.api('m1')}"
-    refused = harness.Lab.verb("status", "--endpoint", endpoint)
+    refused = harness.Lab.run_cais("status", "--endpoint", endpoint)
     assert refused.returncode != 0 and "AWS_CA_BUNDLE" in refused.stderr
     monkeypatch.setenv("AWS_CA_BUNDLE", str(cluster.path / "m1" / "identity" / "ca.pem"))
-    done = harness.Lab.verb("status", "--endpoint", endpoint)
+    done = harness.Lab.run_cais("status", "--endpoint", endpoint)
     assert done.returncode == 0 and "leader m1" in done.stdout, done.stderr

@@ -9,7 +9,7 @@ LAB = ("--workers", "6")
 
 
 def operate(lab, *words, fails=False):
-    done = lab.verb(*words, "--dir", lab.directory / lab.followers()[0])
+    done = lab.run_cais(*words, "--dir", lab.directory / lab.followers()[0])
     assert (done.returncode != 0) == fails, f"{words}: {done.stdout}{done.stderr}"
     return done.stderr if fails else done.stdout
 

@@ -43,7 +43,7 @@ class Writer:
 
 
 def listed(cluster, at="m1"):
-    return json.loads(cluster.verb(at, "managers", "list", "--json"))
+    return json.loads(cluster.run_cais(at, "managers", "list", "--json"))
 
 
 def stop(cluster, name):
@@ -57,7 +57,7 @@ def replace(cluster, name, program, *more):
     """As an operator does it: transfer leadership, stop it, start the other program."""
     others = [each for each in NAMES if each != name and each in cluster.children]
     if listed(cluster, name)["leader"] == name:
-        cluster.verb(name, "managers", "transfer", others[0])
+        cluster.run_cais(name, "managers", "transfer", others[0])
     stop(cluster, name)
     cluster.programs[name] = program
     cluster.start(name, "--manager-lost-ms", managers.LOST_MS, *more)

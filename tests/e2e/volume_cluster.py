@@ -25,7 +25,7 @@ class VolumeCluster(managers.Managers):
         wait_until(f"{names} are connected", lambda: set(names) <= {each["name"] for each in self.listed_workers() if each["connected"]})
 
     def listed_workers(self):
-        return json.loads(self.verb("m1", "workers", "list", "--json"))["workers"]
+        return json.loads(self.run_cais("m1", "workers", "list", "--json"))["workers"]
 
     def end(self):
         super().end()
@@ -69,7 +69,7 @@ class VolumeCluster(managers.Managers):
 
     def volumes(self, *words):
         """Run `cais volumes ...`."""
-        return harness.Lab.verb("volumes", *words, "--dir", self.path / "m1", timeout=harness.HANG_S)
+        return harness.Lab.run_cais("volumes", *words, "--dir", self.path / "m1", timeout=harness.HANG_S)
 
     def copies(self, volume):
         """The volume's copies by their workers' names."""

@@ -88,13 +88,13 @@ class Volume:
 
     def run(self, command, *words, succeeds=True):
         """Run `cais volumes COMMAND NAME …`, and return its errors and its output."""
-        done = self.lab.verb("volumes", command, self.name, *words, "--dir", self.lab.directory, timeout=harness.HANG_S)
+        done = self.lab.run_cais("volumes", command, self.name, *words, "--dir", self.lab.directory, timeout=harness.HANG_S)
         assert (done.returncode == 0) == succeeds, done.stderr + done.stdout
         return done.stderr + done.stdout
 
     def show(self):
         def described():
-            done = self.lab.verb("volumes", "show", self.name, "--json", "--dir", self.lab.directory)
+            done = self.lab.run_cais("volumes", "show", self.name, "--json", "--dir", self.lab.directory)
             return done.returncode == 0 and json.loads(done.stdout)["volume"]
         return wait_until(f"{self.name} is described", described)
 

@@ -1,7 +1,7 @@
 # Checks and a bare Debian root for the tests in this directory. They set `project`, `suite` and `root`.
 # shellcheck shell=bash disable=SC2154
 
-PATIENCE=$(awk -v times="${CAIS_PATIENCE:-1}" 'BEGIN { printf "%d", 60 * times }')
+TIMEOUT_S=$(awk -v times="${CAIS_PATIENCE:-1}" 'BEGIN { printf "%d", 60 * times }')
 
 step() { printf '\n== %s (after %d s)\n' "$*" "$SECONDS"; }
 
@@ -13,9 +13,9 @@ fail() {
 same() { [[ $2 == "$3" ]] || fail "$1: expected \"$2\", and found \"$3\""; }
 
 wait_until() { # what command...
-    local until=$((SECONDS + PATIENCE))
+    local until=$((SECONDS + TIMEOUT_S))
     until "${@:2}"; do
-        ((SECONDS < until)) || fail "not within $PATIENCE s: $1"
+        ((SECONDS < until)) || fail "not within $TIMEOUT_S s: $1"
         sleep 0.2
     done
 }

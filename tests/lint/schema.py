@@ -127,13 +127,13 @@ def complaints(root):
 
 def main():
     words = sys.argv[1:]
-    wish = words.pop(0) if words and words[0].startswith("--") else None
+    option = words.pop(0) if words and words[0].startswith("--") else None
     root = pathlib.Path(words[0] if words else pathlib.Path(__file__).resolve().parents[2])
-    if wish:
+    if option:
         if (root / LIST).is_file() and (root / LIST).read_text().startswith(RELEASED) and list(complaints(root)):
             sys.exit("schema.py: fix what it complains about first")
         highest = re.search(r"\.highest = (\d+)", text_of(root / LEVELS))[1]
-        head = f"{RELEASED}# Level {highest}.\n" if wish == "--release" else UNRELEASED
+        head = f"{RELEASED}# Level {highest}.\n" if option == "--release" else UNRELEASED
         (root / LIST).write_text(head + "".join(lines(Schema(root))))
         return 0
     found = list(complaints(root))

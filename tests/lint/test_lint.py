@@ -126,7 +126,7 @@ SCHEMA = (  # of Command, of Make, levels, what is said after a release; None: n
 )
 
 
-def said(rules, path, text, there=()):
+def complaints_of(rules, path, text, there=()):
     with tempfile.TemporaryDirectory() as name:
         root = pathlib.Path(name)
         for file, content in (*((t, HEADER) for t in there), (path, text)):
@@ -139,7 +139,7 @@ class Lint(unittest.TestCase):
     def hold(self, rules, cases, there=()):
         for path, text, why in cases:
             with self.subTest(path=path, text=text[:60]):
-                heard = said(rules, path, text, there)
+                heard = complaints_of(rules, path, text, there)
                 if why is None:
                     self.assertEqual(heard, "")
                 else:
@@ -204,7 +204,7 @@ class Lint(unittest.TestCase):
     def test_every_banned_call_is_noticed(self):
         for name in tidy.BANNED:
             with self.subTest(name=name):
-                heard = said(tidy, "scheduler/a.c", f"int f(void)\n{{\n    return {name}(0);\n}}\n")
+                heard = complaints_of(tidy, "scheduler/a.c", f"int f(void)\n{{\n    return {name}(0);\n}}\n")
                 self.assertIn(f"{name}() is not used here", heard)
 
 

@@ -108,9 +108,9 @@ static inline void install_fake_skopeo(const char *commands)
 static inline void install_copying_skopeo(void)
 {
     install_fake_skopeo(
-        "verb=$1; while [ $# -gt 2 ]; do\n"
+        "command=$1; while [ $# -gt 2 ]; do\n"
         "[ $1 = --dest-shared-blob-dir ] && blobs=$2; shift; done\n"
-        "if [ $verb = inspect ]; then from=${2#oci:}\n"
+        "if [ $command = inspect ]; then from=${2#oci:}\n"
         "exec cat $from/blobs/sha256/$(sed 's/.*sha256:\\([0-9a-f]*\\).*/\\1/' "
         "$from/index.json); fi\n"
         "from=${1#oci:}; to=${2#oci:}; to=${to%:image}; mkdir -p $to $blobs/sha256 &&\n"

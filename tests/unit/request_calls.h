@@ -122,7 +122,7 @@ static char *make_call(struct generator *maker, const ProtobufCMessageDescriptor
 }
 
 /* Send the call and wait for the response. */
-static void say(struct generator *maker, size_t row, const char *body)
+static void call_as_worker(struct generator *maker, size_t row, const char *body)
 {
     scope(problem_free) Command__Problem *problem = NULL;
     scope(message_free) ProtobufCMessage *request = NULL;

@@ -360,18 +360,18 @@ TEST(tags_at_creation_need_the_right_to_tag_what_is_created)
 
 /* ---- sessions */
 
-#define ASSUME(more) "{'role_arn':'" IAM_ARN "role/door','role_session_name':'eve'" more "}"
+#define ASSUME(more) "{'role_arn':'" IAM_ARN "role/target','role_session_name':'eve'" more "}"
 #define UNTRUSTED    "no role trust policy allows"
 
-static void create_door_role(const char *principal, const char *actions)
+static void create_target_role(const char *principal, const char *actions)
 {
     scope(text_free) char *statement =
         mem_format("{'Effect':'Allow','Action':[%s],'Principal':{'AWS':%s}}", actions, principal);
 
-    set_document("door", statement);
+    set_document("target", statement);
     call_ok_as(
         &administrator, "iam:CreateRole",
-        "{'role_name':'door','assume_role_policy_document':'$door','tags':[{'key':'env','value'"
+        "{'role_name':'target','assume_role_policy_document':'$target','tags':[{'key':'env','value'"
         ":'dev'}]}");
 }
 
@@ -385,7 +385,7 @@ static void begin_session(const char *operation, const char *request, struct log
 TEST(session_tags_need_the_consent_of_the_role)
 {
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door_role("'000000000000'", "'sts:AssumeRole'");
+    create_target_role("'000000000000'", "'sts:AssumeRole'");
     eve_may(ALLOW_ALL);
     call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
     refused_as(&eve, "sts:AssumeRole", ASSUME(",'tags':[{'key':'env','value':'prod'}]"),
@@ -402,7 +402,7 @@ TEST(a_session_that_would_not_fit_into_a_request_is_refused)
         buffer_append_format(&tags, "%s{'key':'%0128d','value':'%0256d'}", i ? "," : "", i, i);
     request = mem_format(ASSUME(",'tags':[%s]"), buffer_text(&tags));
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door_role("'000000000000'", "'sts:*'");
+    create_target_role("'000000000000'", "'sts:*'");
     eve_may(ALLOW_ALL);
     refused_as(&eve, "sts:AssumeRole", request, "produce a token of more than");
     close_access();
@@ -413,7 +413,7 @@ TEST(a_session_token_makes_nothing_that_outlasts_it)
     static struct login session;
 
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door_role("'000000000000'", "'sts:AssumeRole'");
+    create_target_role("'000000000000'", "'sts:AssumeRole'");
     eve_may(ALLOW_ALL);
     begin_session("sts:GetSessionToken", NULL, &session);
     call_ok_as(&session, "ecs:ListClusters", NULL);
@@ -443,7 +443,7 @@ static const char *const spellings_of_eve[] = {
 TEST(a_new_user_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spellings_of_eve))
 {
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door_role(spellings_of_eve[_i], "'sts:AssumeRole'");
+    create_target_role(spellings_of_eve[_i], "'sts:AssumeRole'");
     call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
     delete_eve();
     create_eve();
@@ -454,12 +454,12 @@ TEST(a_new_user_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
 TEST(only_principals_are_rewritten_in_a_trust_policy)
 {
     open_access_at(LEVEL_STRICT_POLICIES);
-    set_document("door",
+    set_document("target",
                  "{'Effect':'Allow','Action':'sts:AssumeRole','Principal' : {'AWS' : ['" IAM_ARN
                  "user/eve','000000000000']},"
                  "'Condition':{'ArnEquals':{'aws:PrincipalArn':'" IAM_ARN "user/eve'}}}");
     call_ok_as(&administrator, "iam:CreateRole",
-               "{'role_name':'door','assume_role_policy_document':'$door'}");
+               "{'role_name':'target','assume_role_policy_document':'$target'}");
     delete_eve();
     create_eve();
     eve_may(ALLOW_ALL);
@@ -470,7 +470,7 @@ TEST(only_principals_are_rewritten_in_a_trust_policy)
 TEST(trust_policies_stay_as_they_are_below_level_3)
 {
     open_access_at(LEVEL_STRICT_POLICIES - 1);
-    create_door_role(spellings_of_eve[0], "'sts:AssumeRole'");
+    create_target_role(spellings_of_eve[0], "'sts:AssumeRole'");
     delete_eve();
     create_eve();
     call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
@@ -482,7 +482,7 @@ TEST(trust_follows_a_renamed_user)
     static struct login renamed;
 
     open_access_at(LEVEL_STRICT_POLICIES);
-    create_door_role(spellings_of_eve[0], "'sts:AssumeRole'");
+    create_target_role(spellings_of_eve[0], "'sts:AssumeRole'");
     call_ok_as(&administrator, "iam:UpdateUser",
                "{'user_name':'eve','new_user_name':'eva','new_path':'/a/'}");
     renamed = eve;
@@ -506,7 +506,7 @@ TEST(a_new_role_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
     open_access_at(LEVEL_STRICT_POLICIES);
     eve_may(ALLOW_ALL);
     call_ok_as(&administrator, "iam:CreateRole", first);
-    create_door_role(spellings_of_first[_i], "'sts:AssumeRole'");
+    create_target_role(spellings_of_first[_i], "'sts:AssumeRole'");
     begin_session("sts:AssumeRole", first, &session);
     call_ok_as(&session, "sts:AssumeRole", ASSUME(""));
     call_ok_as(&administrator, "iam:DeleteRole", first);
@@ -519,10 +519,11 @@ TEST(a_new_role_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
 TEST(the_id_of_a_deleted_user_cannot_be_put_into_a_policy)
 {
     open_access_at(LEVEL_STRICT_POLICIES);
-    set_document("door",
+    set_document("target",
                  "{'Effect':'Allow','Action':'sts:AssumeRole','Principal':{'AWS':'AIDAGONE'}}");
     refused_as(&administrator, "iam:CreateRole",
-               "{'role_name':'door','assume_role_policy_document':'$door'}", "Invalid principal");
+               "{'role_name':'target','assume_role_policy_document':'$target'}",
+               "Invalid principal");
     close_access();
 }
 

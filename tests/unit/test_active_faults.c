@@ -203,7 +203,7 @@ TEST(parts_have_the_tasks_of_their_whole_and_end_with_it)
     ck_assert_int_eq(proc_state(&web_b.program), PROC_RUNNING);
 }
 
-TEST(a_full_ledger_still_takes_what_happens_once)
+TEST(a_full_table_still_takes_what_happens_once)
 {
     inject("stop web");
     for (int i = 1; i < ACTIVE_FAULTS_MAX; i++)
@@ -215,9 +215,9 @@ TEST(a_full_ledger_still_takes_what_happens_once)
 
 /* ---- background jobs */
 
-static char *report_own_text(struct fault_job *errand, void *own)
+static char *report_own_text(struct fault_job *job, void *own)
 {
-    fault_job_report(errand, "%s", (const char *)own);
+    fault_job_report(job, "%s", (const char *)own);
     return strcmp(own, "second") == 0 ? mem_string("it went wrong") : NULL;
 }
 
@@ -226,7 +226,7 @@ static void on_finished(void *context, const char *problem)
     *(char **)context = mem_string(problem ? problem : "well");
 }
 
-TEST(an_order_waits_for_its_errands_and_one_that_fails_ends_its_fault)
+TEST(an_order_waits_for_its_jobs_and_one_that_fails_ends_its_fault)
 {
     static char words[][8] = {"first", "second", "third"};
     scope(text_free) char *outcome = NULL, *other_outcome = NULL;

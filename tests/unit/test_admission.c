@@ -162,7 +162,7 @@ static const Peer__Joined *request_join(const char *token_text, const char *reco
 
 #define SECOND "m2 z 10.0.0.2 3 2 1 " /* The key is appended. */
 
-TEST(a_newcomer_with_a_token_is_a_member_and_asking_again_changes_nothing)
+TEST(a_joining_manager_with_a_token_is_a_member_and_asking_again_changes_nothing)
 {
     char text[TOKEN_TEXT];
     const Peer__Joined *joined = request_join(token_format(&token, text), SECOND, PEERS_VERSION);

@@ -265,7 +265,7 @@ static void record_notification(struct notifications *notifications,
     ck_assert_msg(notifications->message != NULL, "%s", record->message);
 }
 
-static void heard_fini_scoped(struct notifications *notifications)
+static void notifications_fini_scoped(struct notifications *notifications)
 {
     free(notifications->subject);
     json_decref(notifications->message);
@@ -285,7 +285,7 @@ static void read_notifications(struct notifications *out)
 
 TEST(a_change_is_told_to_topics_as_cloudwatch_tells_it)
 {
-    scope(heard_fini) struct notifications notifications = {0};
+    scope(notifications_fini) struct notifications notifications = {0};
 
     make_topic();
     change("PutMetricAlarm", full_alarm);

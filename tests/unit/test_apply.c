@@ -146,7 +146,7 @@ TEST(an_authority_takes_the_place_of_another_and_of_no_other_setting)
                       "Replacing the authority requires an existing one, a certificate and a key.");
 }
 
-TEST(a_cluster_is_made_once_and_made_anew_after_deletion)
+TEST(a_cluster_is_made_once_and_made_again_after_deletion)
 {
     uint64_t first = create_cluster("blue");
 

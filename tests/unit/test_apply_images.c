@@ -111,7 +111,7 @@ TEST(a_worker_that_does_not_know_better_is_left_alone)
     ck_assert(!is_leaving(11));
 }
 
-TEST(another_deployment_asks_anew)
+TEST(another_deployment_asks_again)
 {
     create_web_service(2, "web:latest", false);
     place_tasks(service, 1, 10, 1, worker);

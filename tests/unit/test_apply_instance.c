@@ -244,7 +244,7 @@ TEST(a_worker_with_tasks_is_deregistered_by_force_only)
     ck_assert_uint_eq(w.result->n_task_ids, 0);
 }
 
-TEST(only_an_agent_started_anew_makes_a_deregistered_worker_active)
+TEST(only_an_agent_started_again_makes_a_deregistered_worker_active)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 7);
 

@@ -234,7 +234,7 @@ TEST(a_lost_worker_frees_its_tasks_and_a_returning_one_does_not_revive_them)
     ck_assert_uint_eq(w.result->n_task_ids, 8); /* The worker's new capacity applies. */
 }
 
-TEST(a_worker_that_registered_anew_is_not_lost)
+TEST(a_worker_that_registered_again_is_not_lost)
 {
     Command__LoseWorkers body = COMMAND__LOSE_WORKERS__INIT;
     uint64_t old_session = 1;

@@ -460,7 +460,7 @@ static int restore_with_secret(struct bytes secret)
     return r;
 }
 
-TEST(an_enciphered_one_opens_by_its_secret)
+TEST(an_encrypted_one_opens_by_its_secret)
 {
     static const struct bytes right = {"correct horse", 13}, wrong = {"correct house", 13};
     scope(disk_kek_free) struct disk_kek *lock = disk_kek_new(right, NULL);

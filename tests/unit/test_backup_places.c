@@ -170,7 +170,7 @@ TEST(nothing_is_removed_for_a_backup_that_is_gone)
     ck_assert_dir_entries(local_dir, NAME("01", "m1") " " NAME("02", "m1"));
 }
 
-TEST(an_enciphered_one_is_verified_within)
+TEST(an_encrypted_one_is_verified_within)
 {
     scope(disk_kek_free) struct disk_kek *lock = disk_kek_new((struct bytes){"12345678", 8}, NULL);
     scope(backup_record_free) State__Backup *created = create_backup(1, lock);

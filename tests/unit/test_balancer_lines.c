@@ -125,7 +125,7 @@ static const char *access_log(void)
     return RUN("find", scratch, "-name", "access.stdout.log", "-exec", "cat", "{}", "+");
 }
 
-TEST(an_access_log_says_how_a_request_was_enciphered)
+TEST(an_access_log_says_how_a_request_was_encrypted)
 {
     Balancer__Configuration *lb_config = with_tls("HTTPS");
 

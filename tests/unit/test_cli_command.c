@@ -18,7 +18,7 @@ static int remember(int argc, char **argv)
     return 7;
 }
 
-static const struct cli_command verbs[] = {
+static const struct cli_command commands[] = {
     {"go", "WHERE", "go somewhere", remember},
     {"inside", NULL, NULL, remember},
 };
@@ -27,10 +27,10 @@ static int run(int argc, const char *first, const char *second)
 {
     char *argv[] = {(char *)"cais", (char *)first, (char *)second, NULL};
 
-    return cli_dispatch("cais", "What it is.", verbs, 2, argc, argv);
+    return cli_dispatch("cais", "What it is.", commands, 2, argc, argv);
 }
 
-TEST(a_verb_is_told_its_whole_name_and_its_own_arguments)
+TEST(a_command_is_told_its_whole_name_and_its_own_arguments)
 {
     ck_assert_int_eq(run(3, "go", "home"), 7);
     ck_assert_int_eq(last_argc, 2);
@@ -38,13 +38,13 @@ TEST(a_verb_is_told_its_whole_name_and_its_own_arguments)
     ck_assert_str_eq(last_arg, "home");
 }
 
-TEST(a_hidden_verb_runs_too)
+TEST(a_hidden_command_runs_too)
 {
     ck_assert_int_eq(run(2, "inside", NULL), 7);
     ck_assert_str_eq(last_name, "cais inside");
 }
 
-TEST(no_verb_and_an_unknown_one_are_misuse)
+TEST(no_command_and_an_unknown_one_are_misuse)
 {
     ck_assert_int_eq(run(1, NULL, NULL), EXIT_USAGE);
     ck_assert_int_eq(run(2, "gone", NULL), EXIT_USAGE);

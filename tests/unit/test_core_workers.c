@@ -125,7 +125,7 @@ TEST(workers_that_come_back_to_a_new_leader_cost_the_log_nothing)
     start(old);
 }
 
-TEST(a_newcomer_is_refused_at_the_address_of_one_that_lives)
+TEST(a_new_worker_is_refused_at_the_address_of_one_that_lives)
 {
     add_workers();
     workers[1].silent = true;

@@ -175,7 +175,7 @@ TEST(a_file_with_half_of_it_is_damaged_and_not_passed_over)
     ck_assert_int_eq(try_load(), -EUCLEAN);
 }
 
-TEST(who_begins_anew_has_nothing_of_before)
+TEST(who_begins_again_has_nothing_of_before)
 {
     struct credentials credentials = {0};
     struct buffer request = {0};
@@ -216,7 +216,7 @@ static bool is_sealed(const char *name)
     return memcmp(begin, "-----BEGIN", sizeof begin) != 0;
 }
 
-TEST(private_keys_are_enciphered_and_plain_again)
+TEST(private_keys_are_encrypted_and_plain_again)
 {
     scope(keyring_free) struct keyring *keys = keyring_new();
     struct credentials credentials = {.keys = keys};

@@ -193,7 +193,7 @@ TEST(who_asks_in_vain_asks_ever_more_seldom)
 }
 
 /* No token is needed: the managers know the worker's key, and the worker knows their authority. */
-TEST(one_that_has_run_out_begins_anew_without_a_token)
+TEST(one_that_has_run_out_begins_again_without_a_token)
 {
     struct enrolment *enrolment = open_with(token_of(&pki));
 

@@ -62,7 +62,7 @@ TEST(other_links_do_not_feel_a_cut)
     expect_text(callee, "hello");
 }
 
-TEST(a_call_over_a_cut_line_is_answered_when_it_is_mended)
+TEST(a_call_over_a_cut_line_is_answered_when_it_is_healed)
 {
     cut("m2", "m1", true); /* Cutting only the return path also prevents connecting. */
     caller = call("m1");

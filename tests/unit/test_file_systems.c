@@ -85,7 +85,7 @@ static const struct {
     {"fsap-1=fs-1:/a,uid=1", "is not user=UID:GID"},
 };
 
-TEST(a_wrong_setting_names_its_mend, .rows = ROWS(wrong))
+TEST(a_wrong_setting_names_its_fix, .rows = ROWS(wrong))
 {
     assert_has(add(wrong[_i].text), wrong[_i].piece);
     ck_assert_uint_eq(settings.count + settings.access_point_count, 0);

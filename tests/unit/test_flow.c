@@ -79,7 +79,7 @@ TEST(jitter_stays_in_bounds_and_never_overtakes)
     }
 }
 
-TEST(what_is_under_way_keeps_its_time_when_the_line_is_mended)
+TEST(what_is_under_way_keeps_its_time_when_the_line_is_healed)
 {
     flow.line.delay_us = 50;
     enter("slow", 0);

@@ -63,7 +63,7 @@ TEST(a_rate_is_of_a_whole_span_however_often_a_node_calls)
     ck_assert_double_eq(rate_at(8000), 16000);
 }
 
-TEST(a_node_that_begins_anew_makes_no_jump)
+TEST(a_node_that_begins_again_makes_no_jump)
 {
     report_requests("a", GROUP, 100000, 1000);
     report_requests("a", GROUP, 100300, 4000);

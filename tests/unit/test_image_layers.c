@@ -192,7 +192,7 @@ static char *layer_directory(const Oci__Image *image, size_t layer)
     return mem_format("%s/images/layers/%s", world, image->layers[layer]);
 }
 
-TEST(an_image_without_one_of_its_layers_is_made_anew)
+TEST(an_image_without_one_of_its_layers_is_made_again)
 {
     scope(image_free) Oci__Image *first = acquire_layers("l1", one, 2, TASK), *again = NULL;
     scope(text_free) char *directory = layer_directory(first, 0);
@@ -252,7 +252,7 @@ static void simulate_earlier_boot(const Oci__Image *image, const char *motd)
     layout_write(etc, "base", motd);
 }
 
-TEST(a_layer_that_was_not_on_the_disk_for_sure_is_laid_out_anew)
+TEST(a_layer_that_was_not_on_the_disk_for_sure_is_laid_out_again)
 {
     scope(image_free) Oci__Image *image = acquire_layers("l1", one, 2, NULL), *again = NULL;
     scope(text_free) char *directory = stored_image_dir(image);

@@ -247,7 +247,7 @@ TEST(a_damaged_layer_is_fetched_again)
     expect_motd(reference, "hello");
 }
 
-TEST(an_image_whose_record_is_damaged_is_made_anew)
+TEST(an_image_whose_record_is_damaged_is_made_again)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(image_free) Oci__Image *image = world_image(reference, TASK);

@@ -53,7 +53,7 @@ static const struct row rows[] = {
      {{FOLDER("usr/lib"), LINK("lib", "/usr/lib"), HAS("lib/a", "1")}},
      {{"usr/lib/a", "1"}},
      NULL},
-    {"a directory that is hidden and made anew has what is new alone",
+    {"a directory that is hidden and made again has what is new alone",
      {{HAS("a/b", "1"), HAS("c/d", "1")},
       {HAS(".wh.a", ""), HAS("a/e", "2"), HAS("c/f", "2"), HAS(".wh.c", "")}},
      {{"a/b", NULL}, {"a/e", "2"}, {"c/d", NULL}, {"c/f", "2"}},

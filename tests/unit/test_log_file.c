@@ -96,7 +96,7 @@ TEST(a_line_that_does_not_end_is_torn_in_the_end)
     ck_assert_uint_eq(newest.len, 250 - 2 * MAX_BYTES);
 }
 
-TEST(a_file_that_cannot_be_renamed_begins_anew)
+TEST(a_file_that_cannot_be_renamed_begins_again)
 {
     scope(buffer_fini) struct buffer contents = {0};
 

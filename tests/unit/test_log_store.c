@@ -191,7 +191,7 @@ static bool files_have(const char *text)
     return has;
 }
 
-TEST(an_enciphered_store_shows_nothing_without_its_key)
+TEST(an_encrypted_store_shows_nothing_without_its_key)
 {
     static const uint8_t key[SEAL_KEY_BYTES] = {1, 2, 3};
 

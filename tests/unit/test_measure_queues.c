@@ -133,7 +133,7 @@ TEST(a_new_leader_does_not_count_again_what_was_sent_before)
     ck_assert_double_eq(last_statistic("NumberOfMessagesSent", "Sum", 10), 0);
 }
 
-TEST(counts_go_on_after_a_purge_and_begin_anew_with_another_queue)
+TEST(counts_go_on_after_a_purge_and_begin_again_with_another_queue)
 {
     send_each("q", "abc", "");
     sample(1);

@@ -223,7 +223,7 @@ static bool is_in_files(const char *text)
 }
 
 /* Turn encryption on and off again; earlier data stays readable throughout. */
-TEST(files_may_be_enciphered)
+TEST(files_may_be_encrypted)
 {
     static const uint8_t key[SEAL_KEY_BYTES] = {1, 2, 3};
     const char name[] = "a metric that nobody may read";

@@ -235,7 +235,7 @@ TEST(whoever_else_shows_a_certificate_is_not, .rows = ROWS(refused))
     tls_identity_free(identity);
 }
 
-TEST(a_newcomer_may_ask_and_nothing_else)
+TEST(a_joining_peer_may_ask_and_nothing_else)
 {
     dial(&(struct tls_dial){.protocol = TLS_JOIN, .authority = digest});
     send_join();
@@ -246,7 +246,7 @@ TEST(a_newcomer_may_ask_and_nothing_else)
     ck_assert_int_eq(pings, 0);
 }
 
-TEST(a_newcomer_that_greets_as_a_member_is_not_heard)
+TEST(a_joining_peer_that_greets_as_a_member_is_not_heard)
 {
     dial(&(struct tls_dial){.protocol = TLS_JOIN, .authority = digest});
     send_hello(FRIEND);

@@ -177,7 +177,7 @@ TEST(idle_machines_go_after_a_while, .rows = ROWS(shrinks))
     expect(IN_AFTER + MINUTE, 0, shrinks[_i].actions);
 }
 
-TEST(the_wait_begins_anew_when_the_machines_were_needed)
+TEST(the_wait_begins_again_when_the_machines_were_needed)
 {
     set_machines("Bi", NULL, 1);
     expect(0, 0, "..");

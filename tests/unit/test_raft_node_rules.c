@@ -134,7 +134,7 @@ static void receive_commit_then_vote(struct server *server)
     ck_assert_uint_eq(raft_node_commit_index(server->node), last);
 }
 
-TEST(what_is_committed_stays_so_when_the_core_begins_anew) /* Rule 6. */
+TEST(what_is_committed_stays_so_when_the_core_begins_again) /* Rule 6. */
 {
     first_count = 3;
     for (size_t i = 0; i < 3; i++)

@@ -78,7 +78,7 @@ TEST(whoever_is_too_far_behind_gets_a_ticket) /* Rule 15. */
     ck_assert(!install_snapshot_from(other, leader())); /* The snapshot has nothing new. */
 }
 
-TEST(a_newcomer_to_a_trimmed_log_gets_a_ticket_too)
+TEST(a_manager_that_joins_a_trimmed_log_gets_a_ticket_too)
 {
     uint64_t from, index;
 

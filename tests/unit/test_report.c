@@ -49,11 +49,12 @@ static void record_service(const struct service_observation *looks)
     seen->requests.to_tasks = 100;
 }
 
-static void record_fault(const char *verb, const char *text, int began_ms, int ended_ms)
+static void record_fault(const char *command, const char *text, int began_ms, int ended_ms)
 {
     json_array_append_new(json_object_get(watched.fault_log, "faults"),
-                          json_pack("{s:s, s:s, s:i, s:o*}", "verb", verb, "text", text, "beganMs",
-                                    began_ms, "endedMs", ended_ms ? json_integer(ended_ms) : NULL));
+                          json_pack("{s:s, s:s, s:i, s:o*}", "verb", command, "text", text,
+                                    "beganMs", began_ms, "endedMs",
+                                    ended_ms ? json_integer(ended_ms) : NULL));
 }
 
 static void record_line(unsigned at_ms, enum timeline_mark mark, size_t step, const char *text)
@@ -237,7 +238,7 @@ static const struct {
      8000},
 };
 
-TEST(to_switch_a_load_off_neither_mends_nor_breaks, .rows = ROWS(switched_off))
+TEST(to_switch_a_load_off_neither_fixes_nor_breaks, .rows = ROWS(switched_off))
 {
     struct disturbances found;
     struct recovery recovery;

@@ -312,17 +312,17 @@ static bool is_of(size_t row, const char *type)
     return strncmp(name, type, len) == 0 && (!name[len] || strcmp(name + len, "Request") == 0);
 }
 
-static bool has_verb(size_t row, const char *const verbs[], size_t count)
+static bool has_name_prefix(size_t row, const char *const prefixes[], size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        if (strncmp(operation_at(row)->request->short_name, verbs[i], strlen(verbs[i])) == 0)
+        if (strncmp(operation_at(row)->request->short_name, prefixes[i], strlen(prefixes[i])) == 0)
             return true;
     return false;
 }
 
-#define HAS_VERB(row, ...)                                                                         \
-    has_verb(row, (const char *const[]){__VA_ARGS__},                                              \
-             sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *))
+#define HAS_NAME_PREFIX(row, ...)                                                                  \
+    has_name_prefix(row, (const char *const[]){__VA_ARGS__},                                       \
+                    sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *))
 
 /* Return one of the operation's request templates, or a request that was accepted earlier. */
 static const char *pick_template(size_t row)
@@ -400,7 +400,7 @@ static void send_worker_call(void)
     char *body = make_call(&maker, worker_calls[row].type);
 
     note(worker_calls[row].type, body);
-    say(&maker, row, body);
+    call_as_worker(&maker, row, body);
     free(body);
 }
 
@@ -417,11 +417,11 @@ static void populate(void)
     for (size_t i = 0; i < sizeof request_seeds / sizeof *request_seeds; i++)
         for (size_t row = 0; row < operation_count(); row++)
             if (is_of(row, request_seeds[i].type) && is_selected(row) &&
-                HAS_VERB(row, "Create", "Register", "Put", "Run", "Import", "AssociateVpcWith",
-                         "DisassociateVpcFrom"))
+                HAS_NAME_PREFIX(row, "Create", "Register", "Put", "Run", "Import",
+                                "AssociateVpcWith", "DisassociateVpcFrom"))
                 step(row, request_seeds[i].json, 0);
     for (size_t row = 0; row < operation_count(); row++)
-        if (HAS_VERB(row, "List") && is_selected(row))
+        if (HAS_NAME_PREFIX(row, "List") && is_selected(row))
             step(row, pick_template(row), 0);
 }
 
@@ -492,8 +492,8 @@ static void run_history(uint64_t seed, int requests)
     while (requests > 0) {
         size_t row = any_operation();
 
-        if (!operation_at(row)->render ||
-            (HAS_VERB(row, "Delete", "Deregister", "Remove") && rng_below(&maker.rng, 4) > 0))
+        if (!operation_at(row)->render || (HAS_NAME_PREFIX(row, "Delete", "Deregister", "Remove") &&
+                                           rng_below(&maker.rng, 4) > 0))
             continue;
         step(row, pick_template(row), changes[rng_below(&maker.rng, sizeof changes)]);
         if (next_tokens[row])

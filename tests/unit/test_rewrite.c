@@ -111,7 +111,7 @@ static bool file_has_secret(const char *name)
     return there;
 }
 
-TEST(it_is_enciphered_and_deciphered)
+TEST(it_is_encrypted_and_decrypted)
 {
     fill();
     ck_assert(file_has_secret("state/data.mdb") && file_has_secret("state/journal"));

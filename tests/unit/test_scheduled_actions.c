@@ -174,7 +174,7 @@ TEST(what_is_due_while_schedules_are_suspended_is_not_made_up_for)
     ck_assert_uint_eq(desired(), 2);
 }
 
-TEST(an_action_that_is_put_anew_forgets_what_was_due)
+TEST(an_action_that_is_put_again_forgets_what_was_due)
 {
     put("up", "cron(* * * * ? *)", 4, -1);
     w.now_ms += DAY;

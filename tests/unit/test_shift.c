@@ -112,8 +112,9 @@ static const struct {
      BACK(CLEAN_UP, 0)},
     {"nobody came: on", &blue_green, IN(PRE_SCALE_UP, 0, 0), -1, 0, .hook = &late_on,
      MOVES_TO(SCALE_UP, 0, 0)},
-    {"a day's pause does not exhaust patience", &blue_green, IN(POST_SCALE_UP, SHIFT_TIMEOUT_MS, 0),
-     -1, -1, .hook = &passed, MOVES_TO(TEST_TRAFFIC_SHIFT, 0, ALL)},
+    {"a day's pause does not count towards the timeout", &blue_green,
+     IN(POST_SCALE_UP, SHIFT_TIMEOUT_MS, 0), -1, -1, .hook = &passed,
+     MOVES_TO(TEST_TRAFFIC_SHIFT, 0, ALL)},
 
     {"given up while it grows", &blue_green, IN(SCALE_UP, 0, 0), -1, 1, .give_up = true,
      BACK(CLEAN_UP, 0)},

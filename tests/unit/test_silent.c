@@ -54,7 +54,7 @@ static uint64_t lost_at(uint64_t max_ms)
     return 0;
 }
 
-TEST(a_silent_worker_is_lost_when_the_patience_is_over)
+TEST(a_silent_worker_is_lost_when_the_timeout_is_over)
 {
     uint64_t began_ms, at_ms;
 

@@ -52,7 +52,7 @@ TEST(events_happen_by_time_and_then_as_they_were_set)
     ck_assert_str_eq(happened, "bac");
 }
 
-TEST(an_event_that_is_set_anew_happens_once_and_then)
+TEST(an_event_that_is_set_again_happens_once_and_then)
 {
     struct noted a = {{.due = note}, 'a'}, b = {{.due = note}, 'b'};
 

@@ -44,7 +44,7 @@ TEST(what_makes_no_sense_is_named_with_its_line)
     assert_fails("kill m9", "line 1: there is no manager m9");
     assert_fails("kill nobody", "line 1: there is nobody called nobody");
     assert_fails("run soon", "line 1: soon is no time: say 300ms, or 20s");
-    assert_fails("set wishes 3", "line 1: there is no such setting: wishes");
+    assert_fails("set colours 3", "line 1: there is no such setting: colours");
     assert_fails("run 1s\nmanagers 5", "line 2: managers is said before time begins");
     assert_fails("kill", "line 1: kill: too few words, or too many");
     assert_fails("managers 2 in a x", "line 1: zones are a to d");

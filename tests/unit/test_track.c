@@ -34,7 +34,7 @@ TEST(a_load_above_the_target_brings_tasks_after_a_while)
     ck_assert_uint_eq(wanted(2), 4);
 }
 
-TEST(one_measurement_that_is_fine_begins_the_while_anew)
+TEST(one_measurement_that_is_fine_begins_the_while_again)
 {
     measure(3, 2, 2);
     measure(1, 1, 2);

@@ -215,7 +215,7 @@ static int start_sealed(const char *secret, const char *old, bool decrypt)
     return r;
 }
 
-TEST(it_is_enciphered_and_plain_again)
+TEST(it_is_encrypted_and_plain_again)
 {
     scope(text_free) char *old = mem_format("%s/old", dir);
     FILE *file = fopen(old, "we");

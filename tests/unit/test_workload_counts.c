@@ -61,22 +61,22 @@ TEST(workers_are_counted_by_cluster_and_zone)
 
 TEST(a_count_is_kept_while_the_index_stays)
 {
-    struct workload_counts *census = workload_counts_new(w.env);
+    struct workload_counts *counts = workload_counts_new(w.env);
     scope(buffer_fini) struct buffer first = {0}, second = {0};
 
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(workload_counts_print(census, 1, 0, &first), 0);
+    ck_assert_int_eq(workload_counts_print(counts, 1, 0, &first), 0);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     register_worker(1, "", 4096, 4096, 1);
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(workload_counts_print(census, 1, 0, &second), 0);
+    ck_assert_int_eq(workload_counts_print(counts, 1, 0, &second), 0);
     ck_assert_str_eq(buffer_text(&first), buffer_text(&second));
     /* Until the minimum refresh interval has passed. */
     while (!strstr(buffer_text(&second), "cais_workers_connected")) {
         buffer_clear(&second);
-        ck_assert_int_eq(workload_counts_print(census, 2, 0, &second), 0);
+        ck_assert_int_eq(workload_counts_print(counts, 2, 0, &second), 0);
     }
-    workload_counts_free(census);
+    workload_counts_free(counts);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
 }
 

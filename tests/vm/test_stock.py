@@ -130,7 +130,7 @@ def test_the_traffic_of_processes(small):
     small.cais("cut", "app", "db")
     assert app("echo('db', 1, 2)") == "TimeoutError"
     small.cais("heal")
-    assert app("hear('db')") is None
+    assert app("receive('db')") is None
     small.cais("reset", "app", "db")
     assert app("echo('db')") == "ConnectionResetError"
 

@@ -1,6 +1,6 @@
-// What people do in the console. tests/e2e/test_console.py prepares a cluster for each story.
+// What people do in the console. tests/e2e/test_console.py prepares a cluster for each test.
 //
-// Each line of input names a story and what it is given, in JSON. The line that answers it is null,
+// Each line of input names a test and what it is given, in JSON. The line that answers it is null,
 // or says what went wrong. The arguments are Chromium's.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { assertAccessible, button, confirm, launch, open, signIn } from './browser.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
-/** @typedef {(page: Page, given: any) => Promise<void>} Story */
+/** @typedef {(page: Page, given: any) => Promise<void>} Test */
 
 const DARK_AND_NARROW = /** @type {const} */ ({ colorScheme: 'dark', viewport: { width: 360, height: 740 } });
 
@@ -34,8 +34,8 @@ async function buttonsAt(page, url, shown) {
     return page.locator('.heading button, .zone-foot button').allTextContents();
 }
 
-/** @type {Record<string, Story>} */
-const stories = {
+/** @type {Record<string, Test>} */
+const tests = {
     async roll_back(page, { console: url }) {
         await page.goto(url);
         await page.getByRole('link', { name: 'shop is failing' }).click();
@@ -349,11 +349,11 @@ const stories = {
 const browser = await launch(process.argv.slice(2));
 
 for await (const line of createInterface({ input: process.stdin })) {
-    const { story, ...given } = JSON.parse(line);
+    const { test, ...given } = JSON.parse(line);
     const { page, finish } = await open(browser, { ignoreHTTPSErrors: true, ...given.darkAndNarrow && DARK_AND_NARROW });
 
     try {
-        await stories[story](page, given);
+        await tests[test](page, given);
         await finish();
         console.log(null);
     } catch (error) {

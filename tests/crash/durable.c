@@ -1,4 +1,4 @@
-#include "tests/crash/story.h"
+#include "tests/crash/durable.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -17,7 +17,7 @@
 #include "storage/log.h"
 #include "tests/fuzz/apply_ops.h"
 
-struct keyring *story_keys(void)
+struct keyring *durable_keys(void)
 {
     static struct keyring *keys;
 
@@ -28,14 +28,14 @@ struct keyring *story_keys(void)
     return keys;
 }
 
-int story_start(const char *dir, size_t map_bytes, struct env **out)
+int durable_start(const char *dir, size_t map_bytes, struct env **out)
 {
     char *incoming = mem_format("%s/incoming", dir);
     char *state = mem_format("%s/state", dir);
     int r = directory_make(state);
 
     if (r == 0)
-        r = env_open_sealed(state, map_bytes, table_names, TABLE_COUNT, story_keys(), out);
+        r = env_open_sealed(state, map_bytes, table_names, TABLE_COUNT, durable_keys(), out);
     if (r == 0)
         r = env_remove(incoming);
     free(incoming);
@@ -59,7 +59,7 @@ static int mix_entry(void *context, uint64_t index, const struct log_entry *entr
     return 0;
 }
 
-static int inspect_log(struct txn *txn, struct story_state *state)
+static int inspect_log(struct txn *txn, struct durable_state *state)
 {
     int r = log_bounds(txn, &state->first, &state->last);
 
@@ -70,7 +70,7 @@ static int inspect_log(struct txn *txn, struct story_state *state)
     return err_up(log_walk(txn, state->first, mix_entry, &state->digest));
 }
 
-static int inspect_meta(struct txn *log, struct txn *txn, struct story_state *state)
+static int inspect_meta(struct txn *log, struct txn *txn, struct durable_state *state)
 {
     struct log_vote vote;
     struct log_applied applied;
@@ -97,9 +97,9 @@ static int inspect_meta(struct txn *log, struct txn *txn, struct story_state *st
     return 0;
 }
 
-int story_inspect(struct txn *log, struct txn *tables, struct story_state *out, char **out_text)
+int durable_inspect(struct txn *log, struct txn *tables, struct durable_state *out, char **out_text)
 {
-    struct story_state state = {.digest = UINT64_C(0xcbf29ce484222325)};
+    struct durable_state state = {.digest = UINT64_C(0xcbf29ce484222325)};
     uint64_t hash;
     int r = inspect_log(log, &state);
 
@@ -121,12 +121,12 @@ int story_inspect(struct txn *log, struct txn *tables, struct story_state *out, 
     return 0;
 }
 
-int story_inspect_env(struct env *env, struct story_state *out, char **out_text)
+int durable_inspect_env(struct env *env, struct durable_state *out, char **out_text)
 {
     scope(txn_abort) struct txn *txn = NULL;
     int r = env_write(env, &txn);
 
-    return r < 0 ? err_up(r) : err_up(story_inspect(txn, txn, out, out_text));
+    return r < 0 ? err_up(r) : err_up(durable_inspect(txn, txn, out, out_text));
 }
 
 static int apply_entry(struct txn *txn, uint64_t index, struct log_applied *applied)
@@ -147,7 +147,7 @@ static int apply_entry(struct txn *txn, uint64_t index, struct log_applied *appl
     return r < 0 ? err_up(r) : 0;
 }
 
-int story_apply(struct txn *txn, uint64_t until)
+int durable_apply(struct txn *txn, uint64_t until)
 {
     struct log_applied applied;
     int r = log_applied_get(txn, &applied);
@@ -159,7 +159,7 @@ int story_apply(struct txn *txn, uint64_t until)
     return err_up(log_applied_put(txn, &applied));
 }
 
-void story_command(unsigned number, struct buffer *out)
+void durable_command(unsigned number, struct buffer *out)
 {
     ops_setup(number % OPS_SETUP, out);
 }
@@ -167,7 +167,7 @@ void story_command(unsigned number, struct buffer *out)
 static int append_one(struct txn *txn, uint64_t *out_index)
 {
     scope(buffer_fini) struct buffer command = {0};
-    struct story_state state = {0};
+    struct durable_state state = {0};
     struct log_applied applied;
     int r = inspect_log(txn, &state);
 
@@ -177,7 +177,7 @@ static int append_one(struct txn *txn, uint64_t *out_index)
     if (r < 0)
         return err_up(r);
     *out_index = (state.last > applied.index ? state.last : applied.index) + 1;
-    story_command((unsigned)*out_index, &command);
+    durable_command((unsigned)*out_index, &command);
     return err_up(log_append(
         txn, *out_index,
         &(struct log_entry){.term = 1000, .type = 1, .data = {command.base, command.len}}));
@@ -193,21 +193,21 @@ static int commit_one(struct env *env, uint64_t *out_index)
     r = append_one(txn, out_index);
     if (r < 0)
         return err_up(r);
-    r = story_apply(txn, *out_index);
+    r = durable_apply(txn, *out_index);
     if (r < 0)
         return err_up(r);
     return err_up(txn_commit(steal(txn)));
 }
 
-int story_continue(struct env *env, char **out_text)
+int durable_continue(struct env *env, char **out_text)
 {
-    struct story_state state;
+    struct durable_state state;
     uint64_t index;
     int r = commit_one(env, &index);
 
     if (r < 0)
         return err_up(r);
-    r = story_inspect_env(env, &state, out_text);
+    r = durable_inspect_env(env, &state, out_text);
     if (r < 0)
         return err_up(r);
     return state.last == index && state.applied == index ? 0 : err_new(-EUCLEAN);
