@@ -85,6 +85,10 @@ VAGUE_FUNCTION = re.compile(r"^\w[\w *]*?\b((?:\w+_)?(?:look(?!_up)|looked|tell|
 RELEASED_NAME = re.compile(r"\b(?:\w*__\w*|enciphered|(?:n_)?ledger|patience_ms|KU_\w+|\w*_(?:hear|say)(?:_call|_done)?)\b")
 # Log events, their keys, flags, a scenario's keyword, and a text of SNS.
 RELEASED_IN_MESSAGE = re.compile(r"\w*[._=]\w+|\w+=|--[\w-]+|off or anew|you wish to stop receiving")
+# What tests quote of those, the alias that tests/released/take calls, and two names in tests/unit/test_settings.c.
+KEPT_IN_TESTS = re.compile(r'"(?:enciphered|verb)"|--decipher|CAIS_PATIENCE|load \w+ anew|verb = run_cais|verbs_(?:setting|know)')
+# These list the retired words.
+WORDS_UNCHECKED = ("docs/dev/style.md", "tests/lint/tidy.py", "tests/lint/test_lint.py")
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 C_ASSERTION = re.compile(r"\b(ck_assert\w*|ck_abort\w*|must)\b")
 TEXT = {".c", ".h", ".py", ".md", ".proto", ".txt", ".cmake", ".json", ".yml", ".lab", ".sim", ".js", ".mjs", ".ts", ".css", ".html", ""}
@@ -329,9 +333,13 @@ def messages_in(text):
 
 def retired_words(path, text):
     """Names, comments and pages use the word that an engineer would search for. Released syntax is quoted."""
-    if path.endswith(".md") and path != "docs/dev/style.md":
+    if path in WORDS_UNCHECKED:
+        return
+    if path.startswith("tests/"):
+        text = blank(KEPT_IN_TESTS, text)
+    if path.endswith(".md"):
         words = blank(r"(?ms)^```.*?^```$|^    [^\n]*|`[^`]*`|\]\([^)]*\)", text)
-    elif path.endswith((".c", ".h")) and not path.startswith("tests/"):
+    elif path.endswith((".c", ".h")):
         code = blank(RELEASED_NAME, without_comments(text))
         for found in VAGUE_FUNCTION.finditer(code):
             yield line_of(code, found.start()), f"{found.group(1)}(): name the action, such as poll, send, log or receive"
@@ -340,6 +348,8 @@ def retired_words(path, text):
         words = "\n".join(map(" ".join, zip(code.split("\n"), comments.split("\n"), messages_in(text).split("\n"))))
     elif path.endswith(".js") and path.startswith("server/"):
         words = blank(r"\bverb\b", blank(RELEASED_NAME, text))  # A member of the lab's JSON.
+    elif path.startswith("tests/") and not path.startswith("tests/released/"):
+        words = text
     else:
         return
     if not any(map(is_retired, set(re.findall("[A-Za-z]+", words)))):  # Much faster than the search below.
