@@ -303,8 +303,6 @@ class Lab:
         return subprocess.run([str(w) for w in (CAIS, *words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True, timeout=timeout)
 
-    verb = run_cais  # The name that tests/released/take calls.
-
     def up(self, *words, check=True, relay=bool(os.environ.get("E2E_RELAY"))):
         """A new lab gets no relay unless asked, so that tasks connect as on real workers. `relay` leaves it to `cais lab up`."""
         if not (relay or {"--relay", "--latencies"} & set(words) or (self.directory / "lab.json").exists()):

@@ -49,8 +49,6 @@ class Managers:
         assert not check or done.returncode == 0, f"{words}: {done.stdout}{done.stderr}"
         return done.stdout
 
-    verb = run_cais  # The name that tests/released/take calls.
-
     def three(self):
         """Start m1, m2 and m3 as voters, with m1 as the leader."""
         self.bootstrap()

@@ -85,8 +85,8 @@ VAGUE_FUNCTION = re.compile(r"^\w[\w *]*?\b((?:\w+_)?(?:look(?!_up)|looked|tell|
 RELEASED_NAME = re.compile(r"\b(?:\w*__\w*|enciphered|(?:n_)?ledger|patience_ms|KU_\w+|\w*_(?:hear|say)(?:_call|_done)?)\b")
 # Log events, their keys, flags, a scenario's keyword, and a text of SNS.
 RELEASED_IN_MESSAGE = re.compile(r"\w*[._=]\w+|\w+=|--[\w-]+|off or anew|you wish to stop receiving")
-# What tests quote of those, the alias that tests/released/take calls, and two names in tests/unit/test_settings.c.
-KEPT_IN_TESTS = re.compile(r'"(?:enciphered|verb)"|--decipher|CAIS_PATIENCE|load \w+ anew|verb = run_cais|verbs_(?:setting|know)')
+# What tests quote of those.
+KEPT_IN_TESTS = re.compile(r'"(?:enciphered|verb)"|--decipher|CAIS_PATIENCE|load \w+ anew')
 # These list the retired words.
 WORDS_UNCHECKED = ("docs/dev/style.md", "tests/lint/tidy.py", "tests/lint/test_lint.py")
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")

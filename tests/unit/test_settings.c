@@ -90,7 +90,7 @@ TEST(a_switch_is_given_only_when_it_is_on)
     ck_assert_str_eq(argv[1], "--quiet");
 }
 
-TEST(another_verbs_setting_is_passed_over)
+TEST(another_commands_setting_is_passed_over)
 {
     char **argv;
     int argc;
@@ -246,7 +246,7 @@ static void run_help(bool worker)
         manager_options_parse(2, flags, &manager);
 }
 
-TEST(each_flag_is_a_setting_that_all_verbs_know, .rows = 2)
+TEST(each_flag_is_a_setting_that_all_commands_know, .rows = 2)
 {
     FILE *to = tmpfile();
     char line[300], name[100];
