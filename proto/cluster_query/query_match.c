@@ -18,7 +18,7 @@ static bool matches_pattern(struct match_state *match_state, const struct patter
     return answer == PATTERN_MATCHES;
 }
 
-static bool is_one_of(const struct test *test, const char *text)
+static bool test_has_value(const struct test *test, const char *text)
 {
     for (size_t i = 0; i < test->value_count; i++)
         if (strcmp(test->values[i], text) == 0)
@@ -41,7 +41,7 @@ static bool apply_operator(struct match_state *match_state, const struct test *t
 {
     switch (test->operation) {
     case TEST_ONE_OF:
-        return is_one_of(test, text);
+        return test_has_value(test, text);
     case TEST_ORDERED:
         return order_matches(test, value_compare(text, test->values[0]));
     case TEST_PATTERN:
@@ -99,7 +99,7 @@ static bool test_matches(struct match_state *match_state, const struct test *tes
         return text_matches(match_state, test, subject->agent_version);
     case SUBJECT_INSTANCE_ID:
         if (test->operation == TEST_ONE_OF && subject->container_instance_id &&
-            is_one_of(test, subject->container_instance_id))
+            test_has_value(test, subject->container_instance_id))
             return !test->negated;
         return text_matches(match_state, test, subject->instance_id);
     case SUBJECT_REGISTERED_AT:

@@ -25,7 +25,7 @@ static bool is_memory(const Ecs__DockerVolumeConfiguration *docker)
     return text_equals(option(docker, "type"), "tmpfs");
 }
 
-static bool is_one_of(const char *word, size_t len, const char *const *known, size_t count)
+static bool is_known_option(const char *word, size_t len, const char *const *known, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         size_t known_len = strlen(known[i]);
@@ -44,7 +44,7 @@ static bool has_only(const char *list, const char *const *known, size_t count)
     while (list && *list) {
         size_t len = strcspn(list, ",");
 
-        if (!is_one_of(list, len, known, count))
+        if (!is_known_option(list, len, known, count))
             return false;
         list += len + (list[len] == ',');
     }
@@ -87,8 +87,8 @@ bool volume_options_are_known(const Ecs__DockerVolumeConfiguration *docker)
     static const char *const keys[] = {"type", "o", "device"};
 
     for (size_t i = 0; i < docker->n_driver_opts; i++)
-        if (!is_one_of(docker->driver_opts[i]->key, strlen(docker->driver_opts[i]->key), keys,
-                       sizeof keys / sizeof *keys))
+        if (!is_known_option(docker->driver_opts[i]->key, strlen(docker->driver_opts[i]->key), keys,
+                             sizeof keys / sizeof *keys))
             return false;
     if (docker->n_driver_opts == 0 || is_bind(docker))
         return true;

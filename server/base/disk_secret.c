@@ -54,7 +54,7 @@ static char *trim_and_check(const char *where, struct buffer *secret)
     return NULL;
 }
 
-static char *read_file(const char *file, int stop, struct buffer *out)
+static char *read_key_file(const char *file, int stop, struct buffer *out)
 {
     int fd = open(file, O_RDONLY | O_CLOEXEC);
     int r = fd < 0 ? -errno : read_to_end(fd, stop, out);
@@ -109,7 +109,7 @@ static char *run(const char *command, int stop, struct buffer *out)
 
 char *disk_secret_await(const char *file, const char *command, int stop, struct buffer *out)
 {
-    return file ? read_file(file, stop, out) : run(command, stop, out);
+    return file ? read_key_file(file, stop, out) : run(command, stop, out);
 }
 
 char *disk_secret_read(const char *file, const char *command, struct buffer *out)

@@ -33,7 +33,7 @@ static void add_to(char ***items, int *count, char *text)
     (*items)[*count] = NULL;
 }
 
-static bool is_one_of(const char *text, const char *const *words)
+static bool is_listed_in_any_case(const char *text, const char *const *words)
 {
     for (; *words; words++)
         if (strcasecmp(text, *words) == 0)
@@ -46,9 +46,9 @@ bool settings_parse_switch(const char *text, bool *out)
     static const char *const on[] = {"true", "1", "yes", "on", NULL};
     static const char *const off[] = {"false", "0", "no", "off", NULL};
 
-    if (!is_one_of(text, on) && !is_one_of(text, off))
+    if (!is_listed_in_any_case(text, on) && !is_listed_in_any_case(text, off))
         return false;
-    *out = is_one_of(text, on);
+    *out = is_listed_in_any_case(text, on);
     return true;
 }
 

@@ -23,7 +23,7 @@
 
 /* ---- the file */
 
-static char *read_file(struct setup_plan *plan, const struct setup_request *request)
+static char *load_settings_file(struct setup_plan *plan, const struct setup_request *request)
 {
     scope(buffer_fini) struct buffer text = {0};
     int r = setup_file_read(request->file, 0, &text);
@@ -293,7 +293,7 @@ char *setup_plan_init(struct setup_plan *plan, const struct setup_request *reque
     char *problem;
 
     *plan = (struct setup_plan){0};
-    problem = read_file(plan, request);
+    problem = load_settings_file(plan, request);
     if (problem)
         return problem;
     before = config_file_text(plan->file);

@@ -302,7 +302,7 @@ static void set_overlay(struct argp_state *state, const char *text)
         settings_error(state, "--overlay: \"%s\" is not auto, always or never", text);
 }
 
-static bool is_one_of(const char *text, const char *a, const char *b)
+static bool is_either(const char *text, const char *a, const char *b)
 {
     return !strcmp(text, a) || !strcmp(text, b);
 }
@@ -326,7 +326,7 @@ static void restrict_host(struct argp_state *state, struct worker_options *out, 
     fail_on_problem(state, flag, problem);
     if (!out->host_policy.restricts[kind])
         return;
-    if (is_one_of(out->runtime, "process", "mixed"))
+    if (is_either(out->runtime, "process", "mixed"))
         fail_on_problem(
             state, flag,
             "plain processes cannot be confined: use --runtime runc, or set this to all");
@@ -350,7 +350,7 @@ static void add_host_policy(struct argp_state *state, struct worker_options *out
 
 static bool runs_containers(const char *runtime)
 {
-    return is_one_of(runtime, "runc", "mixed");
+    return is_either(runtime, "runc", "mixed");
 }
 
 static void clear_oci(struct worker_options *out)
@@ -479,7 +479,7 @@ static void check(struct argp_state *state, struct worker_options *out)
     if (inet_pton(AF_INET, out->address, numeric) != 1 &&
         inet_pton(AF_INET6, out->address, numeric) != 1)
         settings_error(state, "--address: \"%s\" is not a numeric address", out->address);
-    if (!is_one_of(out->runtime, "process", "hollow") && !runs_containers(out->runtime))
+    if (!is_either(out->runtime, "process", "hollow") && !runs_containers(out->runtime))
         settings_error(state, "--runtime: \"%s\" is not process, runc, mixed or hollow",
                        out->runtime);
     if (runs_containers(out->runtime))

@@ -75,7 +75,7 @@ bool disk_key_exists(const char *dir)
     return access(path, F_OK) == 0;
 }
 
-static int read_file(const char *dir, uint8_t out[FILE_MAX_BYTES], size_t *out_len)
+static int load_key_file(const char *dir, uint8_t out[FILE_MAX_BYTES], size_t *out_len)
 {
     scope(text_free) char *path = path_in(dir, "disk.key");
     ssize_t len = file_read_into(path, out, FILE_MAX_BYTES);
@@ -159,7 +159,7 @@ int disk_key_open(const char *dir, struct bytes secret, struct disk_key **out)
     scope(disk_key_free) struct disk_key *key = NULL;
     uint8_t file[FILE_MAX_BYTES];
     size_t len = 0;
-    int r = read_file(dir, file, &len);
+    int r = load_key_file(dir, file, &len);
 
     if (r != 0)
         return r < 0 ? err_up(r) : DISK_KEY_ABSENT;

@@ -130,7 +130,7 @@ static int list_files(const char *path, bool is_finished, struct numbers *out)
     return err_up(r);
 }
 
-static bool is_among(const struct numbers *numbers, uint64_t number)
+static bool numbers_have(const struct numbers *numbers, uint64_t number)
 {
     for (size_t i = 0; i < numbers->count; i++)
         if (numbers->items[i] == number)
@@ -156,7 +156,7 @@ int store_files_open(const char *dir, struct store_files *out,
 
         if (unfinished.items[i] > out->last)
             out->last = unfinished.items[i];
-        if (is_among(&finished, unfinished.items[i]))
+        if (numbers_have(&finished, unfinished.items[i]))
             unlink(path); /* The finished file has all its lines. */
         else
             r = open_file(context, unfinished.items[i]);

@@ -46,7 +46,7 @@ void check_filters_by(struct check *check, filter_name_predicate *is_known, cons
     }
 }
 
-static bool is_among(const void *context, const char *name)
+static bool is_filter_name(const void *context, const char *name)
 {
     const struct filter_names *known = context;
 
@@ -56,7 +56,7 @@ static bool is_among(const void *context, const char *name)
 void check_filters(struct check *check, const struct filter_names *known, size_t count,
                    Ec2__Filter *const *filters)
 {
-    check_filters_by(check, is_among, known, count, filters);
+    check_filters_by(check, is_filter_name, known, count, filters);
 }
 
 /* Wildcard match. It backtracks only to the last *, so the time is at most the product of both

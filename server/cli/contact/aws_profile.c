@@ -187,7 +187,8 @@ static void adopt_key(struct aws_profile *profile, struct aws_profile *found)
     aws_profile_fini(found);
 }
 
-static void read_file(struct search *search, const char *path_variable, const char *default_path)
+static void search_profile_file(struct search *search, const char *path_variable,
+                                const char *default_path)
 {
     scope(text_free) char *path =
         expand_home(variable(path_variable) ? variable(path_variable) : default_path);
@@ -206,9 +207,9 @@ static void read_file(struct search *search, const char *path_variable, const ch
 static void read_files(struct search *search)
 {
     search->is_config = true;
-    read_file(search, "AWS_CONFIG_FILE", "~/.aws/config");
+    search_profile_file(search, "AWS_CONFIG_FILE", "~/.aws/config");
     search->is_config = false;
-    read_file(search, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
+    search_profile_file(search, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
 }
 
 /* ---- variables */

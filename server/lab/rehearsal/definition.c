@@ -358,8 +358,8 @@ static char *directory_of(const char *path, char **out_problem)
     return NULL;
 }
 
-static char *read_file(const struct scenario *scenario, struct scenario_step *step,
-                       const char *path)
+static char *load_definition(const struct scenario *scenario, struct scenario_step *step,
+                             const char *path)
 {
     json_t *document = NULL, *request;
     char *problem = parse(path, &document);
@@ -393,7 +393,7 @@ static char *read_one(const struct scenario *scenario, struct scenario_step *ste
     if (text_starts_with(name, "file://"))
         name += strlen("file://");
     path = *name == '/' ? mem_string(name) : mem_format("%s/%s", dir, name);
-    problem = read_file(scenario, step, path);
+    problem = load_definition(scenario, step, path);
     return problem ? mem_format("line %u: %s: %s", step->line, path, problem) : NULL;
 }
 

@@ -30,8 +30,8 @@ static const char peers_name[] = "peers.nft";
 
 /* ---- records */
 
-static int read_file(const struct worker_net *net, const char *task_id, const char *name,
-                     Supervise__Network **out)
+static int load_record(const struct worker_net *net, const char *task_id, const char *name,
+                       Supervise__Network **out)
 {
     scope(text_free) char *task_dir = mem_format("%s/%s", net->path, task_id);
     ProtobufCMessage *message;
@@ -45,14 +45,14 @@ static int read_file(const struct worker_net *net, const char *task_id, const ch
 
 int record_read(const struct worker_net *net, const char *task_id, Supervise__Network **out)
 {
-    int r = read_file(net, task_id, file_name, out);
+    int r = load_record(net, task_id, file_name, out);
 
     return r < 0 ? err_up(r) : r;
 }
 
 int record_read_removed(const struct worker_net *net, const char *task_id, Supervise__Network **out)
 {
-    int r = read_file(net, task_id, left_name, out);
+    int r = load_record(net, task_id, left_name, out);
 
     return r < 0 ? err_up(r) : r;
 }

@@ -49,7 +49,7 @@ void enrolment_secret(const struct enrolment *enrolment, const char *purpose,
 /* ---- the token */
 
 /* Read the token from the file. Returns NULL, or an error message. */
-static const char *read_file(const char *path, char out[TOKEN_TEXT])
+static const char *read_token_file(const char *path, char out[TOKEN_TEXT])
 {
     ssize_t len = file_read_text(path, out, TOKEN_TEXT);
 
@@ -67,7 +67,7 @@ static const char *read_token(struct enrolment *enrolment)
 
     enrolment->token_text[0] = '\0';
     if (config->token_file)
-        problem = read_file(config->token_file, enrolment->token_text);
+        problem = read_token_file(config->token_file, enrolment->token_text);
     else if (config->token)
         snprintf(enrolment->token_text, TOKEN_TEXT, "%s", config->token);
     else

@@ -17,7 +17,7 @@ enum {
     RESERVE_BYTES = 8192,
 };
 
-static int read_file(const char *path, const char *name, struct buffer *out)
+static int read_locked(const char *path, const char *name, struct buffer *out)
 {
     scope(text_free) char *file = mem_format("%s/%s", path, name);
     scope(file_close) int fd = open(file, O_RDONLY | O_CLOEXEC);
@@ -35,7 +35,7 @@ int message_file_read(const char *dir, const char *name, const ProtobufCMessageD
 {
     scope(buffer_fini) struct buffer bytes = {0};
     ProtobufCMessage *message;
-    int r = read_file(dir, name, &bytes);
+    int r = read_locked(dir, name, &bytes);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;

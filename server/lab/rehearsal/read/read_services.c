@@ -91,7 +91,7 @@ static void require_process_runtime(struct reading *reading, const char *what)
 
 /* ---- what a service runs */
 
-static void read_file(struct words *words, struct scenario_program *out)
+static void read_file_name(struct words *words, struct scenario_program *out)
 {
     const char *name = words_next(words, "a task definition file");
 
@@ -107,7 +107,7 @@ static bool read_source(struct reading *reading, struct scenario_program *out)
     if (out->text)
         return false;
     if (words_accept(&reading->words, "from")) {
-        read_file(&reading->words, out);
+        read_file_name(&reading->words, out);
     } else if (words_accept(&reading->words, "runs")) {
         require_process_runtime(reading, "runs");
         reading_command(&reading->words, out);

@@ -242,8 +242,8 @@ static void cache_span(struct audit_trail *trail, const struct audit_file *read)
     pthread_mutex_unlock(&trail->lock);
 }
 
-static void read_file(struct audit_trail *trail, const struct audit_file *file, const char *path,
-                      const struct audit_reader *reader)
+static void scan_audit_file(struct audit_trail *trail, const struct audit_file *file,
+                            const char *path, const struct audit_reader *reader)
 {
     scope(buffer_fini) struct buffer bytes = {0};
     struct audit_file read = *file;
@@ -273,7 +273,7 @@ void audit_trail_read(struct audit_trail *trail, const struct audit_reader *read
         scope(text_free) char *path = audit_file_path(&trail->files, files[i].number);
 
         if (reader->wants_span(reader->context, files[i].oldest_ms, files[i].newest_ms))
-            read_file(trail, &files[i], path, reader);
+            scan_audit_file(trail, &files[i], path, reader);
     }
     free(files);
 }
