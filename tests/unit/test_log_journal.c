@@ -44,6 +44,7 @@ static void ck_assert_entry(const char *message)
     entry[n] = '\0';
     ck_assert_ptr_nonnull(strstr(entry, "CONTAINER_NAME=web\n"));
     ck_assert_ptr_nonnull(strstr(entry, "PRIORITY=3\n"));
+    ck_assert_ptr_nonnull(strstr(entry, "CONTAINER_ID=456789abcdef\n")); /* Ids begin alike. */
     found = strstr(entry, "\nMESSAGE=");
     ck_assert_ptr_nonnull(found);
     ck_assert_str_eq(found + strlen("\nMESSAGE="), message);

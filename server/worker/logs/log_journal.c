@@ -11,6 +11,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/utf8.h"
+#include "proto/task/short_id.h"
 #include "server/base/clock.h"
 #include "storage/files/file.h"
 
@@ -107,9 +108,9 @@ struct log_sink *log_journal_open(const char *path, const struct log_source *sou
     self->socket = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     setsockopt(self->socket, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
     self->fields = mem_format("PRIORITY=%d\nSYSLOG_IDENTIFIER=%s\nCONTAINER_NAME=%s\n"
-                              "CONTAINER_ID=%.12s\nCONTAINER_ID_FULL=%s\nCAIS_TASK_ID=%s\nMESSAGE=",
+                              "CONTAINER_ID=%s\nCONTAINER_ID_FULL=%s\nCAIS_TASK_ID=%s\nMESSAGE=",
                               !strcmp(source->name, "stderr") ? PRIORITY_ERROR : PRIORITY_INFO,
-                              source->container, source->container, source->task_id,
+                              source->container, source->container, id_suffix(source->task_id, 12),
                               source->task_id, source->task_id);
     return &self->sink;
 }
