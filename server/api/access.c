@@ -130,6 +130,8 @@ static const char *value_text(struct access *access, const ProtobufCFieldDescrip
         return text_or(*(char *const *)value, NULL);
     case PROTOBUF_C_TYPE_BOOL:
         return *(const protobuf_c_boolean *)value ? "true" : "false";
+    case PROTOBUF_C_TYPE_INT32:
+        return access_text(access, "%" PRId32, *(const int32_t *)value);
     case PROTOBUF_C_TYPE_INT64:
         return access_text(access, "%" PRId64, *(const int64_t *)value);
     case PROTOBUF_C_TYPE_ENUM:
@@ -176,6 +178,16 @@ size_t access_values(struct access *access, const char *path, const char *const 
     find_values(access, access->request, path, &found);
     *out = found.texts;
     return found.count;
+}
+
+const char *access_value_in(struct access *access, const ProtobufCMessage *message,
+                            const char *name)
+{
+    const char *text = NULL;
+
+    if (message)
+        find_values(access, message, name, &(struct values){.texts = &text});
+    return text ? access_text(access, "%s", text) : NULL;
 }
 
 /* ---- needs */
@@ -326,9 +338,13 @@ bool access_wants(const struct access *access, const char *name)
 
 /* The services' own condition keys for resource tags. */
 static const char *const tag_keys[] = {
-    "ec2:ResourceTag/", "ecr:ResourceTag/",
-    "ecs:ResourceTag/", "elasticloadbalancing:ResourceTag/",
-    "iam:ResourceTag/", "secretsmanager:ResourceTag/",
+    "autoscaling:ResourceTag/",
+    "ec2:ResourceTag/",
+    "ecr:ResourceTag/",
+    "ecs:ResourceTag/",
+    "elasticloadbalancing:ResourceTag/",
+    "iam:ResourceTag/",
+    "secretsmanager:ResourceTag/",
     "ssm:resourceTag/",
 };
 

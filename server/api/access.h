@@ -149,6 +149,9 @@ size_t access_members(const struct access *access, const char *name, char *const
  * NULL-terminated array of strings. Lists along the path are expanded. Returns the number of
  * values, or 0 if there is no such member. */
 size_t access_values(struct access *access, const char *path, const char *const **out);
+/* Return a field that is not repeated as a string, or NULL if it or `message` is missing. */
+const char *access_value_in(struct access *access, const ProtobufCMessage *message,
+                            const char *name);
 
 /* Give all later needs the keys aws:CurrentTime and aws:EpochTime. */
 void access_put_time(struct access *access, uint64_t now_ms);

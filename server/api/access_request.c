@@ -31,6 +31,7 @@ static bool operation_is_in(const struct access *access, const char *names)
 #define ECS_EXPRESS  "CreateExpressGatewayService UpdateExpressGatewayService"
 #define ECS_TASKS    "RunTask StartTask"
 #define ALARMS       "PutMetricAlarm PutCompositeAlarm"
+#define GROUPS       "CreateAutoScalingGroup UpdateAutoScalingGroup"
 #define LISTENERS    "CreateListener ModifyListener"
 #define SCALING                                                                                    \
     "RegisterScalableTarget DeregisterScalableTarget PutScalingPolicy DeleteScalingPolicy "        \
@@ -47,6 +48,14 @@ static const struct member_key {
     {"acm:DomainNames", "RequestCertificate", "subject_alternative_names", NULL},
     {"application-autoscaling:scalable-dimension", SCALING, "scalable_dimension", NULL},
     {"application-autoscaling:service-namespace", SCALING, "service_namespace", NULL},
+    {"autoscaling:ForceDelete", "DeleteAutoScalingGroup", "force_delete", "false"},
+    {"autoscaling:InstanceType", "CreateLaunchConfiguration", "instance_type", NULL},
+    {"autoscaling:LaunchConfigurationName", GROUPS, "launch_configuration_name", NULL},
+    {"autoscaling:MaxSize", GROUPS, "max_size", NULL},
+    {"autoscaling:MinSize", GROUPS, "min_size", NULL},
+    {"autoscaling:TargetGroupARNs",
+     "CreateAutoScalingGroup AttachLoadBalancerTargetGroups DetachLoadBalancerTargetGroups",
+     "target_group_arns", NULL},
     {"cloudwatch:AlarmActions", ALARMS, "alarm_actions", NULL},
     {"cloudwatch:AlarmActions", ALARMS, "insufficient_data_actions", NULL},
     {"cloudwatch:AlarmActions", ALARMS, "ok_actions", NULL},
@@ -78,6 +87,12 @@ static const struct member_key {
     {"elasticloadbalancing:Subnet", "CreateLoadBalancer SetSubnets", "subnets", NULL},
     {"events:eventBusInvocation", "PutEvents", "", "false"},
     {"iam:AWSServiceName", "CreateServiceLinkedRole", "aws_service_name", NULL},
+    {"rds:ManageMasterUserPassword", "CreateDBInstance RestoreDBInstanceFromDBSnapshot",
+     "manage_master_user_password", "false"},
+    {"rds:ManageMasterUserPassword", "ModifyDBInstance", "manage_master_user_password", NULL},
+    {"rds:PubliclyAccessible", "CreateDBInstance RestoreDBInstanceFromDBSnapshot",
+     "publicly_accessible", "false"},
+    {"rds:PubliclyAccessible", "ModifyDBInstance", "publicly_accessible", NULL},
     {"secretsmanager:Description", "CreateSecret UpdateSecret", "description", NULL},
     {"secretsmanager:ForceDeleteWithoutRecovery", "DeleteSecret", "force_delete_without_recovery",
      NULL},
@@ -152,6 +167,8 @@ static void put_request_tags(struct access *access)
         put_key(access, "aws:TagKeys", key);
         if (key)
             put_key(access, access_text(access, "aws:RequestTag/%s", key), text_or(value, ""));
+        if (key && strcmp(access->operation->api->service, "rds") == 0)
+            put_key(access, access_text(access, "rds:req-tag/%s", key), text_or(value, ""));
     }
 }
 

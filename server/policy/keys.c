@@ -60,6 +60,7 @@ static const char *const global[] = {
  * the store knows, such as an object's tags. */
 static const char *const s3_keys[] = {
     "ResourceAccount",
+    "TlsVersion",
     "VersionId",
     "authType",
     "delimiter",
@@ -111,6 +112,13 @@ static const char *const supported[] = {
     "acm:DomainNames",
     "application-autoscaling:scalable-dimension",
     "application-autoscaling:service-namespace",
+    "autoscaling:ForceDelete",
+    "autoscaling:InstanceType",
+    "autoscaling:LaunchConfigurationName",
+    "autoscaling:MaxSize",
+    "autoscaling:MinSize",
+    "autoscaling:ResourceTag/",
+    "autoscaling:TargetGroupARNs",
     "cloudwatch:AlarmActions",
     "cloudwatch:namespace",
     "ec2:AllocationId",
@@ -174,6 +182,20 @@ static const char *const supported[] = {
     "iam:PermissionsBoundary",
     "iam:PolicyARN",
     "iam:ResourceTag/",
+    "rds:DatabaseClass",
+    "rds:DatabaseEngine",
+    "rds:DatabaseName",
+    "rds:ManageMasterUserPassword",
+    "rds:MultiAz",
+    "rds:PubliclyAccessible",
+    "rds:StorageEncrypted",
+    "rds:StorageSize",
+    "rds:db-tag/",
+    "rds:og-tag/",
+    "rds:pg-tag/",
+    "rds:req-tag/",
+    "rds:snapshot-tag/",
+    "rds:subgrp-tag/",
     "route53:ChangeResourceRecordSetsActions",
     "route53:ChangeResourceRecordSetsNormalizedRecordNames",
     "route53:ChangeResourceRecordSetsRecordTypes",
@@ -252,12 +274,25 @@ bool key_belongs_to_service(const char *name, const char *action)
     return strncasecmp(name, action, len) == 0 && name[len] == ':';
 }
 
-bool key_is_unsupported(const char *name)
+static bool is_of_served_service(const char *name)
 {
     for (size_t i = 0; i < sizeof served / sizeof *served; i++)
         if (key_belongs_to_service(name, served[i]))
-            return !is_in(supported, sizeof supported / sizeof *supported, name);
-    return !key_is_known(name);
+            return true;
+    return false;
+}
+
+bool key_is_unsupported(const char *name)
+{
+    return is_of_served_service(name)
+               ? !is_in(supported, sizeof supported / sizeof *supported, name)
+               : !key_is_known(name);
+}
+
+void key_record_refused(void *context, const char *key)
+{
+    if (is_of_served_service(key) || key_belongs_to_service(key, "s3"))
+        key_record_unsupported(context, key);
 }
 
 void key_record_unsupported(void *context, const char *key)

@@ -22,6 +22,8 @@ bool key_may_apply(const char *name, const char *action);
 bool key_is_unsupported(const char *name);
 /* A policy_key_seen callback that stores the first unsupported key in *context, a const char *. */
 void key_record_unsupported(void *context, const char *key);
+/* The same for keys of served services only, which new policies must not have. */
+void key_record_refused(void *context, const char *key);
 /* Return a supported key of the served services except S3, by index from 0, or NULL at the end. A
  * key that ends with '/' is followed by a tag key. */
 const char *key_supported_at(size_t index);

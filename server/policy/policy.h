@@ -59,8 +59,10 @@ void policy_each_key(const struct policy *policy, policy_key_seen *seen, void *c
  * Borrowed from the policy. For actions of the key's service, such a condition holds in a Deny and
  * fails in an Allow. */
 const char *policy_unsupported_key(const struct policy *policy, bool in_deny_only);
-/* The same for variables in Resource. These cannot fail closed, so new documents must have none. */
-const char *policy_unsupported_variable(const struct policy *policy);
+/* Return NULL, or why a new policy must be refused: it has an unsupported key of a served service,
+ * or any unsupported variable in Resource, which cannot fail closed. The caller frees the result.
+ */
+char *policy_refusal(const struct policy *policy);
 
 /* Return whether managers below level 3 cannot parse the document. */
 bool policy_needs_level_3(const struct policy *policy);

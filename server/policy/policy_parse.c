@@ -334,7 +334,7 @@ void policy_each_key(const struct policy *policy, policy_key_seen *seen, void *c
     }
 }
 
-const char *policy_unsupported_variable(const struct policy *policy)
+static const char *unsupported_variable(const struct policy *policy)
 {
     const char *key = NULL;
 
@@ -346,12 +346,23 @@ const char *policy_unsupported_variable(const struct policy *policy)
 
 const char *policy_unsupported_key(const struct policy *policy, bool in_deny_only)
 {
-    const char *key = in_deny_only ? NULL : policy_unsupported_variable(policy);
+    const char *key = in_deny_only ? NULL : unsupported_variable(policy);
 
     for (size_t i = 0; i < policy->count && !key; i++)
         if (policy->statements[i].is_deny || !in_deny_only)
             key = conditions_unsupported_key(&policy->statements[i].conditions);
     return key;
+}
+
+char *policy_refusal(const struct policy *policy)
+{
+    const char *variable = unsupported_variable(policy), *key = variable;
+
+    policy_each_key(policy, key_record_refused, &key);
+    return key ? mem_format("The %s \"%.128s\" is not supported: Cais never sets it in a request. "
+                            "Remove it; docs/reference/policies.md lists the supported keys.",
+                            variable ? "variable" : "condition key", key)
+               : NULL;
 }
 
 bool policy_needs_level_3(const struct policy *policy)

@@ -84,6 +84,26 @@ def test_a_task_reads_its_bucket_and_nothing_else(lab, s3):
     assert s3.get_object(Bucket="for-tasks", Key="a/greeting")["Body"].read() == b"hello"
 
 
+def test_a_bucket_policy_may_require_a_tls_version(lab, s3):
+    def deny(prefix, condition):
+        return {"Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": f"arn:aws:s3:::strict/{prefix}", "Condition": condition}
+
+    def put_policy(*statements):
+        s3.put_bucket_policy(Bucket="strict", Policy=json.dumps({"Version": "2012-10-17", "Statement": statements}))
+
+    s3.create_bucket(Bucket="strict")
+    s3.put_object(Bucket="strict", Key="today", Body=b"hello")
+    with pytest.raises(botocore.exceptions.ClientError, match='MalformedPolicy.*"s3:ExistingObjectTag/a" is not supported'):
+        put_policy(deny("*", {"Null": {"s3:ExistingObjectTag/a": "true"}}))
+    put_policy(deny("*", {"NumericLessThan": {"s3:TlsVersion": 1.2}}), deny("future", {"NumericLessThan": {"s3:TlsVersion": "1.4"}}))
+    roles.register(lab, "strict", roles.make_role(lab, "strict", may_read("strict")), """
+s3 = client("s3")
+assert s3.get_object(Bucket="strict", Key="today")["Body"].read() == b"hello"
+assert refusal(s3.get_object, Bucket="strict", Key="future") == "AccessDenied"
+""")
+    roles.ends_well(lab, roles.run(lab, "strict"))
+
+
 def environment_task(lab, family, role, key):
     """Run a task that succeeds if this environment file sets MENU=soup. Return its description once it has stopped."""
     lab.client().register_task_definition(family=family, executionRoleArn=role, containerDefinitions=[{

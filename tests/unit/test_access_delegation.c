@@ -570,19 +570,29 @@ static const char *const policy_operations[][2] = {
     {"sns:SetTopicAttributes", "$resource"},
 };
 
-TEST(a_new_policy_with_an_unsupported_key_is_refused_until_all_managers_fail_closed)
+TEST(a_new_policy_with_an_unsupported_key_is_refused, .rows = 2)
 {
-    open_access_at(LEVEL_STRICT_POLICIES - 1);
+    open_access_at(LEVEL_STRICT_POLICIES - (unsigned)_i);
     set_unsupported_documents();
     for (size_t i = 0; i < ROWS(policy_operations); i++) {
         scope(json_decref) json_t *members = policy_members(policy_operations[i][1]);
         scope(json_decref) json_t *answer =
             send_as(&administrator, operation_called(policy_operations[i][0]), members);
 
-        ck_assert_msg(strstr(error_text(answer), "version 0.3") ||
-                          strstr(error_text(answer), "variable \"ecs:gateway\""),
-                      "%s: %s", policy_operations[i][0], error_text(answer));
+        ck_assert_msg(strstr(error_text(answer), "\"ecs:gateway\" is not supported"), "%s: %s",
+                      policy_operations[i][0], error_text(answer));
     }
+    close_access();
+}
+
+TEST(a_policy_that_older_managers_would_misread_is_refused_until_all_are_upgraded)
+{
+    open_access_at(LEVEL_STRICT_POLICIES - 1);
+    set_document(
+        "new",
+        "{'Effect':'Deny','Action':'*','Resource':'*','Condition':{'Bool':{'aws:NewKey':'true'}}}");
+    refused_as(&administrator, "iam:CreatePolicy", "{'policy_name':'p','policy_document':'$new'}",
+               "version 0.3");
     refused_as(&administrator, "iam:AttachUserPolicy",
                "{'user_name':'eve','policy_arn':'arn:aws:iam::aws:policy/AWSDenyAll'}",
                "version 0.3");
@@ -633,10 +643,12 @@ TEST(an_unsupported_key_fails_closed)
 
     open_access_at(LEVEL_STRICT_POLICIES);
     for (size_t i = 0; i < ROWS(statements); i++) {
-        eve_may("%s", statements[i]);
+        set_document("stored", statements[i]);
+        store("iam:PutUserPolicy", "$stored");
         refused_as(&eve, "ecs:ListClusters", NULL, "not authorized");
     }
-    eve_may(ALL_IF("Allow", "StringNotEquals", "s3:ExistingObjectTag/a"));
+    set_document("stored", ALL_IF("Allow", "StringNotEquals", "s3:ExistingObjectTag/a"));
+    store("iam:PutUserPolicy", "$stored");
     call_ok_as(&eve, "ecs:ListClusters", NULL);
     close_access();
 }

@@ -43,12 +43,11 @@ static struct policy *parse(const char *document, enum policy_kind kind)
 static char *refusal(const char *document, enum policy_kind kind, uint32_t level)
 {
     scope(policy_free) struct policy *policy = parse(document, kind);
-    const char *key = policy ? policy_unsupported_variable(policy) : NULL;
+    char *error = policy ? policy_refusal(policy) : NULL;
     const char *id = policy ? policy_deleted_principal(policy) : NULL;
 
-    if (key)
-        return mem_format(
-            "The variable \"%.128s\" is not supported: Cais never sets it in a request.", key);
+    if (error)
+        return error;
     if (policy && level < LEVEL_STRICT_POLICIES &&
         (policy_needs_level_3(policy) || policy_unsupported_key(policy, false)))
         return mem_string("A principal or condition key of this policy " NEEDS_UPGRADE);

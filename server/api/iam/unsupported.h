@@ -1,6 +1,7 @@
 /*
- * Policies that Cais cannot evaluate in full (server/policy/keys.h). New ones are refused unless
- * all managers fail closed on them, and stored ones are reported to the operator.
+ * Policies that Cais cannot evaluate in full (server/policy/keys.h). New ones are refused, unless
+ * the key is a global one on which all managers fail closed. Stored ones are reported to the
+ * operator.
  */
 #pragma once
 

@@ -114,12 +114,9 @@ static int check_policy(const char *text, struct s3_refusal *refusal)
     scope(policy_free) struct policy *policy = NULL;
     scope(text_free) char *error = NULL;
 
-    if (policy_parse(text_bytes(text), POLICY_RESOURCE, &policy, &error) != 0)
-        return s3_refuse(refusal, "MalformedPolicy", 400, "%s", error);
-    if (policy_unsupported_variable(policy))
-        return s3_refuse(refusal, "MalformedPolicy", 400, "The variable %.100s is not supported.",
-                         policy_unsupported_variable(policy));
-    return 0;
+    if (policy_parse(text_bytes(text), POLICY_RESOURCE, &policy, &error) == 0)
+        error = policy_refusal(policy);
+    return error ? s3_refuse(refusal, "MalformedPolicy", 400, "%s", error) : 0;
 }
 
 int s3_setting_check(struct txn *txn, const struct s3_request *request,

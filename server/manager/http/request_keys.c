@@ -1,9 +1,11 @@
 #include "server/manager/http/request_keys.h"
 
+#include <gnutls/gnutls.h>
 #include <string.h>
 
 #include "proto/base/text.h"
 #include "proto/base/timestamp.h"
+#include "server/api/operation.h"
 #include "server/manager/core_loop.h"
 
 static void put_key(struct access *access, const char *name, const char *value)
@@ -36,12 +38,14 @@ const char *request_source(struct MHD_Connection *connection, char out[INET6_ADD
     return text_starts_with(out, "::ffff:") ? out + 7 : out;
 }
 
-/* A task's call crosses the network in its worker's TLS connection. */
+/* A task's call crosses the network in its worker's TLS 1.3 connection. */
 static void put_source(struct access *access, const struct http_exchange *exchange)
 {
     struct MHD_Connection *connection = exchange->connection;
-    bool secure = exchange->from_task ||
-                  MHD_get_connection_info(connection, MHD_CONNECTION_INFO_PROTOCOL) != NULL;
+    const union MHD_ConnectionInfo *tls =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_PROTOCOL);
+    const char *tls_version = tls && tls->protocol == GNUTLS_TLS1_2 ? "1.2" : "1.3";
+    bool secure = exchange->from_task || tls;
     char text[INET6_ADDRSTRLEN] = "";
     const char *source =
         access_wants(access, "aws:SourceIp") ? request_source(connection, text) : text;
@@ -49,6 +53,8 @@ static void put_source(struct access *access, const struct http_exchange *exchan
     if (*source)
         put_key(access, "aws:SourceIp", access_text(access, "%s", source));
     put_key(access, "aws:SecureTransport", secure ? "true" : "false");
+    if (secure && text_equals(access->operation->api->service, "s3"))
+        put_key(access, "s3:TlsVersion", tls_version);
 }
 
 static void put_time(struct access *access, const Sts__Session *session)
