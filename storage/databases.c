@@ -32,6 +32,7 @@ bool table_is_deferred(enum table table)
     case TABLE_SERVICE_DEPLOYMENT:
     case TABLE_SERVICE_EVENT:
     case TABLE_DEPLOYMENT:
+    case TABLE_REFERENCE:
     /* Tasks, with their counters, indexes and history. */
     case TABLE_TASK:
     case TABLE_TASK_STATUS:

@@ -148,7 +148,8 @@ struct txn;
     X(PENDING_ALARM, pending_alarm)               /* height, name -> state.PendingAlarm */         \
     X(TASK_GROUP, task_group)                     /* group seq -> state.Task */                    \
     X(TASK_BITMAP, task_bitmap)       /* kind (one byte), seq, task seq / 64 -> bits */            \
-    X(TASK_ON_WORKER, task_on_worker) /* partition (one byte), worker, task -> nothing */
+    X(TASK_ON_WORKER, task_on_worker) /* partition (one byte), worker, task -> nothing */          \
+    X(REFERENCE, reference)           /* what is used, by which record -> nothing */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

@@ -129,27 +129,6 @@ int render_gone(struct render *render);
 /* Return values of an `each` callback. */
 enum { WALK_CONTINUE = 0, WALK_STOP = 1 };
 
-/* Define scope() cleanup for a table record type. */
-#define RECORD(Type, type)                                                                         \
-    static inline void type##_record_free(State__##Type *record)                                   \
-    {                                                                                              \
-        state__##type##__free_unpacked(record, NULL);                                              \
-    }                                                                                              \
-    SCOPED(State__##Type *, type##_record_free)
-
-RECORD(Settings, settings);
-RECORD(Cluster, cluster);
-RECORD(ClusterCount, cluster_count);
-RECORD(TaskDefinition, task_definition);
-RECORD(Service, service);
-RECORD(Deployment, deployment);
-RECORD(ServiceDeployment, service_deployment);
-RECORD(ServiceRevision, service_revision);
-RECORD(Task, task);
-RECORD(TaskStatus, task_status);
-RECORD(Worker, worker);
-RECORD(WorkerUsage, worker_usage);
-
 /* The renderer for operations whose response is built by apply or the leader. If they built none,
  * the response is empty. */
 int render_managed(struct render *render);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "server/api/cloudwatch/alarms/cascade.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/task/layout/migrate.h"
 #include "server/api/sns/fan_out.h"
 #include "server/api/sqs/api.h"
@@ -67,10 +68,9 @@ static int run_upkeep(struct store *store, size_t *steps)
 }
 
 static int (*const resume[])(struct apply *a, const struct queue_timer *timer) = {
-    [TIMER_FAN_OUT] = fan_out_resume,
-    [TIMER_DELETION] = deletion_resume,
-    [TIMER_ALARMS] = cascade_resume,
-    [TIMER_TASKS] = task_migration_resume,
+    [TIMER_FAN_OUT] = fan_out_resume,      [TIMER_DELETION] = deletion_resume,
+    [TIMER_ALARMS] = cascade_resume,       [TIMER_TASKS] = task_migration_resume,
+    [TIMER_REFERENCES] = references_build,
 };
 
 static int fire(struct apply *a, const struct queue_timer *timer, size_t *steps)
@@ -83,7 +83,7 @@ static int fire(struct apply *a, const struct queue_timer *timer, size_t *steps)
     if (resume[timer->kind]) {
         r = resume[timer->kind](a, timer);
         if (timer->kind == TIMER_DELETION || timer->kind == TIMER_TASKS ||
-            a->fan_out_work >= FAN_OUT_WORK / 2)
+            timer->kind == TIMER_REFERENCES || a->fan_out_work >= FAN_OUT_WORK / 2)
             *steps = 0;
         return err_up(r);
     }

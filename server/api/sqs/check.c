@@ -239,6 +239,7 @@ static int count_shared_timers(struct queues_check *c)
         r = record_walk(c->check->txn, TABLE_QUEUE_TIMER, &(struct key){0}, 0, find_migration,
                         &migrates);
     c->keys[TABLE_QUEUE_TIMER] += (size_t)(deletions > 0) + (alarms > 0) + migrates;
+    c->keys[TABLE_QUEUE_TIMER] += c->check->keys[TABLE_QUEUE_TIMER]; /* See check_references(). */
     return err_up(r);
 }
 

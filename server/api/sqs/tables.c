@@ -182,7 +182,7 @@ int table_queue_first_timer(struct txn *txn, struct queue_timer *out)
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
     at = first.base;
-    if (first.len != TIMER_KEY_BYTES || at[8] > TIMER_TASKS)
+    if (first.len != TIMER_KEY_BYTES || at[8] > TIMER_REFERENCES)
         return err_new(-EUCLEAN);
     *out = (struct queue_timer){.due_ms = be64_get(at), .kind = (enum queue_timer_kind)at[8]};
     if (out->kind == TIMER_TOKEN) {

@@ -76,13 +76,14 @@ int table_queue_attempt(struct txn *txn, const State__Queue *queue, const char *
 /* ---- timers */
 
 enum queue_timer_kind {
-    TIMER_MESSAGE,  /* A message becomes visible. */
-    TIMER_UPKEEP,   /* A queue's upkeep is due (QueueCount.upkeep_ms). */
-    TIMER_TOKEN,    /* A token expires. */
-    TIMER_FAN_OUT,  /* A topic's message goes to more queues (sns/fan_out.h). */
-    TIMER_DELETION, /* More records of deleted resources are removed (state/deletions.h). */
-    TIMER_ALARMS,   /* More composite alarms are evaluated (cloudwatch/alarms/cascade.h). */
-    TIMER_TASKS,    /* More tasks are converted to level 3 (ecs/task/layout/migrate.h). */
+    TIMER_MESSAGE,    /* A message becomes visible. */
+    TIMER_UPKEEP,     /* A queue's upkeep is due (QueueCount.upkeep_ms). */
+    TIMER_TOKEN,      /* A token expires. */
+    TIMER_FAN_OUT,    /* A topic's message goes to more queues (sns/fan_out.h). */
+    TIMER_DELETION,   /* More records of deleted resources are removed (state/deletions.h). */
+    TIMER_ALARMS,     /* More composite alarms are evaluated (cloudwatch/alarms/cascade.h). */
+    TIMER_TASKS,      /* More tasks are converted to level 3 (ecs/task/layout/migrate.h). */
+    TIMER_REFERENCES, /* More records are indexed (ecs/references.h). */
 };
 
 struct queue_timer {

@@ -11,6 +11,7 @@
 #include "proto/codec/problem.h"
 #include "proto/limits/consensus.h"
 #include "server/api/ec2/map/map_write.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/events/flow/bus_write.h"
@@ -221,6 +222,8 @@ static int apply_bytes(struct apply *a, struct bytes bytes)
         r = record_cache_write(a);
     if (r == 0)
         r = jobs_follow_tasks(a);
+    if (r == 0)
+        r = references_follow_services(a);
     if (r == 0)
         r = map_flush(a);
     if (r == 0)

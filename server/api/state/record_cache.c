@@ -8,6 +8,7 @@
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/express/groups.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -174,9 +175,10 @@ static int write_service(struct apply *a, struct loaded *loaded)
     apply_changed(a, CHANGE_SERVICE, loaded->seq);
     if (r >= 0)
         r = table_put_service(a->txn, loaded->service);
-    if (r == 0 && loaded->service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
-        r = express_groups_release(a, loaded->service);
-    return err_up(r);
+    if (r < 0 || loaded->service->status != STATE__SERVICE_STATUS__SERVICE_INACTIVE)
+        return err_up(r);
+    r = references_update(a->txn, REFERRER_SERVICE, loaded->seq); /* Its groups are unused now. */
+    return err_up(r < 0 ? r : express_groups_release(a, loaded->service));
 }
 
 static int write_worker(struct apply *a, const State__Worker *worker)

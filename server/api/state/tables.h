@@ -17,9 +17,31 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/base/scope.h"
 #include "proto/state.pb-c.h"
 #include "storage/databases.h"
 #include "storage/env/env.h"
+
+/* Define scope() cleanup for a table record type. */
+#define RECORD(Type, type)                                                                         \
+    static inline void type##_record_free(State__##Type *record)                                   \
+    {                                                                                              \
+        state__##type##__free_unpacked(record, NULL);                                              \
+    }                                                                                              \
+    SCOPED(State__##Type *, type##_record_free)
+
+RECORD(Settings, settings);
+RECORD(Cluster, cluster);
+RECORD(ClusterCount, cluster_count);
+RECORD(TaskDefinition, task_definition);
+RECORD(Service, service);
+RECORD(Deployment, deployment);
+RECORD(ServiceDeployment, service_deployment);
+RECORD(ServiceRevision, service_revision);
+RECORD(Task, task);
+RECORD(TaskStatus, task_status);
+RECORD(Worker, worker);
+RECORD(WorkerUsage, worker_usage);
 
 int table_settings(struct txn *txn, State__Settings **out);
 /* Get the number of changes to IAM's records. Data derived from them stays valid until it
@@ -94,11 +116,9 @@ int table_workers(struct txn *txn, uint64_t cluster_seq, uint64_t after_seq, tab
                   void *context);
 int table_tasks_of_cluster(struct txn *txn, uint64_t cluster_seq, bool desired_stopped,
                            uint64_t after_seq, table_each_seq each, void *context);
+/* Seq 0 lists the standalone tasks that have an attachment. */
 int table_tasks_of_service(struct txn *txn, uint64_t service_seq, uint64_t after_seq,
                            table_each_seq each, void *context);
-/* Walk the standalone tasks that have an attachment. The by-service index lists them under seq
- * 0. */
-int table_attached_tasks(struct txn *txn, table_each_seq each, void *context);
 
 static inline bool task_is_listed_by_service(const State__Task *task)
 {

@@ -13,6 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operation.h"
@@ -410,6 +411,7 @@ static int compare_indexes(struct tables_check *c)
         TABLE_LISTENER,
         TABLE_BALANCING_NAME,
         TABLE_ALARM_PARENT,
+        TABLE_REFERENCE,
         TABLE_VOLUME_NAME,
         TABLE_VOLUME_OF_WORKER,
     };
@@ -541,6 +543,8 @@ static int check_all(struct tables_check *c)
         r = record_walk(c->txn, TABLE_JOIN_TOKEN, &first, 0, each_join_token, c);
     if (r == 0 && !c->text)
         r = check_state_changes(c);
+    if (r == 0 && !c->text)
+        r = check_references(c);
     for (size_t i = 0; i < api_count && r == 0 && !c->text; i++)
         if (apis[i]->check)
             r = apis[i]->check(c);

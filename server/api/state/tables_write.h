@@ -31,6 +31,7 @@ int table_put_counter(struct txn *txn, enum counter counter, uint64_t last);
 int table_put_settings(struct txn *txn, const State__Settings *settings);
 
 int table_add_cluster(struct txn *txn, const State__Cluster *cluster);
+int table_put_cluster(struct txn *txn, const State__Cluster *cluster);
 int table_put_cluster_count(struct txn *txn, uint64_t cluster_seq,
                             const State__ClusterCount *count);
 

@@ -1,5 +1,6 @@
 #include "server/api/volumes/find.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "server/api/render.h"
@@ -45,9 +46,8 @@ static int find_member(struct search *search, uint64_t cluster_seq)
         record_walk(search->txn, TABLE_VOLUME_NAME, &prefix, prefix.len, note_member, search));
 }
 
-static int search_cluster(void *context, const State__Cluster *cluster)
+static int search_cluster(struct search *search, const State__Cluster *cluster)
 {
-    struct search *search = context;
     scope(volume_record_free) Volume__Volume *volume = NULL;
     int r;
 
@@ -65,6 +65,33 @@ static int search_cluster(void *context, const State__Cluster *cluster)
     search->found = steal(volume);
     message_set_text(&search->found_in, mem_string(cluster->name));
     return WALK_CONTINUE;
+}
+
+static int read_cluster(void *out, struct txn *txn, struct bytes key, struct bytes value)
+{
+    int r = key.len > sizeof(uint64_t) ? table_cluster(txn, be64_get(key.base), out) : TABLE_ABSENT;
+
+    (void)value;
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    return WALK_STOP;
+}
+
+/* Visit only the clusters that have volumes. */
+static int search_clusters(struct search *search)
+{
+    int r = 0;
+
+    for (struct key from = key_number(1); r == 0;) {
+        scope(cluster_record_free) State__Cluster *cluster = NULL;
+
+        r = record_walk(search->txn, TABLE_VOLUME_NAME, &from, 0, read_cluster, &cluster);
+        if (!cluster)
+            break;
+        from = key_number(cluster->seq + 1);
+        r = search_cluster(search, cluster);
+    }
+    return r < 0 ? err_up(r) : 0;
 }
 
 static Command__Problem *not_found(const struct search *search)
@@ -86,7 +113,7 @@ int volume_find(struct txn *txn, const char *name, const char *cluster, Volume__
                 Command__Problem **out_problem)
 {
     struct search search = {txn, name ? name : "", .cluster = cluster && *cluster ? cluster : NULL};
-    int r = table_clusters(txn, 0, search_cluster, &search);
+    int r = search_clusters(&search);
 
     if (r == 0 && search.also_in) {
         *out_problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,

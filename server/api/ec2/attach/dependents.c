@@ -6,17 +6,16 @@
 #include "proto/base/text.h"
 #include "proto/network/worker_groups.h"
 #include "server/api/asg/tables.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/efs/tables.h"
 #include "server/api/elbv2/nodes.h"
-#include "server/api/kit/peek.h"
 #include "server/api/rds/tables.h"
 
 struct search {
     struct txn *txn;
     const char *id;
-    const State__Service *service; /* The service whose deployments are being scanned. */
     char *found;
 };
 
@@ -54,54 +53,32 @@ static int search_databases(struct search *search)
     return err_up(scan.error);
 }
 
-/* A deployment exists as long as it has tasks, so this also covers the tasks of services. */
-static int each_deployment(void *context, const State__Deployment *deployment)
+static int search_services(struct search *search)
 {
-    struct search *search = context;
-    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
-    int r =
-        table_service_revision(search->txn, deployment->service_seq, deployment->seq, &revision);
+    scope(service_record_free) State__Service *service = NULL;
+    uint64_t seq;
+    int r = references_first(search->txn,
+                             (struct reference){SERVICE_USES_NETWORK, .id = search->id}, &seq);
 
-    if (r != 0)
-        return r > 0 ? WALK_CONTINUE : err_up(r);
-    return is_named(search->id, vpc_names_of(revision_network(revision)))
-               ? found(search, "service", search->service->name)
-               : WALK_CONTINUE;
+    if (r == 0 && seq)
+        r = table_service(search->txn, seq, &service);
+    if (service)
+        (void)found(search, "service", service->name);
+    return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
-static int each_service(void *context, const State__Service *service)
+static int search_tasks(struct search *search)
 {
-    struct search *search = context;
-    int r;
-
-    if (service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
-        return WALK_CONTINUE;
-    search->service = service;
-    r = table_deployments(search->txn, service->seq, each_deployment, search);
-    if (r < 0)
-        return err_up(r);
-    return search->found ? WALK_STOP : WALK_CONTINUE;
-}
-
-static int each_task(void *context, struct txn *txn, uint64_t seq)
-{
-    struct search *search = context;
-    scope(task_status_record_free) State__TaskStatus *status = NULL;
     scope(task_record_free) State__Task *task = NULL;
-    const Network__Attachment *attachment;
-    int r = table_task_status(txn, seq, &status);
+    uint64_t seq;
+    int r = references_first(search->txn, (struct reference){TASK_USES_NETWORK, .id = search->id},
+                             &seq);
 
-    if (r == 0 && status->state == STATE__TASK_STATE__TASK_STOPPED)
-        return WALK_CONTINUE;
-    if (r == 0)
-        r = table_task(txn, seq, &task);
-    if (r != 0 || !task->attachment)
-        return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    attachment = task->attachment;
-    return strcmp(attachment->subnet_id, search->id) == 0 ||
-                   text_in_array(search->id, attachment->group_ids, attachment->n_group_ids)
-               ? found(search, "task", task->id)
-               : WALK_CONTINUE;
+    if (r == 0 && seq)
+        r = table_task(search->txn, seq, &task);
+    if (task)
+        (void)found(search, "task", task->id);
+    return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
 static int search_mount_targets(struct search *search)
@@ -154,7 +131,6 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 int dependent_find(struct txn *txn, const char *id, char **out)
 {
     struct search search = {.txn = txn, .id = id};
-    bool may_be_in_service = false;
     int r = search_balancers(&search);
 
     if (r == 0)
@@ -162,11 +138,9 @@ int dependent_find(struct txn *txn, const char *id, char **out)
     if (r == 0)
         r = search_instances(&search);
     if (r == 0 && !search.found)
-        r = table_contains_text(txn, &service_revision_table, id, &may_be_in_service);
-    if (r == 0 && may_be_in_service)
-        r = table_services(txn, 0, 0, each_service, &search);
+        r = search_services(&search);
     if (r == 0 && !search.found)
-        r = table_attached_tasks(txn, each_task, &search);
+        r = search_tasks(&search);
     if (r == 0 && !search.found)
         r = search_mount_targets(&search);
     if (r == 0 && !search.found && security_group_is_aws_id(id))

@@ -11,6 +11,7 @@
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/connect/apply.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/layout/migrate.h"
 #include "server/api/ecs/task/layout/records.h"
@@ -36,6 +37,8 @@ int apply_bootstrap(struct apply *a, const void *message)
         return 0;
     apply_changed(a, CHANGE_LEVEL, body->settings->level);
     r = body->settings->level >= 2 ? map_begin(a) : 0;
+    if (r == 0 && body->settings->level >= LEVEL_REFERENCES)
+        r = references_build(a, NULL);
     return err_up(r < 0 ? r : table_put_settings(a->txn, body->settings));
 }
 
@@ -61,6 +64,8 @@ int apply_raise_level(struct apply *a, const void *message)
         r = alarm_parents_build_index(a);
     if (r == 0 && current->level < LEVEL_COMPACT_TASKS && settings.level >= LEVEL_COMPACT_TASKS)
         r = task_migration_begin(a);
+    if (r == 0 && current->level < LEVEL_REFERENCES && settings.level >= LEVEL_REFERENCES)
+        r = references_build(a, NULL);
     return err_up(r < 0 ? r : table_put_settings(a->txn, &settings));
 }
 
@@ -174,7 +179,7 @@ int cluster_create_implicit(struct apply *a, const char *name)
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     cluster->is_implicit = true;
-    return err_up(table_put(a->txn, &cluster_table, cluster));
+    return err_up(table_put_cluster(a->txn, cluster));
 }
 
 /* Give an implicit cluster the members of the request. */
@@ -193,24 +198,18 @@ static int take_over(struct apply *a, State__Cluster *cluster,
     if (after.n_capacity_providers == 0)
         set_providers(&after, cluster->spec);
     apply_changed(a, CHANGE_CLUSTER, cluster->seq);
-    r = table_put(a->txn, &cluster_table, &after);
+    r = table_put_cluster(a->txn, &after);
     return r < 0 ? err_up(r) : result_cluster(a, cluster->seq, cluster->name);
 }
 
-static int count_if_active(void *context, const State__Cluster *cluster)
-{
-    *(size_t *)context += cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE;
-    return WALK_CONTINUE;
-}
-
-/* Clusters are read only if so many names have ever been used that the quota may be reached. */
+/* Clusters are counted only if so many names have ever been used that the quota may be reached. */
 static int check_quota(struct apply *a)
 {
     size_t names, active = 0;
     int r = txn_count(a->txn, TABLE_CLUSTER_NAME, &names);
 
     if (r == 0 && names >= quota_max(TABLE_CLUSTER))
-        r = table_clusters(a->txn, 0, count_if_active, &active);
+        r = references_count(a->txn, (struct reference){.relation = CLUSTER_IS_ACTIVE}, &active);
     return out_up(r < 0 ? r : quota_check_count(a, TABLE_CLUSTER, active));
 }
 
@@ -234,7 +233,7 @@ int apply_create_cluster(struct apply *a, const void *message)
         !existing->is_implicit)
         return result_cluster(a, existing->seq, existing->name);
     r = check_cluster_providers(a, body->request);
-    if (r == 0)
+    if (r == 0 && !(existing && existing->is_implicit))
         r = check_quota(a);
     if (r == 0 && body->request)
         r = connect_resolve_default(a, body->request->service_connect_defaults);
@@ -246,24 +245,17 @@ int apply_create_cluster(struct apply *a, const void *message)
     return r < 0 ? err_up(r) : result_cluster(a, seq, name);
 }
 
-static int each_live_service(void *context, const State__Service *service)
-{
-    bool *found = context;
-
-    *found = service->status != STATE__SERVICE_STATUS__SERVICE_INACTIVE;
-    return *found;
-}
-
 /* ECS refuses to delete a cluster that has services, tasks or container instances. */
 static int check_empty(struct apply *a, const State__Cluster *cluster)
 {
     struct loaded *loaded;
-    bool services = false;
-    int r = table_services(a->txn, cluster->seq, 0, each_live_service, &services);
+    uint64_t service_seq;
+    int r = references_first(a->txn, (struct reference){SERVICE_IS_IN_CLUSTER, NULL, cluster->seq},
+                             &service_seq);
 
     if (r < 0)
         return err_up(r);
-    if (services)
+    if (service_seq)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CLUSTER_CONTAINS_SERVICES,
                             "The Cluster cannot be deleted while Services are active.");
     r = load_cluster_count(a, cluster->seq, &loaded);
@@ -290,7 +282,7 @@ static int deactivate(struct apply *a, State__Cluster *cluster)
         return out_up(r);
     cluster->status = STATE__CLUSTER_STATUS__CLUSTER_INACTIVE;
     cluster->is_implicit = false;
-    r = table_put(a->txn, &cluster_table, cluster);
+    r = table_put_cluster(a->txn, cluster);
     if (r == 0)
         r = volumes_expire(a);
     apply_changed(a, CHANGE_CLUSTER, cluster->seq);
@@ -372,7 +364,7 @@ int apply_update_cluster(struct apply *a, const void *message)
     overlay(&spec, body->request);
     after = *cluster;
     after.spec = &spec;
-    r = table_put(a->txn, &cluster_table, &after);
+    r = table_put_cluster(a->txn, &after);
     if (r < 0)
         return err_up(r);
     apply_changed(a, CHANGE_CLUSTER, cluster->seq);

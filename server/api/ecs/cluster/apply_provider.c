@@ -11,6 +11,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/kit/peek.h"
@@ -172,18 +173,17 @@ int apply_delete_capacity_provider(struct apply *a, const void *message)
 {
     const Command__DeleteCapacityProvider *body = message;
     scope(capacity_provider_record_free) State__CapacityProvider *provider = NULL;
-    scope(scan_fini) struct scan scan = scan_all(a->txn, &cluster_table);
-    State__Cluster *cluster;
+    uint64_t cluster_seq;
     int r = find_provider(a, body->request ? body->request->capacity_provider : NULL, &provider);
 
     if (r != 0)
         return out_up(r);
-    while (scan_next(&scan, &cluster))
-        if (cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE &&
-            cluster_has_provider(cluster, provider->name))
-            return in_use(a);
-    if (scan.error < 0)
-        return err_up(scan.error);
+    r = references_first(a->txn, (struct reference){CLUSTER_HAS_PROVIDER, .id = provider->name},
+                         &cluster_seq);
+    if (r < 0)
+        return err_up(r);
+    if (cluster_seq)
+        return in_use(a);
     provider->active = false;
     return err_up(put_provider(a, provider));
 }
@@ -195,26 +195,6 @@ struct usage_search {
     uint64_t cluster_seq;
     bool found;
 };
-
-static bool strategy_has_provider(Ecs__CapacityProviderStrategyItem *const *items, size_t count,
-                                  const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (items[i]->capacity_provider && strcmp(items[i]->capacity_provider, name) == 0)
-            return true;
-    return false;
-}
-
-static int each_service(void *context, const State__Service *service)
-{
-    struct usage_search *search = context;
-    const Ecs__CreateServiceRequest *spec = service->spec;
-
-    search->found = service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE && spec &&
-                    strategy_has_provider(spec->capacity_provider_strategy,
-                                          spec->n_capacity_provider_strategy, search->name);
-    return search->found;
-}
 
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
@@ -310,21 +290,20 @@ static int find_task_of_pool(struct apply *a, struct usage_search *search)
 static int check_unused(struct apply *a, const State__Cluster *cluster, const char *name)
 {
     struct usage_search search = {.name = name, .cluster_seq = cluster->seq};
-    bool may_be_in_service = false;
+    uint64_t service_seq = 0;
     uint32_t level;
     int r = apply_level(a, &level);
 
     if (r == 0)
-        r = table_contains_text(a->txn, &ecs_service_table, name, &may_be_in_service);
-    if (r == 0 && may_be_in_service)
-        r = table_services(a->txn, cluster->seq, 0, each_service, &search);
-    if (r == 0 && !search.found)
+        r = references_first(a->txn, (struct reference){SERVICE_USES_PROVIDER, name, cluster->seq},
+                             &service_seq);
+    if (r == 0 && !service_seq)
         r = level >= LEVEL_SHARED_FARGATE && provider_is_fargate(name)
                 ? find_fargate_task(a, level, &search)
                 : find_task_of_pool(a, &search);
     if (r < 0)
         return err_up(r);
-    return search.found ? in_use(a) : 0;
+    return service_seq || search.found ? in_use(a) : 0;
 }
 
 static int check_removed(struct apply *a, const State__Cluster *before, const State__Cluster *after)
@@ -359,7 +338,7 @@ int apply_put_cluster_capacity_providers(struct apply *a, const void *message)
     if (r == 0)
         r = check_removed(a, cluster, &after);
     if (r == 0)
-        r = table_put(a->txn, &cluster_table, &after);
+        r = table_put_cluster(a->txn, &after);
     if (r != 0)
         return out_up(r);
     apply_changed(a, CHANGE_CLUSTER, cluster->seq);

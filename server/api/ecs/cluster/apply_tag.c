@@ -54,7 +54,7 @@ static int put_record(struct txn *txn, const struct tagged *tagged)
 {
     switch (tagged->kind) {
     case ARN_CLUSTER:
-        return err_up(table_put(txn, &cluster_table, (const State__Cluster *)tagged->record));
+        return err_up(table_put_cluster(txn, (const State__Cluster *)tagged->record));
     case ARN_TASK_DEFINITION:
         return err_up(
             table_put_task_definition(txn, (const State__TaskDefinition *)tagged->record));

@@ -1,6 +1,7 @@
 /* Clusters, their counts, and capacity providers. */
 #include "server/api/ecs/tables.h"
 #include "proto/task/provider.h"
+#include "server/api/ecs/references.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
@@ -45,11 +46,18 @@ int table_put_cluster_count(struct txn *txn, uint64_t cluster_seq, const State__
     return err_up(table_put_at(txn, &cluster_count_table, key_number(cluster_seq), count));
 }
 
+int table_put_cluster(struct txn *txn, const State__Cluster *cluster)
+{
+    int r = table_put(txn, &cluster_table, cluster);
+
+    return err_up(r < 0 ? r : references_update(txn, REFERRER_CLUSTER, cluster->seq));
+}
+
 int table_add_cluster(struct txn *txn, const State__Cluster *cluster)
 {
     State__ClusterCount none = STATE__CLUSTER_COUNT__INIT;
     struct key name = key_text(cluster->name);
-    int r = table_put(txn, &cluster_table, cluster);
+    int r = table_put_cluster(txn, cluster);
 
     must(key_name_fits(cluster->name));
     if (r == 0)

@@ -3,6 +3,7 @@
 
 #include "proto/base/err.h"
 #include "proto/task/short_id.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/state/tables_write.h"
@@ -156,11 +157,6 @@ int table_tasks_of_service(struct txn *txn, uint64_t service_seq, uint64_t after
     return err_up(task_list_walk(txn, list, after_seq, each, context));
 }
 
-int table_attached_tasks(struct txn *txn, table_each_seq each, void *context)
-{
-    return err_up(table_tasks_of_service(txn, 0, 0, each, context));
-}
-
 int table_tasks_of_worker(struct txn *txn, uint64_t worker_seq, uint64_t after_seq,
                           table_each_seq each, void *context)
 {
@@ -210,6 +206,13 @@ static int put_status(struct txn *txn, uint64_t task_seq, const State__TaskStatu
     return err_up(record_put(txn, TABLE_TASK_STATUS, &key, &status->base));
 }
 
+static int update_references(struct txn *txn, const State__Task *task)
+{
+    return task->service_seq || !task->attachment
+               ? 0
+               : err_up(references_update(txn, REFERRER_TASK, task->seq));
+}
+
 int table_add_task(struct txn *txn, struct task_writer *writer, const State__Task *task,
                    const State__TaskStatus *status)
 {
@@ -220,7 +223,9 @@ int table_add_task(struct txn *txn, struct task_writer *writer, const State__Tas
     must_do(key_id(&key, task->id));
     if (r == 0)
         r = record_put_seq(txn, TABLE_TASK_ID, &key, task->seq);
-    return err_up(r < 0 ? r : put_status(txn, task->seq, status));
+    if (r == 0)
+        r = put_status(txn, task->seq, status);
+    return err_up(r < 0 ? r : update_references(txn, task));
 }
 
 static int reindex_stopped(struct txn *txn, const State__Task *task,
@@ -234,6 +239,8 @@ static int reindex_stopped(struct txn *txn, const State__Task *task,
     for (size_t i = 0; i < count && r == 0; i++)
         if (lists[i].kind == TASKS_OF_WORKER)
             r = task_list_remove(txn, lists[i], task->seq);
+    if (r == 0)
+        r = update_references(txn, task);
     key_seqs(&key, stopped_ms, task->seq);
     return err_up(r < 0 ? r : record_mark(txn, TABLE_TASK_STOPPED, &key));
 }

@@ -110,7 +110,7 @@ void task_writer_fini(struct task_writer *writer)
         buffer_fini(&writer->groups[i].packed);
 }
 
-/* Return the group of a recent task of the same kind. If there is none, remember this task. */
+/* Return the group of a recent task of the same kind. Without one, remember this task. */
 static struct recent_group *find_group(struct task_writer *writer, const State__Task *task)
 {
     State__Task shared = *task;

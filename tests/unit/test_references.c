@@ -1,0 +1,112 @@
+/* Tests of the index of what clusters, services and tasks use. apply_world.h compares it with the
+ * records after each command. */
+#include "server/api/ecs/references.h"
+#include "server/api/kit/table.h"
+#include "server/api/state/tables_write.h"
+#include "storage/record.h"
+#include "tests/unit/apply_world.h"
+#include "tests/unit/cases.h"
+
+enum { CLUSTERS = 450, FIRST_SEQ = 101 }; /* Three steps. */
+
+static size_t keys_in(enum table table)
+{
+    size_t count;
+
+    ck_assert_int_eq(txn_count(w.txn, table, &count), 0);
+    return count;
+}
+
+static size_t count_with(enum relation relation, uint64_t cluster_seq)
+{
+    size_t count;
+
+    ck_assert_int_eq(
+        references_count(w.txn, (struct reference){relation, NULL, cluster_seq}, &count), 0);
+    return count;
+}
+
+/* Store clusters and services at level 2, and raise the level. */
+static void set_up(void)
+{
+    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Cluster cluster = STATE__CLUSTER__INIT;
+
+    world_open();
+    settings.level = LEVEL_REFERENCES - 1;
+    bootstrap.settings = &settings;
+    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
+    create_cluster("default");
+    register_definition("web", 1, 4, 0);
+    create_service("one", "web", 0, 1);
+    create_service("two", "web", 0, 2);
+    cluster.status = STATE__CLUSTER_STATUS__CLUSTER_ACTIVE;
+    for (cluster.seq = FIRST_SEQ; cluster.seq < FIRST_SEQ + CLUSTERS - 1; cluster.seq++) {
+        scope(text_free) char *name = mem_format("c%u", (unsigned)cluster.seq);
+
+        cluster.name = name;
+        ck_assert_int_eq(table_add_cluster(w.txn, &cluster), 0);
+    }
+    ck_assert_int_eq(table_put_counter(w.txn, COUNTER_CLUSTER, cluster.seq - 1), 0);
+    ck_assert_uint_eq(keys_in(TABLE_REFERENCE), 0);
+    raise.level = LEVEL_REFERENCES;
+    APPLY(RAISE_LEVEL, raise_level, &raise);
+}
+
+static void build(int steps)
+{
+    Command__AdvanceQueues body = COMMAND__ADVANCE_QUEUES__INIT;
+
+    body.steps = 500;
+    while (steps-- > 0) {
+        ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), 1);
+        APPLY(ADVANCE_QUEUES, advance_queues, &body);
+    }
+}
+
+TEST(records_may_change_between_any_two_steps, .rows = 3)
+{
+    build(_i);
+    delete_cluster("c101");
+    delete_cluster("c400");
+    delete_cluster("c549");
+    create_cluster("new");
+    create_service("three", "web", 0, 3);
+    ck_assert_uint_eq(count_with(CLUSTER_IS_ACTIVE, 0), CLUSTERS - 2);
+    ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, 1), 3);
+    build(2 - _i);
+    ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), 0);
+    ck_assert_uint_eq(count_with(CLUSTER_IS_ACTIVE, 0), CLUSTERS - 2);
+    ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, 1), 3);
+    ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, FIRST_SEQ), 0);
+}
+
+TEST(a_search_of_the_complete_index_reads_no_records)
+{
+    const struct key first = key_number(1);
+
+    build(2);
+    damage_record(TABLE_CLUSTER, key_bytes(&first));
+    damage_record(TABLE_SERVICE, key_bytes(&first));
+    ck_assert_uint_eq(count_with(CLUSTER_IS_ACTIVE, 0), CLUSTERS);
+    ck_assert_uint_eq(count_with(SERVICE_USES_NETWORK, 0), 0);
+}
+
+TEST(a_lost_or_extra_entry_or_timer_is_found, .rows = 4)
+{
+    enum table table = _i < 2 ? TABLE_REFERENCE : TABLE_QUEUE_TIMER;
+    scope(text_free) char *difference = NULL;
+    struct bytes first, last;
+    struct key key = {0};
+
+    ck_assert_int_eq(txn_bounds(w.txn, table, &first, &last), 0);
+    key_add(&key, last.base, last.len);
+    key.at[key.len - 1] += (uint8_t)(_i % 2);
+    ck_assert_int_eq((_i % 2 ? record_mark : record_drop)(w.txn, table, &key), 0);
+    ck_assert_int_eq(tables_check(w.txn, &difference), 0);
+    ck_assert_ptr_nonnull(difference);
+}
+
+SUITE(.set_up = set_up, .tear_down = world_close);
