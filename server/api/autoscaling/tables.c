@@ -12,6 +12,7 @@ int scaling_find_tagged(struct txn *txn, const char *arn, State__Scaling **out,
     const char *id = scaling_target_id(arn);
     const State__Scaling *scaling;
 
+    scan.containing = id;
     while (id && scan_next(&scan, &scaling))
         if (strcmp(scaling->id, id) == 0) {
             *out = scan_take(&scan);

@@ -50,6 +50,7 @@ const struct field_rule balancing_rules[] = {
     {"tags", .only = "AddTags", REQUIRED},
     {"tags", .tags = true},
     {"tag_keys", REQUIRED},
+    {"tag_keys", .max = 1000}, /* AWS allows 128, and version 0.2.0 allowed any number. */
     {"load_balancer_type", ONE_OF(BALANCER_APPLICATION, BALANCER_NETWORK), BUT_NOT("gateway")},
     {"page_size", NUMBER(1, BALANCING_PAGE_MAX)},
     {0},

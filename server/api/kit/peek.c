@@ -45,26 +45,13 @@ int table_peek_equals(struct txn *txn, const struct record_table *table, uint64_
     return err_up(r);
 }
 
-struct search {
-    const char *text;
-    bool found;
-};
-
-static int search_record(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    struct search *search = context;
-
-    (void)txn, (void)key;
-    search->found = memmem(value.base, value.len, search->text, strlen(search->text)) != NULL;
-    return search->found;
-}
-
 int table_contains_text(struct txn *txn, const struct record_table *table, const char *text,
                         bool *out)
 {
-    struct search search = {.text = text};
-    int r = record_walk(txn, table->id, &(struct key){0}, 0, search_record, &search);
+    scope(scan_fini) struct scan scan = scan_all(txn, table);
+    ProtobufCMessage *record;
 
-    *out = search.found;
-    return err_up(r);
+    scan.containing = text;
+    *out = scan_next(&scan, &record);
+    return err_up(scan.error);
 }

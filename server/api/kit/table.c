@@ -196,6 +196,9 @@ static int read_first(void *context, struct txn *txn, struct bytes key, struct b
     (void)txn;
     if (!has_prefix(key, &scan->prefix))
         return 1;
+    if (scan->containing &&
+        !memmem(value.base, value.len, scan->containing, strlen(scan->containing)))
+        return 0;
     r = key.len < KEY_BYTES_MAX ? record_unpack(value, scan->table->type, &scan->record)
                                 : err_new(-EUCLEAN);
     if (r < 0)

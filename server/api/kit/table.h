@@ -81,6 +81,8 @@ struct scan {
     struct key key;
     ProtobufCMessage *record;
     bool reverse; /* Set it before the first step to scan from the highest key down. */
+    /* Optional: skip, without unpacking them, the records that have this text in no field. */
+    const char *containing;
     bool done;
     int error; /* -errno if the scan ended early. The loop may set it, which ends the scan. */
 };
