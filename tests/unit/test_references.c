@@ -3,6 +3,7 @@
 #include "server/api/ecs/references.h"
 #include "server/api/kit/table.h"
 #include "server/api/state/tables_write.h"
+#include "server/api/state/zones.h"
 #include "storage/record.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
@@ -81,6 +82,28 @@ TEST(records_may_change_between_any_two_steps, .rows = 3)
     ck_assert_uint_eq(count_with(CLUSTER_IS_ACTIVE, 0), CLUSTERS - 2);
     ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, 1), 3);
     ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, FIRST_SEQ), 0);
+}
+
+TEST(each_zone_is_listed_once_while_it_has_a_worker, .rows = 2)
+{
+    static char *const names[] = {"east-2", "east", "gone", "east", ""};
+    scope(zones_fini) struct zones zones = {0};
+    State__Worker worker = STATE__WORKER__INIT;
+
+    build(2 * _i);
+    worker.status = STATE__WORKER_STATUS__WORKER_ACTIVE;
+    for (worker.seq = 1; worker.seq <= ROWS(names); worker.seq++) {
+        worker.zone = names[worker.seq - 1];
+        ck_assert_int_eq(table_put_worker(w.txn, &worker), 0);
+    }
+    worker.seq = 3;
+    worker.zone = "gone";
+    worker.status = STATE__WORKER_STATUS__WORKER_INACTIVE;
+    ck_assert_int_eq(table_put_worker(w.txn, &worker), 0);
+    ck_assert_int_eq(zones_read(w.txn, &zones, NULL), 0);
+    ck_assert_uint_eq(zones.count, 2);
+    ck_assert_str_eq(zones.names[0], "east");
+    ck_assert_str_eq(zones.names[1], "east-2");
 }
 
 TEST(a_search_of_the_complete_index_reads_no_records)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "proto/network/worker_groups.h"
 #include "server/api/ec2/attach/vpc_choice.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
@@ -130,9 +131,32 @@ static int names_of_task(struct txn *txn, uint64_t seq, struct buffer *names)
     return 0;
 }
 
-static int (*const names_of[REFERRER_COUNT])(struct txn *txn, uint64_t seq,
-                                             struct buffer *names) = {
-    names_of_cluster, names_of_service, names_of_task};
+static int names_of_worker(struct txn *txn, uint64_t seq, struct buffer *names)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    struct worker_groups groups;
+    int r = table_worker(txn, seq, &worker);
+
+    if (r != 0 || worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
+        return r < 0 ? err_up(r) : 0;
+    worker_groups_of(worker, &groups);
+    for (size_t i = 0; i < groups.count; i++)
+        add(names, (struct reference){WORKER_USES_NETWORK, .id = groups.ids[i]});
+    if (*worker->zone)
+        add(names, (struct reference){WORKER_IS_IN_ZONE, .id = worker->zone});
+    return 0;
+}
+
+static const struct {
+    int (*names_of)(struct txn *txn, uint64_t seq, struct buffer *names);
+    enum table table;
+    enum relation last_relation;
+} referrers[REFERRER_COUNT] = {
+    {names_of_cluster, TABLE_CLUSTER, CLUSTER_HAS_PROVIDER},
+    {names_of_service, TABLE_SERVICE, SERVICE_USES_NETWORK},
+    {names_of_task, TABLE_TASK, TASK_USES_NETWORK},
+    {names_of_worker, TABLE_WORKER, WORKER_IS_IN_ZONE},
+};
 
 /* Visit the records of one kind that come after a position. */
 static int walk_records(struct txn *txn, uint64_t after, table_each_seq each, void *context)
@@ -141,8 +165,8 @@ static int walk_records(struct txn *txn, uint64_t after, table_each_seq each, vo
 
     if (kind == REFERRER_TASK)
         return err_up(table_tasks_of_service(txn, 0, seq_at(after), each, context));
-    return err_up(record_walk_seqs(txn, kind == REFERRER_CLUSTER ? TABLE_CLUSTER : TABLE_SERVICE,
-                                   &(struct key){0}, seq_at(after), each, context));
+    return err_up(record_walk_seqs(txn, referrers[kind].table, &(struct key){0}, seq_at(after),
+                                   each, context));
 }
 
 /* ---- the table */
@@ -181,7 +205,8 @@ static int read_names(struct txn *txn, uint64_t position, struct buffer *names,
         return err_new(-EUCLEAN);
     if (r == 0)
         buffer_append(stored, value.base, value.len);
-    return err_up(r < 0 ? r : names_of[position >> KIND_SHIFT](txn, seq_at(position), names));
+    return err_up(r < 0 ? r
+                        : referrers[position >> KIND_SHIFT].names_of(txn, seq_at(position), names));
 }
 
 static bool names_equal(const struct buffer *one, const struct buffer *other)
@@ -268,7 +293,7 @@ static int match_record(void *context, struct txn *txn, uint64_t seq)
 {
     struct search *search = context;
     scope(buffer_fini) struct buffer names = {0};
-    int r = names_of[search->kind](txn, seq, &names);
+    int r = referrers[search->kind].names_of(txn, seq, &names);
 
     return r == 0 && names_have(&names, search->name) ? add_match(search, txn, seq) : err_up(r);
 }
@@ -286,9 +311,8 @@ static int run_search(struct txn *txn, struct reference reference, struct search
     if (progress == ALL_INDEXED)
         return err_up(record_walk_seqs(txn, TABLE_REFERENCE, &prefix, 0, add_match, search));
     search->name = name;
-    search->kind = reference.relation <= CLUSTER_HAS_PROVIDER   ? REFERRER_CLUSTER
-                   : reference.relation <= SERVICE_USES_NETWORK ? REFERRER_SERVICE
-                                                                : REFERRER_TASK;
+    while (reference.relation > referrers[search->kind].last_relation)
+        search->kind++;
     return err_up(walk_records(txn, position_of(search->kind, 0), match_record, search));
 }
 
@@ -307,6 +331,34 @@ int references_count(struct txn *txn, struct reference reference, size_t *out)
     int r = run_search(txn, reference, &search);
 
     *out = search.count;
+    return err_up(r);
+}
+
+static int copy_name(void *out, struct txn *txn, struct bytes key, struct bytes value)
+{
+    (void)txn, (void)value;
+    *(char **)out = mem_format("%.*s", (int)key.len, (const char *)key.base);
+    return WALK_STOP;
+}
+
+int references_each_id(struct txn *txn, enum relation relation,
+                       void (*each)(void *context, const char *id), void *context)
+{
+    scope(text_free) char *prefix = name_of((struct reference){.relation = relation});
+    uint64_t progress;
+    int r = read_progress(txn, &progress);
+
+    if (r == 0 && progress != ALL_INDEXED)
+        return TABLE_ABSENT;
+    for (struct key from = key_text(prefix); r == 0;) {
+        scope(text_free) char *name = NULL;
+
+        r = record_walk(txn, TABLE_REFERENCE, &from, strlen(prefix), copy_name, &name);
+        if (!name)
+            break;
+        each(context, name + strlen(prefix));
+        from = entry_key(name, ALL_INDEXED); /* After the last entry with this name. */
+    }
     return err_up(r);
 }
 

@@ -1,6 +1,6 @@
 /*
- * An index of what clusters, services and standalone tasks use, so that a deletion finds a user
- * without reading them all.
+ * An index of what clusters, services, standalone tasks and workers use, so that a deletion finds a
+ * user without reading them all.
  *
  * The index is derived from the records. When the level is raised to 3, it is built in steps that
  * any leader continues. Until it is complete, searches read the records and give the same results.
@@ -16,7 +16,13 @@ struct queue_timer;
 struct tables_check;
 
 /* The values of both enums are stored. */
-enum referrer { REFERRER_CLUSTER, REFERRER_SERVICE, REFERRER_TASK, REFERRER_COUNT };
+enum referrer {
+    REFERRER_CLUSTER,
+    REFERRER_SERVICE,
+    REFERRER_TASK,
+    REFERRER_WORKER,
+    REFERRER_COUNT
+};
 
 enum relation {
     CLUSTER_IS_ACTIVE,
@@ -25,6 +31,8 @@ enum relation {
     SERVICE_USES_PROVIDER, /* While it is ACTIVE. With both members. */
     SERVICE_USES_NETWORK,  /* `id` is a subnet or security group of one of its deployments. */
     TASK_USES_NETWORK,     /* The same for a task without a service, until it is STOPPED. */
+    WORKER_USES_NETWORK,   /* The same for a worker, unless it is INACTIVE. */
+    WORKER_IS_IN_ZONE,     /* Unless it is INACTIVE. `id` is the zone. */
 };
 
 struct reference {
@@ -36,10 +44,14 @@ struct reference {
 /* Get the lowest seq of the records that have this reference, or 0 if none has. */
 int references_first(struct txn *txn, struct reference reference, uint64_t *out);
 int references_count(struct txn *txn, struct reference reference, size_t *out);
+/* Visit each id of a relation without a cluster once. Return TABLE_ABSENT, having visited none, if
+ * the index is not complete. */
+int references_each_id(struct txn *txn, enum relation relation,
+                       void (*each)(void *context, const char *id), void *context);
 
 /* ---- for apply */
 
-/* Call after writing a record. */
+/* Call after writing or deleting a record. */
 int references_update(struct txn *txn, enum referrer kind, uint64_t seq);
 /* Do that for the services that the command has changed, once their records are written. */
 int references_follow_services(struct apply *a);

@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/outline.h"
 #include "proto/task/attributes.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
 #include "storage/record.h"
@@ -113,7 +114,8 @@ static bool may_add_node(const struct node_zones *zones, const char *zone, struc
            may_add(&zones->ipv6, zone, worker, BALANCER_IPV6_ATTRIBUTE);
 }
 
-/* This runs for every worker on every network change, so it avoids unpacking the record. */
+/* This runs for every worker on every read of a load balancer, so it avoids unpacking the record.
+ */
 static int each_worker(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     struct reading *reading = context;
@@ -136,9 +138,18 @@ static int each_worker(void *context, struct txn *txn, struct bytes key, struct 
     return err_up(add_if_balancing(reading->balancing, txn, be64_get(key.base)));
 }
 
+static void add_zone(void *zones, const char *name)
+{
+    zones_add(zones, name);
+}
+
 int zones_read(struct txn *txn, struct zones *out, struct node_zones *out_balancing)
 {
     struct reading reading = {out, out_balancing};
+    int r =
+        out_balancing ? TABLE_ABSENT : references_each_id(txn, WORKER_IS_IN_ZONE, add_zone, out);
 
+    if (r != TABLE_ABSENT)
+        return err_up(r);
     return err_up(record_walk(txn, TABLE_WORKER, &(struct key){0}, 0, each_worker, &reading));
 }

@@ -11,6 +11,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/efs/tables.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/api/kit/fields.h"
 #include "server/api/rds/tables.h"
 
 struct search {
@@ -25,10 +26,9 @@ static bool is_named(const char *id, struct vpc_names names)
            text_in_array(id, names.groups, names.group_count);
 }
 
-static int found(struct search *search, const char *noun, const char *name)
+static void found(struct search *search, const char *noun, const char *name)
 {
     search->found = mem_format("the %s %s", noun, name);
-    return WALK_STOP;
 }
 
 static int search_balancers(struct search *search)
@@ -38,7 +38,7 @@ static int search_balancers(struct search *search)
 
     while (!search->found && scan_next(&scan, &record))
         if (is_named(search->id, balancer_vpc_names(record)))
-            (void)found(search, "load balancer", record->spec->name);
+            found(search, "load balancer", record->spec->name);
     return err_up(scan.error);
 }
 
@@ -49,35 +49,23 @@ static int search_databases(struct search *search)
 
     while (!search->found && scan_next(&scan, &record))
         if (is_named(search->id, db_vpc_names(record)))
-            (void)found(search, "DB instance", record->name);
+            found(search, "DB instance", record->name);
     return err_up(scan.error);
 }
 
-static int search_services(struct search *search)
+/* Find a record of `table` that the index lists as a user, and name it by its `field`. */
+static int search_index(struct search *search, enum relation relation, const char *noun,
+                        const struct record_table *table, const char *field)
 {
-    scope(service_record_free) State__Service *service = NULL;
+    scope(message_free) ProtobufCMessage *record = NULL;
     uint64_t seq;
-    int r = references_first(search->txn,
-                             (struct reference){SERVICE_USES_NETWORK, .id = search->id}, &seq);
+    int r = references_first(search->txn, (struct reference){relation, .id = search->id}, &seq);
 
-    if (r == 0 && seq)
-        r = table_service(search->txn, seq, &service);
-    if (service)
-        (void)found(search, "service", service->name);
-    return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-}
-
-static int search_tasks(struct search *search)
-{
-    scope(task_record_free) State__Task *task = NULL;
-    uint64_t seq;
-    int r = references_first(search->txn, (struct reference){TASK_USES_NETWORK, .id = search->id},
-                             &seq);
-
-    if (r == 0 && seq)
-        r = table_task(search->txn, seq, &task);
-    if (task)
-        (void)found(search, "task", task->id);
+    if (r == 0 && seq) /* A task may share its record with others. */
+        r = table == &ecs_task_table ? table_task(search->txn, seq, (State__Task **)&record)
+                                     : table_get(search->txn, table, key_number(seq), &record);
+    if (record)
+        found(search, noun, field_text(record, field));
     return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
@@ -89,7 +77,7 @@ static int search_mount_targets(struct search *search)
     while (!search->found && scan_next(&scan, &target))
         if (text_equals(target->subnet_id, search->id) ||
             text_in_array(search->id, target->group_ids, target->n_group_ids))
-            (void)found(search, "mount target", target->id);
+            found(search, "mount target", target->id);
     return err_up(scan.error);
 }
 
@@ -105,27 +93,9 @@ static int search_instances(struct search *search)
         if (used &&
             is_named(search->id, (struct vpc_names){1, &used->subnet_id, used->n_security_group_id,
                                                     used->security_group_id}))
-            (void)found(search, "instance", group->name);
+            found(search, "instance", group->name);
     }
     return err_up(scan.error);
-}
-
-static int each_worker(void *context, struct txn *txn, uint64_t seq)
-{
-    struct search *search = context;
-    scope(worker_record_free) State__Worker *worker = NULL;
-    struct worker_groups groups;
-    int r = table_worker(txn, seq, &worker);
-
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
-        return WALK_CONTINUE;
-    worker_groups_of(worker, &groups);
-    for (size_t i = 0; i < groups.count; i++)
-        if (strcmp(groups.ids[i], search->id) == 0)
-            return found(search, "worker", worker->name);
-    return WALK_CONTINUE;
 }
 
 int dependent_find(struct txn *txn, const char *id, char **out)
@@ -138,13 +108,13 @@ int dependent_find(struct txn *txn, const char *id, char **out)
     if (r == 0)
         r = search_instances(&search);
     if (r == 0 && !search.found)
-        r = search_services(&search);
+        r = search_index(&search, SERVICE_USES_NETWORK, "service", &ecs_service_table, "name");
     if (r == 0 && !search.found)
-        r = search_tasks(&search);
+        r = search_index(&search, TASK_USES_NETWORK, "task", &ecs_task_table, "id");
     if (r == 0 && !search.found)
         r = search_mount_targets(&search);
     if (r == 0 && !search.found && security_group_is_aws_id(id))
-        r = table_workers_containing(txn, id, each_worker, &search);
+        r = search_index(&search, WORKER_USES_NETWORK, "worker", &worker_table, "name");
     if (r == 0)
         *out = search.found;
     return err_up(r);

@@ -1,6 +1,7 @@
 /* Workers and their resource usage. */
 #include <errno.h>
 
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -62,7 +63,9 @@ int table_all_workers(struct txn *txn, uint64_t after_seq, table_each_seq each, 
 
 int table_put_worker(struct txn *txn, const State__Worker *worker)
 {
-    return err_up(table_put_at(txn, &worker_table, key_number(worker->seq), worker));
+    int r = table_put_at(txn, &worker_table, key_number(worker->seq), worker);
+
+    return err_up(r < 0 ? r : references_update(txn, REFERRER_WORKER, worker->seq));
 }
 
 int table_put_worker_usage(struct txn *txn, uint64_t worker_seq, const State__WorkerUsage *usage)
@@ -97,6 +100,8 @@ int table_del_worker(struct txn *txn, const State__Worker *worker)
     r = record_drop(txn, TABLE_WORKER, &key);
     if (r == 0)
         r = record_drop(txn, TABLE_WORKER_USAGE, &key);
+    if (r == 0)
+        r = references_update(txn, REFERRER_WORKER, worker->seq);
     if (r < 0)
         return err_up(r);
     must_do(key_id(&key, worker->id));
