@@ -84,6 +84,26 @@ TEST(records_may_change_between_any_two_steps, .rows = 3)
     ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, FIRST_SEQ), 0);
 }
 
+TEST(a_service_without_a_deployment_keeps_its_cluster, .rows = 2)
+{
+    Ecs__DeploymentController controller = ECS__DEPLOYMENT_CONTROLLER__INIT;
+    Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
+    Command__CreateService body = COMMAND__CREATE_SERVICE__INIT;
+
+    build(2 * _i);
+    controller.has_type = true;
+    controller.type = ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__EXTERNAL;
+    request.cluster = "c101";
+    request.service_name = "external";
+    request.deployment_controller = &controller;
+    body.request = &request;
+    body.deployment_id = "ecs-svc/1000000000000000001";
+    APPLY(CREATE_SERVICE, create_service, &body);
+    delete_cluster("c101");
+    ck_assert_ptr_nonnull(w.result->problem);
+    ck_assert_int_eq(w.result->problem->code, COMMAND__ERROR_CODE__ERROR_CLUSTER_CONTAINS_SERVICES);
+}
+
 TEST(each_zone_is_listed_once_while_it_has_a_worker, .rows = 2)
 {
     static char *const names[] = {"east-2", "east", "gone", "east", ""};

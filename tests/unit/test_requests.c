@@ -12,6 +12,8 @@
  *   CAIS_REQUESTS_TRANSCRIPT=1  print each request, its response and a digest of the tables. A seed
  *                             gives the same text in two builds that behave alike.
  *   CAIS_REQUESTS_PAGES=1     end each history by paging every listing, as the first few seeds do
+ *   CAIS_REQUESTS_CHECK=1     check the tables after each write, as the first seed does. A later
+ *                             write may repair an index before the check at the end.
  * Set CK_DEFAULT_TIMEOUT=0 for runs longer than a few seconds.
  */
 #define WORLD_CORES 1
@@ -47,6 +49,7 @@ enum {
     STEPS_MAX = 250, /* Maximum number of steps in a composed operation. */
 };
 
+static bool checks_each_write;
 static struct generator maker;
 static char *saved[OPERATIONS_MAX][SAVED_MAX];
 static size_t saved_count[OPERATIONS_MAX];
@@ -367,6 +370,10 @@ static void step(size_t row, const char *begin, unsigned changes)
     if (send_request(row, body)) {
         shared_stats->accepted[row]++;
         save_request(row, body);
+        if (checks_each_write && operation_writes(operation_at(row))) {
+            run_until(all_is_readable, READABLE_MS);
+            check_tables(&servers[0], &(uint64_t){0});
+        }
     } else {
         free(body);
     }
@@ -483,6 +490,7 @@ static void run_history(uint64_t seed, int requests)
 
     rng_seed(&maker.rng, seed);
     rng_seed(&kernel_rng, seed);
+    checks_each_write = getenv("CAIS_REQUESTS") ? getenv("CAIS_REQUESTS_CHECK") != NULL : seed == 1;
     world_assigns = compose_assigned;
     set_up();
     add_workers();

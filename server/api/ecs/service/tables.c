@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "proto/limits/ecs.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/tables_write.h"
@@ -189,6 +190,8 @@ int table_add_service(struct txn *txn, const State__Service *service)
     struct key key;
     int r = table_put_service(txn, service);
 
+    if (r == 0)
+        r = references_update(txn, REFERRER_SERVICE, service->seq);
     if (r < 0)
         return err_up(r);
     must(key_name_fits(service->name));
