@@ -71,8 +71,9 @@ struct render {
     random_source *random_fill;
     void *response; /* Has the operation's response type, with no fields set yet. */
     Command__Problem *problem;
-    /* Cache of the last definition read, since the tasks on a page mostly share one. */
-    State__TaskDefinition *definition;
+    /* A record that the items of a page mostly share, or NULL. The caller of the renderer frees it.
+     */
+    ProtobufCMessage *cached;
     /* For operations that report the condition of services; or NULL (operator_services.proto). */
     const struct Operator__RequestErrors *request_errors;
     const struct log_sizes *log_sizes; /* For DescribeLogGroups; or NULL (log_store.h). */

@@ -13,7 +13,7 @@
 
 int asg_new_arn(struct apply *a, const char *type, const char *name, char **out)
 {
-    scope(text_free) char *id = service_uuid(a, 0, 0);
+    scope(text_free) char *id = apply_uuid(a, 0, 0);
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 

@@ -45,7 +45,7 @@ static Asg__Activity *start_activity(struct apply *a, Fleet__Group *group, const
 {
     Asg__Activity *activity = (Asg__Activity *)message_new(&asg__activity__descriptor);
 
-    activity->activity_id = service_uuid(a, 0, ++group->activity_count);
+    activity->activity_id = apply_uuid(a, 0, ++group->activity_count);
     activity->auto_scaling_group_name = mem_string(group->name);
     activity->description = mem_string(description);
     activity->cause = mem_format("%.*s", TEXT_REASON_BYTES, cause);

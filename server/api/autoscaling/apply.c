@@ -65,7 +65,7 @@ static void record_activity(struct apply *a, State__Scaling *scaling, uint32_t d
     size_t count = scaling->n_activities;
 
     state__scaling_activity__init(activity);
-    activity->id = service_uuid(a, scaling->service_seq, 1);
+    activity->id = apply_uuid(a, scaling->service_seq, 1);
     activity->at_ms = a->now_ms;
     activity->desired_count = desired;
     text_set(&activity->cause, cause);
@@ -140,7 +140,7 @@ static State__Scaling *target_new(struct apply *a, const struct loaded *service,
     state__scaling__init(scaling);
     scaling->service_seq = service->seq;
     text_set(&scaling->resource_id, resource_id);
-    scaling->id = service_uuid(a, service->seq, 0);
+    scaling->id = apply_uuid(a, service->seq, 0);
     scaling->created_ms = a->now_ms;
     return scaling;
 }

@@ -33,7 +33,7 @@ static State__ScalingPolicy *policy_new(struct apply *a, State__Scaling *scaling
 
     state__scaling_policy__init(policy);
     text_set(&policy->name, name);
-    policy->id = service_uuid(a, scaling->service_seq, 0);
+    policy->id = apply_uuid(a, scaling->service_seq, 0);
     policy->created_ms = a->now_ms;
     ADD(scaling, policies, policy);
     return policy;

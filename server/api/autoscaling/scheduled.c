@@ -22,7 +22,7 @@ static State__ScheduledAction *action_new(struct apply *a, State__Scaling *scali
 
     state__scheduled_action__init(action);
     text_set(&action->name, name);
-    action->id = service_uuid(a, scaling->service_seq, 0);
+    action->id = apply_uuid(a, scaling->service_seq, 0);
     action->created_ms = a->now_ms;
     ADD(scaling, scheduled_actions, action);
     return action;

@@ -15,13 +15,13 @@
 #include "server/api/ecs/deployment/apply.h"
 
 #define ROLLBACK_ID_BASE                                                                           \
-    (UINT64_C(2) << 32) /* Other callers of service_uuid() use smaller numbers. */
+    (UINT64_C(2) << 32) /* Other callers of apply_uuid() use smaller numbers. */
 
 /* Derive an unused id deterministically, so that every manager gets the same one. */
 static int choose_id(struct apply *a, uint64_t service_seq, char out[CODE_DEPLOYMENT_ID_CHARS + 1])
 {
     for (uint64_t number = ROLLBACK_ID_BASE;; number++) {
-        scope(text_free) char *digits = service_uuid(a, service_seq, number);
+        scope(text_free) char *digits = apply_uuid(a, service_seq, number);
         size_t len = 2;
         int r;
 

@@ -38,21 +38,18 @@ int render_cluster(struct render *render, const char *name_or_arn, State__Cluste
 int render_definition(struct render *render, const char *family, uint32_t revision,
                       const State__TaskDefinition **out)
 {
-    State__TaskDefinition *cached = render->definition;
-    int r;
+    State__TaskDefinition *definition = (State__TaskDefinition *)render->cached;
+    int r = 0;
 
-    if (cached && cached->revision == revision && strcmp(cached->family, family) == 0) {
-        *out = cached;
-        return 0;
+    if (!definition || definition->revision != revision ||
+        strcmp(definition->family, family) != 0) {
+        message_free(render->cached);
+        definition = NULL;
+        r = table_task_definition(render->txn, family, revision, &definition);
+        render->cached = (ProtobufCMessage *)definition;
     }
-    if (cached)
-        state__task_definition__free_unpacked(cached, NULL);
-    render->definition = NULL;
-    r = table_task_definition(render->txn, family, revision, &render->definition);
-    if (r < 0)
-        return err_up(r);
-    *out = render->definition;
-    return 0;
+    *out = definition;
+    return r < 0 ? err_up(r) : 0;
 }
 
 const char *render_attribute(const State__Worker *worker, const char *name)

@@ -16,22 +16,31 @@
 
 /* ---- service events */
 
+/* What a command does to the targets of a service's tasks. a->pending_events is an array of these,
+ * which are reported in order when the command ends. */
+enum target_event { TARGETS_REGISTERED, TARGETS_DEREGISTERED, TASKS_DRAIN };
+
+struct target_update {
+    uint64_t service_seq;
+    uint64_t about_seq; /* The target group, or for TASKS_DRAIN the task set or 0. */
+    enum target_event event;
+    uint32_t count;
+};
+
 static void count_event(struct apply *a, uint64_t service_seq, uint64_t about_seq,
                         enum target_event event)
 {
-    struct target_update *update = NULL;
+    const struct target_update first = {service_seq, about_seq, event, 1};
+    struct target_update *updates = (void *)a->pending_events.base;
 
-    for (size_t i = 0; i < a->target_update_count && !update; i++)
-        if (a->target_updates[i].service_seq == service_seq &&
-            a->target_updates[i].about_seq == about_seq && a->target_updates[i].event == event)
-            update = &a->target_updates[i];
-    if (!update) {
-        a->target_updates =
-            mem_resize(a->target_updates, a->target_update_count + 1, sizeof *a->target_updates);
-        update = &a->target_updates[a->target_update_count++];
-        *update = (struct target_update){service_seq, about_seq, event, 0};
+    for (size_t i = 0; i < a->pending_events.len / sizeof *updates; i++) {
+        if (updates[i].service_seq == service_seq && updates[i].about_seq == about_seq &&
+            updates[i].event == event) {
+            updates[i].count++;
+            return;
+        }
     }
-    update->count++;
+    buffer_append(&a->pending_events, &first, sizeof first);
 }
 
 static int add_group_event(struct apply *a, struct loaded *service,
@@ -85,10 +94,11 @@ static int add_event(struct apply *a, const struct target_update *update)
 
 int task_targets_add_events(struct apply *a)
 {
+    const struct target_update *updates = (const void *)a->pending_events.base;
     int r = 0;
 
-    for (size_t i = 0; i < a->target_update_count && r == 0; i++)
-        r = add_event(a, &a->target_updates[i]);
+    for (size_t i = 0; i < a->pending_events.len / sizeof *updates && r == 0; i++)
+        r = add_event(a, &updates[i]);
     return err_up(r);
 }
 

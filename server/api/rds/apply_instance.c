@@ -23,7 +23,7 @@ int db_enter_phase(struct apply *a, Database__Instance *instance, Database__Phas
 /* The names of the parts are new each time, so that no instance finds an earlier one's data. */
 static void set_ids(struct apply *a, Database__Instance *instance)
 {
-    scope(text_free) char *uuid = service_uuid(a, a->now_ms, 0);
+    scope(text_free) char *uuid = apply_uuid(a, a->now_ms, 0);
     char digits[ID_CHARS + 1] = "";
 
     for (size_t from = 0, to = 0; to < ID_CHARS; from++)

@@ -303,7 +303,7 @@ int db_put_password(struct apply *a, Database__Instance *instance, const char *p
 
     if (r < 0)
         return err_up(r);
-    message_set_text(&instance->password_version, service_uuid(a, a->now_ms, 1));
+    message_set_text(&instance->password_version, apply_uuid(a, a->now_ms, 1));
     change.suffix = (char *)db_secret_suffix(instance);
     change.version_id = instance->password_version;
     create.name = update.secret_id = name;

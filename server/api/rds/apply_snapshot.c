@@ -49,7 +49,7 @@ static int new_snapshot(struct apply *a, const Database__Instance *instance, con
     int r = db_new(a, &db_snapshots, name, out);
     Database__Snapshot *snapshot = *out;
 
-    snapshot->id = service_uuid(a, a->now_ms, 0);
+    snapshot->id = apply_uuid(a, a->now_ms, 0);
     snapshot->created_ms = a->now_ms;
     snapshot->instance_id = mem_string(instance->id);
     snapshot->spec = inherited_settings(instance->spec);

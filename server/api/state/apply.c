@@ -153,9 +153,9 @@ int apply_next_seq(struct apply *a, int counter, uint64_t *out)
 
 /* The UUID (version 8, custom) is the same on every manager, because apply cannot use
  * randomness. */
-char *service_uuid(const struct apply *a, uint64_t service_seq, uint64_t number)
+char *apply_uuid(const struct apply *a, uint64_t owner, uint64_t number)
 {
-    uint64_t high = (a->index + 1) * UINT64_C(0x9e3779b97f4a7c15) ^ service_seq;
+    uint64_t high = (a->index + 1) * UINT64_C(0x9e3779b97f4a7c15) ^ owner;
     uint64_t low = (number + 1) * UINT64_C(0xbf58476d1ce4e5b9) ^ (high >> 31);
 
     high = high * UINT64_C(0x94d049bb133111eb) ^ (low >> 29);
@@ -251,7 +251,7 @@ int apply(struct txn *txn, uint64_t index, struct bytes command, struct changes 
     command__command_result__free_unpacked(a.result, NULL);
     state__settings__free_unpacked(a.settings, NULL);
     changes_fini(&a.changes);
-    free(a.target_updates);
+    buffer_fini(&a.pending_events);
     buffer_fini(&a.state_changes);
     task_batch_free(a.task_batch);
     held_bus_free(a.bus);

@@ -46,11 +46,9 @@ struct apply {
     State__Settings *settings; /* Loaded on first use. */
     /* Last sequence number allocated from each counter; 0 if this command has allocated none. */
     uint64_t last[COUNTER_COUNT];
-    /* See ecs/service/apply.h. Reported in this order when the command ends. */
-    struct target_update *target_updates;
-    size_t target_update_count;
-    struct buffer state_changes; /* Entries for the state change log. */
-    struct held_bus *bus;        /* See events/flow/bus_write.h. NULL until the command uses it. */
+    struct buffer pending_events; /* Private to elbv2/task_targets.c. */
+    struct buffer state_changes;  /* Entries for the state change log. */
+    struct held_bus *bus;         /* See events/flow/bus_write.h. NULL until the command uses it. */
     size_t deletion_work; /* Deletion work that this command has done so far (deletions.h). */
     size_t fan_out_work;  /* The same for messages and alarms (sns/fan_out.h). */
     struct map_batch *map_batch;   /* See ec2/map/map_write.h. In the arena; NULL until used. */
@@ -99,7 +97,7 @@ int apply_level(struct apply *a, uint32_t *out);
 int apply_next_seq(struct apply *a, int counter, uint64_t *out);
 
 /* Generate an ID from this command and two numbers. The caller frees the result. */
-char *service_uuid(const struct apply *a, uint64_t service_seq, uint64_t number);
+char *apply_uuid(const struct apply *a, uint64_t owner, uint64_t number);
 
 /* ---- the end of a command (state_changes_write.c, record_cache.c) */
 

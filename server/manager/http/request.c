@@ -413,8 +413,7 @@ static int render_in(struct render *render, const struct operation *operation)
         return err_up(r);
     render->settings = settings;
     r = operation->render(render);
-    if (render->definition)
-        state__task_definition__free_unpacked(render->definition, NULL);
+    message_free(render->cached);
     return r < 0 ? err_up(r) : r;
 }
 

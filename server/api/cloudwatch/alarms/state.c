@@ -75,7 +75,7 @@ struct notification {
 static int publish(struct apply *a, const struct notification *notification, const char *topic_arn,
                    size_t at)
 {
-    scope(text_free) char *id = service_uuid(a, notification->alarm->version, at);
+    scope(text_free) char *id = apply_uuid(a, notification->alarm->version, at);
     scope(text_free) char *data = NULL, *summary = NULL;
     const struct publication publication = {
         .topic_arn = topic_arn,

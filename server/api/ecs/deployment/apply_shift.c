@@ -85,7 +85,7 @@ static Ecs__DeploymentLifecycleHookDetail *pause_new(struct apply *a, const Stat
         timeout && timeout->has_timeout_in_minutes ? timeout->timeout_in_minutes : PAUSE_MINUTES;
 
     ecs__deployment_lifecycle_hook_detail__init(pause);
-    pause->hook_id = service_uuid(a, service->seq, HOOK_ID_BASE + number);
+    pause->hook_id = apply_uuid(a, service->seq, HOOK_ID_BASE + number);
     pause->has_target_type = pause->has_status = true;
     pause->target_type = ECS__DEPLOYMENT_LIFECYCLE_HOOK_TARGET_TYPE__VALUE__PAUSE;
     pause->status = ECS__DEPLOYMENT_LIFECYCLE_HOOK_STATUS__VALUE__AWAITING_ACTION;

@@ -6,16 +6,6 @@
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/service/service.h"
 
-/* What a command does to the targets of a service's tasks (elbv2/task_targets.h). */
-enum target_event { TARGETS_REGISTERED, TARGETS_DEREGISTERED, TASKS_DRAIN };
-
-struct target_update {
-    uint64_t service_seq;
-    uint64_t about_seq; /* The target group, or for TASKS_DRAIN the task set or 0. */
-    enum target_event event;
-    uint32_t count;
-};
-
 /* ---- services (apply_change.c) */
 
 /* Add a user-visible event to the service. If `id` is "", one is generated. */

@@ -19,7 +19,7 @@ int service_add_event(struct apply *a, struct loaded *service, const char *id, c
 {
     State__ServiceEvent event = STATE__SERVICE_EVENT__INIT;
     State__Service *record = service->service;
-    scope(text_free) char *generated = service_uuid(a, record->seq, ++record->event_count);
+    scope(text_free) char *generated = apply_uuid(a, record->seq, ++record->event_count);
     char truncated[EVENT_BYTES_MAX + 1];
     char event_id[EVENT_ID_BYTES_MAX + 1];
 

@@ -166,7 +166,7 @@ int router_match(struct router *router, struct txn *txn, const State__Settings *
     r = read_listeners(router, txn, bus);
     if (r == 0)
         r = fill_batch(&batch);
-    task_definition_record_free(batch.render.definition);
+    message_free(batch.render.cached);
     if (r == 0 && batch.events > 0)
         *out = (Command__RouteEvents *)steal(route);
     return err_up(r);
