@@ -87,8 +87,8 @@ RELEASED_NAME = re.compile(r"\b(?:\w*__\w*|enciphered|(?:n_)?ledger|patience_ms|
 RELEASED_IN_MESSAGE = re.compile(r"\w*[._=]\w+|\w+=|--[\w-]+|off or anew|you wish to stop receiving")
 # What tests quote of those.
 KEPT_IN_TESTS = re.compile(r'"(?:enciphered|verb)"|--decipher|CAIS_PATIENCE|load \w+ anew')
-# These list the retired words.
-WORDS_UNCHECKED = ("docs/dev/style.md", "tests/lint/tidy.py", "tests/lint/test_lint.py")
+# These list the retired words, or quote a licence.
+WORDS_UNCHECKED = ("docs/dev/style.md", "tests/lint/tidy.py", "tests/lint/test_lint.py", "deploy/debian/copyright")
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 C_ASSERTION = re.compile(r"\b(ck_assert\w*|ck_abort\w*|must)\b")
 TEXT = {".c", ".h", ".py", ".md", ".proto", ".txt", ".cmake", ".json", ".yml", ".lab", ".sim", ".js", ".mjs", ".ts", ".css", ".html", ""}
@@ -348,7 +348,9 @@ def retired_words(path, text):
         words = "\n".join(map(" ".join, zip(code.split("\n"), comments.split("\n"), messages_in(text).split("\n"))))
     elif path.endswith(".js") and path.startswith("server/"):
         words = blank(r"\bverb\b", blank(RELEASED_NAME, text))  # A member of the lab's JSON.
-    elif path.startswith("tests/") and not path.startswith("tests/released/"):
+    elif path.startswith("proto/") and path.endswith(".proto"):  # Only comments, because the names are released.
+        words = blank(r'"[^"\n]*"|`[^`\n]*`', "\n".join(line.partition("//")[2] for line in text.split("\n")))
+    elif path.startswith(("tests/", "python/", "deploy/")) and not path.startswith("tests/released/"):
         words = text
     else:
         return
