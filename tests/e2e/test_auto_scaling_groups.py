@@ -6,6 +6,7 @@ import pytest
 from harness import ZONES, wait_until
 
 NAME = {"AutoScalingGroupName": "machines"}
+ENCRYPTED = {"BlockDeviceMappings": [{"DeviceName": "/dev/xvda", "Ebs": {"Encrypted": True}}]}
 
 
 def in_service_metric(lab):
@@ -86,9 +87,9 @@ def describe(ec2, instance):
     return ec2.describe_instances(InstanceIds=[instance])["Reservations"][0]["Instances"][0]
 
 
-def run_instance(ec2):
+def run_instance(ec2, **more):
     return ec2.run_instances(MinCount=1, MaxCount=1, ImageId="ami-1", InstanceType="t3.large",
-                             UserData="echo ECS_CLUSTER=shop >> /etc/ecs/ecs.config")["Instances"][0]["InstanceId"]
+                             UserData="echo ECS_CLUSTER=shop >> /etc/ecs/ecs.config", **more)["Instances"][0]["InstanceId"]
 
 
 def test_an_ec2_instance_is_a_worker_until_it_is_terminated(fresh_lab, monkeypatch):
@@ -112,8 +113,8 @@ def test_an_ec2_instance_is_a_worker_until_it_is_terminated(fresh_lab, monkeypat
 
 
 @pytest.mark.parametrize(("command", "message"), [
-    ("f() { echo $* $CAPACITY_ZONES $CAPACITY_INSTANCE_TYPE $CAPACITY_IMAGE_ID >&2; exit 1; }; f",
-     f"grow default machines 2 {ZONES[0]},{ZONES[1]} t3.large ami-1"),
+    ("f() { echo $* $CAPACITY_ZONES $CAPACITY_INSTANCE_TYPE $CAPACITY_IMAGE_ID encrypted=$CAPACITY_ENCRYPTED >&2; exit 1; }; f",
+     f"grow default machines 2 {ZONES[0]},{ZONES[1]} t3.large ami-1 encrypted=true"),
     (None, "no --capacity-command")], ids=["failing", "missing"])
 def test_a_failed_launch_is_reported(fresh_lab, monkeypatch, command, message):
     monkeypatch.setenv("CAIS_CAPACITY_IN_AFTER_MS", "1000")
@@ -121,7 +122,7 @@ def test_a_failed_launch_is_reported(fresh_lab, monkeypatch, command, message):
         monkeypatch.setenv("CAIS_CAPACITY_COMMAND", command)
     fresh_lab.up("--managers", "1", "--workers", "1", "--spare-workers", "0", "--runtime", "process")
     scaling = fresh_lab.client(service="autoscaling")
-    scaling.create_launch_configuration(LaunchConfigurationName="old", ImageId="ami-1", InstanceType="t3.large")
+    scaling.create_launch_configuration(LaunchConfigurationName="old", ImageId="ami-1", InstanceType="t3.large", **ENCRYPTED)
     scaling.create_auto_scaling_group(**NAME, MinSize=2, MaxSize=2, LaunchConfigurationName="old", AvailabilityZones=ZONES[:2])
     activity = wait_until("the launch fails", lambda: scaling.describe_scaling_activities(**NAME)["Activities"])[0]
     assert (activity["StatusCode"], activity["Progress"]) == ("Failed", 100)
@@ -130,6 +131,12 @@ def test_a_failed_launch_is_reported(fresh_lab, monkeypatch, command, message):
         return
 
     ec2 = fresh_lab.client(service="ec2")
-    instance = run_instance(ec2)
+    instance = run_instance(ec2, **ENCRYPTED)
     reason = wait_until("an instance's launch fails", lambda: describe(ec2, instance).get("StateReason"))["Message"]
-    assert f"grow shop {instance} 1 {ZONES[0]} t3.large ami-1" in reason
+    assert f"grow shop {instance} 1 {ZONES[0]} t3.large ami-1 encrypted=true" in reason
+
+    ec2.create_launch_template(LaunchTemplateName="new", LaunchTemplateData={"ImageId": "ami-2", "InstanceType": "m5.large", **ENCRYPTED})
+    other = {"AutoScalingGroupName": "other"}
+    scaling.create_auto_scaling_group(**other, MinSize=1, MaxSize=1, LaunchTemplate={"LaunchTemplateName": "new"}, AvailabilityZones=ZONES[:1])
+    activity = wait_until("a template's launch fails", lambda: scaling.describe_scaling_activities(**other)["Activities"])[0]
+    assert f"grow default other 1 {ZONES[0]} m5.large ami-2 encrypted=true" in activity["StatusMessage"]

@@ -2,11 +2,13 @@
 import contextlib
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 
 import pytest
 from container_images import Registry, layer, make_image, missing
+from own_machine import on_a_machine_of_its_own
 
 import harness
 
@@ -24,15 +26,15 @@ def cais(*words):
     return done.returncode, done.stdout.strip(), done.stderr.strip()
 
 
-def tell_worker(directory, *flags):
-    """Start a worker that finds no manager, and stop it once it has stored its image settings."""
+def tell_worker(directory, *flags, until=lambda: True):
+    """Start a worker that finds no manager, and stop it once it has stored its image settings and until() holds."""
     settings = directory / "images" / "settings"
     settings.unlink(missing_ok=True)
     worker = subprocess.Popen(
         [harness.CAIS, "worker", "--runtime", "runc", "--dir", directory, "--name", "w", "--zone", "z", "--address", "127.0.0.1",
          "--managers", "127.0.0.1:1", "--token-file", directory / "none", *flags], stderr=subprocess.PIPE, text=True)
     try:
-        harness.wait_until("the worker has begun", lambda: settings.exists() or worker.poll() is not None)
+        harness.wait_until("the worker has begun", lambda: (settings.exists() and until()) or worker.poll() is not None)
         if worker.poll() is not None:
             pytest.skip(f"no containers here: {worker.stderr.read()}")
     finally:
@@ -45,6 +47,22 @@ def tell_worker(directory, *flags):
 def directory(tmp_path):
     yield tmp_path / "worker"
     shutil.rmtree(tmp_path / "worker", ignore_errors=True)
+
+
+@pytest.mark.skipif(harness.no_containers() is not None, reason=str(harness.no_containers()))
+def test_a_container_worker_enlarges_small_neighbour_tables(directory):
+    """Only the machine's first network namespace has these settings, so plain files in a private mount stand in for them."""
+    def run_test():
+        tables = [pathlib.Path("/proc/sys/net", family, "neigh") for family in ("ipv4", "ipv6")]
+        for table in tables:
+            subprocess.run(["mount", "-t", "tmpfs", "none", table], check=True)
+            (table / "default").mkdir()
+        limits = [table / "default" / name for table in tables for name in ("gc_thresh2", "gc_thresh3")]
+        for limit, size in zip(limits, ("512", "65536", "512", "1024")):
+            limit.write_text(size)
+        tell_worker(directory, until=lambda: [limit.read_text() for limit in limits] == ["8192", "65536", "8192", "16384"])
+
+    on_a_machine_of_its_own(run_test)
 
 
 def test_a_registry_is_asked_each_time(directory, tmp_path):

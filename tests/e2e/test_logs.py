@@ -46,6 +46,19 @@ def test_events_are_put_at_one_manager_and_read_at_all(lab):
         logs.get_log_events(logGroupName=GROUP, logStreamName="a/b")
 
 
+def test_events_expire_by_the_retention_of_their_group(lab):
+    logs, group, day_ms = lab.client(service="logs"), {"logGroupName": "short"}, 86_400_000
+    logs.create_log_group(**group)
+    logs.create_log_stream(**group, logStreamName="a")
+    for days in (4, 2):
+        logs.put_log_events(**group, logStreamName="a", logEvents=[{"timestamp": int(time.time() * 1000) - days * day_ms, "message": str(days)}])
+    for days, retained in ((5, ["4", "2"]), (3, ["2"])):
+        logs.put_retention_policy(**group, retentionInDays=days)
+        lab.catch_up()
+        assert [event["message"] for event in logs.get_log_events(**group, logStreamName="a")["events"]] == retained
+    logs.delete_log_group(**group)
+
+
 def test_a_group_can_be_used_at_any_manager_as_soon_as_it_is_made(lab):
     clients = [lab.client(manager["api"], service="logs", attempts=1) for manager in lab.managers().values()]
     for i in range(18):

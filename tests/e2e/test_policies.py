@@ -1,5 +1,6 @@
 """IAM's policies decide what users and roles may call, at every manager, from the moment that they are changed."""
 import json
+import time
 
 import boto3
 import botocore.auth
@@ -189,6 +190,11 @@ def test_a_trust_policy_may_ask_for_an_external_id(lab):
     assert allowed(sts.assume_role, RoleArn=role, RoleSessionName="a1", ExternalId="partner")["Credentials"]
     code, message = refused(sts.assume_role, RoleArn=role, RoleSessionName="a1", ExternalId="partner", DurationSeconds=7200)
     assert code == "ValidationError" and "MaxSessionDuration" in message
+    iam.update_role(RoleName="guest", MaxSessionDuration=7200)
+    lab.catch_up()
+    before = int(time.time())
+    session = allowed(sts.assume_role, RoleArn=role, RoleSessionName="a1", ExternalId="partner", DurationSeconds=5000)
+    assert before <= session["Credentials"]["Expiration"].timestamp() - 5000 <= time.time()
 
 
 def test_a_session_has_tags_of_its_own(lab):
@@ -314,3 +320,9 @@ def test_policies_see_clusters_tags_and_boundaries(lab):
     denied(ecs.create_cluster, clusterName="red")
     assert ecs.list_clusters()["clusterArns"]
     assert "permissions boundary" in refused(ecs.delete_cluster, cluster="green")[1]
+    iam.create_policy_version(PolicyArn=boundary, PolicyDocument=allow("ecs:Describe*"), SetAsDefault=True)
+    lab.catch_up()
+    denied(ecs.list_clusters)
+    iam.set_default_policy_version(PolicyArn=boundary, VersionId="v1")
+    lab.catch_up()
+    allowed(ecs.list_clusters)

@@ -196,6 +196,7 @@ struct target_server {
     unsigned upgraded;   /* Connections that were upgraded, and are open. */
     const char *headers; /* Extra response header lines, or NULL. */
     char last[4096];     /* The last request that was not a health check. */
+    char last_check[64]; /* The start of the last health check. */
 };
 
 struct served {
@@ -293,6 +294,7 @@ static inline void served_on_read(uv_stream_t *line, ssize_t len, const uv_buf_t
         bool holds = server->holds;
 
         server->checks++;
+        snprintf(server->last_check, sizeof server->last_check, "%s", text);
         server->holds = false;
         served_answer(&served->wait);
         server->holds = holds;

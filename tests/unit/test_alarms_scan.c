@@ -1,10 +1,14 @@
-/* Tests alarm evaluation against a real metrics store, applying the resulting commands. */
+/* Tests alarms and forecasts against a real metrics store, applying the resulting commands. */
 #include <ftw.h>
 #include <time.h>
 
+#include "proto/base/text.h"
+#include "proto/codec/json.h"
+#include "proto/codec/message.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/manager/services/alarms/alarms_scan.h"
 #include "server/manager/services/metrics/metrics.h"
+#include "server/manager/services/scaling/forecast.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/target_world.h"
 
@@ -344,6 +348,34 @@ TEST(a_manager_that_may_lack_samples_changes_no_alarm)
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     metrics_set_caught_up(metrics, UINT64_MAX);
     ck_assert_uint_eq(evaluate_alarms(), 1);
+}
+
+/* ---- forecasts */
+
+static uint32_t floor_with_buffer(int buffer_s)
+{
+    const char *depth = "{\"MetricDataQueries\":[{\"Id\":\"m\",\"MetricStat\":{\"Stat\":\"Sum\","
+                        "\"Metric\":{\"Namespace\":\"App\",\"MetricName\":\"Depth\"}}}]}";
+    scope(text_free) char *text =
+        mem_format("{\"SchedulingBufferTime\":%d,\"MetricSpecifications\":[{\"TargetValue\":2,"
+                   "\"CustomizedLoadMetricSpecification\":%s,"
+                   "\"CustomizedScalingMetricSpecification\":%s,"
+                   "\"CustomizedCapacityMetricSpecification\":%s}]}",
+                   buffer_s, depth, depth, depth);
+    scope(message_free) ProtobufCMessage *policy = NULL;
+    Command__Problem *problem = NULL;
+
+    ck_assert_int_eq(json_parse(&scaling__predictive_scaling_policy_configuration__descriptor,
+                                text_bytes(text), &policy, &problem),
+                     0);
+    return forecast_floor(metrics, "service/default/web", (const void *)policy, w.now_ms);
+}
+
+TEST(a_forecast_acts_early_by_its_buffer_time)
+{
+    put_sample("Depth", 4, 23 * 60 - 1); /* Yesterday, in the hour that comes next. */
+    ck_assert_uint_eq(floor_with_buffer(0), 0);
+    ck_assert_uint_eq(floor_with_buffer(3600), 8);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -317,6 +317,34 @@ TEST(a_change_is_told_to_topics_as_cloudwatch_tells_it)
     ck_assert_uint_eq(notifications.count, 2); /* The same message, read a second time. */
 }
 
+static const struct {
+    const char *members;
+    const char *notified; /* The only state that is published, or NULL. */
+} action_lists[] = {
+    {"\"OKActions\":[\"" TOPIC "\"]", "OK"},
+    {"\"AlarmActions\":[\"" TOPIC "\"]", "ALARM"},
+    {"\"InsufficientDataActions\":[\"" TOPIC "\"]", "INSUFFICIENT_DATA"},
+    {"\"AlarmActions\":[\"" TOPIC "\"],\"ActionsEnabled\":false", NULL},
+};
+
+TEST(each_state_runs_its_own_actions, .rows = ROWS(action_lists))
+{
+    scope(notifications_fini) struct notifications notifications = {0};
+    scope(text_free) char *alarm =
+        mem_format("{\"AlarmName\":\"a\"," METRIC TERMS ",%s}", action_lists[_i].members);
+    const char *notified = action_lists[_i].notified;
+
+    make_topic();
+    change("PutMetricAlarm", alarm);
+    set_state("a", "ALARM");
+    set_state("a", "OK");
+    set_state("a", "INSUFFICIENT_DATA");
+    read_notifications(&notifications);
+    ck_assert_uint_eq(notifications.count, notified ? 1 : 0);
+    if (notified)
+        ck_assert_str_eq(text_at(notifications.message, "NewStateValue"), notified);
+}
+
 TEST(history_has_what_happened)
 {
     json_t *json, *data;
@@ -354,6 +382,52 @@ TEST(history_has_what_happened)
     ck_assert_ptr_null(json_object_get(json, "NextToken"));
     json_decref(data);
     json_decref(json);
+}
+
+TEST(history_is_limited_to_its_dates)
+{
+    static const struct {
+        const char *member;
+        int offset_s;
+        size_t count;
+    } rows[] = {
+        {"StartDate", -60, 1}, {"StartDate", 60, 0}, {"EndDate", -60, 0}, {"EndDate", 60, 1}};
+    long now_s = time(NULL);
+
+    world.time_ms = (uint64_t)now_s * 1000;
+    put_alarm("a");
+    for (int i = 0; i < ROWS(rows); i++) {
+        scope(text_free) char *body =
+            mem_format("{\"%s\":%ld}", rows[i].member, now_s + rows[i].offset_s);
+        json_t *json = alarms_ok("DescribeAlarmHistory", body);
+
+        ck_assert_msg(count_at(json, "AlarmHistoryItems") == rows[i].count, "%s", body);
+        json_decref(json);
+    }
+}
+
+TEST(alarms_of_a_metric_are_filtered)
+{
+    static const struct {
+        const char *members;
+        size_t count;
+    } rows[] = {
+        {"\"Statistic\":\"Average\",\"Period\":60,\"Unit\":\"Count\"", 1},
+        {"\"Statistic\":\"Sum\"", 0},
+        {"\"ExtendedStatistic\":\"p99\"", 0},
+        {"\"Period\":120", 0},
+        {"\"Unit\":\"Bytes\"", 0},
+    };
+
+    change("PutMetricAlarm", "{\"AlarmName\":\"a\",\"Unit\":\"Count\"," METRIC TERMS "}");
+    for (int i = 0; i < ROWS(rows); i++) {
+        scope(text_free) char *body =
+            mem_format("{\"Namespace\":\"App\",\"MetricName\":\"Depth\",%s}", rows[i].members);
+        json_t *json = alarms_ok("DescribeAlarmsForMetric", body);
+
+        ck_assert_msg(count_at(json, "MetricAlarms") == rows[i].count, "%s", body);
+        json_decref(json);
+    }
 }
 
 TEST(composite_alarms_follow_from_others)

@@ -48,6 +48,14 @@ TEST(a_load_balancer_is_made_shown_and_deleted)
     free(again);
 }
 
+TEST(an_internal_load_balancer_has_another_dns_name)
+{
+    json_t *json = balancing_ok("CreateLoadBalancer", "{'Name':'web','Scheme':'internal'}");
+
+    ck_assert_ptr_nonnull(strstr(text_at(json, "LoadBalancers.0.DNSName"), "internal-web-"));
+    json_decref(json);
+}
+
 static const struct {
     const char *request, *code, *piece;
 } invalid_requests[] = {

@@ -125,6 +125,7 @@ TEST(what_is_asked_for_is_made)
     ck_assert_str_eq(text_at(spec, "executionRoleArn"), "exec");
     ck_assert_str_eq(text_at(spec, "taskRoleArn"), "task");
     ck_assert_str_eq(text_at(spec, "networkMode"), "awsvpc");
+    ck_assert_str_eq(text_at(spec, "cpu"), "512");
     ck_assert_str_eq(text_at(spec, "memory"), "1024");
     ck_assert_str_eq(text_at(spec, "runtimePlatform.cpuArchitecture"), "ARM64");
     ck_assert_int_eq(number_at(spec, "containerDefinitions.0.portMappings.0.containerPort"), 8000);

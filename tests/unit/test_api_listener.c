@@ -1,6 +1,7 @@
 /* Tests ELBv2 listeners and their certificates, rules and tags. */
 #include "proto/balancing/node_addresses.h"
 #include "server/api/acm/tables.h"
+#include "server/api/elbv2/configuration.h"
 #include "server/api/elbv2/quotas.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -414,6 +415,70 @@ TEST(rules_are_in_the_order_of_their_priority)
     free(listener);
     free(five);
     free(one);
+}
+
+/* Return the configuration that the leader sends to a node. The caller frees the result. */
+static Balancer__Configuration *read_configuration(void)
+{
+    Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT, *attributes[] = {&attribute};
+    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Worker node = STATE__WORKER__INIT;
+    scope(txn_abort) struct txn *txn = NULL;
+    Balancer__Configuration *out = NULL;
+
+    attribute.name = (char *)BALANCER_ATTRIBUTE;
+    attribute.value = (char *)"10.0.0.1-10.0.0.2";
+    node.zone = (char *)"us-east-1a";
+    node.attributes = attributes;
+    node.n_attributes = 1;
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    ck_assert_int_eq(configuration_read(txn, NULL, &settings, &node, &out), 0);
+    return out;
+}
+
+static void expect_first_rule(const char *arn)
+{
+    Balancer__Configuration *sent = read_configuration();
+
+    ck_assert_str_eq(sent->listeners[0]->rules[0]->id, strrchr(arn, '/') + 1);
+    balancer__configuration__free_unpacked(sent, NULL);
+}
+
+/* A node applies the first rule that matches (test_balancer_rules.c). */
+TEST(nodes_get_rules_in_the_order_of_their_priority)
+{
+    scope(text_free) char *listener = make_listener(balancer, 80, group);
+    scope(text_free) char *older = make_rule(listener, 5, FIXED);
+    scope(text_free) char *newer = make_rule(listener, 3, FIXED);
+
+    expect_first_rule(newer);
+    balancing_do("SetRulePriorities", "{'RulePriorities':[{'RuleArn':'%s','Priority':2}]}", older);
+    expect_first_rule(older);
+}
+
+TEST(nodes_get_the_settings_of_health_checks)
+{
+    const Elbv2__ModifyTargetGroupRequest *check;
+    Balancer__Configuration *sent;
+
+    free(make_listener(balancer, 80, group));
+    balancing_do("ModifyTargetGroup",
+                 "{'TargetGroupArn':'%s','HealthCheckProtocol':'HTTPS','HealthCheckPort':'81',"
+                 "'HealthCheckPath':'/up','HealthCheckIntervalSeconds':7,"
+                 "'HealthCheckTimeoutSeconds':2,'HealthyThresholdCount':3,"
+                 "'UnhealthyThresholdCount':4,'Matcher':{'HttpCode':'204'}}",
+                 group);
+    sent = read_configuration();
+    check = sent->groups[0]->health_check;
+    ck_assert_str_eq(check->health_check_protocol, "HTTPS");
+    ck_assert_str_eq(check->health_check_port, "81");
+    ck_assert_str_eq(check->health_check_path, "/up");
+    ck_assert_int_eq(check->health_check_interval_seconds, 7);
+    ck_assert_int_eq(check->health_check_timeout_seconds, 2);
+    ck_assert_int_eq(check->healthy_threshold_count, 3);
+    ck_assert_int_eq(check->unhealthy_threshold_count, 4);
+    ck_assert_str_eq(check->matcher->http_code, "204");
+    balancer__configuration__free_unpacked(sent, NULL);
 }
 
 /* 0.2.0 accepted a list of any length. */

@@ -229,6 +229,26 @@ TEST(a_random_password_has_what_is_asked_for)
     }
 }
 
+TEST(a_random_password_can_exclude_every_class_but_the_space)
+{
+    json_t *answer =
+        secrets_ok("GetRandomPassword", "{\"PasswordLength\":8,\"IncludeSpace\":true,"
+                                        "\"ExcludeNumbers\":true,\"ExcludePunctuation\":true,"
+                                        "\"ExcludeUppercase\":true,\"ExcludeLowercase\":true}");
+
+    ck_assert_str_eq(text_at(answer, "RandomPassword"), "        ");
+    json_decref(answer);
+}
+
+TEST(a_random_password_may_be_too_short_for_each_class_if_asked)
+{
+    json_t *answer =
+        secrets_ok("GetRandomPassword", "{\"PasswordLength\":1,\"RequireEachIncludedType\":false}");
+
+    ck_assert_uint_eq(strlen(text_at(answer, "RandomPassword")), 1);
+    json_decref(answer);
+}
+
 static const struct {
     const char *operation, *body, *type, *substring;
 } refusals[] = {

@@ -334,15 +334,80 @@ TEST(a_listener_takes_the_versions_and_ciphers_of_its_policy_and_no_others)
         expect_policy(PORT + i, &ssl_policies[i]);
 }
 
+/* ---- ALPN policies */
+
+/* Each name follows its length. */
+static const char *const alpn_offers[] = {"\x02h2\x08http/1.1", "\x08http/1.1\x02h2", "\x02h2",
+                                          "\x08http/1.1"};
+
+static const struct {
+    const char *policy;
+    const char *chosen[ROWS(alpn_offers)];
+} alpn_policies[] = {
+    {"HTTP1Only", {"http/1.1", "http/1.1", "", "http/1.1"}},
+    {"HTTP2Only", {"h2", "h2", "h2", ""}},
+    {"HTTP2Optional", {"http/1.1", "http/1.1", "h2", "http/1.1"}},
+    {"HTTP2Preferred", {"h2", "h2", "h2", "http/1.1"}},
+    {"None", {"", "", "", ""}},
+};
+
+/* Return the protocol that the listener chooses, or "". The caller frees the result. */
+static char *negotiate(unsigned port, const char *offer)
+{
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    scope(text_free) char *at = mem_format("127.0.0.1:%u", port);
+    BIO *bio = BIO_new_connect(at);
+    SSL *ssl = SSL_new(context);
+    const unsigned char *name;
+    unsigned len;
+    char *chosen;
+
+    SSL_set_alpn_protos(ssl, (const unsigned char *)offer, (unsigned)strlen(offer));
+    SSL_set_bio(ssl, bio, bio);
+    ck_assert_int_eq(SSL_connect(ssl), 1);
+    SSL_get0_alpn_selected(ssl, &name, &len);
+    chosen = mem_format("%.*s", (int)len, len ? (const char *)name : "");
+    SSL_free(ssl);
+    SSL_CTX_free(context);
+    return chosen;
+}
+
+TEST(a_tls_listener_negotiates_by_its_alpn_policy)
+{
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
+
+    message_set_text(&group->protocol, mem_string("TCP"));
+    for (unsigned i = 0; i < ROWS(alpn_policies); i++) {
+        Balancer__Listener *listener = add_listener(lb_config, i + 1, PORT + i, forward(group));
+
+        message_set_text(&listener->protocol, mem_string("TLS"));
+        APPEND(listener, alpn_policy, mem_string(alpn_policies[i].policy));
+        if (i == 0)
+            add_certificate(lb_config, listener, "arn:1", "a.example", EC_KEY);
+        else
+            APPEND(listener, certificates, mem_string("arn:1"));
+    }
+    serve(1, lb_config);
+    for (unsigned i = 0; i < ROWS(alpn_policies); i++)
+        for (int n = 0; n < ROWS(alpn_offers); n++) {
+            scope(text_free) char *chosen = negotiate(PORT + i, alpn_offers[n]);
+
+            ck_assert_msg(strcmp(chosen, alpn_policies[i].chosen[n]) == 0, "%s, offer %d: '%s'",
+                          alpn_policies[i].policy, n, chosen);
+        }
+}
+
 /* ---- TLS and HTTP/2 targets (the node's own listeners) */
 
 static const struct {
     const char *protocol, *version;
     unsigned port;
+    const char *logged; /* The version in the target's access log. */
 } transports[] = {
-    {"HTTPS", "HTTP1", PORT},
-    {"HTTPS", "HTTP2", PORT},
-    {"HTTP", "HTTP2", PORT + 1},
+    {"HTTPS", "HTTP1", PORT, "HTTP/1.1"},
+    {"HTTPS", "HTTP2", PORT, "HTTP/2.0"},
+    {"HTTP", "HTTP2", PORT + 1, "HTTP/2.0"},
 };
 
 TEST(targets_are_checked_and_asked_in_their_own_way)
@@ -350,6 +415,8 @@ TEST(targets_are_checked_and_asked_in_their_own_way)
     Balancer__Configuration *lb_config = with_tls("HTTPS");
 
     add_listener(lb_config, 2, PORT + 1, fixed("200", "secret"));
+    for (size_t i = 0; i < lb_config->n_listeners; i++)
+        APPEND(lb_config->listeners[i], attributes, attribute("access_logs.s3.enabled", "true"));
     for (size_t i = 0; i < ROWS(transports); i++) {
         Balancer__TargetGroup *group = add_group(lb_config, 10 + i);
 
@@ -366,8 +433,14 @@ TEST(targets_are_checked_and_asked_in_their_own_way)
     serve(1, lb_config);
     loop_until(count_healthy(node) == ROWS(transports));
     loop_until(node_version(node) == 1);
-    for (size_t i = 0; i < ROWS(transports); i++)
+    for (size_t i = 0; i < ROWS(transports); i++) {
+        scope(text_free) char *path = mem_format("/row%zu", i);
+        scope(text_free) char *logged = mem_format("%s %s", path, transports[i].logged);
+
         until_response_contains(PORT + 10 + (unsigned)i, "\r\n\r\nsecret");
+        ask(PORT + 10 + (unsigned)i, path);
+        loop_until(strstr(access_log(), logged));
+    }
 }
 
 /* ---- TCP */

@@ -284,6 +284,21 @@ TEST(an_srv_record_leads_to_an_address_in_the_same_answer)
     ldns_pkt_free(answer);
 }
 
+TEST(an_updated_ttl_is_served)
+{
+    scope(text_free) char *body =
+        mem_format("{\"Id\":\"%s\",\"Service\":{\"DnsConfig\":{\"DnsRecords\":["
+                   "{\"Type\":\"A\",\"TTL\":3},{\"Type\":\"SRV\",\"TTL\":9}]}}}",
+                   strrchr(registry_arn, '/') + 1);
+    ldns_pkt *answer;
+
+    add_instance(1);
+    call_cloud_map("UpdateService", body);
+    answer = query_dns("web.internal", LDNS_RR_TYPE_A, 0, DNS_UDP_BYTES);
+    ck_assert_uint_eq(ldns_rr_ttl(ldns_rr_list_rr(ldns_pkt_answer(answer), 0)), 3);
+    ldns_pkt_free(answer);
+}
+
 TEST(what_does_not_fit_is_left_out_and_said)
 {
     ldns_pkt *answer;

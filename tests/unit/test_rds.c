@@ -336,6 +336,11 @@ TEST(changes_reach_the_task_definition)
     assert_has(buffer_text(&printed), "library/postgres:17.2");
     assert_has(buffer_text(&printed), "\"memory\":16384");
     assert_has(buffer_text(&printed), "/aws/rds/instance/db/postgresql");
+    change("ModifyDBInstance",
+           DB ",'ApplyImmediately':true,"
+              "'CloudwatchLogsExportConfiguration':{'DisableLogTypes':['postgresql']}");
+    free(print_definition());
+    ck_assert_ptr_null(strstr(buffer_text(&printed), "/aws/rds/instance/db/postgresql"));
 }
 
 TEST(an_instance_serves_again_without_its_final_snapshot, .rows = 2)

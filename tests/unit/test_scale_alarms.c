@@ -18,6 +18,7 @@ static struct usages *usages;
 static struct group_traffic *traffic;
 static uint64_t service;
 static char last_cause[200];
+static const char *aggregation; /* MetricAggregationType of the next step policy. */
 
 static void register_target(int min_capacity, int max_capacity)
 {
@@ -94,6 +95,7 @@ static void put_steps(const char *name, const char *kind, int small, int large, 
     low.scaling_adjustment = small;
     high.scaling_adjustment = large;
     config.adjustment_type = (char *)kind;
+    config.metric_aggregation_type = (char *)aggregation;
     config.step_adjustments = steps;
     config.n_step_adjustments = 2;
     config.has_cooldown = true;
@@ -146,8 +148,8 @@ static void put_alarm(const char *name, const char *comparison, const char *poli
     free(arn);
 }
 
-/* Set an alarm's state, with `value` as its latest data point. */
-static void set_alarm_state(const char *name, const char *state, double value)
+/* Set an alarm's state, with comma-separated data points. */
+static void set_alarm_points(const char *name, const char *state, const char *points)
 {
     Cloudwatch__SetAlarmStateRequest request = CLOUDWATCH__SET_ALARM_STATE_REQUEST__INIT;
     Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
@@ -155,12 +157,20 @@ static void set_alarm_state(const char *name, const char *state, double value)
     request.alarm_name = (char *)name;
     request.state_value = (char *)state;
     request.state_reason = "test";
-    request.state_reason_data = mem_format("{\"recentDatapoints\":[%g]}", value);
+    request.state_reason_data = mem_format("{\"recentDatapoints\":[%s]}", points);
     body.request_case = COMMAND__CHANGE_ALARM__REQUEST_SET_ALARM_STATE;
     body.set_alarm_state = &request;
     APPLY(CHANGE_ALARM, change_alarm, &body);
     ck_assert_done();
     free(request.state_reason_data);
+}
+
+/* Set an alarm's state, with `value` as its latest data point. */
+static void set_alarm_state(const char *name, const char *state, double value)
+{
+    scope(text_free) char *point = mem_format("%g", value);
+
+    set_alarm_points(name, state, point);
 }
 
 /* Advance time and run the scaler. Return the count that it sets, or -1 if it sets none. */
@@ -205,6 +215,26 @@ TEST(an_alarm_calls_for_more_and_another_for_fewer)
     set_alarm_state("low", "ALARM", 40);
     ck_assert_int_eq(scale_after(1), 3);
     ck_assert_int_eq(scale_after(30), -1);
+}
+
+/* The larger step starts at 60. */
+static const struct {
+    const char *type, *points;
+    int count;
+} aggregations[] = {
+    {"Average", "51,65,52", 4},
+    {"Maximum", "51,65,52", 7},
+    {"Average", "70,55,70", 7},
+    {"Minimum", "70,55,70", 4},
+};
+
+TEST(the_aggregation_of_points_chooses_the_step, .rows = ROWS(aggregations))
+{
+    aggregation = aggregations[_i].type;
+    put_steps("more", "ChangeInCapacity", 2, 5, 60);
+    put_alarm("high", "GreaterThanThreshold", "more");
+    set_alarm_points("high", "ALARM", aggregations[_i].points);
+    ck_assert_int_eq(scale_after(1), aggregations[_i].count);
 }
 
 TEST(within_the_cooldown_only_a_larger_step_counts)
