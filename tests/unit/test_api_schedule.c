@@ -348,4 +348,92 @@ TEST(a_rule_counts_its_rate_from_when_it_was_enabled)
     ck_assert_drains("q", "");
 }
 
+/* Create a schedule whose target is the cluster, and start its first attempt. */
+static void start_task_schedule(const char *members)
+{
+    static const char target[] = "'Arn':'" OF("ecs", "cluster/default") "'," AS_ROLE;
+
+    json_decref(ecs_ok("RegisterTaskDefinition",
+                       "{\"family\":\"job\",\"containerDefinitions\":"
+                       "[{\"name\":\"app\",\"image\":\"i\",\"memory\":64}]}"));
+    done("POST /schedules/s", TARGET_IS("%s,%s,%s"), target, DEAD_LETTER, members);
+    leader_work();
+}
+
+TEST(a_scheduled_task_is_run_with_its_ecs_parameters)
+{
+    static const char *const expected[] = {
+        "'taskDefinition':'job:1'",
+        "'count':3",
+        "'group':'g'",
+        "'platformVersion':'LATEST'",
+        "'subnets':['subnet-a']",
+        "'securityGroups':['sg-0123456789abcdef0']",
+        "'assignPublicIp':'ENABLED'",
+        "'capacityProviderStrategy':[{'capacityProvider':'FARGATE','weight':1,'base':2}]",
+        "'enableECSManagedTags':true",
+        "'enableExecuteCommand':true",
+        "'placementConstraints':[{'type':'memberOf','expression':'attribute:a exists'}]",
+        "'placementStrategy':[{'type':'spread','field':'instanceId'}]",
+        "'propagateTags':'TASK_DEFINITION'",
+        "'referenceId':'ref'",
+        "'tags':[{'key':'a','value':'1'}]",
+    };
+    scope(buffer_fini) struct buffer printed = {0};
+
+    start_task_schedule(
+        "'EcsParameters':{'TaskDefinitionArn':'job','TaskCount':3,'Group':'g',"
+        "'NetworkConfiguration':{'awsvpcConfiguration':{'Subnets':['subnet-a'],"
+        "'SecurityGroups':['sg-0123456789abcdef0'],'AssignPublicIp':'ENABLED'}},"
+        "'CapacityProviderStrategy':[{'capacityProvider':'FARGATE','weight':1,'base':2}],"
+        "'PlatformVersion':'LATEST','EnableECSManagedTags':true,'EnableExecuteCommand':true,"
+        "'PlacementConstraints':[{'type':'memberOf','expression':'attribute:a exists'}],"
+        "'PlacementStrategy':[{'type':'spread','field':'instanceId'}],"
+        "'PropagateTags':'TASK_DEFINITION','ReferenceId':'ref','Tags':[{'key':'a','value':'1'}]}");
+    json_print(first_job()->request, &printed);
+    for (size_t i = 0; i < ROWS(expected); i++) {
+        scope(text_free) char *piece = quoted(expected[i]);
+
+        ck_assert_msg(strstr(buffer_text(&printed), piece), "%s is not in %s", piece,
+                      buffer_text(&printed));
+    }
+}
+
+TEST(a_scheduled_task_is_run_with_its_launch_type)
+{
+    scope(buffer_fini) struct buffer printed = {0};
+
+    start_task_schedule("'EcsParameters':{'TaskDefinitionArn':'job','LaunchType':'EXTERNAL'}");
+    json_print(first_job()->request, &printed);
+    ck_assert_ptr_nonnull(strstr(buffer_text(&printed), "\"launchType\":\"EXTERNAL\""));
+}
+
+static const struct {
+    const char *limit;
+    int value, attempts; /* Attempts are a minute apart. */
+} retries[] = {
+    {"MaximumRetryAttempts", 0, 1},
+    {"MaximumRetryAttempts", 3, 4},
+    {"MaximumEventAgeInSeconds", 150, 3},
+};
+
+TEST(a_run_is_retried_within_its_retry_policy, .rows = ROWS(retries))
+{
+    scope(document_free) json_t *letters = NULL;
+    scope(text_free) char *members =
+        mem_format("'EcsParameters':{'TaskDefinitionArn':'job'},'RetryPolicy':{'%s':%d}",
+                   retries[_i].limit, retries[_i].value);
+
+    start_task_schedule(members);
+    for (int i = 0; i < retries[_i].attempts; i++) {
+        end_job(first_job(), FAILED);
+        world.time_ms += MINUTE_MS;
+        leader_work();
+    }
+    ck_assert_uint_eq(jobs_in_progress(), 0);
+    letters = drain("q");
+    ck_assert_str_eq(text_at(letters, "0.MessageAttributes.EXHAUSTED_RETRY_CONDITION.StringValue"),
+                     retries[_i].limit);
+}
+
 SUITE(.set_up = open_with_role, .tear_down = events_world_close);

@@ -353,6 +353,53 @@ TEST(messages_wait_with_their_attributes_until_they_are_delivered)
     ck_assert_msg(!differs, "%s", differs);
 }
 
+/* Call SQS in its JSON protocol. The caller frees the result. */
+static json_t *sqs(const char *action, const char *body)
+{
+    scope(text_free) char *head = mem_format(
+        "POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION "X-Amz-Target: AmazonSQS.%s\r\n", action);
+    struct reply reply = ask(head, body);
+    scope(text_free) char *text = reply.body;
+
+    ck_assert_msg(reply.status == 200, "%s: %s", action, text);
+    return json_loads(text, 0, NULL);
+}
+
+static void expect_delivered(const char *subject, const char *message)
+{
+    json_t *received = sqs("ReceiveMessage", "{\"QueueUrl\":\"q\"}");
+    json_t *envelope = json_loads(text_at(received, "Messages.0.Body"), 0, NULL);
+
+    ck_assert_str_eq(text_at(envelope, "Subject"), subject);
+    ck_assert_str_eq(text_at(envelope, "Message"), message);
+    json_decref(envelope);
+    json_decref(received);
+}
+
+TEST(each_entry_of_a_batch_is_delivered_with_its_subject_and_structure)
+{
+    world_raise_level(2);
+    json_decref(sqs("CreateQueue",
+                    "{\"QueueName\":\"q\",\"Attributes\":{\"Policy\":\"{"
+                    "\\\"Version\\\":\\\"2012-10-17\\\",\\\"Statement\\\":{"
+                    "\\\"Effect\\\":\\\"Allow\\\",\\\"Action\\\":\\\"sqs:SendMessage\\\","
+                    "\\\"Principal\\\":{\\\"Service\\\":\\\"sns.amazonaws.com\\\"},"
+                    "\\\"Resource\\\":\\\"*\\\"}}\"}}"));
+    run_step(&(struct step){"CreateTopic&Name=web", 200, TOPIC});
+    free(subscribe("&Protocol=sqs&Endpoint=arn:aws:sqs:us-east-1:000000000000:q"));
+    check_step("PublishBatch&TopicArn=" TOPIC,
+               "&PublishBatchRequestEntries.member.1.Id=a"
+               "&PublishBatchRequestEntries.member.1.Subject=first"
+               "&PublishBatchRequestEntries.member.1.MessageStructure=json"
+               "&PublishBatchRequestEntries.member.1.Message={'default':'x','sqs':'y'}"
+               "&PublishBatchRequestEntries.member.2.Id=b"
+               "&PublishBatchRequestEntries.member.2.Subject=second"
+               "&PublishBatchRequestEntries.member.2.Message={'default':'x','sqs':'y'}",
+               "<Successful>");
+    expect_delivered("first", "y");
+    expect_delivered("second", "{\"default\":\"x\",\"sqs\":\"y\"}");
+}
+
 TEST(lists_go_on_behind_their_pages)
 {
     int status;

@@ -6,6 +6,7 @@
 
 #include "server/manager/services/dns/dns_answer.h"
 #include "server/manager/services/dns/dns_server.h"
+#include "server/manager/services/dns/health_checks.h"
 #include "server/net/address.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
@@ -460,6 +461,66 @@ TEST(who_asks_much_is_answered_and_who_does_not_read_is_left)
     close(tcp);
     free(many);
     dns_server_close(server);
+}
+
+/* ---- Route 53's health checks */
+
+static unsigned verdict_count;
+
+/* No verdict is stored, so each probe submits one. */
+static void count_verdict(struct core *core, struct call *call)
+{
+    (void)core;
+    verdict_count++;
+    call->outcome = CALL_NO_LEADER;
+    call->done(call);
+}
+
+static void report_leading(struct core *core, struct core_status *out)
+{
+    (void)core;
+    *out = (struct core_status){.ready = true, .term = 1};
+}
+
+static void ignore_wake(void *context)
+{
+    (void)context;
+}
+
+static const struct {
+    const char *member;
+    uint64_t seconds;
+} intervals[] = {{",\"RequestInterval\":10", 10}, {",\"RequestInterval\":30", 30}, {"", 30}};
+
+/* The name is the cluster's and has no address, so a probe fails without using the network. */
+TEST(a_health_check_probes_at_its_interval, .rows = ROWS(intervals))
+{
+    const struct controller_host host = {
+        .handle = {.submit = count_verdict, .status = report_leading},
+        .env = world.env,
+        .wake = ignore_wake};
+    scope(text_free) char *body =
+        mem_format("{\"CallerReference\":\"a\",\"HealthCheckConfig\":{\"Type\":\"HTTP\","
+                   "\"FullyQualifiedDomainName\":\"db.internal\"%s}}",
+                   intervals[_i].member);
+    struct controller *checks = health_checks_new(NULL);
+    struct reply reply;
+
+    expect("db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0);
+    world_raise_level(2);
+    reply = ask("POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION
+                "X-Amz-Target: AWSDnsV20130401.CreateHealthCheck\r\n",
+                body);
+    ck_assert_msg(reply.status / 100 == 2, "%s", reply.body);
+    free(reply.body);
+    controller_attach(checks, &host);
+    for (uint64_t second = 0; second <= 60; second++) {
+        controller_step(checks, now_ms += 1000, world.time_ms);
+        ck_assert_uint_eq(verdict_count, 1 + second / intervals[_i].seconds);
+    }
+    controller_interrupt(checks);
+    controller_step(checks, now_ms, world.time_ms);
+    controller_free(checks);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

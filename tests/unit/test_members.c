@@ -235,6 +235,19 @@ static Command__Problem *refusal(const struct request_member *member, json_t *js
     return NULL;
 }
 
+/* Return whether a refusal names the member or a structure around it, and offers no other value.
+ * Otherwise it is about the sample value or the rest of the request. */
+static bool refuses_member(const char *text, const struct request_member *member)
+{
+    if (strstr(text, " other than ") || strstr(text, " must be ") || strstr(text, "'x'") ||
+        strstr(text, " x "))
+        return false;
+    for (size_t i = 0; i < member->count; i++)
+        if (strcasestr(text, member->parts[i]))
+            return true;
+    return false;
+}
+
 /* Return whether the member is refused by name for every value, and check that the operation's own
  * error code is used. */
 static bool is_refused(const struct request_member *member)
@@ -252,6 +265,8 @@ static bool is_refused(const struct request_member *member)
         ck_assert_msg(strcmp(problem_name(problem->code), member->code) == 0, "%s %s: %s, not %s",
                       member->operation->name, member->path, problem_name(problem->code),
                       member->code);
+        if (!refuses_member(problem->text, member))
+            return false;
     }
     return true;
 }
