@@ -287,7 +287,7 @@ class Lab:
 
     # ---- the lab's own commands
 
-    def cais(self, command, *words, check=True, timeout=90):
+    def cais(self, command, *words, check=True, timeout=HANG_S):
         """Run `cais lab COMMAND …` for this lab."""
         line = [self.program, "lab", command, "--dir", self.directory, *words]
         if "--purge" in words:
@@ -298,7 +298,7 @@ class Lab:
         return done
 
     @staticmethod
-    def run_cais(*words, timeout=60):
+    def run_cais(*words, timeout=HANG_S):
         """Run `cais COMMAND ...`, one that is not the lab's."""
         return subprocess.run([str(w) for w in (CAIS, *words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True, timeout=timeout)
@@ -355,7 +355,7 @@ class Lab:
         """A client of each manager that reads what that manager itself has."""
         return {name: self.client(m["api"], stale=True) for name, m in self.managers().items()}
 
-    def aws(self, *words, timeout=120, service="ecs"):
+    def aws(self, *words, timeout=HANG_S, service="ecs"):
         """The real aws CLI: `aws ecs …`, its JSON answer if it prints one."""
         status, output, errors = aws_cli.run(
             ["--endpoint-url", self.endpoint, "--output", "json", service, *map(str, words)], timeout=timeout,

@@ -68,7 +68,7 @@ def missing():
     return harness.no_containers() or container_images.missing()
 
 
-def run(*words, check=True, timeout=30, input=""):
+def run(*words, check=True, timeout=harness.HANG_S, input=""):
     """Run a command in the test's network, which is the router's while a site is open."""
     done = subprocess.run([str(word) for word in words], input=input, capture_output=True, text=True, timeout=timeout)
     assert not check or done.returncode == 0, f"{shlex.join(map(str, words))}: {done.stdout}{done.stderr}"

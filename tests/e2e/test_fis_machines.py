@@ -22,7 +22,7 @@ def prepare(lab):
     iam = lab.client(service="iam")
     iam.create_role(RoleName="chaos", AssumeRolePolicyDocument=trust({"Service": "fis.amazonaws.com"}))
     iam.put_role_policy(RoleName="chaos", PolicyName="all", PolicyDocument=allow(["ec2:*", "ecs:*", "ssm:SendCommand"]))
-    return lab.client(service="fis", timeout=3)
+    return lab.client(service="fis")
 
 
 @pytest.fixture(scope="module")
@@ -92,7 +92,8 @@ def create_as_it_is(lab, template):
 
 def is_silent(api):
     host, port = api.split(":")
-    with socket.create_connection((host, int(port)), timeout=1) as connection:
+    with socket.create_connection((host, int(port)), timeout=harness.HANG_S) as connection:
+        connection.settimeout(1)
         connection.sendall(b"GET /cais/status HTTP/1.0\r\n\r\n")
         try:
             connection.recv(1)
@@ -113,7 +114,7 @@ def test_the_leader_s_zone_loses_its_power_and_returns(lab, fis):
     experiment = lab.aws("start-experiment", "--experiment-template-id", template, service="fis")["experiment"]["id"]
     wait_until("the zone's task is dead", lambda: doomed.id not in processes_of_tasks())
     wait_until("its manager is silent", lambda: is_silent(api))
-    lab.leader(among=others)
+    fis = lab.client(lab.managers()[lab.leader(among=others)]["api"], service="fis")
     wait_until("the other zones have all tasks", lambda: lab.zones()[ZONES.index(zone)] == 0)
     assert lab.identities([task for task in lab.wait_serving(3) if task.id in safe]) == safe
     lab.client().create_cluster(clusterName="meanwhile")

@@ -261,7 +261,9 @@ def test_planned_moves_fail_no_request(cluster, report):
            f"{max(end - start for start, end, _, _ in load.results):.2f} s. The test stalled for up to {load.stall_s:.2f} s.")
     # A request that the machine stalls may outlast the grace period. Those that take a second or more had to repeat their SYN.
     stalls = [load.stall_s, *(end - start for start, end, _, problem in load.results if problem is None and end - start < 1)]
-    assert not failed or max(stalls) > GRACE_S / 2
+    if failed and max(stalls) > GRACE_S / 2:
+        pytest.skip(f"the machine stalled for {max(stalls):.2f} s, which may explain the failed requests")
+    assert not failed
 
 
 def test_a_killed_agent_leaves_the_address_and_the_next_adopts_it(cluster):

@@ -54,12 +54,10 @@ def test_the_samples_find_what_a_change_breaks(project):
     assert first.stdout.endswith("\n2 scenarios: 2 held, 0 did not\n")
 
     (project / "rehearsals" / "hang.lab").write_text(HANG.format("pause one of web"))
-    earlier = (project / "rehearsal.json").read_text()
-    for _ in range(5):  # A stall during the check's two seconds rightly gives another verdict.
-        (project / "rehearsal.json").write_text(earlier)
-        done = typed(project, command_of("github-actions.yml"), GITHUB_SHA="b" * 40, GITHUB_STEP_SUMMARY=str(project / "summary"))
-        if "on a busy machine" not in done.stdout:
-            break
+    done = typed(project, command_of("github-actions.yml"), GITHUB_SHA="b" * 40, GITHUB_STEP_SUMMARY=str(project / "summary"))
+    if "on a busy machine" in done.stdout:
+        assert json.loads((project / "rehearsal.json").read_text())["scenarios"][0]["stalledMs"] > 0
+        pytest.skip("the machine stalled during the check, which rightly gives another verdict")
     assert done.returncode == 1, done.stdout + done.stderr
     assert done.stdout.endswith("\n2 scenarios: 1 held, 1 did not (rehearsals/hang.lab, line 4)\n")
     assert "web answered whenever it was asked" not in done.stdout

@@ -148,11 +148,12 @@ class TestReboot:
         with capsys.disabled():
             print(f"\nThree reboots in {time.monotonic() - began:.0f} s: {len(failed)} of {len(load.results)} requests failed, and "
                   f"{calls.count('failed')} of {calls.count('ok') + calls.count('failed')} calls of the aws CLI. The longest stall was {stall_s:.2f} s.")
-        # A request that this machine stalls may outlast an address's grace period.
-        assert (failed, set(calls)) == ([], {"ok"}) or stall_s > GRACE_S / 2
         assert [shop.worker(name)["status"] for name in "abc"] == ["ACTIVE"] * 3
         assert not [node.name for node in shop.nodes if "task.orphan" in node.agent.log()]
         wait_until("the database was stopped in good order, once", lambda: shop.journal() == ["started", "stopped", "started"])
+        if (failed or "failed" in calls) and stall_s > GRACE_S / 2:  # A stalled request may outlast an address's grace period.
+            pytest.skip(f"the machine stalled for {stall_s:.2f} s, which may explain the failed requests")
+        assert (failed, set(calls)) == ([], {"ok"})
 
     def test_an_unhealthy_service_prevents_a_reboot(self, shop):
         ecs = shop.site.client()

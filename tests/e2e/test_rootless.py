@@ -28,7 +28,7 @@ def start(*words, user=USER, **more):
              "CAIS_PATIENCE": str(harness.SLOWDOWN), **harness.passed_on(), "PYTHONPATH": str(harness.ROOT / "tests" / "e2e")})
 
 
-def run(*words, timeout=60, **more):
+def run(*words, timeout=harness.HANG_S, **more):
     """Return the exit status, the output and the error output."""
     with start(*words, **more) as process:
         out, problem = process.communicate(timeout=timeout)

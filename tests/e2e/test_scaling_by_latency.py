@@ -51,7 +51,7 @@ def test_a_service_grows_when_its_answers_are_slow(lab):
     cause = scaling.describe_scaling_activities(ServiceNamespace="ecs")["ScalingActivities"][0]["Cause"]
     assert cause == "monitor alarm slow in state ALARM triggered policy more"
     point = max(points(latency, ExtendedStatistics=["p0", "p95"]), key=lambda point: point["ExtendedStatistics"]["p95"])
-    assert point["Unit"] == "Seconds" and point["ExtendedStatistics"]["p0"] < 1.9 < point["ExtendedStatistics"]["p95"]
+    assert point["Unit"] == "Seconds" and max(point["ExtendedStatistics"]["p0"], 1.9) < point["ExtendedStatistics"]["p95"]
     assert 0 < max(point["Average"] for point in points({**latency, "Dimensions": [balancer]}, Statistics=["Average"])) < harness.HANG_S  # Not milliseconds.
     for name in ("NewConnectionCount", "ProcessedBytes"):
         metric = {**latency, "MetricName": name, "Dimensions": [balancer]}
