@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudtrail/api.h"
 #include "server/api/cloudtrail/lookup.h"
@@ -95,6 +96,20 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
     return err_up(r);
 }
 
+/* A write may take only a fraction of its store's free memory. So as a flood fills it, the largest
+ * requests are throttled first, and what remains is enough for those in flight. Small ones always
+ * pass: if other managers have filled this store, theirs still have space. */
+static bool admits_write(void *context, const struct peer_query *query)
+{
+    enum { FRACTION = 24, SMALL_BYTES = 4096 };
+    const struct manager *manager = context;
+    size_t free_bytes = text_starts_with(query->action, "cloudwatch.")
+                            ? metrics_free_bytes(manager->metrics)
+                            : log_service_free_bytes(manager->logs);
+
+    return query->request.len <= SMALL_BYTES + free_bytes / FRACTION;
+}
+
 void manager_open_metrics(struct manager *manager)
 {
     struct metrics_config config = {.manager_dir = manager->options.dir,
@@ -145,6 +160,7 @@ void manager_open_audit(struct manager *manager)
 {
     const struct inquiries_config config = {.self = manager->startup.self.member.id,
                                             .answer = handle_query,
+                                            .admits = admits_write,
                                             .send = manager_send,
                                             .context = manager};
     uint64_t max_bytes = (uint64_t)manager->options.audit_mb << 20;

@@ -74,6 +74,7 @@ static int write_batch(struct log_store *store, struct bytes chunk, struct held_
         record_deleted(store, batch->group, &batch->lines);
         store->counts.lines += batch->lines.count;
         open_file_add(store->current, chunk.len, steal(batch));
+        store->current_bytes = store->current->memory_bytes;
         *out = open_file_view(store->current).file;
         pthread_mutex_unlock(&store->lock);
     }
@@ -95,6 +96,13 @@ int log_store_append(struct log_store *store, uint64_t group, const struct log_b
         r = err_new(-errno);
     open_file_release(file);
     return err_up(r);
+}
+
+size_t log_store_free_bytes(struct log_store *store)
+{
+    size_t used = store->current_bytes;
+
+    return used < store->max_memory_bytes ? store->max_memory_bytes - used : 0;
 }
 
 /* ---- finishing a file */
@@ -128,6 +136,7 @@ static int rotate_file(struct log_store *store)
     pthread_mutex_lock(&store->lock);
     store->full = store->current;
     store->current = next;
+    store->current_bytes = 0;
     pthread_mutex_unlock(&store->lock);
     pthread_mutex_unlock(&store->writing);
     return 0;

@@ -41,6 +41,8 @@ void log_store_close(struct log_store *store); /* Accepts NULL. */
 
 /* Durably store lines and their stream entries. -ENOBUFS: the store has been full for too long. */
 int log_store_append(struct log_store *store, uint64_t group, const struct log_batch *lines);
+/* Return how much more memory appends may use before that. It takes no lock. */
+size_t log_store_free_bytes(struct log_store *store);
 
 /* Return whether memory holds so many lines that log_store_finish() is due. */
 bool log_store_is_full(struct log_store *store);

@@ -20,11 +20,12 @@ struct log_store {
     char *dir;
     /* Memory limit of an open file. Even a small store accepts a worker's whole request. */
     size_t max_memory_bytes;
-    pthread_mutex_t writing;   /* Serializes appends to the file. Taken before `lock`. */
-    pthread_mutex_t lock;      /* Guards all following fields, and is never held during I/O. */
-    struct store_files files;  /* Replaced as a whole by the thread that finishes and expires. */
-    struct open_file *current; /* The file being appended to. Changes under both locks. */
-    struct open_file *full;    /* The file being finished, or NULL. */
+    _Atomic size_t current_bytes; /* A copy of current->memory_bytes that needs no lock. */
+    pthread_mutex_t writing;      /* Serializes appends to the file. Taken before `lock`. */
+    pthread_mutex_t lock;         /* Guards all following fields, and is never held during I/O. */
+    struct store_files files;     /* Replaced as a whole by the thread that finishes and expires. */
+    struct open_file *current;    /* The file being appended to. Changes under both locks. */
+    struct open_file *full;       /* The file being finished, or NULL. */
     struct deleted_streams *deleted;
     size_t deleted_count;
     struct log_store_counts counts;

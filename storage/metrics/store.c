@@ -81,6 +81,13 @@ int metric_store_add(struct metric_store *store, struct bytes key, const struct 
     return r;
 }
 
+size_t metric_store_free_bytes(struct metric_store *store)
+{
+    size_t used = store->fresh_bytes;
+
+    return used < FRESH_MAX_BYTES ? FRESH_MAX_BYTES - used : 0;
+}
+
 /* Return whether `at_s` is newer than all samples of the series, as it usually is. Call with the
  * lock held. */
 static bool is_newest(struct metric_store *store, struct bytes key, uint32_t at_s)

@@ -103,6 +103,9 @@ void metric_store_each_with(struct metric_store *store, const char *const *words
  * returns -errno and retries later. */
 int metric_store_maintain(struct metric_store *store, uint32_t now_s);
 
+/* Return how many more bytes of samples fit in memory before a flush must end. It takes no lock. */
+size_t metric_store_free_bytes(struct metric_store *store);
+
 struct metric_store_size {
     uint64_t bytes, max_bytes;
     size_t series;

@@ -24,7 +24,7 @@ struct metric_store {
     pthread_mutex_t
         lock; /* Guards the following fields. A series' `flushing` is unchanged during a flush. */
     struct series_table series;
-    size_t fresh_bytes;
+    _Atomic size_t fresh_bytes; /* May be read without the lock. */
     uint64_t dropped;
     struct buffer pending; /* Records not yet written to the journal. */
     struct metric_part **parts;

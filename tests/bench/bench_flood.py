@@ -70,17 +70,21 @@ def repeat(address, request, ended, outcomes):
             try:
                 connection.request("POST", request.url.partition(address)[2], request.body, dict(request.headers))
                 answer = connection.getresponse()
-                is_throttled = b"Throttl" in answer.read()
-                outcomes.append("done" if answer.status == 200 else "throttled" if is_throttled else "failed")
-            except (OSError, http.client.HTTPException):
+                body = answer.read()
+                outcomes.append("done" if answer.status == 200 else "throttled" if b"Throttl" in body else
+                                f"{answer.status} {body.partition(b'<RequestId')[0][:300]!r}")
+            except (OSError, http.client.HTTPException) as error:
                 connection.close()
-                outcomes.append("failed")
+                outcomes.append(repr(error))
 
 
 def bystander_ms(session, addresses, cluster_arn, seconds):
-    """The times of a write and of a listing of log streams at each manager in turn; None for one that failed."""
+    """The times of four small calls at each manager in turn; None for one that failed."""
     calls = [call for address in addresses for call in (
         lambda ecs=client_of(session, "ecs", address): ecs.tag_resource(resourceArn=cluster_arn, tags=[{"key": "a", "value": "b"}]),
+        lambda metrics=client_of(session, "cloudwatch", address): metrics.put_metric_data(Namespace="a", MetricData=[{"MetricName": "a", "Value": 1}]),
+        lambda logs=client_of(session, "logs", address): logs.put_log_events(
+            **GROUP, logStreamName="flood", logEvents=[{"timestamp": int(time.time() * 1000), "message": "a"}]),
         lambda logs=client_of(session, "logs", address): logs.describe_log_streams(**GROUP))]
     until = time.monotonic() + seconds
     while time.monotonic() < until:
@@ -89,7 +93,8 @@ def bystander_ms(session, addresses, cluster_arn, seconds):
             try:
                 call()
                 yield (time.monotonic() - began) * 1000
-            except (botocore.exceptions.ClientError, botocore.exceptions.BotoCoreError):
+            except (botocore.exceptions.ClientError, botocore.exceptions.BotoCoreError) as error:
+                common.progress(f"the bystander: {error}")
                 yield None
             time.sleep(0.05)
 
@@ -109,7 +114,10 @@ def flood(requests, bystander):
     counts, answered = collections.Counter(outcomes), [each for each in times if each is not None]
     if not counts["done"] or not answered:
         raise common.Failed(f"the flood: {dict(counts)}; {len(answered)} calls of the bystander were answered")
-    return {**{outcome: counts[outcome] for outcome in ("done", "throttled", "failed")}, "bystander_failed": times.count(None),
+    done, throttled = counts.pop("done"), counts.pop("throttled", 0)
+    for failure, count in counts.most_common(3):
+        common.progress(f"{count} times: {failure}")
+    return {"done": done, "throttled": throttled, "failed": counts.total(), "bystander_failed": times.count(None),
             "bystander_p50_ms": round(statistics.median(answered)), "bystander_max_ms": round(max(answered))}
 
 

@@ -1,5 +1,6 @@
 """CloudWatch metrics, both from applications and from Cais itself, survive the leader's death."""
 import datetime
+import json
 import os
 import re
 import urllib.request
@@ -108,3 +109,16 @@ def test_services_and_load_balancers_are_measured(lab):
     before = newest("AWS/ECS", "MemoryUtilization", **service)["Timestamp"]
     lab.cais("kill", lab.leader())
     wait_until("the next leader measures", lambda: newest("AWS/ECS", "MemoryUtilization", **service)["Timestamp"] > before + MINUTE / 20)
+
+
+def test_new_metrics_past_the_limit_are_refused(fresh_lab):
+    def put(namespace):
+        body = {"Namespace": namespace, "MetricData": [{"MetricName": str(number), "Value": 1} for number in range(999)]}
+        return fresh_lab.post(json.dumps(body), "GraniteServiceVersion20100801.PutMetricData")
+
+    fresh_lab.up("--managers", "1", "--workers", "0")
+    assert {put(str(number))[0] for number in range(200)} == {200}
+    for namespace in ("some fit", "none fits"):
+        status, answer = put(namespace)
+        assert status == 400 and "the limit of 200000 metrics" in str(answer)
+    assert put("0")[0] == 200

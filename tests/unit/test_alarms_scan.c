@@ -60,7 +60,7 @@ static void put_sample(const char *name, double value, unsigned minutes_ago)
     request.namespace_ = "App";
     request.metric_data = data;
     request.n_metric_data = 1;
-    ck_assert_int_eq(metrics_put(metrics, &request, w.now_ms), 0);
+    ck_assert_uint_eq(metrics_put(metrics, &request, w.now_ms), 0);
 }
 
 static Cloudwatch__PutMetricAlarmRequest alarm_of(int periods)

@@ -302,7 +302,7 @@ static void put_metrics(void)
         scope(message_free) ProtobufCMessage *request =
             parse(&cloudwatch__put_metric_data_request__descriptor, json);
 
-        ck_assert_int_eq(metrics_put(metrics, (void *)request, (uint64_t)time(NULL) * 1000), 0);
+        ck_assert_uint_eq(metrics_put(metrics, (void *)request, (uint64_t)time(NULL) * 1000), 0);
     }
 }
 

@@ -14,7 +14,7 @@ enum { MANAGERS = 3 };
 /* Frames are delivered immediately, unless the receiving manager is silent. */
 static struct manager {
     struct inquiries *inquiries;
-    bool is_silent, fails;
+    bool is_silent, fails, is_full;
 } managers[MANAGERS + 1];
 
 static struct inquiry current_inquiry;
@@ -29,6 +29,12 @@ static int answer(void *context, const struct peer_query *question, struct buffe
     buffer_append_format(out, "%s(%.*s) at %d", question->action, (int)question->request.len,
                          (const char *)question->request.base, (int)(manager - managers));
     return 0;
+}
+
+static bool admits(void *context, const struct peer_query *query)
+{
+    (void)query;
+    return !((const struct manager *)context)->is_full;
 }
 
 static void send_frame(void *context, uint64_t to, struct bytes packed)
@@ -67,8 +73,11 @@ static void set_up(void)
         snprintf(members[i].name, sizeof members[i].name, "m%u", i + 1);
     }
     for (uint64_t i = 1; i <= MANAGERS; i++) {
-        const struct inquiries_config config = {
-            .self = i, .answer = answer, .send = send_frame, .context = &managers[i]};
+        const struct inquiries_config config = {.self = i,
+                                                .answer = answer,
+                                                .admits = admits,
+                                                .send = send_frame,
+                                                .context = &managers[i]};
 
         managers[i].inquiries = inquiries_open(&loop, &config);
         inquiries_set_members(managers[i].inquiries, members, MANAGERS);
@@ -195,6 +204,19 @@ TEST(a_flood_is_shed_and_another_caller_goes_first)
         shed += flood[i].was_shed;
     ck_assert_uint_eq(shed, FLOOD + 1 - 2 * INQUIRIES_AT_ONCE);
     ck_assert(!current_inquiry.was_shed);
+}
+
+TEST(a_full_store_sheds_only_the_writes_of_clients, .rows = 4)
+{
+    managers[1].is_full = true;
+    current_inquiry = (struct inquiry){.query = {"Count", {"all", 3}, 0},
+                                       .is_broadcast = _i & 1,
+                                       .caller = _i & 2,
+                                       .done = on_done};
+    ck_assert(inquiries_submit(managers[1].inquiries, &current_inquiry));
+    loop_until(done == 1);
+    ck_assert_int_eq(current_inquiry.was_shed, _i == 3);
+    ck_assert_uint_eq(current_inquiry.part_count, _i == 3 ? 0 : MANAGERS);
 }
 
 TEST(what_is_asked_when_it_closes_is_done)

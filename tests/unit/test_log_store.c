@@ -429,11 +429,13 @@ TEST(a_store_that_cannot_finish_keeps_its_lines_and_takes_few_more, .rows = 2)
     ck_assert_int_eq(log_store_finish(store), -ENOSPC);
     append(GROUP, "a", 11, "two");
     ck_assert_int_eq(log_store_append(store, GROUP, &none), -ENOBUFS);
+    ck_assert_uint_eq(log_store_free_bytes(store), 0);
     ck_assert_found(&all, 10, false, "one two ");
     if (_i == 1)
         reopen_store(1);
     while (log_store_is_full(store))
         ck_assert_int_eq(log_store_finish(store), 0);
+    ck_assert_uint_gt(log_store_free_bytes(store), 0);
     append(GROUP, "a", 12, "three");
     ck_assert_found(&all, 10, false, "one two three ");
 }

@@ -322,7 +322,7 @@ TEST(what_was_caught_up_on_does_not_count_again)
     samples.metric_data = &data;
     datum.metric_name = (char *)"n";
     SET(&datum, value, 1);
-    ck_assert_int_eq(metrics_put(other, &samples, sent_ms - WAITED_MS), 0);
+    ck_assert_uint_eq(metrics_put(other, &samples, sent_ms - WAITED_MS), 0);
     while (core_loop_wall_ms() < sent_ms)
         sched_yield();
     catch_up(other);

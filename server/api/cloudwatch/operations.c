@@ -15,7 +15,8 @@
 
 static const struct operation operations[] = {
     {OPERATION(PutMetricData, put_metric_data), .rules = metric_rules,
-     .render = render_put_metric_data, .kind = OPERATION_WRITES_LOCAL, .record = RECORD_NEVER},
+     .render = render_put_metric_data, .kind = OPERATION_WRITES_LOCAL, .record = RECORD_NEVER,
+     .finding = &metrics__put_result__descriptor},
     {OPERATION(ListMetrics, list_metrics), .rules = metric_rules, .render = render_list_metrics,
      .kind = OPERATION_READS_LOCAL},
     {OPERATION(GetMetricStatistics, get_metric_statistics), .rules = metric_statistics_rules,

@@ -235,15 +235,34 @@ static void complete_finished(struct inquiries *inquiries)
     }
 }
 
-/* Start a waiting inquiry if there is capacity. */
+static void shed_one(struct inquiry *inquiry)
+{
+    inquiry->was_shed = true;
+    inquiry->done(inquiry);
+}
+
+/* Only the sender decides, so that a throttled write is stored nowhere. */
+static bool is_admitted(const struct inquiries_config *config, const struct inquiry *inquiry)
+{
+    return !inquiry->caller || !inquiry->is_broadcast || !config->admits ||
+           config->admits(config->context, &inquiry->query);
+}
+
+/* Start or shed a waiting inquiry if there is capacity. */
 static bool start_next(struct inquiries *inquiries)
 {
     struct fair_item *next =
         inquiries->running_count < INQUIRIES_AT_ONCE ? fair_queue_take(&inquiries->waiting) : NULL;
+    struct inquiry *inquiry;
 
-    if (next)
-        begin_inquiry(inquiries, list_entry(next, struct inquiry, share));
-    return next != NULL;
+    if (!next)
+        return false;
+    inquiry = list_entry(next, struct inquiry, share);
+    if (is_admitted(&inquiries->config, inquiry))
+        begin_inquiry(inquiries, inquiry);
+    else
+        shed_one(inquiry);
+    return true;
 }
 
 static void shed(struct inquiries *inquiries, uint64_t now_ms)
@@ -253,11 +272,8 @@ static void shed(struct inquiries *inquiries, uint64_t now_ms)
     list_init(&items);
     fair_queue_shed(&inquiries->waiting, now_ms, INQUIRY_WAIT_MS, INQUIRIES_WAITING_BYTES, &items);
     list_each (link, &items) {
-        struct inquiry *inquiry = list_entry(link, struct inquiry, share.link);
-
         list_remove(link);
-        inquiry->was_shed = true;
-        inquiry->done(inquiry);
+        shed_one(list_entry(link, struct inquiry, share.link));
     }
 }
 

@@ -7,7 +7,8 @@
  * A manager that is not connected, is too old to support inquiries, or takes longer than INQUIRY_MS
  * is still listed, as not having answered. A broadcast is done as soon as a majority has stored it;
  * the others may still receive it. At most INQUIRIES_AT_ONCE run at a time. The rest wait in a fair
- * queue, which sheds clients' inquiries if they wait too long or there are too many.
+ * queue, which sheds clients' inquiries if they wait too long, there are too many, or the store
+ * that they write to is not keeping up.
  *
  * Runs on the core's loop. Responses are computed on libuv's thread pool.
  */
@@ -65,6 +66,8 @@ void inquiry_fini(struct inquiry *inquiry);
 struct inquiries_config {
     uint64_t self;              /* This manager's id. */
     peer_query_handler *answer; /* Computes this manager's response; called with `context` below. */
+    /* Optional: whether a client's broadcast may start now. It must not block. */
+    bool (*admits)(void *context, const struct peer_query *query);
     void (*send)(void *context, uint64_t to, struct bytes peer_frame); /* Borrows the frame. */
     void *context;
 };

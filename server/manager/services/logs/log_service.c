@@ -122,6 +122,7 @@ static bool finish(struct log_service *service)
 
     if (r < 0)
         log_warning("logs.unfinished error=\"%s\"", strerror(-r));
+    service->is_failing = r < 0;
     return r == 0;
 }
 
@@ -159,6 +160,11 @@ int log_service_append(struct log_service *service, uint64_t group, const struct
         pthread_mutex_unlock(&service->lock);
     }
     return err_up(r);
+}
+
+size_t log_service_free_bytes(struct log_service *service)
+{
+    return !service || service->is_failing ? SIZE_MAX : log_store_free_bytes(service->store);
 }
 
 void log_service_record_progress(struct log_service *service, const struct log_progress *progress)

@@ -33,6 +33,10 @@ void log_service_close(struct log_service *service); /* Accepts NULL. */
 /* The context is the log service; if it is NULL, the result is -ENOENT. */
 peer_query_handler log_service_answer;
 
+/* Return the memory that is left for clients' lines, without blocking. SIZE_MAX if `service` is
+ * NULL or its disk fails, since that is no reason to keep them from the other managers. */
+size_t log_service_free_bytes(struct log_service *service);
+
 /* Store lines of this group durably. Callable from any thread. */
 int log_service_append(struct log_service *service, uint64_t group, const struct log_batch *lines);
 

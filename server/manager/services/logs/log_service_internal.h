@@ -14,7 +14,8 @@ struct log_service {
     struct env *env;
     struct core *core;
     struct tallies *tallies;
-    struct keyring *keys; /* NULL if there is no key. */
+    struct keyring *keys;    /* NULL if there is no key. */
+    _Atomic bool is_failing; /* The last file could not be finished. */
     pthread_t maintenance_thread;
     pthread_mutex_t lock;
     pthread_cond_t wake;

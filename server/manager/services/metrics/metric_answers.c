@@ -25,8 +25,10 @@ typedef int operation_handler(struct metrics *metrics, const struct peer_query *
 static int put_data(struct metrics *metrics, const struct peer_query *query, const void *request,
                     void *out)
 {
-    (void)out; /* The empty response means that everything was stored. */
-    return err_up(metrics_put(metrics, request, query->at_ms));
+    Metrics__PutResult *result = out;
+
+    SET(result, dropped, (uint32_t)metrics_put(metrics, request, query->at_ms));
+    return 0;
 }
 
 static void collect_series(void *context, struct bytes key, uint32_t newest_s)
@@ -125,10 +127,14 @@ static int store_measured(struct metrics *metrics, const struct peer_query *quer
 {
     scope(message_free) ProtobufCMessage *request =
         unpack(query, &cloudwatch__put_metric_data_request__descriptor);
+    const Cloudwatch__PutMetricDataRequest *samples = (const void *)request;
+    size_t dropped;
 
     (void)out;
-    return request ? err_up(metrics_put(metrics, (const void *)request, query->at_ms))
-                   : err_new(-EPROTO);
+    if (!samples)
+        return err_new(-EPROTO);
+    dropped = metrics_put(metrics, samples, query->at_ms);
+    return dropped > 0 && dropped == samples->n_metric_data ? err_new(-ENOSPC) : 0;
 }
 
 static int store_table(struct metrics *metrics, const struct peer_query *query, struct buffer *out)

@@ -29,6 +29,7 @@ struct metrics {
     char *dir, *usage_dir;
     _Atomic uint64_t caught_up_until_ms;
     _Atomic uint64_t copied_ms;
+    _Atomic uint64_t failing_until_ms;
     pthread_t maintenance_thread;
     pthread_mutex_t lock; /* Guards the fields below. */
     pthread_cond_t wake;
@@ -87,9 +88,12 @@ static void log_dropped(struct metrics *metrics, size_t count)
 
 static void maintain(struct metrics *metrics, struct metric_store *store, const char *dir)
 {
+    enum { FAILING_MS = 60000 }; /* Longer than the store waits to retry a flush. */
     int r = metric_store_maintain(store, (uint32_t)(core_loop_wall_ms() / 1000));
     uint64_t suppressed;
 
+    if (r < 0)
+        metrics->failing_until_ms = core_loop_now_ms() + FAILING_MS;
     if (r < 0 && may_log(metrics, &metrics->failures, &suppressed))
         log_error("metrics.unwritten dir=\"%s\" unsaid=%" PRIu64 " error=\"%s\"", dir, suppressed,
                   strerror(-r));
@@ -137,8 +141,8 @@ static int put_datum(struct metrics *metrics, const char *name,
     return r;
 }
 
-int metrics_put(struct metrics *metrics, const Cloudwatch__PutMetricDataRequest *request,
-                uint64_t now_ms)
+size_t metrics_put(struct metrics *metrics, const Cloudwatch__PutMetricDataRequest *request,
+                   uint64_t now_ms)
 {
     size_t dropped = 0;
 
@@ -151,7 +155,18 @@ int metrics_put(struct metrics *metrics, const Cloudwatch__PutMetricDataRequest 
                        METRIC_STORE_FULL;
     if (dropped > 0)
         log_dropped(metrics, dropped);
-    return dropped > 0 && dropped == request->n_metric_data ? err_new(-ENOSPC) : 0;
+    return dropped;
+}
+
+size_t metrics_free_bytes(struct metrics *metrics)
+{
+    enum { RESERVE_BYTES = 32 << 20 }; /* For the cluster's own metrics, which alarms read. */
+    size_t free_bytes;
+
+    if (!metrics || core_loop_now_ms() < metrics->failing_until_ms)
+        return SIZE_MAX;
+    free_bytes = metric_store_free_bytes(metrics->store);
+    return free_bytes > RESERVE_BYTES ? free_bytes - RESERVE_BYTES : 0;
 }
 
 static bool is_valid_table(const Metrics__Table *table)

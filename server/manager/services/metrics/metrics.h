@@ -30,9 +30,13 @@ int metrics_open(const struct metrics_config *config, struct metrics **out);
 void metrics_close(struct metrics *metrics);
 
 /* Store the samples of any request; `now_ms` is the time for those without a timestamp. Samples
- * that do not fit are counted and logged. Return -ENOSPC if none fit. */
-int metrics_put(struct metrics *metrics, const Cloudwatch__PutMetricDataRequest *request,
-                uint64_t now_ms);
+ * that do not fit are logged. Return their number. */
+size_t metrics_put(struct metrics *metrics, const Cloudwatch__PutMetricDataRequest *request,
+                   uint64_t now_ms);
+
+/* Return the memory that is left for clients' samples, without blocking. SIZE_MAX if `metrics` is
+ * NULL or its disk fails, since that is no reason to keep them from the other managers. */
+size_t metrics_free_bytes(struct metrics *metrics);
 
 /* Store the samples of a table. Return -EPROTO if it is malformed. */
 int metrics_put_table(struct metrics *metrics, const Metrics__Table *table);
