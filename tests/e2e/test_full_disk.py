@@ -82,6 +82,11 @@ def large(number):
         "name": "c", "image": "busybox", "memory": 16, "environment": [{"name": "N", "value": f"{number}" + "x" * 30000}]}]}
 
 
+def leader_client(lab):
+    """A client that never retries. It bypasses the lab's endpoint, which resets calls to a leader that is slow to notice its successor."""
+    return lab.client(lab.managers()[lab.leader()]["api"], attempts=1)
+
+
 def refusal(client):
     """Write until a write is refused, and return the error."""
     for number in range(100):
@@ -100,7 +105,7 @@ def check_refusal(error):
 
 def test_all_disks_full(small):
     before = pids(small)
-    client = small.client(attempts=1)
+    client = leader_client(small)
     client.create_cluster(clusterName="before")
     on_every_manager(small, ["before"])
     for name in MANAGERS:
@@ -123,8 +128,9 @@ def test_the_leaders_disk_full(small):
     client = small.client()
     client.create_cluster(clusterName="before")
     full = small.leader()
+    direct = leader_client(small)
     fill(small, full)
-    error = refusal(small.client(attempts=1))
+    error = refusal(direct)
     if error:
         check_refusal(error)
     wait_until("another leads", lambda: small.leader() != full)

@@ -297,6 +297,20 @@ TEST(a_call_to_a_slow_leader_survives_a_transfer)
     close(fd);
 }
 
+/* Both are polled at once, and the new leader responds first. */
+TEST(a_call_to_a_former_leader_that_knows_its_successor_survives)
+{
+    int fd = call_during_election(false, true);
+
+    set_role(0, "follower", 2, 6);
+    managers[0].silent = true;
+    loop_until(front_leader(front) == 1);
+    managers[0].silent = managers[0].holds_calls = false;
+    send_request(fd);
+    expect_response(fd, "m1");
+    close(fd);
+}
+
 TEST(without_a_leader_for_long_whoever_answers_will_do)
 {
     int fd;

@@ -288,14 +288,16 @@ static void break_connections(struct front *front, size_t manager, unsigned kind
 
 /* ---- managers */
 
-/* After a transfer, or once it knows the new term, a former leader forwards its requests itself. */
+/* After a transfer, or once it knows the new term, a former leader forwards its requests itself.
+ * Managers are polled together, so its response may come just after its successor's. */
 static bool is_deposed_unaware(const struct front *front, size_t manager)
 {
     uint64_t term = front_health(front, manager)->term;
     int leader = front_leader(front);
 
     return leader != FRONT_NONE && front_health(front, (size_t)leader)->failed_over &&
-           term == front->servers[manager].led_term && term < front_term(front);
+           term == front->servers[manager].led_term && term < front_term(front) &&
+           !probe_expects_response(front->servers[manager].probe, TICK_STALLED_MS);
 }
 
 static void on_probe_result(void *owner)

@@ -229,3 +229,8 @@ const struct health *probe_health(const struct probe *probe)
 {
     return &probe->health;
 }
+
+bool probe_expects_response(const struct probe *probe, uint64_t within_ms)
+{
+    return probe->in_flight && uv_now(probe->loop) < probe->sent_ms + within_ms;
+}

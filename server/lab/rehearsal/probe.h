@@ -53,5 +53,8 @@ void probe_forget(struct probe *probe);
 /* The result is valid until the next loop iteration. */
 const struct health *probe_health(const struct probe *probe);
 
+/* Return whether a request is in flight, and has been for less than `within_ms`. */
+bool probe_expects_response(const struct probe *probe, uint64_t within_ms);
+
 /* Parse a response body. Returns false if it is invalid. */
 bool probe_parse(const char *body, size_t len, struct health *out);
