@@ -13,6 +13,7 @@ enum { PORT = 8080, OTHER_PORT = 8081, ONE = 9001, TWO = 9002 };
 
 #define TERMINATE_ON_DEREGISTRATION "deregistration_delay.connection_termination.enabled"
 #define TERMINATE_ON_UNHEALTHY      "target_health_state.unhealthy.connection_termination.enabled"
+#define KEEP_ALIVE_REQUEST          "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 
 static struct node *node;
 static struct target_server one, two;
@@ -150,6 +151,93 @@ TEST(a_reload_ends_no_connection, .rows = ROWS(protocols))
     wait_for_two_polls();
     expect_open(&client);
     client_close(&client);
+}
+
+/* Open a connection that is idle after one response, which contains `text`. */
+static void open_idle(struct client *client, unsigned port, const char *text)
+{
+    client_ask(client, port, mem_string(KEEP_ALIVE_REQUEST));
+    loop_until(strstr(buffer_text(&client->answer), text));
+    buffer_clear(&client->answer);
+}
+
+TEST(an_idle_connection_survives_reloads_and_gets_the_current_targets)
+{
+    struct client client;
+
+    serve(with_target(base_config("HTTP", NULL, NULL), ONE));
+    until_answers(PORT, ONE);
+    open_idle(&client, PORT, "09001");
+    serve(with_other_listener(with_target(base_config("HTTP", NULL, NULL), ONE), "first"));
+    serve(with_other_listener(with_target(base_config("HTTP", NULL, NULL), TWO), "second"));
+    until_answers(PORT, TWO);
+    wait_for_two_polls();
+    ck_assert(!client.is_over);
+    client_send_text(&client, KEEP_ALIVE_REQUEST);
+    loop_until(client.is_over);
+    ck_assert_ptr_nonnull(strstr(buffer_text(&client.answer), "\r\n\r\n09002"));
+    ck_assert_ptr_nonnull(strstr(buffer_text(&client.answer), "connection: close\r\n"));
+    ck_assert_ptr_nonnull(strstr(two.last, "x-forwarded-for: 127.0.0.1\r\n"));
+    client_close(&client);
+    loop_until(node->processes.old_count == 0);
+}
+
+static Balancer__Configuration *with_frame_options(const char *value)
+{
+    Balancer__Configuration *lb_config = with_other_listener(configuration(), value);
+
+    APPEND(lb_config->listeners[0], attributes,
+           attribute("routing.http.response.x_frame_options.header_value", value));
+    return lb_config;
+}
+
+TEST(no_old_rule_applies_to_an_idle_connection)
+{
+    struct client client;
+
+    serve(with_frame_options("SAMEORIGIN"));
+    open_idle(&client, OTHER_PORT, "\r\n\r\nSAMEORIGIN");
+    serve(with_frame_options("DENY"));
+    wait_for_two_polls();
+    client_send_text(&client, KEEP_ALIVE_REQUEST);
+    loop_until(client.is_over);
+    ck_assert_ptr_nonnull(strstr(buffer_text(&client.answer), "x-frame-options: DENY"));
+    ck_assert_ptr_null(strstr(buffer_text(&client.answer), "SAMEORIGIN"));
+    client_close(&client);
+}
+
+TEST(a_deleted_listener_serves_no_idle_connection)
+{
+    struct client client;
+
+    serve(with_other_listener(configuration(), "before"));
+    open_idle(&client, OTHER_PORT, "before");
+    serve(configuration());
+    wait_for_two_polls();
+    client_send_text(&client, KEEP_ALIVE_REQUEST);
+    loop_until(client.is_over);
+    ck_assert_str_eq(buffer_text(&client.answer), "");
+    client_close(&client);
+}
+
+TEST(too_many_old_processes_cost_idle_connections_first)
+{
+    struct client active, idle[2];
+
+    node->old.max_count = 1;
+    serve(with_target(base_config("HTTP", NULL, NULL), ONE));
+    until_answers(PORT, ONE);
+    client_upgrade(&active, PORT);
+    serve(with_other_listener(with_target(base_config("HTTP", NULL, NULL), ONE), "first"));
+    for (size_t i = 0; i < ROWS(idle); i++)
+        open_idle(&idle[i], OTHER_PORT, "first");
+    serve(with_other_listener(with_target(base_config("HTTP", NULL, NULL), ONE), "second"));
+    for (size_t i = 0; i < ROWS(idle); i++) {
+        loop_until(idle[i].is_over || active.is_over);
+        client_close(&idle[i]);
+    }
+    expect_open(&active);
+    client_close(&active);
 }
 
 /* Each process holds one connection, except the first, which holds three. */

@@ -263,7 +263,7 @@ static bool may_be_direct(const struct node *node)
 {
     return !node->loading.in_progress && node->processes.worker != node->indirect &&
            (node->processes.old_count == 0 ||
-            clock_steady_ms() >= node->loading.done_ms + PROXY_CLOSE_S * 1000);
+            clock_steady_ms() >= node->loading.done_ms + PROXY_OVERLAP_S * 1000);
 }
 
 static bool change_slots(struct node *node, enum may_end may_end)

@@ -12,7 +12,11 @@
 #include "server/worker/runtime/private_files.h"
 #include "storage/files/file.h"
 
-enum { PRIVATE_FILE_MODE = 0600, PRIVATE_DIR_MODE = 0700, MAX_READ_BYTES = 64 << 20 };
+enum {
+    PRIVATE_FILE_MODE = 0600,
+    DIR_MODE = 0711, /* HAProxy's unprivileged workers connect to sockets in it. */
+    MAX_READ_BYTES = 64 << 20,
+};
 
 /* Earlier versions stored the configuration outside the certificates directory. */
 static int move_configuration(const char *dir)
@@ -31,8 +35,10 @@ static int move_configuration(const char *dir)
 int node_files_init(const char *dir, bool keys_in_memory)
 {
     scope(text_free) char *certificates = mem_format("%s/" CERTIFICATES_DIR, dir);
-    int r = mkdir(dir, PRIVATE_DIR_MODE) < 0 && errno != EEXIST ? err_new(-errno) : 0;
+    int r = mkdir(dir, DIR_MODE) < 0 && errno != EEXIST ? err_new(-errno) : 0;
 
+    if (r == 0 && chmod(dir, DIR_MODE) < 0)
+        r = err_new(-errno);
     if (r == 0)
         r = private_files_move_dir(certificates, keys_in_memory);
     return r < 0 ? err_up(r) : err_up(move_configuration(dir));

@@ -97,32 +97,37 @@ static bool record_servers(struct node *node, const struct poll_result *polled, 
     return old->server_count > before;
 }
 
-/* Count the client connections of process `pid`. If `node` is given, count only those at listeners
- * whose connections must be cut. */
-static uint64_t count_connections(const struct poll_result *polled, pid_t pid,
-                                  const struct node *node)
+/* Return whether process `pid` has clients at a listener whose connections must be cut. */
+static bool serves_cut_listener(const struct node *node, const struct poll_result *polled,
+                                pid_t pid)
 {
-    uint64_t count = 0;
-
     for (size_t i = 0; i < polled->traffic_count; i++) {
         const struct traffic_row *row = &polled->traffic[i].traffic;
 
         if (polled->traffic[i].pid == pid && row->of == TRAFFIC_OF_LISTENER &&
-            row->open_connections > 0 && (!node || cuts_listener(node, row->seq)))
-            count += row->open_connections;
+            row->open_connections > 0 && cuts_listener(node, row->seq))
+            return true;
     }
-    return count;
+    return false;
 }
 
-/* Terminate the process with the fewest connections. On a tie, choose the oldest, which is last in
- * HAProxy's list. */
+static uint64_t count_sessions(const struct poll_result *polled, pid_t pid)
+{
+    for (size_t i = 0; i < polled->traffic_count; i++)
+        if (polled->traffic[i].pid == pid && polled->traffic[i].traffic.of == TRAFFIC_OF_PROCESS)
+            return polled->traffic[i].traffic.sessions;
+    return 0;
+}
+
+/* Terminate the process with the fewest sessions; an idle HTTP connection has none. On a tie,
+ * choose the oldest, which is last in HAProxy's list. */
 static void terminate_one(const struct poll_result *polled)
 {
     uint64_t fewest = UINT64_MAX;
     pid_t pid = 0;
 
     for (size_t i = 0; i < polled->processes.old_count; i++) {
-        uint64_t count = count_connections(polled, polled->processes.old[i], NULL);
+        uint64_t count = count_sessions(polled, polled->processes.old[i]);
 
         if (count <= fewest) {
             fewest = count;
@@ -142,7 +147,7 @@ void node_observe_old(struct node *node, const struct poll_result *polled)
     for (size_t i = 0; i < count; i++) {
         pid_t pid = polled->processes.old[i];
 
-        if (record_servers(node, polled, pid) || count_connections(polled, pid, node) > 0)
+        if (record_servers(node, polled, pid) || serves_cut_listener(node, polled, pid))
             old->pids[old->pid_count++] = pid;
     }
     /* A process that does not respond may have any number of connections, so wait for it until the

@@ -30,7 +30,7 @@ static void observe(struct node *node, const struct poll_result *result)
 
     node_check_load(node, &polled->processes);
     polled->old_may_get_requests =
-        clock_steady_ms() < node->loading.done_ms + PROXY_CLOSE_S * 1000 + SLACK_MS;
+        clock_steady_ms() < node->loading.done_ms + PROXY_OVERLAP_S * 1000 + SLACK_MS;
     proxy_adopt(node->proxy, polled->processes.master);
     node->processes = polled->processes;
     memcpy(node->shape, polled->shape, sizeof node->shape);

@@ -208,11 +208,11 @@ static void read_listener(const struct line *line, const struct stat_reader *rea
     reader->traffic(reader->context, &row);
 }
 
-static void read_info(const char *text, const struct stat_reader *reader)
+static void read_info(const char *text, uint64_t sessions, const struct stat_reader *reader)
 {
     static const char name[] = "\nDroppedLogs: ";
     const char *at = strstr(text, name);
-    struct traffic_row row = {.of = TRAFFIC_OF_PROCESS};
+    struct traffic_row row = {.of = TRAFFIC_OF_PROCESS, .sessions = sessions};
 
     if (!at)
         return;
@@ -238,6 +238,7 @@ bool stat_read(const char *text, const struct stat_reader *reader)
     struct line fields;
     struct server_row row;
     struct traffic_row sum = {0};
+    uint64_t sessions = 0;
     const char *line, *table = strstr(text, "# table: " STATUS_TABLE);
 
     if (strncmp(text, "# ", 2) != 0 || !read_header(text + 2, &header))
@@ -248,9 +249,11 @@ bool stat_read(const char *text, const struct stat_reader *reader)
             reader->server(reader->context, &row);
         add_traffic(&fields, table, reader, &sum);
         read_listener(&fields, reader);
+        if (strcmp(fields.fields[SERVER], "BACKEND") == 0)
+            sessions += number_in(&fields, SESSIONS);
     }
     if (line)
-        read_info(line, reader);
+        read_info(line, sessions, reader);
     return true;
 }
 

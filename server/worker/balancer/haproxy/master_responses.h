@@ -50,6 +50,7 @@ struct traffic_row {
     uint64_t connections;      /* To the group's targets, or from the listener's clients. */
     uint64_t open_connections; /* The currently open ones among `connections`. */
     uint64_t bytes;            /* From and to the listener's clients. */
+    uint64_t sessions;         /* The requests and TCP connections that the process is serving. */
     uint64_t dropped_lines; /* Request log lines that the process has dropped, from `show info`. */
 };
 

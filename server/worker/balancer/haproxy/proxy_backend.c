@@ -18,7 +18,6 @@ enum {
     /* `timeout tunnel` applies only after the inspection, so this is below every idle timeout. */
     INSPECT_S = 50,
     DAY_S = 86400,
-    FOREVER_S = 2000000, /* HAProxy counts milliseconds in 31 bits. */
 };
 
 /* ---- finding a group's listener */
@@ -230,7 +229,7 @@ static void append_lifetime(struct buffer *out, uint32_t idle_s)
     buffer_append_format(out,
                          "    timeout tunnel %1$ds\n    timeout server-fin %2$us\n"
                          "    default-server tcp-ut %2$us\n",
-                         FOREVER_S, idle_s);
+                         PROXY_FOREVER_S, idle_s);
     proxy_append_keepalive(out, "srv", idle_s);
 }
 

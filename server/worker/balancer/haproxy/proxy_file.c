@@ -41,12 +41,12 @@ void proxy_append_keepalive(struct buffer *out, const char *side, uint32_t idle_
 static void append_global(struct buffer *out, const struct proxy_file *file)
 {
     buffer_append_format(out,
-                         "global\n    close-spread-time %ds\n"
+                         "global\n"
                          "    fd-hard-limit %d\n"
                          "    stats socket unix@" WORKER_SOCKET " mode 600 level admin\n"
                          "    tune.ssl.default-dh-param 2048\n" PROXY_HEADER_LIMITS
                          "    expose-experimental-directives\n", /* For normalize-uri. */
-                         PROXY_CLOSE_S, DESCRIPTORS);
+                         DESCRIPTORS);
     /* HAProxy's own HTTP client is not used, but would parse all of the system's certificate
      * authorities at every start and reload. */
     buffer_append_text(out, "    httpclient.ssl.verify none\n");

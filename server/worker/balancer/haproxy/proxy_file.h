@@ -7,6 +7,7 @@
  *
  *   frontend lN   a listener, by its number
  *   backend gN    a target group
+ *   backend nextN listener N in the current process (proxy_handover.h)
  *   server sI     a slot, counted from 0
  *   backend shape has a server named after the shape's digest, so that HAProxy can report which
  *                 configuration it runs, whatever has happened to the file
@@ -19,9 +20,18 @@
 #include "proto/base/bytes.h"
 #include "server/worker/balancer/slots.h"
 
-/* A replaced process spreads the closing of its client connections over this time. Closing them all
- * at once would race with some of their requests. */
-enum { PROXY_CLOSE_S = 5 };
+enum {
+    /* For up to this long after a reload, a replaced process may still send new requests to its own
+     * targets. One that version 0.2.0 configured does so until it has closed its connections. */
+    PROXY_OVERLAP_S = 5,
+    PROXY_FOREVER_S = 2000000, /* The longest timeout: HAProxy counts milliseconds in 31 bits. */
+};
+
+/* A format string with the rules that describe the client's TLS connection. A request that was
+ * handed over keeps the headers that the replaced process gave it. */
+#define PROXY_TLS_HEADERS                                                                          \
+    "    http-request set-header X-Amzn-Tls-Version %%[ssl_fc_protocol] if { ssl_fc }\n"           \
+    "    http-request set-header X-Amzn-Tls-Cipher-Suite %%[ssl_fc_cipher] if { ssl_fc }\n"
 
 /* Lines for the global section. A request line and its headers may total 80 KiB, as with ALB (16 +
  * 64), and rules may add 16 KiB. Each header costs HAProxy 4 more bytes. */

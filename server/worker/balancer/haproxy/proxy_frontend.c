@@ -9,6 +9,7 @@
 #include "server/worker/balancer/haproxy/proxy_conditions.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
+#include "server/worker/balancer/haproxy/proxy_handover.h"
 #include "server/worker/balancer/haproxy/proxy_log.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"
 
@@ -102,7 +103,7 @@ static void append_bind(struct buffer *out, const Balancer__Listener *listener, 
         append_shared(out, listener);
     if (protocol_is_opaque(listener->protocol))
         buffer_append_format(out, " tcp-ut %us", tcp_idle_s(listener));
-    /* Otherwise a reload would answer 408 to a client accepted just before it sent its request. */
+    /* A client that has sent nothing yet stays in the kernel, and needs no handover at a reload. */
     else
         buffer_append_text(out, " defer-accept");
     if (strcmp(listener->protocol, "HTTPS") == 0 || strcmp(listener->protocol, "TLS") == 0) {
@@ -116,23 +117,28 @@ static void append_bind(struct buffer *out, const Balancer__Listener *listener, 
 
 /* ---- headers */
 
+/* Formatting an address costs more than adding a header, so it is done once per connection. */
+static void append_client_address(struct buffer *out, const Balancer__Listener *listener)
+{
+    bool has_port = SETTING_IS(listener, "routing.http.xff_client_port.enabled", "true");
+    const char *client = has_port ? "%[src]:%[src_port]" : "%[src]";
+
+    buffer_append_format(out, "    tcp-request session set-var-fmt(sess.client) %s\n", client);
+    if (has_port && *listener->ipv6_address)
+        buffer_append_text(out, "    tcp-request session set-var-fmt(sess.client) "
+                                "[%[src]]:%[src_port] if { src -m sub : }\n");
+}
+
 static void append_forwarded_for(struct buffer *out, const Balancer__Listener *listener)
 {
     static const char header[] = "X-Forwarded-For";
-    bool has_port = SETTING_IS(listener, "routing.http.xff_client_port.enabled", "true");
-    const char *client = has_port ? "%[src]:%[src_port]" : "%[src]";
     const char *mode = SETTING(listener, "routing.http.xff_header_processing.mode");
 
     if (strcmp(mode, "remove") == 0)
         buffer_append_format(out, "    http-request del-header %s\n", header);
     if (strcmp(mode, "remove") == 0 || strcmp(mode, "preserve") == 0)
         return;
-    /* Formatting an address costs more than adding a header, so it is done once per connection.
-     * Values from earlier proxies come first, in the same header line. */
-    buffer_append_format(out, "    tcp-request connection set-var-fmt(sess.client) %s\n", client);
-    if (has_port && *listener->ipv6_address)
-        buffer_append_text(out, "    tcp-request connection set-var-fmt(sess.client) "
-                                "[%[src]]:%[src_port] if { src -m sub : }\n");
+    /* Values from earlier proxies come first, in the same header line. */
     buffer_append_format(out,
                          "    http-request add-header %1$s %%[var(sess.client)]\n"
                          "    http-request set-header %1$s %%[req.fhdr(%1$s,1)],\\ "
@@ -154,9 +160,7 @@ static void append_request_headers(struct buffer *out, const Balancer__Listener 
                          is_tls ? "https" : "http", listener->port);
     if (is_tls &&
         SETTING_IS(listener, "routing.http.x_amzn_tls_version_and_cipher_suite.enabled", "true"))
-        buffer_append_text(
-            out, "    http-request set-header X-Amzn-Tls-Version %[ssl_fc_protocol]\n"
-                 "    http-request set-header X-Amzn-Tls-Cipher-Suite %[ssl_fc_cipher]\n");
+        buffer_append_format(out, PROXY_TLS_HEADERS);
 }
 
 /* Unless the Host header is preserved, it has no port for listeners on 80 and 443, and always has
@@ -327,6 +331,8 @@ static void append_http(struct buffer *out, const struct proxy_file *file,
     if (SETTING_IS(listener, "routing.http.drop_invalid_header_fields.enabled", "true"))
         buffer_append_text(out, "    option http-restrict-req-hdr-names delete\n");
     append_max_age(out, listener);
+    append_client_address(out, listener);
+    handover_append_rules(out, listener, file->user);
     append_rules(out, listener);
     append_request_headers(out, listener);
     proxy_log_append_frontend(out, listener);
@@ -340,6 +346,9 @@ static void append_http(struct buffer *out, const struct proxy_file *file,
     append_actions(out, file, listener, actions_append_response);
     append_host(out, listener);
     append_response_headers(out, listener);
+    handover_append_forward(out, listener);
+    append_actions(out, file, listener, actions_append_forward);
+    handover_append_backend(out, listener);
 }
 
 static void append_tcp(struct buffer *out, const struct proxy_file *file,
@@ -349,6 +358,7 @@ static void append_tcp(struct buffer *out, const struct proxy_file *file,
     proxy_append_keepalive(out, "cli", tcp_idle_s(listener));
     append_pick(out, file, listener, "tcp-request content");
     append_actions(out, file, listener, actions_append_source_pick);
+    append_actions(out, file, listener, actions_append_forward);
 }
 
 void proxy_listener_append(struct buffer *out, const struct proxy_file *file,
@@ -364,7 +374,6 @@ void proxy_listener_append(struct buffer *out, const struct proxy_file *file,
         append_tcp(out, file, listener);
     else
         append_http(out, file, listener);
-    append_actions(out, file, listener, actions_append_forward);
 }
 
 void proxy_file_append_weights(struct buffer *out, const struct proxy_file *file)
