@@ -80,3 +80,14 @@ bool identity_uses(const State__Identity *record, const char *arn, enum policy_u
             return true;
     return false;
 }
+
+int policy_is_used(struct txn *txn, const char *arn, bool *out)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &identity_table);
+    const State__Identity *record;
+
+    *out = false;
+    while (!*out && scan_next(&scan, &record) && !is_former_role(record))
+        *out = identity_uses(record, arn, USE_ATTACHED) || identity_uses(record, arn, USE_BOUNDARY);
+    return err_up(scan.error);
+}

@@ -25,6 +25,9 @@ size_t policy_uses_count(const struct policy_uses *uses, const char *arn, enum p
 /* Return whether the identity uses the policy in this way. */
 bool identity_uses(const State__Identity *record, const char *arn, enum policy_use use);
 
+/* Find out whether any identity uses the policy. This is cheaper than counting. */
+int policy_is_used(struct txn *txn, const char *arn, bool *out);
+
 static inline void policy_uses_fini_scoped(struct policy_uses *uses)
 {
     policy_uses_fini(uses);

@@ -159,21 +159,21 @@ int change_create_policy(struct apply *a, const char *id, const void *message)
 int change_delete_policy(struct apply *a, const char *id, const void *request)
 {
     scope(managed_policy_record_free) State__ManagedPolicy *record = NULL;
-    scope(policy_uses_fini) struct policy_uses uses = {0};
     scope(text_free) char *arn = NULL;
     const State__Settings *settings;
+    bool is_used;
     int r = find_managed_policy(a, iam_text(request, "policy_arn"), &record);
 
     (void)id;
     if (r == 0)
         r = apply_settings(a, &settings);
-    if (r == 0)
-        r = policy_uses_read(a->txn, &uses);
     if (r != 0)
         return out_up(r);
     arn = managed_policy_arn(settings, record);
-    if (policy_uses_count(&uses, arn, USE_ATTACHED) > 0 ||
-        policy_uses_count(&uses, arn, USE_BOUNDARY) > 0)
+    r = policy_is_used(a->txn, arn, &is_used);
+    if (r < 0)
+        return err_up(r);
+    if (is_used)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
                             "Cannot delete a policy attached to entities.");
     if (record->n_versions > 1)
