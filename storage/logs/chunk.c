@@ -33,12 +33,13 @@ enum { NUMBERS = 8, NUMBERS_AT = 32, SUM_AT = CHUNK_HEAD_BYTES - 4 };
 #define HAS_DELETIONS 1u
 #define SEALED        2u
 #define DELTA_ENCODED 4u
+#define HAS_TRIGRAMS  8u
 
 static void put_head(const struct chunk_head *head, uint8_t *to)
 {
-    const uint32_t flags = (head->has_deletions ? HAS_DELETIONS : 0u) |
-                           (head->is_sealed ? SEALED : 0u) |
-                           (head->is_delta_encoded ? DELTA_ENCODED : 0u);
+    const uint32_t flags =
+        (head->has_deletions ? HAS_DELETIONS : 0u) | (head->is_sealed ? SEALED : 0u) |
+        (head->is_delta_encoded ? DELTA_ENCODED : 0u) | (head->has_trigrams ? HAS_TRIGRAMS : 0u);
     const uint32_t numbers[NUMBERS] = {
         head->lines,     head->filter_len,  head->streams_len, head->streams_plain,
         head->lines_len, head->lines_plain, head->crc,         flags};
@@ -77,7 +78,8 @@ int chunk_read_head(const uint8_t *from, struct chunk_head *out)
                                numbers[6],
                                (numbers[7] & HAS_DELETIONS) != 0,
                                (numbers[7] & SEALED) != 0,
-                               (numbers[7] & DELTA_ENCODED) != 0};
+                               (numbers[7] & DELTA_ENCODED) != 0,
+                               (numbers[7] & HAS_TRIGRAMS) != 0};
     return 0;
 }
 
@@ -160,7 +162,8 @@ void chunk_append(uint64_t group, const struct log_batch *lines, bool is_final,
                               .newest_ms = lines->newest_ms,
                               .lines = (uint32_t)lines->count,
                               .is_sealed = keys != NULL,
-                              .is_delta_encoded = true};
+                              .is_delta_encoded = true,
+                              .has_trigrams = is_final};
     size_t at = out->len, body;
     int level = is_final ? LEVEL_FINAL : LEVEL_FAST;
 

@@ -81,17 +81,20 @@ static void search_lines(const struct log_search *search, const struct log_batch
     free(wanted);
 }
 
-/* The filter holds whole words, and those at the ends of a search string may be parts of longer
- * ones. */
-static bool filter_admits(const struct log_search *search, struct bytes filter)
+/* The words at the ends of a search string may be parts of longer ones. */
+static bool filter_admits(const struct log_search *search, struct bytes filter, bool has_trigrams)
 {
     for (size_t i = 0; i < search->word_count; i++) {
         struct bytes text = {search->words[i], strlen(search->words[i])}, word;
         size_t at = 0;
 
-        while (word_next(text, &at, &word))
-            if (word.base != text.base && at < text.len && !word_filter_admits(filter, word))
+        while (word_next(text, &at, &word)) {
+            bool is_whole = word.base != text.base && at < text.len;
+
+            if ((is_whole && !word_filter_admits(filter, word)) ||
+                (has_trigrams && !word_filter_admits_part(filter, word)))
                 return false;
+        }
     }
     return !search->stream || word_filter_admits_name(filter, search->stream);
 }
@@ -200,7 +203,8 @@ static void search_chunk(struct scan *scan, const struct chunk_location *locatio
     buffer_clear(&scan->filter);
     if (r == 0)
         r = chunk_read_filter(&location->head, body, keys, &scan->filter);
-    if (r == 0 && !filter_admits(scan->search, (struct bytes){scan->filter.base, scan->filter.len}))
+    if (r == 0 && !filter_admits(scan->search, (struct bytes){scan->filter.base, scan->filter.len},
+                                 location->head.has_trigrams))
         return;
     if (r == 0)
         r = read_body(scan, location, chunk_body_len(&location->head), &body);

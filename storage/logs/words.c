@@ -83,7 +83,7 @@ static uint64_t hash_of(struct bytes word, uint64_t seed)
 /* Return a hash's nth bit position, by double hashing with its two halves. */
 static size_t bit_of(uint64_t hash, unsigned nth, size_t filter_len)
 {
-    return (size_t)((uint32_t)hash + nth * (uint32_t)(hash >> 32 | 1)) % (8 * filter_len);
+    return ((uint32_t)hash + nth * (uint32_t)(hash >> 32 | 1)) % (uint32_t)(8 * filter_len);
 }
 
 static void add_hash(uint8_t *filter, size_t len, uint64_t hash)
@@ -108,6 +108,22 @@ static bool has_hash(struct bytes filter, uint64_t hash)
     return true;
 }
 
+/* A trigram has two bits of one byte, in the first quarter of the filter: random text has so many
+ * trigrams that they would fill all of it. */
+struct trigram {
+    size_t byte;
+    uint8_t bits;
+};
+
+static struct trigram trigram_at(struct bytes word, size_t offset, size_t filter_len)
+{
+    const uint8_t *at = (const uint8_t *)word.base + offset;
+    uint64_t hash = (uint64_t)(at[0] | at[1] << 8 | at[2] << 16) * 0x9e3779b97f4a7c15u;
+
+    return (struct trigram){(size_t)((hash >> 32) * (filter_len / 4) >> 32),
+                            (uint8_t)(1u << (hash >> 29 & 7) | 1u << (hash >> 26 & 7))};
+}
+
 enum { TEXT_SEED = 0, NAME_SEED = 1 };
 
 size_t word_filter_len(size_t text_len, size_t name_count)
@@ -124,8 +140,14 @@ void word_filter_add(uint8_t *filter, size_t len, struct bytes text)
     struct bytes word;
     size_t at = 0;
 
-    while (word_next(text, &at, &word))
+    while (word_next(text, &at, &word)) {
         add_hash(filter, len, hash_of(word, TEXT_SEED));
+        for (size_t i = 0; i + 3 <= word.len; i++) {
+            struct trigram trigram = trigram_at(word, i, len);
+
+            filter[trigram.byte] |= trigram.bits;
+        }
+    }
 }
 
 void word_filter_add_name(uint8_t *filter, size_t len, const char *name)
@@ -141,4 +163,17 @@ bool word_filter_admits(struct bytes filter, struct bytes word)
 bool word_filter_admits_name(struct bytes filter, const char *name)
 {
     return has_hash(filter, hash_of(text_bytes(name), NAME_SEED));
+}
+
+bool word_filter_admits_part(struct bytes filter, struct bytes part)
+{
+    const uint8_t *base = filter.base;
+
+    for (size_t i = 0; i + 3 <= part.len && filter.len > 0; i++) {
+        struct trigram trigram = trigram_at(part, i, filter.len);
+
+        if ((base[trigram.byte] & trigram.bits) != trigram.bits)
+            return false;
+    }
+    return true;
 }

@@ -1,6 +1,7 @@
 /*
  * Splits log lines into words of letters, digits, underscores and non-ASCII bytes. Also provides a
- * small Bloom filter of a chunk's words, so that a search can skip chunks without them.
+ * small Bloom filter of a chunk's words and their trigrams, so that a search can skip chunks
+ * without them.
  */
 #pragma once
 
@@ -26,3 +27,7 @@ void word_filter_add_name(uint8_t *filter, size_t len, const char *name);
 /* Return whether the word or name may have been added. An empty filter admits everything. */
 bool word_filter_admits(struct bytes filter, struct bytes word);
 bool word_filter_admits_name(struct bytes filter, const char *name);
+
+/* Return whether a word that contains `part` may have been added. The filter must have trigrams
+ * (chunk.h). */
+bool word_filter_admits_part(struct bytes filter, struct bytes part);

@@ -259,6 +259,23 @@ TEST(damaged_chunks_are_passed_over)
     ck_assert_uint_eq(counts.damaged, 1);
 }
 
+/* Damage shows whether a chunk's lines were read. */
+TEST(a_search_reads_only_chunks_that_may_contain_its_word, .rows = 2)
+{
+    static const char *const words[] = {"Refused", "Timeout"};
+    struct log_search search = all;
+    struct log_store_counts counts;
+
+    append(GROUP, "a", 10, "SocketTimeoutException");
+    reopen_store(0);
+    damage(".lines", false);
+    search.words = &words[_i];
+    search.word_count = 1;
+    ck_assert_found(&search, 10, false, "");
+    log_store_counts(store, &counts);
+    ck_assert_uint_eq(counts.damaged, (unsigned)_i);
+}
+
 static uint64_t keep_from(void *context, uint64_t group)
 {
     return group == GROUP ? *(const uint64_t *)context : UINT64_MAX;
@@ -305,6 +322,37 @@ TEST(the_oldest_goes_when_there_is_no_room)
     }
 }
 
+/* Write a file from hexadecimal digits, and reopen the store. */
+static void load_file(const char *name, const char *digits)
+{
+    uint8_t chunk[512];
+    size_t len = strlen(digits) / 2;
+    int fd = open(scratch_path(name), O_WRONLY | O_CREAT, 0600);
+
+    ck_assert(len <= sizeof chunk && hex_get(digits, len, chunk));
+    ck_assert_int_eq(write(fd, chunk, len), (ssize_t)len);
+    close(fd);
+    reopen_store(0);
+}
+
+/* Version 0.2.0 wrote this chunk. */
+TEST(parts_of_words_are_found_in_chunks_without_trigrams)
+{
+    static const char digits[] =
+        "434149534c4f47310000000000000007000000000000000a000000000000000a00000001000000400000001d"
+        "000000310000003e000000463a274df50000000400000000be32500e00000001000000000000000002000000"
+        "0000000000040000000000000000000000000100000000000000000020000000000000000000000400000000"
+        "0000000028b52ffd2031a500003800000a000f01610500200bc8b7420218b00cb028b52ffd2046ad01004402"
+        "01000000160000000a000f000100536f636b657454696d656f7574457863657074696f6e06004b0580003b09"
+        "00038381078004";
+    struct log_search search = all;
+
+    load_file("000000000009.lines", digits);
+    search.words = (const char *const[]){"Timeout"};
+    search.word_count = 1;
+    ck_assert_found(&search, 10, false, "SocketTimeoutException ");
+}
+
 TEST(chunks_without_differences_are_read)
 {
     static const char digits[] =
@@ -312,14 +360,9 @@ TEST(chunks_without_differences_are_read)
         "000000310000003f0000005e3fb3e22c0000000000000000357775c128b52ffd2031cd00008800000a000b00"
         "100001000000000000006104500200630c7228b52ffd205eb50100640202000000060000000a000f0001000a"
         "00030000000b00100001000b00060000006f6e6574776f0810001b0f3cf0281b0f3cf08004";
-    uint8_t chunk[sizeof digits / 2];
     struct log_search search = all;
-    int fd = open(scratch_path("000000000009.open"), O_WRONLY | O_CREAT, 0600);
 
-    ck_assert(hex_get(digits, sizeof chunk, chunk));
-    ck_assert_int_eq(write(fd, chunk, sizeof chunk), sizeof chunk);
-    close(fd);
-    reopen_store(0);
+    load_file("000000000009.open", digits);
     search.from_ms = 10;
     search.until_ms = 11;
     ck_assert_found(&search, 10, false, "one two ");
