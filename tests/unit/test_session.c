@@ -508,6 +508,22 @@ TEST(who_finds_a_crowd_waits_for_longer)
     ck_assert_uint_ge(session_deadline_ms(session), now_ms + OVERLOAD_RETRY_MS / 2);
 }
 
+TEST(retries_at_an_overloaded_manager_slow_down_and_get_more_time)
+{
+    static const uint64_t means_ms[] = {1000, 2000, 4000, 4000, 4000};
+
+    open_session(1, SEED);
+    run_until_deadline();
+    ck_assert_uint_eq(link_timeout_ms, REGISTER_TIMEOUT_MS);
+    for (size_t i = 0; i < ROWS(means_ms); i++) {
+        fail_call(LINK_REGISTER, GRPC_RESOURCE_EXHAUSTED);
+        ck_assert_uint_ge(session_deadline_ms(session), now_ms + means_ms[i] / 2);
+        ck_assert_uint_lt(session_deadline_ms(session), now_ms + means_ms[i] * 3 / 2);
+        run_until_deadline();
+        ck_assert_uint_eq(link_timeout_ms, OVERLOAD_TIMEOUT_MS);
+    }
+}
+
 TEST(a_manager_with_a_crowd_is_tried_again_before_the_others)
 {
     open_session(3, SEED);

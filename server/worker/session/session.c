@@ -18,6 +18,7 @@
 enum {
     REDIRECTS_MAX = 3,        /* Consecutive redirects before the next manager is tried. */
     OVERLOAD_RETRIES_MAX = 3, /* Attempts at an overloaded manager before the next one is tried. */
+    OVERLOAD_DOUBLINGS = 2,   /* How often the delay between such attempts doubles. */
 };
 
 enum phase { DISCONNECTED, REGISTERING, REPORTING, PULLING };
@@ -211,14 +212,16 @@ static bool is_timeout(const struct session *session, enum grpc_status status)
 }
 
 /* The manager is overloaded, so it is probably the leader. Wait, because others would only redirect
- * to it after another handshake. */
+ * to it after another handshake. The delay grows, or the retries alone would keep it overloaded. */
 static void back_off_overloaded(struct session *session)
 {
+    uint64_t mean_ms = (uint64_t)OVERLOAD_RETRY_MS
+                       << MIN(session->overload_retries, OVERLOAD_DOUBLINGS);
+
     hang_up(session);
     if (++session->overload_retries % OVERLOAD_RETRIES_MAX == 0)
         manager_list_next(&session->managers, session->now_ms);
-    session->deadline_ms =
-        session->now_ms + OVERLOAD_RETRY_MS / 2 + rng_below(&session->rng, OVERLOAD_RETRY_MS);
+    session->deadline_ms = session->now_ms + mean_ms / 2 + rng_below(&session->rng, mean_ms);
 }
 
 static void call_failed(struct session *session, const struct manager_reply *reply)
@@ -391,7 +394,8 @@ static void register_done(struct session *session, const Worker__RegisterRespons
 static void send_register(struct session *session)
 {
     session->phase = REGISTERING;
-    send_call(session, LINK_REGISTER, &session->config.identity->base, REGISTER_TIMEOUT_MS);
+    send_call(session, LINK_REGISTER, &session->config.identity->base,
+              session->overload_retries > 0 ? OVERLOAD_TIMEOUT_MS : REGISTER_TIMEOUT_MS);
 }
 
 /* ---- Pull */

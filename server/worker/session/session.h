@@ -40,7 +40,9 @@ enum session_time {
     ROUNDS_EARLY = 20,
     SKIP_MANAGER_MS = 500,
     ELECTION_MS = 500, /* Time allowed for an election before workers reconnect one by one. */
-    OVERLOAD_RETRY_MS = 1000, /* Mean delay before retrying an overloaded manager. */
+    OVERLOAD_RETRY_MS = 1000, /* Mean delay before the first retry at an overloaded manager. */
+    /* Timeout of a Register after that. Giving up early would waste the manager's handshake. */
+    OVERLOAD_TIMEOUT_MS = 5000,
 };
 
 struct renewals;
