@@ -356,18 +356,18 @@ int txn_bounds(struct txn *txn, size_t db, struct bytes *out_first, struct bytes
     return err_new(env_errno(rc));
 }
 
+/* The cursor takes over the database's position and leaves its own when it is closed, so a series
+ * of short walks does not search from the root each time. */
 int cursor_open(struct txn *txn, size_t db, struct cursor **out)
 {
-    struct cursor *cursor = mem_new(struct cursor);
-    int r = env_errno(mdb_cursor_open(txn->mdb, dbi(txn, db), &cursor->mdb));
+    MDB_cursor *position;
+    int r = env_errno(position_in(txn, db, &position));
 
-    if (r < 0) {
-        free(cursor);
+    if (r < 0)
         return err_new(r);
-    }
-    cursor->txn = txn;
-    cursor->db = db;
-    *out = cursor;
+    txn->positions[db] = NULL;
+    *out = mem_new(struct cursor);
+    **out = (struct cursor){.mdb = position, .txn = txn, .db = db};
     return 0;
 }
 
@@ -384,7 +384,10 @@ void cursor_close(struct cursor *cursor)
 {
     if (!cursor)
         return;
-    mdb_cursor_close(cursor->mdb);
+    if (cursor->txn->positions[cursor->db])
+        mdb_cursor_close(cursor->mdb);
+    else
+        cursor->txn->positions[cursor->db] = cursor->mdb;
     buffer_fini(&cursor->value);
     free(cursor);
 }

@@ -226,7 +226,7 @@ int env_journal_walk(struct env *env, int (*each)(void *context, const struct en
 
 /* A cursor over one database. While it is open, the write transaction may only change that database
  * through cursor_del. Close *out before its transaction ends. Values also become invalid when it
- * moves or closes. */
+ * moves or closes. Its first move must be cursor_seek or cursor_last. */
 struct cursor;
 int cursor_open(struct txn *txn, size_t db, struct cursor **out);
 int cursor_open_keys(struct txn *txn, size_t db, struct cursor **out); /* Returns empty values. */
