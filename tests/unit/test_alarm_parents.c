@@ -197,7 +197,7 @@ TEST(a_long_cascade_takes_steps_and_no_rule_sees_half_of_it, .first_row = 2, .ro
 /* other99 is the last of its height, and is evaluated when the budget is nearly used up. */
 TEST(many_parents_are_queued_in_steps)
 {
-    enum { LOWER = 180, UPPER = 70 };
+    enum { LOWER = 165, UPPER = 70 };
     char name[16];
 
     open_at(3);

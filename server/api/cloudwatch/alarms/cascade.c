@@ -10,7 +10,7 @@
 #include "server/api/sns/fan_out.h"
 #include "server/api/sqs/tables_write.h"
 
-enum { RULE_WORK = 1200, CHILD_WORK = 50, PARENT_WORK = 160 };
+enum { RULE_WORK = 1200, CHILD_WORK = 80, PARENT_WORK = 260 };
 
 /* Values of PendingAlarm.height. An entry below FIRST_HEIGHT stands for the parents of `name` that
  * are not queued yet, starting with the one in `child`. These come before any evaluation. */
