@@ -412,8 +412,10 @@ static void open_balancer(struct worker *worker, uv_loop_t *loop)
                                              .has_containers = worker->has_containers};
     int r = worker->serves_balancers ? balancer_open(loop, &balancer, &worker->balancer) : 0;
 
-    if (!worker->serves_balancers)
+    if (!worker->serves_balancers) {
         balancer_leave(loop, worker->dir);
+        balancer_remove_keys(worker->dir);
+    }
     if (r < 0)
         log_error("balancer.open_failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
 }

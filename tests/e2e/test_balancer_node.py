@@ -143,3 +143,30 @@ def test_a_killed_haproxy_comes_back(cluster, service):
     os.kill(proxy, signal.SIGKILL)
     harness.wait_until("another HAProxy", lambda: haproxy_of(cluster) not in (0, proxy))
     harness.wait_until("an answer", lambda: ask(cluster)[0] == 200)
+
+
+def test_a_worker_has_a_private_key_only_while_it_serves_its_listener(cluster, service, tmp_path):
+    certificate, key = tmp_path / "certificate", tmp_path / "key"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=web.test", "-out", certificate, "-keyout", key],
+                   capture_output=True, check=True)
+    imported = cluster.client("m1", service="acm").import_certificate(Certificate=certificate.read_bytes(), PrivateKey=key.read_bytes())
+    elbv2 = cluster.client("m1", service="elbv2")
+
+    def files_with_keys():
+        return subprocess.run(["grep", "-Rls", "-D", "skip", "PRIVATE KEY", cluster.path / "w60/balancer"],
+                              stdout=subprocess.PIPE, text=True, check=False).stdout
+
+    def create_listener():
+        created = elbv2.create_listener(LoadBalancerArn=elbv2.describe_load_balancers()["LoadBalancers"][0]["LoadBalancerArn"],
+                                        Protocol="HTTPS", Port=PORT + 1, Certificates=[{"CertificateArn": imported["CertificateArn"]}],
+                                        DefaultActions=[{"Type": "forward", "TargetGroupArn": service}])
+        harness.wait_until("the node has the key", lambda: ".pem\n" in files_with_keys())
+        return created["Listeners"][0]["ListenerArn"]
+
+    elbv2.delete_listener(ListenerArn=create_listener())
+    harness.wait_until("the key is gone with its listener", lambda: not files_with_keys())
+    assert ask(cluster)[0] == 200
+    create_listener()
+    cluster.kill_worker("w60")
+    cluster.worker("w60", "--runtime", "process", "--token", cluster.token)
+    harness.wait_until("the key is gone with --balancer", lambda: not files_with_keys())

@@ -168,6 +168,31 @@ TEST(certificates_are_chosen_by_name_and_renewed_without_a_reload)
     ck_assert_str_eq(served_certificate("b.example"), before);
 }
 
+static size_t count_files(const char *pattern)
+{
+    return strlen(RUN("find", scratch, "-path", pattern, "-printf", "x"));
+}
+
+TEST(private_keys_and_sockets_are_removed_when_no_listener_uses_them)
+{
+    Balancer__Configuration *fewer = with_tls("HTTPS");
+    Balancer__Listener *listener = fewer->listeners[0];
+
+    serve(1, with_tls("HTTPS"));
+    ck_assert_uint_eq(count_files("*/certificates/*.pem"), 2);
+    message_free(&fewer->certificates[--fewer->n_certificates]->base);
+    free(listener->certificates[--listener->n_certificates]);
+    serve(2, fewer);
+    ck_assert_uint_eq(count_files("*/certificates/*.pem"), 1);
+    ck_assert_uint_eq(count_files("*/l1[.-]*"), 2);
+    ck_assert(has_subject(served_certificate("b.example"), "a.example"));
+    serve(3, (void *)message_new(&balancer__configuration__descriptor));
+    ck_assert_uint_eq(count_files("*/certificates/*.pem") + count_files("*/l1[.-]*"), 0);
+    serve(4, with_tls("HTTPS"));
+    ck_assert_uint_eq(count_files("*/l1[.-]*"), 2);
+    ck_assert(has_subject(served_certificate("b.example"), "b.example"));
+}
+
 TEST(a_listener_whose_certificate_is_missing_keeps_no_other_from_being_served)
 {
     Balancer__Configuration *lb_config = with_tls("HTTPS");

@@ -14,6 +14,7 @@
 #include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/haproxy/proxy.h"
 #include "server/worker/balancer/node.h"
+#include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/udp/relay_server.h"
 #include "server/worker/network/network_listeners.h"
 #include "server/worker/network/network_namespace.h"
@@ -212,6 +213,15 @@ void balancer_leave(uv_loop_t *loop, const char *dir)
     master_request(loop, node, "show proc", on_leave_processes, NULL);
     master_request_at(loop, node, RELAY_SOCKET, "" /* A plan without ports. */, on_relay_stopped,
                       NULL);
+}
+
+void balancer_remove_keys(const char *dir)
+{
+    scope(text_free) char *node = mem_format("%s/balancer", dir);
+    int r = node_files_remove_keys(node);
+
+    if (r < 0)
+        log_warning("balancer.cleanup_failed dir=\"%s\" error=\"%s\"", node, strerror(-r));
 }
 
 char *balancer_impaired(void)

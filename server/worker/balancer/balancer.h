@@ -39,6 +39,8 @@ void balancer_close(struct balancer *balancer);
 /* Stop any HAProxy, UDP relay and keepalived left running for `dir`, for a worker that is no longer
  * a balancer node. Does not wait for them. */
 void balancer_leave(uv_loop_t *loop, const char *dir);
+/* Remove the certificates' private keys from such a worker's directory. */
+void balancer_remove_keys(const char *dir);
 
 /* Return NULL if this machine can be a balancer node, or else the reason and a remedy, which the
  * caller frees. */

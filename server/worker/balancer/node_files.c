@@ -1,6 +1,7 @@
 #include "server/worker/balancer/node_files.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -8,9 +9,14 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
+#include "server/worker/balancer/haproxy/proxy_handover.h"
 #include "server/worker/runtime/private_files.h"
+#include "storage/files/directory.h"
 #include "storage/files/file.h"
+
+#define LIST_FILE "l%" PRIu64 ".list"
 
 enum {
     PRIVATE_FILE_MODE = 0600,
@@ -65,7 +71,7 @@ void node_file_read(const char *dir, const char *name, struct buffer *out)
 static int write_list(const char *dir, const Balancer__Listener *listener)
 {
     scope(buffer_fini) struct buffer lines = {0};
-    scope(text_free) char *name = mem_format(CERTIFICATES_DIR "/l%" PRIu64 ".list", listener->seq);
+    scope(text_free) char *name = mem_format(CERTIFICATES_DIR "/" LIST_FILE, listener->seq);
 
     for (size_t i = 0; i < listener->n_certificates; i++) {
         scope(text_free) char *file = certificate_file(listener->certificates[i]);
@@ -90,4 +96,53 @@ int node_files_write_certificates(const char *dir, const Balancer__Configuration
         if (configuration->listeners[i]->n_certificates > 0)
             r = write_list(dir, configuration->listeners[i]);
     return err_up(r);
+}
+
+/* ---- files of listeners and certificates that are gone */
+
+/* Remove the files that match `pattern`, except those in the sorted array `used`. */
+static int remove_unused(const char *path, const char *pattern, char **used, size_t count)
+{
+    scope(directory_close) DIR *dir = NULL;
+    int r = directory_open(path, &dir);
+
+    for (const char *name; (name = directory_read(dir, &r));)
+        if (fnmatch(pattern, name, FNM_EXTMATCH) == 0 &&
+            !bsearch(&name, used, count, sizeof *used, text_compare_indirect) &&
+            unlinkat(dirfd(dir), name, 0) < 0)
+            r = err_new(-errno);
+    return err_up(r);
+}
+
+int node_files_remove_unused(const char *dir, const Balancer__Configuration *all)
+{
+    scope(text_free) char *certificates = mem_format("%s/" CERTIFICATES_DIR, dir);
+    char **used = mem_new_array(char *, all->n_certificates + 2 * all->n_listeners + 1);
+    size_t count = 0;
+    int r;
+
+    for (size_t i = 0; i < all->n_certificates; i++)
+        used[count++] = certificate_file(all->certificates[i]->arn);
+    for (size_t i = 0; i < all->n_listeners; i++) {
+        used[count++] = mem_format(LIST_FILE, all->listeners[i]->seq);
+        used[count++] = handover_socket_name(all->listeners[i]);
+    }
+    qsort(used, count, sizeof *used, text_compare_indirect);
+    r = remove_unused(certificates, "*.@(pem|list)", used, count);
+    if (r == 0)
+        r = remove_unused(dir, "l[0-9]*.sock", used, count);
+    while (count > 0)
+        free(used[--count]);
+    free(used);
+    return err_up(r);
+}
+
+int node_files_remove_keys(const char *dir)
+{
+    static const Balancer__Configuration empty = BALANCER__CONFIGURATION__INIT;
+    scope(text_free) char *path = mem_format("%s/" CONFIGURATION_FILE, dir);
+
+    if (unlink(path) < 0 && errno != ENOENT)
+        return err_new(-errno);
+    return err_up(node_files_remove_unused(dir, &empty));
 }

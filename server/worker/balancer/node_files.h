@@ -26,3 +26,9 @@ void node_file_read(const char *dir, const char *name, struct buffer *out);
 
 /* Write all certificates, and each listener's certificate list. */
 int node_files_write_certificates(const char *dir, const Balancer__Configuration *configuration);
+
+/* Remove the private keys, certificate lists and sockets that this configuration does not use. */
+int node_files_remove_unused(const char *dir, const Balancer__Configuration *all);
+
+/* Remove all of those, and the stored configuration. */
+int node_files_remove_keys(const char *dir);

@@ -1,8 +1,11 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "server/base/clock.h"
+#include "server/base/log.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
+#include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/node_internal.h"
 
 enum {
@@ -101,11 +104,22 @@ static bool has_problem(const struct node *node)
     return false;
 }
 
+/* An HAProxy that has refused the configuration still uses the files of an older one. */
+static void remove_unused_files(const struct node *node)
+{
+    bool is_outdated = node->processes.worker && !text_equals(node->wanted_shape, node->shape);
+    int r = is_outdated ? 0 : node_files_remove_unused(node->dir, node->configuration);
+
+    if (r < 0)
+        log_warning("balancer.cleanup_failed dir=\"%s\" error=\"%s\"", node->dir, strerror(-r));
+}
+
 /* Record that the configuration has been applied. */
 static void mark_applied(struct node *node)
 {
     if (node->applied_version == node->version)
         return;
+    remove_unused_files(node);
     node->applied_version = node->version;
     node->changed(node->context);
 }

@@ -11,7 +11,7 @@
 #define IF_HANDOVER " if { stopping } { var(txn.handover) -m found }\n"
 
 /* The protocol is in the name, so that a plaintext request never reaches an HTTPS listener. */
-static char *socket_name(const Balancer__Listener *listener)
+char *handover_socket_name(const Balancer__Listener *listener)
 {
     return mem_format("l%" PRIu64 "%s.sock", listener->seq,
                       strcmp(listener->protocol, "HTTPS") == 0 ? "-tls" : "");
@@ -20,7 +20,7 @@ static char *socket_name(const Balancer__Listener *listener)
 /* Whoever can connect to the socket can claim any client address, so only HAProxy may. */
 void handover_append_rules(struct buffer *out, const Balancer__Listener *listener, const char *user)
 {
-    scope(text_free) char *socket = socket_name(listener);
+    scope(text_free) char *socket = handover_socket_name(listener);
 
     buffer_append_format(out,
                          "    bind unix@%s accept-proxy mode 600%s%s\n"
@@ -40,7 +40,7 @@ void handover_append_forward(struct buffer *out, const Balancer__Listener *liste
  * the empty error page closes the connection without a response. */
 void handover_append_backend(struct buffer *out, const Balancer__Listener *listener)
 {
-    scope(text_free) char *socket = socket_name(listener);
+    scope(text_free) char *socket = handover_socket_name(listener);
 
     buffer_append_format(
         out,

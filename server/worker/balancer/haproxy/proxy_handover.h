@@ -10,6 +10,9 @@
 #include "proto/balancer.pb-c.h"
 #include "proto/base/bytes.h"
 
+/* Return the name of the listener's socket in the node's directory. The caller frees it. */
+char *handover_socket_name(const Balancer__Listener *listener);
+
 /* Append lines to an HTTP or HTTPS listener's frontend: the first before its HTTP rules, the second
  * before its other use_backend rules. `user` is the one that HAProxy's workers run as, or NULL. */
 void handover_append_rules(struct buffer *out, const Balancer__Listener *listener,
