@@ -178,13 +178,17 @@ static void read_in_pages(struct task_list list, struct buffer *out)
     buffer_append_text(out, "end");
 }
 
-static int read_task(void *context, struct txn *txn, uint64_t seq)
+/* The walk must give the same records as single reads. */
+static int read_task(void *context, struct txn *txn, const State__Task *walked,
+                     const State__TaskStatus *walked_status)
 {
     scope(task_record_free) State__Task *task = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
 
-    must_succeed(table_task(txn, seq, &task));
-    must_succeed(table_task_status(txn, seq, &status));
+    must_succeed(table_task(txn, walked->seq, &task));
+    must_succeed(table_task_status(txn, walked->seq, &status));
+    ck_assert(message_equals(&task->base, &walked->base));
+    ck_assert(message_equals(&status->base, &walked_status->base));
     state__task__pack(task, buffer_extend(context, state__task__get_packed_size(task)));
     state__task_status__pack(status,
                              buffer_extend(context, state__task_status__get_packed_size(status)));
@@ -196,7 +200,7 @@ static void read_everything(struct buffer *out)
     for (enum task_list_kind kind = 0; kind <= TASKS_OF_WORKER; kind++)
         for (uint64_t owner = 1; owner <= WORKERS && kind != TASKS_OF_GROUP; owner++)
             read_in_pages((struct task_list){kind, owner}, out);
-    ck_assert_int_eq(table_all_tasks(w.txn, 0, read_task, out), 0);
+    ck_assert_int_eq(task_records_walk(w.txn, read_task, out), 0);
 }
 
 /* The gaps between the seqs make workers' tasks wrap around the partitions. */

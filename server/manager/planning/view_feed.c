@@ -7,6 +7,7 @@
 #include "proto/task/attributes.h"
 #include "proto/task/target_health.h"
 #include "proto/task/task_network.h"
+#include "server/api/ecs/task/layout/records.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/tables.h"
@@ -187,6 +188,29 @@ static void set_health(struct view_task *put, struct health_report *report,
     put->started_ms = balanced ? report->started_ms : 0;
 }
 
+static void put_task(struct view *view, const struct feed_time *time, const State__Task *task,
+                     const State__TaskStatus *status)
+{
+    struct view_task put = {
+        .seq = task->seq,
+        .worker_seq = task->worker_seq,
+        .service_seq = task->service_seq,
+        .deployment_seq = task->deployment_seq,
+        .phase = view_task_phase((int)status->state, status->desired_stopped),
+        .leaving = status->leaving,
+        .cluster_seq = task->cluster_seq,
+        .group = task->group,
+        .member = task->member ? task->member->number + 1 : 0,
+        .protected_until_ms = status->protected_until_ms,
+    };
+
+    set_health(&put,
+               &(struct health_report){status->health, targets_health(status), status->started_ms,
+                                       status->silent},
+               time);
+    view_put_task(view, &put);
+}
+
 static int feed_task(struct view *view, struct txn *txn, const struct feed_time *time, uint64_t seq)
 {
     State__Task *task = NULL;
@@ -196,24 +220,7 @@ static int feed_task(struct view *view, struct txn *txn, const struct feed_time 
     if (r == 0)
         r = table_task_status(txn, seq, &status);
     if (r == 0) {
-        struct view_task put = {
-            .seq = seq,
-            .worker_seq = task->worker_seq,
-            .service_seq = task->service_seq,
-            .deployment_seq = task->deployment_seq,
-            .phase = view_task_phase((int)status->state, status->desired_stopped),
-            .leaving = status->leaving,
-            .cluster_seq = task->cluster_seq,
-            .group = task->group,
-            .member = task->member ? task->member->number + 1 : 0,
-            .protected_until_ms = status->protected_until_ms,
-        };
-
-        set_health(&put,
-                   &(struct health_report){status->health, targets_health(status),
-                                           status->started_ms, status->silent},
-                   time);
-        view_put_task(view, &put);
+        put_task(view, time, task, status);
     } else if (r == TABLE_ABSENT) {
         view_remove_task(view, seq);
         r = 0;
@@ -397,11 +404,14 @@ struct task_walk {
     const struct feed_time *time;
 };
 
-static int each_task(void *context, struct txn *txn, uint64_t seq)
+static int each_task(void *context, struct txn *txn, const State__Task *task,
+                     const State__TaskStatus *status)
 {
     const struct task_walk *walk = context;
 
-    return feed_task(walk->view, txn, walk->time, seq);
+    (void)txn;
+    put_task(walk->view, walk->time, task, status);
+    return WALK_CONTINUE;
 }
 
 int view_feed_all(struct view *view, struct txn *txn, const struct feed_time *time)
@@ -412,6 +422,6 @@ int view_feed_all(struct view *view, struct txn *txn, const struct feed_time *ti
     if (r == 0)
         r = feed_volumes(view, txn);
     if (r == 0)
-        r = table_all_tasks(txn, 0, each_task, &tasks);
+        r = task_records_walk(txn, each_task, &tasks);
     return err_up(r);
 }

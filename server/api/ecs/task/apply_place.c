@@ -134,19 +134,6 @@ static int check_id(struct apply *a, const char *task_id, const char **out_refus
     return 0;
 }
 
-/* Find the capacity provider of the worker's pool. */
-static int find_provider(struct apply *a, const struct placing *placing, uint64_t worker_seq,
-                         const char **out)
-{
-    struct loaded *worker;
-    int r = load_worker(a, worker_seq, &worker);
-
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    return err_up(
-        strategy_provider_of(a->txn, placing->strategy, worker->worker->capacity_provider, out));
-}
-
 /* Fill `out` with the definition's countable resources that the worker tracks, and return their
  * number. */
 static size_t select_resources(const State__Worker *worker, const State__TaskDefinition *definition,
@@ -169,8 +156,8 @@ static int create_task(struct apply *a, const struct placing *placing,
     const char *provider = NULL;
     int r = apply_next_seq(a, COUNTER_TASK, &task.seq);
 
-    if (r == 0 && placing->strategy.count > 0)
-        r = find_provider(a, placing, placement->worker_seq, &provider);
+    if (r == 0)
+        r = strategy_provider_of(a->txn, placing->strategy, worker->capacity_provider, &provider);
     if (r < 0)
         return err_up(r);
     if (provider)

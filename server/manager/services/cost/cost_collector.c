@@ -12,6 +12,7 @@
 #include "scheduler/view/seqmap.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/ecs/render_shared.h"
+#include "server/api/ecs/task/layout/records.h"
 #include "server/api/render.h"
 #include "server/manager/consensus/core/visibility.h"
 #include "server/manager/remote/usage_internal.h"
@@ -249,23 +250,18 @@ static void add_task(const struct cost_collector *collector, struct interval *in
         add_use(sum, samples, task_s, collector->config.sample_s);
 }
 
-static int read_task(void *context, struct txn *txn, uint64_t seq)
+static int each_task(void *context, struct txn *txn, const State__Task *task,
+                     const State__TaskStatus *status)
 {
     struct pass *pass = context;
-    scope(task_status_record_free) State__TaskStatus *status = NULL;
-    scope(task_record_free) State__Task *task = NULL;
     scope(buffer_fini) struct buffer account = {0};
-    uint64_t stopped_ms;
-    int r = table_task_status(txn, seq, &status);
+    uint64_t stopped_ms =
+        status->state == STATE__TASK_STATE__TASK_STOPPED ? status->stopped_ms : UINT64_MAX;
+    int r;
 
-    if (r != 0)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
-    stopped_ms = status->state == STATE__TASK_STATE__TASK_STOPPED ? status->stopped_ms : UINT64_MAX;
-    if (stopped_ms / 1000 < pass->intervals[pass->count - 1].from_s)
+    /* A task that is waiting for a worker reserves nothing. */
+    if (task->worker_seq == 0 || stopped_ms / 1000 < pass->intervals[pass->count - 1].from_s)
         return WALK_CONTINUE;
-    r = table_task(txn, seq, &task);
-    if (r != 0 || task->worker_seq == 0) /* A task that is waiting for a worker reserves nothing. */
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
     r = print_account(pass, txn, task, &account);
     for (size_t i = 0; r == 0 && i < pass->count; i++)
         add_task(pass->collector, &pass->intervals[i], buffer_text(&account), task, stopped_ms);
@@ -351,7 +347,7 @@ static int broadcast_due(struct cost_collector *collector, uint32_t end_s, bool 
         return 0;
     r = read_stale(collector->config.env, &txn);
     if (r == 0)
-        r = table_all_tasks(txn, 0, read_task, &pass);
+        r = task_records_walk(txn, each_task, &pass);
     for (size_t i = 0; i < pass.count; i++) {
         if (r == 0)
             broadcast_interval(collector, &pass.intervals[i], out);

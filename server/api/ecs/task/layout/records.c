@@ -4,12 +4,15 @@
 
 #include "proto/base/err.h"
 #include "proto/base/hex.h"
+#include "proto/codec/arena.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/state/tables_write.h"
 
 const struct record_table ecs_task_table = {.id = TABLE_TASK, &state__task__descriptor};
 const struct record_table task_group_table = {.id = TABLE_TASK_GROUP, &state__task__descriptor};
+
+enum { TASKS_PER_ARENA = 256 }; /* Bounds the memory of a walk. */
 
 /* As stored. */
 struct reference {
@@ -87,6 +90,45 @@ int task_record_read(struct txn *txn, struct task_reader *reader, uint64_t seq, 
 int table_task(struct txn *txn, uint64_t task_seq, State__Task **out)
 {
     return task_record_read(txn, NULL, task_seq, out);
+}
+
+struct walk {
+    struct arena arena;
+    struct task_reader reader;
+    size_t count;
+    task_visitor *each;
+    void *context;
+};
+
+static int visit(void *context, struct txn *txn, uint64_t seq)
+{
+    struct walk *walk = context;
+    State__TaskStatus *status = NULL;
+    State__Task *task = NULL;
+    int r;
+
+    if (++walk->count % TASKS_PER_ARENA == 0) {
+        arena_fini(&walk->arena);
+        memset(walk->reader.groups, 0, sizeof walk->reader.groups);
+    }
+    r = task_record_read(txn, &walk->reader, seq, &task);
+    if (r == 0)
+        r = table_task_status_in(walk->reader.memory, txn, seq, &status);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    return walk->each(walk->context, txn, task, status);
+}
+
+int task_records_walk(struct txn *txn, task_visitor *each, void *context)
+{
+    struct walk walk = {.each = each, .context = context};
+    ProtobufCAllocator memory = arena_allocator(&walk.arena);
+    int r;
+
+    walk.reader.memory = &memory;
+    r = table_all_tasks(txn, 0, visit, &walk);
+    arena_fini(&walk.arena);
+    return err_up(r);
 }
 
 int task_record_group(struct txn *txn, uint64_t seq, uint64_t *out)

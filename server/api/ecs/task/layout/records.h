@@ -22,6 +22,12 @@ struct task_reader {
  * its strings with other tasks. */
 int task_record_read(struct txn *txn, struct task_reader *reader, uint64_t seq, State__Task **out);
 
+/* Read all tasks in the order of their seqs, at a fraction of the cost of reading each. `each`
+ * borrows the records, and returns what a table_each_seq does. */
+typedef int task_visitor(void *context, struct txn *txn, const State__Task *task,
+                         const State__TaskStatus *status);
+int task_records_walk(struct txn *txn, task_visitor *each, void *context);
+
 /* Get the group of a task that exists, or 0 if it has a whole record. */
 int task_record_group(struct txn *txn, uint64_t seq, uint64_t *out);
 
