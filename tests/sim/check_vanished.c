@@ -1,6 +1,6 @@
 /*
  * L5: deleted and stopped tasks disappear from the workers: every running task is in the tables and
- * desired to run. A deleted service also finishes draining.
+ * desired to run. A deleted service also finishes draining, unless it waits for a lost member.
  */
 #include "proto/state.pb-c.h"
 #include "tests/sim/check_internal.h"
@@ -65,6 +65,27 @@ static void on_runs(struct vanished *v)
     }
 }
 
+/* Return whether the service reports a wait, and has only tasks on lost workers left. A member
+ * there may still run, so its name stays taken until the worker returns or is removed. */
+static bool waits_for_lost_workers(const struct picture *picture, const struct fact *service)
+{
+    bool has_task = false;
+
+    for (size_t i = 0; i < picture->rows.task_count; i++) {
+        const struct fact *task = &picture->rows.tasks[i], *worker;
+
+        if (task->task.service_seq != service->service.seq ||
+            task->task.state == STATE__TASK_STATE__TASK_STOPPED)
+            continue;
+        worker = picture_worker_row(picture, task->task.worker_seq);
+        if (!task->task.silent || !worker || worker->worker.connected ||
+            worker->worker.status == STATE__WORKER_STATUS__WORKER_INACTIVE)
+            return false;
+        has_task = true;
+    }
+    return has_task && service->service.waits > 0;
+}
+
 static void on_services(struct vanished *v)
 {
     const struct seen_rows *rows = &check_picture(&v->checker)->rows;
@@ -74,7 +95,8 @@ static void on_services(struct vanished *v)
         uint64_t *since_us = idmap_find_or_add(&v->services, id_of_number(service->service.seq));
 
         if (check_overdue(&v->checker, since_us,
-                          service->service.status == STATE__SERVICE_STATUS__SERVICE_DRAINING,
+                          service->service.status == STATE__SERVICE_STATUS__SERVICE_DRAINING &&
+                              !waits_for_lost_workers(check_picture(&v->checker), service),
                           check_configuration(&v->checker)->vanish_ms))
             check_fail(&v->checker, "service %s was deleted, and is DRAINING since %" PRIu64 " us",
                        service->service.name, *since_us);

@@ -49,7 +49,14 @@ static const struct history leader[] = {
 #define STARTING(at) WORKER(at, "1", W1, "a", "cpu_used=10") TASK(at, T1, "1", "state=1")
 #define UNWANTED(at) TASK(at, T1, "1", "state=7 desired_stopped=1 stop_code=3")
 #define DRAINING(at) SERVICE(at, "status=1 desired=0")
-#define INACTIVE(at) SERVICE(at, "status=2 desired=0")
+#define WITH_MEMBER(at, service, worker)                                                           \
+    SERVICE(at, "status=1 desired=0 " service)                                                     \
+    WORKER(at, "1", W1, "a", "cpu_used=10 " worker)                                                \
+        TASK(at, T1, "1", "state=3 desired_stopped=1 silent=1")
+#define MEMBER_LOST(at)       WITH_MEMBER(at, "waits=1", "connected=0")
+#define MEMBER_UNREPORTED(at) WITH_MEMBER(at, "waits=0", "connected=0")
+#define MEMBER_REMOVED(at)    WITH_MEMBER(at, "waits=1", "connected=0 status=2")
+#define INACTIVE(at)          SERVICE(at, "status=2 desired=0")
 
 /* Manager 1 leads and has applied index 4, and manager 2 lags behind. `then` happens between
  * inspections. */
@@ -85,6 +92,9 @@ static const struct history liveness[] = {
      "1 QUIET 0\n1 START 1 id=" T1 "\n" SCAN("1") SCAN_DONE("1") SCAN("6000000")
          SCAN_DONE("6000000")},
     {"a deleted service does not end", "L5", "service web was deleted", TWICE(DRAINING)},
+    {"it waits for a lost member", NULL, "", TWICE(MEMBER_LOST)},
+    {"it does not report that wait", "L5", "service web was deleted", TWICE(MEMBER_UNREPORTED)},
+    {"it waits for a removed worker", "L5", "service web was deleted", TWICE(MEMBER_REMOVED)},
     {"a deleted service ended", NULL, "", TWICE(INACTIVE)},
     {"a voter stays behind", "L6", "m2 votes and has applied 2, m1 had 4 at 2 us", BEHIND("3", "")},
     {"a voter catches up", NULL, "", BEHIND("3", "3 APPLIED 2 index=4\n")},
