@@ -286,7 +286,8 @@ static void add_stop(const struct round *round, const struct task *task, char *r
     item->seqs = mem_copy(&task->seq, sizeof task->seq);
     item->count = 1;
     item->reason = reason;
-    item->needs_all_members = !round->surplus && round->healthy == round->service->desired_count;
+    item->needs_all_members = task->member > round->service->desired_count ||
+                              (!round->surplus && round->healthy == round->service->desired_count);
 }
 
 static bool is_older(const struct task *task, const struct task *other)

@@ -337,4 +337,30 @@ TEST(a_member_has_one_task_at_a_time)
     ck_assert(place("peer", 12, W3, 1));
 }
 
+/* Return whether the scheduler's stop of a member was accepted, after scaling to `count`. */
+static bool stop_member(unsigned id, unsigned count)
+{
+    scope(task_record_free) State__Task *task = task_of(id);
+    Command__StopTasks body = COMMAND__STOP_TASKS__INIT;
+
+    call("UpdateService", "{'service':'peer','desiredCount':%u}", count);
+    ck_assert_done();
+    body.service_seq = task->service_seq;
+    body.task_seqs = &task->seq;
+    body.n_task_seqs = 1;
+    body.event_id = "event";
+    body.needs_all_members = true;
+    APPLY(STOP_TASKS, stop_tasks, &body);
+    return !w.result->problem;
+}
+
+TEST(a_member_is_stopped_by_the_desired_count_at_apply)
+{
+    add_members();
+    ck_assert(!stop_member(10, 0));
+    ck_assert(stop_member(11, 0));
+    ck_assert(!stop_member(10, 2));
+    ck_assert(stop_member(10, 0));
+}
+
 SUITE(.set_up = job_world_open, .tear_down = world_close);

@@ -269,8 +269,8 @@ int apply_stop_tasks(struct apply *a, const void *message)
                 ? need_service(a, body->service_seq, &service)
                 : 0;
 
-    if (r == 0 && service && body->needs_all_members)
-        r = tied_need_all_members(a, service->service);
+    if (r == 0 && service && body->needs_all_members && body->n_task_seqs > 0)
+        r = tied_check_stop(a, service->service, body->task_seqs[0]);
     if (r != 0)
         return out_up(r);
     text_cut(body->reason, TEXT_REASON_BYTES);

@@ -132,23 +132,36 @@ static bool is_serving(const State__TaskStatus *status)
            !status->silent && status->health != STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
 }
 
-int tied_need_all_members(struct apply *a, const State__Service *service)
+static int expect_serving(struct apply *a, const State__Service *service, uint32_t number,
+                          bool expected)
 {
-    for (State__Member member = STATE__MEMBER__INIT; member.number <= service->desired_count;
-         member.number++) {
-        const State__Task task = {.service_seq = service->seq, .member = &member};
-        scope(slot_free) Member__Slot *slot = NULL;
-        struct task_pair last = {0};
-        int r = read_slot(a, &task, &slot, &last);
+    State__Member member = STATE__MEMBER__INIT;
+    const State__Task task = {.service_seq = service->seq, .member = &member};
+    scope(slot_free) Member__Slot *slot = NULL;
+    struct task_pair last = {0};
+    int r;
 
-        if (r < 0)
-            return err_up(r);
-        /* One beyond the count shows that the service was scaled in, and has to stop first. */
-        if (is_serving(last.status) != (member.number < service->desired_count))
-            return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                                "Member %u has changed since this was planned.", member.number);
-    }
-    return 0;
+    member.number = number;
+    r = read_slot(a, &task, &slot, &last);
+    if (r < 0 || is_serving(last.status) == expected)
+        return err_up(r);
+    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                        "Member %u has changed since this was planned.", number);
+}
+
+int tied_check_stop(struct apply *a, const State__Service *service, uint64_t task_seq)
+{
+    struct task_pair pair = {0};
+    int r = task_load(a, task_seq, &pair);
+
+    if (r != 0)
+        return r > 0 ? 0 : err_up(r);
+    if (pair.task->member && pair.task->member->number >= service->desired_count)
+        return out_up(expect_serving(a, service, pair.task->member->number + 1, false));
+    /* One beyond the count shows that the service was scaled in, and has to stop first. */
+    for (uint32_t number = 0; number <= service->desired_count && r == 0; number++)
+        r = expect_serving(a, service, number, number < service->desired_count);
+    return out_up(r);
 }
 
 int tied_check(struct apply *a, const struct placing *placing, const Command__Placement *placement,

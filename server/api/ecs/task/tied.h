@@ -14,8 +14,9 @@ extern const struct record_table member_slot_table;
 int tied_check(struct apply *a, const struct placing *placing, const Command__Placement *placement,
                const State__Worker *worker, const char **out_refusal);
 
-/* Refuse the command unless every member of the service runs, and none is unhealthy. */
-int tied_need_all_members(struct apply *a, const State__Service *service);
+/* Refuse the command unless it is this member's turn to stop. Above the desired count, the next
+ * higher member must have stopped. Otherwise every member must run, and none be unhealthy. */
+int tied_check_stop(struct apply *a, const State__Service *service, uint64_t task_seq);
 
 /* Record a new task in its member's slot, and in the copies of its volumes. */
 int tied_place(struct apply *a, const struct placing *placing, const State__Task *task,
