@@ -577,14 +577,34 @@ static void reconcile_each_deployment(struct context *context)
 
 /* ---- the service */
 
+/* The desired count is repeated because a note sets that of a daemon. */
+static void report_waits(struct context *context, bool steady)
+{
+    struct plan_item *item;
+
+    if (!waits_changed(context) && steady == context->service->steady)
+        return;
+    item = add_note(context);
+    item->steady = steady;
+    item->desired_count = context->service->desired_count;
+}
+
 static void drain(struct context *context)
 {
-    view_service_unwait(context->service);
+    struct service *service = context->service;
+
+    view_service_unwait(service);
     decide(context);
-    if (context->next.steady) /* Steady means that no task is left. */
+    if (context->next.steady) { /* Steady means that no task is left. */
         add_note(context)->gone = true;
-    else
-        stop(context);
+        return;
+    }
+    stop(context);
+    if (service->flights)
+        return;
+    if (service->tags.members) /* Other tasks on a lost worker are given up. */
+        tied_add_waits(context->view, service, &context->waits);
+    report_waits(context, service->steady);
 }
 
 static void reconcile_members(struct context *context)
@@ -634,18 +654,6 @@ static void reconcile_rolling(struct context *context)
         context->cost += balance_zones(context->view, service, context->now_ms, context->plan);
     if (may_move && service->flights == 0)
         context->cost += rebalance_workers(context->view, service, context->now_ms, context->plan);
-}
-
-/* The desired count is repeated because a note sets that of a daemon. */
-static void report_waits(struct context *context, bool steady)
-{
-    struct plan_item *item;
-
-    if (!waits_changed(context) && steady == context->service->steady)
-        return;
-    item = add_note(context);
-    item->steady = steady;
-    item->desired_count = context->service->desired_count;
 }
 
 static void reconcile_daemon(struct context *context)

@@ -118,3 +118,26 @@ def test_members_keep_their_names_and_volumes(tmp_path):
             assert not [name for name in outside.asked if name.startswith("db-")]
 
     on_a_machine_of_its_own(scenario)
+
+
+def test_a_deleted_service_names_the_lost_worker_that_it_waits_for(fresh_lab):
+    lab = fresh_lab
+    lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "process")
+    ecs = lab.client()
+    ecs.register_task_definition(
+        family="db", volumes=[{"name": "data", "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}],
+        containerDefinitions=[{"name": "db", "image": "none", "memory": 16, "stopTimeout": 120,
+                               "command": ["sh", "-c", "trap '' TERM; echo ready; sleep 3600"],
+                               "mountPoints": [{"sourceVolume": "data", "containerPath": "/data"}]}])
+    ecs.create_service(serviceName="db", taskDefinition="db", desiredCount=1, tags=[{"key": "cais:members", "value": "on"}])
+    wait_until("the member ignores SIGTERM", lambda: any("ready" in lab.output(task.id, "db.stdout") for task in lab.tasks(service="db")))
+    ecs.delete_service(service="db", force=True)
+    lab.cais("inject", "outage", "w1")
+
+    advice = "run `cais workers remove w1`"
+    wait_until("an event names the worker", lambda: any(advice in event["message"] for event in lab.service("db")["events"]))
+    assert lab.service("db")["status"] == "DRAINING"
+    assert advice in " ".join(lab.run_cais("doctor", "--dir", lab.directory).stdout.split())
+    removal = lab.run_cais("workers", "remove", "w1", "--dir", lab.directory)
+    assert removal.returncode == 0, removal.stderr
+    wait_until("the service has ended", lambda: lab.service("db")["status"] == "INACTIVE")

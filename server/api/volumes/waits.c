@@ -20,11 +20,13 @@ const char *wait_reason_name(State__WaitReason reason)
 }
 
 /* `argument` is the volume as a command names it. The caller frees the result. */
-static char *explain(const State__Wait *wait, const char *worker, const char *argument)
+static char *explain(const State__Service *service, const State__Wait *wait, const char *worker,
+                     const char *argument)
 {
     const char *volume = wait->volume;
+    bool is_deleted = service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE;
 
-    if (!*volume)
+    if (!*volume || (is_deleted && wait->reason == STATE__WAIT_REASON__WAIT_WORKER_LOST))
         return mem_format("waits for worker %s, which is lost. Start it again. If it is gone for "
                           "good, run `cais workers remove %s`.",
                           worker, worker);
@@ -75,7 +77,7 @@ int wait_text(struct txn *txn, const State__Service *service, const State__Wait 
     if (r < 0)
         return err_up(r);
     argument = volume_argument(wait->volume, cluster->name);
-    text = explain(wait, worker ? worker->name : "(removed)", argument);
+    text = explain(service, wait, worker ? worker->name : "(removed)", argument);
     *out = wait->member ? mem_format("(service %s) (member %u) %s", service->name,
                                      wait->member->number, text)
                         : mem_format("(service %s) %s", service->name, text);
@@ -118,7 +120,7 @@ static int add_service(void *context, const State__Service *service)
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r;
 
-    if (!service->waits || service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
+    if (!service->waits || service->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE)
         return WALK_CONTINUE;
     r = table_cluster(render->txn, service->cluster_seq, &cluster);
     if (r != 0)
