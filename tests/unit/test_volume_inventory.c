@@ -104,6 +104,8 @@ TEST(an_inventory_changes_the_state_of_an_unused_copy, .rows = 2 * ROWS(states))
     has_directories(W2, "data");
     set_state(W2, (Volume__CopyState)states[_i / 2].before);
     has_directories(W2, is_listed ? "data" : "");
+    if (!is_listed && states[_i / 2].before == STATE(CLAIMED))
+        has_directories(W2, "");
     ck_assert_int_eq(copy_on(W2) ? (int)copy_on(W2)->state : DELETED,
                      is_listed ? states[_i / 2].if_listed : states[_i / 2].if_not);
 }
@@ -115,7 +117,29 @@ TEST(a_claim_stays_while_its_task_does)
     ck_assert_copies("w1:claimed");
     end_task(W1, 1);
     has_directories(W1, "");
+    has_directories(W1, "");
     ck_assert_uint_eq(count_in(TABLE_VOLUME), 0);
+}
+
+TEST(an_inventory_from_before_a_task_ran_does_not_drop_its_claim)
+{
+    scope(service_record_free) State__Service *service = service_of(1);
+    Volume__Inventory empty = VOLUME__INVENTORY__INIT;
+
+    end_task(W1, 1);
+    set_state(W1, STATE(CLAIMED));
+    for (unsigned task = 2; task <= 3; task++) {
+        uint32_t digest;
+
+        place_tasks(service->seq, service->primary_deployment_seq, task, 1, W1);
+        empty.index = w.index;
+        end_task(W1, task);
+        digest = expected_of(W1)->digest;
+        send_inventory(W1, &empty);
+        send_inventory(W1, &empty);
+        ck_assert_copies("w1:claimed");
+        ck_assert_uint_ne(expected_of(W1)->digest, digest); /* The worker reads its disk again. */
+    }
 }
 
 TEST(an_outdated_or_truncated_inventory_proves_no_absence, .rows = 2)

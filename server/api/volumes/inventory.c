@@ -56,6 +56,8 @@ static bool update_state(Volume__Copy *copy, bool exists)
 {
     Volume__CopyState before = copy->state;
 
+    if (exists && before == CLAIMED)
+        copy->measured_ms = 0;
     if (exists && (before == CLAIMED || before == MISSING))
         copy->state = PRESENT;
     else if (!exists && before == PRESENT)
@@ -144,14 +146,31 @@ static bool update_found(const struct comparison *c, Volume__Copy *copy,
     return changed;
 }
 
+static bool is_unused_claim(const struct comparison *c, const Volume__Volume *volume,
+                            const Volume__Copy *copy)
+{
+    return copy->state == CLAIMED && !volume_users_find(&c->users, volume->name);
+}
+
+/* The disk may have been read before the claim's task wrote to it and stopped. So the claim is only
+ * marked as empty. After that write, only a newer inventory counts, and can drop it. */
+static bool update_absent(const struct comparison *c, const Volume__Volume *volume,
+                          Volume__Copy *copy)
+{
+    if (!is_unused_claim(c, volume, copy) || copy->measured_ms != 0)
+        return update_state(copy, false);
+    copy->measured_ms = c->now_ms ? c->now_ms : 1;
+    return true;
+}
+
 /* Return whether a copy without a directory needs no record. */
 static bool is_gone(const struct comparison *c, const Volume__Volume *volume,
                     const Volume__Copy *copy)
 {
     if (job_involves(volume->job, c->worker_seq))
         return false;
-    if (copy->state == CLAIMED)
-        return !volume_users_find(&c->users, volume->name);
+    if (is_unused_claim(c, volume, copy))
+        return copy->measured_ms != 0;
     return copy->state == SUPERSEDED || copy->state == REMOVING;
 }
 
@@ -171,7 +190,7 @@ static int compare_record(void *context, struct txn *txn, uint64_t volume_seq)
         return WALK_CONTINUE;
     if (!directory && is_gone(c, volume, copy))
         add_edit(c->out, (struct copy_edit){.copy = steal(copy), .is_gone = true});
-    else if (directory ? update_found(c, copy, directory) : update_state(copy, false))
+    else if (directory ? update_found(c, copy, directory) : update_absent(c, volume, copy))
         add_edit(c->out, (struct copy_edit){.copy = steal(copy)});
     return WALK_CONTINUE;
 }

@@ -243,6 +243,8 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
         copy->created_ms = a->now_ms;
         copy->started_empty = holder_seq != 0;
     }
+    if (copy->state == VOLUME__COPY_STATE__COPY_CLAIMED) /* It is no longer known to be empty. */
+        copy->measured_ms = 0;
     copy->used_ms = a->now_ms;
     text_set(&copy->service, uses->service ? uses->service->service->name : "");
     if (r == 0 && holder_seq != 0 && uses->service)
