@@ -61,6 +61,8 @@ static void add_manager(struct picture *picture, const struct fact *fact)
     case FACT_STORED:
         manager->stored_index = fact->entry.index;
         manager->stored_term = fact->entry.term;
+        if (fact->entry.index > picture->stored)
+            picture->stored = fact->entry.index;
         break;
     case FACT_VOTE:
         break;
@@ -118,7 +120,7 @@ static void add_run(struct picture *picture, const struct fact *fact)
     }
     run->live = false;
     run->ended_us = fact->at_us;
-    run->ended_index = picture->committed;
+    run->ended_index = picture->stored > picture->committed ? picture->stored : picture->committed;
     run->how = fact->run.how;
 }
 

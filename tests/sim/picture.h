@@ -30,8 +30,10 @@ struct seen_run {
     uint32_t node;
     bool live;
     uint64_t started_us, ended_us;
-    uint64_t how;         /* How it ended. */
-    uint64_t ended_index; /* Commit index when it ended. */
+    uint64_t how; /* How it ended. */
+    /* No later entry can have caused its end. This may be above the reported commit index: a turn
+     * that finds the disk full sends orders for committed entries, but reports no facts. */
+    uint64_t ended_index;
 };
 
 /* The rows from one inspection of the tables. */
@@ -51,6 +53,7 @@ struct picture {
     bool quiet;
     uint64_t quiet_us;  /* When `quiet` last changed. */
     uint64_t committed; /* The highest index that any manager reported as committed. */
+    uint64_t stored;    /* The same, for stored entries. */
     struct seen_manager managers[FACT_MANAGERS_MAX + 1];
     struct idmap workers; /* struct seen_worker, by id. */
     struct idmap nodes;   /* struct fact_id of a worker, by its number. */

@@ -222,6 +222,10 @@ static const struct history healthy[] = {
      "1 START 1 id=" T1 "\n2 END 1 id=" T1 "\n"
      "2 SCAN 1 index=4\n2 WORKER 1 seq=1 id=" W1 " cpu=9 memory=9\n"
      "2 TASK 1 id=" T1 " worker_seq=1 state=3 version=1\n"},
+    {"the entry that asked was not reported as committed", NULL, "",
+     "1 START 1 id=" T1 "\n1 STORED 1 index=5 term=1 hash=1\n2 END 1 id=" T1 "\n"
+     "2 SCAN 2 index=4\n2 WORKER 2 seq=1 id=" W1 " cpu=9 memory=9\n"
+     "2 TASK 2 id=" T1 " worker_seq=1 state=3 version=1\n"},
     {"older tables do not know yet that somebody asked", NULL, "",
      "1 START 1 id=" T1 "\n1 COMMITTED 1 index=5 term=1 hash=1\n2 END 1 id=" T1 "\n"
      "2 SCAN 2 index=4\n2 WORKER 2 seq=1 id=" W1 " cpu=9 memory=9\n"
