@@ -16,7 +16,7 @@ struct cause {
 struct alarmed {
     struct checker checker;
     struct cause metric, alarm;
-    uint64_t out_ms, in_ms; /* Time of the last scaling in each direction; 0 if there was none. */
+    struct fact out, in; /* The last scaling in each direction; zero if there was none. */
 };
 
 static void cause_set(struct cause *cause, uint64_t value)
@@ -34,20 +34,25 @@ static bool cause_explains(struct cause *cause, uint64_t value)
     return explains;
 }
 
-static bool is_cooling(uint64_t since_ms, uint64_t time_ms)
+/* The leader's clock may be set back between its decision and the command's time. */
+static bool is_cooling(const struct fact *last, const struct fact *fact)
 {
-    return since_ms != 0 && time_ms < since_ms + FACT_COOLDOWN_MS;
+    if (last->output.time_ms == 0)
+        return false;
+    if (fact->output.time_ms < last->output.time_ms)
+        return (fact->at_us - last->at_us) / 1000 < FACT_COOLDOWN_MS;
+    return fact->output.time_ms - last->output.time_ms < FACT_COOLDOWN_MS;
 }
 
-static void check_scaling(struct alarmed *c, bool is_out, uint64_t time_ms)
+static void check_scaling(struct alarmed *c, bool is_out, const struct fact *fact)
 {
     const char *direction = is_out ? "out" : "in";
 
     if (!cause_explains(&c->alarm, is_out))
         check_fail(&c->checker, "the service is scaled %s, and no alarm has asked", direction);
-    if (is_cooling(c->out_ms, time_ms) || (!is_out && is_cooling(c->in_ms, time_ms)))
+    if (is_cooling(&c->out, fact) || (!is_out && is_cooling(&c->in, fact)))
         check_fail(&c->checker, "the service is scaled %s within the cooldown", direction);
-    *(is_out ? &c->out_ms : &c->in_ms) = time_ms;
+    *(is_out ? &c->out : &c->in) = *fact;
 }
 
 static void on_fact(struct checker *checker, const struct fact *fact)
@@ -58,7 +63,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
     if (fact->kind == FACT_METRIC) {
         cause_set(&c->metric, value);
     } else if (fact->kind == FACT_SCALED) {
-        check_scaling(c, value != 0, fact->output.time_ms);
+        check_scaling(c, value != 0, fact);
     } else if (fact->output.source == SOURCE_ALARM) {
         if (!cause_explains(&c->metric, value))
             check_fail(checker, "the alarm changes to %s against its metric",
