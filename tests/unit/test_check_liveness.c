@@ -52,7 +52,7 @@ static const struct history leader[] = {
 #define WITH_MEMBER(at, service, worker)                                                           \
     SERVICE(at, "status=1 desired=0 " service)                                                     \
     WORKER(at, "1", W1, "a", "cpu_used=10 " worker)                                                \
-        TASK(at, T1, "1", "state=3 desired_stopped=1 silent=1")
+    TASK(at, T1, "1", "state=3 desired_stopped=1 silent=1")
 #define MEMBER_LOST(at)       WITH_MEMBER(at, "waits=1", "connected=0")
 #define MEMBER_UNREPORTED(at) WITH_MEMBER(at, "waits=0", "connected=0")
 #define MEMBER_REMOVED(at)    WITH_MEMBER(at, "waits=1", "connected=0 status=2")
