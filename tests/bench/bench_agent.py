@@ -9,7 +9,7 @@ import time
 import clusters
 import common
 import harness
-from bench_c1m import FLAGS, LOST_S, ZONES, Hollow, cluster
+from bench_c1m import LOST_S, ZONES, Hollow, cluster, manager_flags
 from bench_idle import cpu_seconds
 
 ROUNDS = common.size(5, 1)
@@ -18,7 +18,7 @@ BOUND_S = 120
 
 
 def run(rounds):
-    with common.scratch("agent") as path, clusters.Managers(path, FLAGS) as managers, Hollow(path, managers) as hollow:
+    with common.scratch("agent") as path, clusters.Managers(path, manager_flags(WORKERS)) as managers, Hollow(path, managers) as hollow:
         for name in ("m1", "m2", "m3"):
             managers.join(name, "m1") if name != "m1" else managers.bootstrap(name)
         harness.wait_until("all vote", lambda: all(managers.role(name) == "voter" for name in managers.names()), 30)

@@ -27,12 +27,20 @@ PROBE_PAUSE_S = 0.01
 LOOK_S = common.size(0.5, 0.05)  # Each poll forces a commit: every 0.1 s, polling would take a tenth of the total.
 BOUND_S = 900
 FIRST_ANSWER_MS = common.size(100, math.inf)  # A slower probe has waited for a worker's first response.
-LOST_S = common.size(9, 2)
-FLAGS = ("--worker-lost-ms", LOST_S * 1000)  # 5,000 workers send heartbeats every three seconds instead of every second.
+LOST_S = common.size(9, 2)  # With it, workers send heartbeats every three seconds instead of every second.
+LOST_S_WORKERS = 5000  # More workers get a longer timeout, so that the rate of heartbeats stays the same.
 MAP_QUIET_S = common.size(3, 0.1)  # Longer than the leader holds back a change.
 DEFINITION = {"family": "c1m", "containerDefinitions": [{"name": "one", "image": "none", "cpu": 8, "memory": 16}]}
 tasks = common.size(1_000_000, 6)
 chosen_workers = None
+
+
+def lost_s(workers: int) -> int:
+    return max(LOST_S, LOST_S * workers // LOST_S_WORKERS)
+
+
+def manager_flags(workers: int) -> tuple[str, int]:
+    return "--worker-lost-ms", lost_s(workers) * 1000
 
 
 def run_awsvpc(rounds):
@@ -42,7 +50,7 @@ def run_awsvpc(rounds):
 def run(_, awsvpc=False):
     services = max(1, tasks // TASKS_OF_SERVICE)
     workers = chosen_workers or max(len(ZONES), tasks // TASKS_OF_WORKER)
-    with common.scratch("c1m") as path, clusters.Managers(path, FLAGS) as managers, Hollow(path, managers) as hollow:
+    with common.scratch("c1m") as path, clusters.Managers(path, manager_flags(workers)) as managers, Hollow(path, managers) as hollow:
         leader = managers.begin_three()
         api = managers.api(leader)
         term = managers.status(leader)["term"]
@@ -77,7 +85,7 @@ def run(_, awsvpc=False):
 
         with spent.of(figures, "c1m_zone_loss_replaced", targets):
             lost = hollow.lose(ZONES[0])
-            due = time.monotonic() + common.size(LOST_S + 1, 0)  # A few tasks can be replaced between two polls.
+            due = time.monotonic() + common.size(lost_s(workers) + 1, 0)  # A few tasks can be replaced between two polls.
             wait("they are given up", lambda: cluster(api)["runningTasksCount"] < figures["c1m_tasks"] or time.monotonic() > due)
             wait("all are replaced", lambda: cluster(api)["runningTasksCount"] == figures["c1m_tasks"]
                  and disconnected(api) == lost)

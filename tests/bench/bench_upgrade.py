@@ -47,7 +47,8 @@ def restart(managers, name):
 def run(_):
     count = SERVICES * c1m.TASKS_OF_SERVICE
     workers = max(len(c1m.ZONES), count // c1m.TASKS_OF_WORKER)
-    with common.scratch("upgrade") as path, clusters.Managers(path, c1m.FLAGS) as managers, c1m.Hollow(path, managers) as hollow:
+    flags = c1m.manager_flags(workers)
+    with common.scratch("upgrade") as path, clusters.Managers(path, flags) as managers, c1m.Hollow(path, managers) as hollow:
         managers.program = older or harness.CAIS
         api = managers.api(managers.begin_three())
         api.ask("CreateCluster")

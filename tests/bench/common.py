@@ -119,7 +119,7 @@ def run(words, timeout, cwd=ROOT, **variables):
 def processors_busy(per_cpu=2):
     """Run busy loops, in their own sessions like tasks."""
     loops = [subprocess.Popen(["sh", "-c", "while [ -d /proc/$PPID ]; do :; done"], start_new_session=True)
-             for _ in range(size(per_cpu * os.cpu_count(), 1))]
+             for _ in range(size(per_cpu * len(os.sched_getaffinity(0)), 1))]
     try:
         yield
     finally:
