@@ -230,6 +230,12 @@ static void cancel_calls(struct sim_link *link)
     link->is_disconnected = false;
 }
 
+/* Simulated connections have no keepalive: only calls time out. */
+static void sim_extend_keepalive(struct manager_link *base, uint64_t extra_ms)
+{
+    (void)base, (void)extra_ms;
+}
+
 static void sim_hang_up(struct manager_link *base)
 {
     struct sim_link *link = self(base);
@@ -248,6 +254,7 @@ static const struct manager_link_ops sim_ops = {
     .can_dial = sim_knows,
     .dial = sim_dial,
     .call = sim_call,
+    .extend_keepalive = sim_extend_keepalive,
     .hang_up = sim_hang_up,
     .close = sim_close,
 };

@@ -14,6 +14,7 @@
 
 static struct buffer link_log;
 static uint64_t link_timeout_ms;            /* Timeout of the last call. */
+static uint64_t link_extra_ms;              /* Last extension of the keepalive. */
 static bool link_in_flight[3];              /* A call of this kind is in flight. */
 static bool link_is_up;                     /* Dialled, and not hung up. */
 static bool link_fails;                     /* Makes dialling fail locally. */
@@ -60,6 +61,13 @@ static void test_link_call(struct manager_link *link, enum manager_call call,
         test_link_pull((const Worker__PullRequest *)request);
 }
 
+static void test_link_extend_keepalive(struct manager_link *link, uint64_t extra_ms)
+{
+    (void)link;
+    ck_assert(link_is_up);
+    link_extra_ms = extra_ms;
+}
+
 static void test_link_hang_up(struct manager_link *link)
 {
     (void)link;
@@ -73,6 +81,7 @@ static const struct manager_link_ops test_link_ops = {
     .can_dial = test_link_knows,
     .dial = test_link_dial,
     .call = test_link_call,
+    .extend_keepalive = test_link_extend_keepalive,
     .hang_up = test_link_hang_up,
 };
 

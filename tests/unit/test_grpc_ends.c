@@ -216,6 +216,23 @@ TEST(a_server_that_falls_silent_is_given_up)
     close(fd);
 }
 
+TEST(a_longer_keepalive_lets_a_call_reach_its_own_timeout)
+{
+    struct outcome first = {0}, second = {0};
+    int fd = silent_peer();
+
+    hang_up();
+    dial(SHORT_MS);
+    call("/test.Echo/Echo", text("x"), SHORT_MS / 2, &first);
+    loop_until(first.done); /* The connection is open now. */
+    grpc_client_set_keepalive(client, (uint64_t)3 * SHORT_MS);
+    call("/test.Echo/Echo", text("x"), (uint64_t)4 * SHORT_MS, &second);
+    loop_until(client_reason);
+    ck_assert_int_eq(second.status, GRPC_DEADLINE_EXCEEDED);
+    ck_assert_int_eq(client_reason, -ETIMEDOUT);
+    close(fd);
+}
+
 static bool is_readable_end(int fd)
 {
     char bytes[4096];

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "server/worker/session/renewals.h"
 #include "server/worker/session/report.h"
 #include "server/worker/session/session.h"
 #include "tests/unit/cases.h"
@@ -15,6 +16,7 @@ enum { HEARTBEAT_MS = 300, SEED = 4, SEED_OF_M1 = 2 };
 static const char *const managers[] = {"m1", "m2", "m3"};
 static Worker__RegisterRequest identity;
 static struct agent *agent;
+static struct renewals *renewals; /* NULL in most tests. */
 static struct session *session;
 static uint64_t now_ms;
 static uint64_t last_term;     /* The last new term received. */
@@ -49,6 +51,7 @@ static void open_session(size_t manager_count, uint64_t seed)
         .manager_count = manager_count,
         .identity = &identity,
         .agent = agent,
+        .renewals = renewals,
         .seed = seed,
         .on_term = on_term,
         .on_managers = on_managers,
@@ -72,6 +75,7 @@ static void set_up(void)
 static void tear_down(void)
 {
     session_free(session);
+    renewals_free(steal(renewals));
     agent_free(agent);
     buffer_fini(&link_log);
 }
@@ -456,6 +460,48 @@ TEST(an_overdue_pull_stays_pending_through_the_reconnect_delay)
     expect_link_log("hang up, dial m1, register, ");
     reply_register(WORKER__OUTCOME__NOT_LEADER, "m2", 1);
     expect_link_log("hang up, dial m2, register, ");
+}
+
+static void reply_pull_with_spread(uint32_t spread_ms)
+{
+    Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
+    struct manager_reply answer = test_link_answer(LINK_PULL, GRPC_OK, &response.base);
+
+    response.term = 1;
+    response.spread_ms = spread_ms;
+    session_on_reply(session, now_ms, &answer);
+}
+
+TEST(the_keepalive_follows_the_reconnect_window)
+{
+    open_registered(1);
+    ck_assert_uint_eq(link_extra_ms, 0);
+    reply_pull_with_spread(3000);
+    ck_assert_uint_eq(link_extra_ms, 3000);
+    reply_pull_with_spread(0);
+    ck_assert_uint_eq(link_extra_ms, 0);
+}
+
+static bool holds_lease(struct runtime *runtime, const char *task_id)
+{
+    (void)runtime, (void)task_id;
+    return true;
+}
+
+TEST(a_lease_holder_keeps_the_short_keepalive)
+{
+    static const struct runtime_ops ops = {.holds_lease = holds_lease};
+    static struct runtime runtime = {.ops = &ops};
+    const Worker__Assignment exclusive = {.task_id = "1", .lease_ms = 10000};
+
+    renewals = renewals_new(&runtime, NULL, NULL);
+    open_registered(1);
+    renewals_add(renewals, &exclusive);
+    reply_pull_with_spread(3000);
+    ck_assert_uint_eq(link_extra_ms, 0);
+    renewals_remove(renewals, exclusive.task_id);
+    reply_pull_with_spread(3000);
+    ck_assert_uint_eq(link_extra_ms, 3000);
 }
 
 TEST(many_turn_to_who_will_probably_lead_and_then_to_the_others)

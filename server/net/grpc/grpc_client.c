@@ -389,6 +389,11 @@ void grpc_client_call(struct grpc_client *client, const char *path, struct bytes
     http2_link_wake(client->io, client->next_ms);
 }
 
+void grpc_client_set_keepalive(struct grpc_client *client, uint64_t keepalive_ms)
+{
+    http2_link_set_keepalive(client->io, keepalive_ms);
+}
+
 void grpc_client_close(struct grpc_client *client)
 {
     must(!client->is_closing);

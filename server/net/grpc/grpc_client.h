@@ -50,6 +50,9 @@ int grpc_client_open(uv_loop_t *loop, const struct grpc_client_config *config,
 void grpc_client_call(struct grpc_client *client, const char *path, struct bytes message,
                       uint64_t timeout_ms, grpc_called_fn *done, void *context);
 
+/* Replace the configuration's keepalive_ms. It must not be 0. */
+void grpc_client_set_keepalive(struct grpc_client *client, uint64_t keepalive_ms);
+
 /* Close and free `client`. Pending calls end with CANCELLED in a later loop iteration; after the
  * last one there are no more callbacks. */
 void grpc_client_close(struct grpc_client *client);

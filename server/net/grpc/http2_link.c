@@ -115,10 +115,17 @@ static void link_ticked(uv_timer_t *timer)
     }
 }
 
+static void start_ticks(struct http2_link *link)
+{
+    uint64_t tick_ms = link->keepalive_ms / TICKS_TO_PING;
+
+    link->silent_ticks = 0;
+    uv_timer_start(&link->tick, link_ticked, tick_ms, tick_ms > 0 ? tick_ms : 1);
+}
+
 static void link_opened(void *context)
 {
     struct http2_link *link = context;
-    uint64_t tick_ms = link->keepalive_ms / TICKS_TO_PING;
 
     if (stream_protocol(link->stream) == TLS_API) {
         link->open--;
@@ -126,7 +133,7 @@ static void link_opened(void *context)
         link->owner.on_other_protocol(link->owner.context, steal(link->stream));
         return;
     }
-    uv_timer_start(&link->tick, link_ticked, tick_ms, tick_ms > 0 ? tick_ms : 1);
+    start_ticks(link);
     stream_request_writable(link->stream); /* Send the session's settings. */
 }
 
@@ -205,6 +212,16 @@ struct http2_link *http2_link_accept(uv_loop_t *loop, const struct http2_link_co
     if (stream_is_open(stream))
         link_opened(link);
     return link;
+}
+
+void http2_link_set_keepalive(struct http2_link *link, uint64_t keepalive_ms)
+{
+    must(keepalive_ms > 0);
+    if (keepalive_ms == link->keepalive_ms)
+        return;
+    link->keepalive_ms = keepalive_ms;
+    if (uv_is_active((uv_handle_t *)&link->tick))
+        start_ticks(link);
 }
 
 void http2_link_send(struct http2_link *link)

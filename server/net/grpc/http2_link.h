@@ -46,6 +46,9 @@ int http2_link_connect(uv_loop_t *loop, const struct http2_link_config *config,
 struct http2_link *http2_link_accept(uv_loop_t *loop, const struct http2_link_config *config,
                                      struct stream *stream);
 
+/* Replace the configuration's keepalive_ms. If it differs, the count of silence restarts. */
+void http2_link_set_keepalive(struct http2_link *link, uint64_t keepalive_ms);
+
 /* Send the session's output in this loop iteration. */
 void http2_link_send(struct http2_link *link);
 

@@ -46,6 +46,10 @@ struct manager_link_ops {
     void (*call)(struct manager_link *link, enum manager_call call, const ProtobufCMessage *request,
                  uint64_t timeout_ms);
 
+    /* Let the current connection be silent for `extra_ms` longer than usual before it is pinged,
+     * and again before it counts as lost. */
+    void (*extend_keepalive)(struct manager_link *link, uint64_t extra_ms);
+
     /* Close the connection, if any. The owner gets no more callbacks for it. */
     void (*hang_up)(struct manager_link *link);
 

@@ -189,6 +189,11 @@ static int grpc_dial(struct manager_link *link, const char *manager)
     return err_up(open_connection(grpc));
 }
 
+static void grpc_extend_keepalive(struct manager_link *link, uint64_t extra_ms)
+{
+    grpc_client_set_keepalive(self(link)->connection->client, GRPC_CLIENT_KEEPALIVE_MS + extra_ms);
+}
+
 /* ---- calls */
 
 static grpc_called_fn register_ended, report_ended, pull_ended, leases_ended;
@@ -521,6 +526,7 @@ static const struct manager_link_ops grpc_ops = {
     .can_dial = grpc_can_dial,
     .dial = grpc_dial,
     .call = grpc_call,
+    .extend_keepalive = grpc_extend_keepalive,
     .hang_up = grpc_hang_up,
     .close = grpc_close,
 };

@@ -350,6 +350,17 @@ static void save_failover_hints(struct session *session, uint32_t spread_ms, con
     session->successor = *successor ? mem_string(successor) : NULL;
 }
 
+/* In a large cluster the usual keepalive would add a ping to each heartbeat, and would close the
+ * connection before an overdue Pull times out. A lease holder cannot afford to wait longer. */
+static void update_keepalive(struct session *session)
+{
+    struct manager_link *link = session->config.link;
+    const struct renewals *renewals = session->config.renewals;
+    bool has_lease = renewals && renewals_due_ms(renewals) != UINT64_MAX;
+
+    link->ops->extend_keepalive(link, has_lease ? 0 : session->spread_ms);
+}
+
 static void on_registered(struct session *session, const Worker__RegisterResponse *response)
 {
     log_info("worker.registered manager=%s term=%lu instance=%s", manager_name(session),
@@ -366,6 +377,7 @@ static void on_registered(struct session *session, const Worker__RegisterRespons
     session->version = 0;
     session->heartbeat_ms = response->heartbeat_ms ? response->heartbeat_ms : HEARTBEAT_DEFAULT_MS;
     session->phase = REPORTING;
+    update_keepalive(session);
     if (renewal_due_ms(session) != UINT64_MAX)
         send_renew(session);
     agent_report_all(session->config.agent);
@@ -442,6 +454,7 @@ static void send_pull(struct session *session)
     if (session->impairment)
         request.impairment = session->impairment;
     session->overdue_ms = session->now_ms + timeout_ms;
+    update_keepalive(session);
     send_call(session, LINK_PULL, &request.base, timeout_ms + session->reconnect_delay_ms);
 }
 
