@@ -44,8 +44,10 @@ uint64_t silent_workers(struct view *view, uint64_t now_ms, struct plan *plan)
     list_each (link, &view->silent) {
         struct worker *worker = list_entry(link, struct worker, silent_link);
 
-        if (list_is_empty(&worker->residents))
+        if (list_is_empty(&worker->residents)) {
+            list_remove(link);
             continue;
+        }
         if (worker->silent_check_ms == 0) {
             worker->silent_check_ms = now_ms + SILENT_GRACE_MS;
         } else if (now_ms >= worker->silent_check_ms) {

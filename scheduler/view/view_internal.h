@@ -81,7 +81,7 @@ struct worker {
     uint32_t daemons;             /* Count of DAEMON services that match it. */
     uint64_t silent_ms;           /* When it was disconnected. */
     uint64_t silent_check_ms;     /* When to check its tasks next; 0: not set yet. */
-    struct list silent_link;      /* In view->silent, if it is not connected. */
+    struct list silent_link;      /* In view->silent, if it is disconnected and may have tasks. */
     struct cluster *healthy_in;   /* The cluster that counts it in `healthy_workers`, or NULL. */
     struct cluster *available_in; /* The cluster that counts it in `available`, or NULL. */
     uint32_t available_zone;      /* The zone in which it is counted there. */

@@ -129,6 +129,9 @@ static void insert(struct view *view, const struct view_task *from)
     task->protected_until_ms = from->protected_until_ms;
     task->worker = view_worker_at(view, from->worker_seq);
     list_append(&task->worker->residents, &task->on_worker);
+    if (task->worker->known && !task->worker->connected &&
+        list_is_empty(&task->worker->silent_link))
+        list_append(&view->silent, &task->worker->silent_link);
     list_init(&task->link);
     list_init(&task->awaiting_health);
     if (from->service_seq) {

@@ -66,6 +66,14 @@ TEST(a_silent_worker_is_lost_when_the_timeout_is_over)
     ck_assert_uint_le(at_ms, began_ms + 60000 + SILENT_CHECK_MS + 100);
 }
 
+TEST(an_empty_silent_worker_is_checked_again_when_it_has_a_task)
+{
+    fall_silent(1);
+    ck_assert_uint_eq(lost_at(10000), 0);
+    view_put_task(world.view, &(struct view_task){.seq = 1, .worker_seq = 1});
+    ck_assert_uint_ne(lost_at(10000), 0);
+}
+
 TEST(never_is_never_but_for_what_was_told_to_stop)
 {
     add_service_with_timeout(SERVICE_TAG_NEVER);

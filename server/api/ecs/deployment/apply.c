@@ -204,14 +204,14 @@ static int find_cause(struct apply *a, const struct task_pair *pair, const Comma
                       struct cause *out)
 {
     const char *reason = NULL;
-    struct loaded *worker;
+    const State__Worker *worker;
     int r = task_unhealthy_reason(a, pair->status, &reason);
 
     if (r == 0)
-        r = load_worker(a, pair->task->worker_seq, &worker);
+        r = read_worker(a, pair->task->worker_seq, &worker);
     if (r < 0)
         return err_up(r);
-    if (r == 0 && worker->worker->reclaimed)
+    if (r == 0 && worker->reclaimed)
         *out = (struct cause){STATE__STOP_CODE__STOP_SPOT_INTERRUPTION,
                               "Your Spot Task was interrupted."};
     else

@@ -271,35 +271,19 @@ static int collect(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-/* Set a lost worker's task to STOPPED immediately, so that it is replaced without delay. If the
- * worker returns, it is ordered to stop the task. An exclusive task stays until its lease
- * expires. */
-static int lose_task(struct apply *a, uint64_t seq, const char *reason)
-{
-    struct task_pair pair = {0};
-    int r = task_load(a, seq, &pair);
-
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    return pair.task->lease_ms ? 0 : err_up(task_give_up(a, &pair, reason));
-}
-
 /* Check whether the task's service is configured to wait longer for a silent worker
  * (proto/task/service_tags.h). It never waits for a task that is being stopped. */
-static int service_waits(struct apply *a, uint64_t task_seq, const State__Worker *worker, bool *out)
+static int service_waits(struct apply *a, const struct task_pair *pair, const State__Worker *worker,
+                         bool *out)
 {
-    struct task_pair pair = {0};
     struct service_tags tags;
     struct loaded *service;
-    int r = task_load(a, task_seq, &pair);
+    int r = tied_lose(a, pair, worker, out);
 
-    *out = false;
-    if (r == 0)
-        r = tied_lose(a, &pair, worker, out);
-    if (r == 0 && (*out || pair.task->service_seq == 0 || pair.status->desired_stopped))
+    if (r == 0 && (*out || pair->task->service_seq == 0 || pair->status->desired_stopped))
         return 0;
     if (r == 0)
-        r = load_service(a, pair.task->service_seq, &service);
+        r = load_service(a, pair->task->service_seq, &service);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     tags = service_tags_of(service->service->spec);
@@ -308,21 +292,25 @@ static int service_waits(struct apply *a, uint64_t task_seq, const State__Worker
     return 0;
 }
 
+/* Set a lost worker's tasks to STOPPED immediately, so that they are replaced without delay. If the
+ * worker returns, it is ordered to stop them. An exclusive task stays until its lease expires. */
 static int lose_tasks(struct apply *a, const State__Worker *worker, bool all, const char *reason)
 {
     struct seqs tasks = {0};
     int r = table_tasks_of_worker(a->txn, worker->seq, 0, collect, &tasks);
 
     for (size_t i = 0; i < tasks.count && r == 0; i++) {
+        struct task_pair pair = {0};
         bool stays = false;
 
-        if (!all)
-            r = service_waits(a, tasks.items[i], worker, &stays);
-        if (r == 0 && !stays)
-            r = lose_task(a, tasks.items[i], reason);
+        r = task_load(a, tasks.items[i], &pair);
+        if (r == 0 && !all)
+            r = service_waits(a, &pair, worker, &stays);
+        if (r == 0 && !stays && !pair.task->lease_ms)
+            r = task_give_up(a, &pair, reason);
     }
     free(tasks.items);
-    return err_up(r);
+    return r > 0 ? err_new(-EUCLEAN) : err_up(r);
 }
 
 static void disconnect(struct apply *a, struct loaded *worker, struct loaded *usage,

@@ -16,6 +16,7 @@
 #include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/consensus/raft/snapshot_fetch.h"
 #include "server/manager/dispatch/machine_probes.h"
+#include "storage/databases.h"
 #include "storage/log.h"
 
 enum {
@@ -24,6 +25,8 @@ enum {
     APPLY_ENTRIES = 512,
     APPLY_CHANGES = 500,
     APPLY_BYTES = 2 << 20,
+    /* A turn that has to commit applies more, because later entries often change the same pages. */
+    APPLY_CHANGES_COMMITTING = 3000,
 };
 
 /* ---- input */
@@ -122,6 +125,12 @@ static int skip_entry(struct core *core, uint64_t index, const struct log_entry 
     return r < 0 ? err_up(r) : err_up(core_quarantine_load(core, core->turn.txn));
 }
 
+static bool has_applied_enough(const struct core *core, size_t changes)
+{
+    return changes >= APPLY_CHANGES &&
+           (changes >= APPLY_CHANGES_COMMITTING || !tables_need_commit(core->turn.txn));
+}
+
 static int apply_committed(struct core *core)
 {
     struct log_entry entry;
@@ -142,7 +151,8 @@ static int apply_committed(struct core *core)
             return 0;
         calls_applied(core, index);
         changes += core->uncommitted_changes - before;
-        core->behind = ++count == APPLY_ENTRIES || changes >= APPLY_CHANGES || bytes >= APPLY_BYTES;
+        core->behind =
+            ++count == APPLY_ENTRIES || bytes >= APPLY_BYTES || has_applied_enough(core, changes);
         if (core->behind)
             return 0;
     }

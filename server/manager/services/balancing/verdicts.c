@@ -144,12 +144,13 @@ static uint64_t *unsure_since(const struct node *node, const Balancer__BalanceRe
 
     for (size_t i = 0; i < request->n_targets; i++) {
         const Balancer__TargetReport *report = request->targets[i];
-        size_t before = find(node, report->group_seq, report->number);
+        size_t before;
 
-        if (report->health != STATE__HEALTH_STATE__HEALTH_HEALTHY &&
-            report->health != STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
-            out[i] =
-                before < node->count && node->unsure_ms[before] ? node->unsure_ms[before] : now_ms;
+        if (report->health == STATE__HEALTH_STATE__HEALTH_HEALTHY ||
+            report->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
+            continue;
+        before = find(node, report->group_seq, report->number);
+        out[i] = before < node->count && node->unsure_ms[before] ? node->unsure_ms[before] : now_ms;
     }
     return out;
 }
