@@ -113,10 +113,14 @@ static void respond(struct map_part_calls *calls, struct waiting *waiting)
     parked_call_fail(&waiting->parked, GRPC_RESOURCE_EXHAUSTED, "the network map is too large");
 }
 
+static bool may_send(const struct map_part_calls *calls)
+{
+    return calls->index.is_loaded && calls->sent_bytes < TICK_BYTES;
+}
+
 static bool may_respond(const struct map_part_calls *calls)
 {
-    return calls->index.is_loaded && calls->sent_count < TICK_RESPONSES &&
-           calls->sent_bytes < TICK_BYTES;
+    return may_send(calls) && calls->sent_count < TICK_RESPONSES;
 }
 
 /* Return the minimum time between two responses to one worker. It grows with the cluster, so that
@@ -224,8 +228,8 @@ void map_part_calls_handle(struct map_part_calls *calls, struct grpc_call *call,
     must_do(tsearch(waiting, &calls->by_worker, numbers_compare));
     watch_server_park(calls->server, &waiting->parked, call, waiting->since_ms + WAIT_MS);
     calls->quiet_visits = 0;
-    /* A task may be waiting for a wider scope. */
-    if (may_respond(calls) && map_part_is_known(&calls->index, &waiting->part) &&
+    /* A task may be waiting for a wider scope. The pace of orders limits such calls. */
+    if (may_send(calls) && map_part_is_known(&calls->index, &waiting->part) &&
         !map_scope_covers(request->version->scope, request->scope) &&
         is_due(calls, waiting, waiting->since_ms))
         respond(calls, waiting);
