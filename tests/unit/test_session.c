@@ -482,13 +482,62 @@ TEST(the_keepalive_follows_the_reconnect_window)
     ck_assert_uint_eq(link_extra_ms, 0);
 }
 
+TEST(a_report_waits_longer_in_a_large_cluster)
+{
+    open_registered(1);
+    observe(1, STATE__TASK_STATE__TASK_RUNNING);
+    session_report(session);
+    ck_assert_uint_eq(link_timeout_ms, REPORT_TIMEOUT_MS);
+    reply_pull_with_spread(3000);
+    observe(2, STATE__TASK_STATE__TASK_RUNNING);
+    reply_report(1);
+    ck_assert_uint_gt(link_timeout_ms, REPORT_TIMEOUT_MS);
+}
+
+static void reply_pull_with_extra_timeout(uint32_t extra_ms)
+{
+    Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
+    struct manager_reply answer = test_link_answer(LINK_PULL, GRPC_OK, &response.base);
+
+    response.term = 1;
+    response.extra_timeout_ms = extra_ms;
+    response.max_extra_timeout_ms = 4000;
+    session_on_reply(session, now_ms, &answer);
+}
+
+TEST(an_overloaded_leader_gets_more_time_also_after_a_reconnect)
+{
+    open_registered(1);
+    reply_pull_with_extra_timeout(3000);
+    ck_assert_uint_eq(link_timeout_ms, HEARTBEAT_MS + PULL_MARGIN_MS + 3000);
+    ck_assert_uint_eq(link_extra_ms, 3000);
+    fail_call(LINK_PULL, GRPC_DEADLINE_EXCEEDED);
+    ck_assert_uint_eq(link_timeout_ms, REGISTER_TIMEOUT_MS + 3000);
+    reply_register(WORKER__OUTCOME__OK, "", 1);
+    reply_pull_with_extra_timeout(0);
+    ck_assert_uint_eq(link_timeout_ms, HEARTBEAT_MS + PULL_MARGIN_MS);
+}
+
+TEST(register_gets_more_time_if_it_keeps_timing_out)
+{
+    open_registered(1);
+    reply_pull_with_extra_timeout(0);
+    fail_call(LINK_PULL, GRPC_DEADLINE_EXCEEDED);
+    for (int i = 0; i < 3; i++) {
+        ck_assert_uint_eq(link_timeout_ms, REGISTER_TIMEOUT_MS);
+        fail_call(LINK_REGISTER, GRPC_DEADLINE_EXCEEDED);
+        run_until_deadline();
+    }
+    ck_assert_uint_eq(link_timeout_ms, REGISTER_TIMEOUT_MS + 4000);
+}
+
 static bool holds_lease(struct runtime *runtime, const char *task_id)
 {
     (void)runtime, (void)task_id;
     return true;
 }
 
-TEST(a_lease_holder_keeps_the_short_keepalive)
+TEST(a_lease_holder_keeps_the_short_timeouts)
 {
     static const struct runtime_ops ops = {.holds_lease = holds_lease};
     static struct runtime runtime = {.ops = &ops};
@@ -497,6 +546,8 @@ TEST(a_lease_holder_keeps_the_short_keepalive)
     renewals = renewals_new(&runtime, NULL, NULL);
     open_registered(1);
     renewals_add(renewals, &exclusive);
+    reply_pull_with_extra_timeout(3000);
+    ck_assert_uint_eq(link_timeout_ms, HEARTBEAT_MS + PULL_MARGIN_MS);
     reply_pull_with_spread(3000);
     ck_assert_uint_eq(link_extra_ms, 0);
     renewals_remove(renewals, exclusive.task_id);

@@ -22,8 +22,6 @@
 enum {
     REQUEST_BYTES = LIMIT_COMMAND_BYTES -
                     4096, /* Maximum request size; a request becomes one slightly larger command. */
-    /* A Report or Register that is not applied within this time gets NOT_LEADER. */
-    APPLY_TIMEOUT_MS = 3000,
 };
 
 void dispatch_init(struct dispatch *dispatch, struct core *core, const struct core_config *config,
@@ -31,6 +29,7 @@ void dispatch_init(struct dispatch *dispatch, struct core *core, const struct co
 {
     *dispatch = (struct dispatch){.core = core, .config = config, .turn = turn};
     list_init(&dispatch->pulls.sessions);
+    list_init(&dispatch->reports.rpcs);
     leases_init(&dispatch->leases);
 }
 
@@ -129,7 +128,7 @@ static int handle_prefetch(struct dispatch *dispatch, struct rpc *rpc)
 
 static int handle_rpc(struct dispatch *dispatch, struct rpc *rpc, struct list *reports)
 {
-    rpc->deadline_ms = dispatch->turn->now_ms + APPLY_TIMEOUT_MS;
+    rpc->deadline_ms = dispatch->turn->now_ms + DISPATCH_APPLY_MS;
     if (!dispatch->turn->ready)
         dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__NOT_LEADER);
     else if (protobuf_c_message_get_packed_size(rpc->request) > REQUEST_BYTES)
@@ -199,6 +198,8 @@ uint64_t dispatch_deadline(const struct dispatch *dispatch)
 {
     if (!dispatch->turn->ready)
         return UINT64_MAX;
+    if (reports_are_due(dispatch))
+        return dispatch->turn->now_ms;
     if (!list_is_empty(&dispatch->pulls.sessions))
         return dispatch->turn->now_ms + 1;
     return MIN(worker_timeouts_deadline(dispatch), leases_deadline(dispatch));
@@ -216,6 +217,7 @@ void dispatch_changed(struct dispatch *dispatch, uint64_t index, const struct ch
         pulls_add_order(dispatch, session, index, change->seq);
     } else if (change->kind == CHANGE_WORKER_LOST) {
         session->connected = false;
+        reports_drop_queued(dispatch, seq);
         pulls_end(dispatch, session, WORKER__OUTCOME__REGISTER);
     }
 }
@@ -237,6 +239,7 @@ void dispatch_lose(struct dispatch *dispatch)
         if (dispatch->sessions.items[i])
             pulls_end(dispatch, dispatch->sessions.items[i], WORKER__OUTCOME__NOT_LEADER);
     list_init(&dispatch->pulls.sessions);
+    reports_abandon(dispatch);
     sessions_clear(&dispatch->sessions);
     leases_lose(dispatch);
 }

@@ -10,6 +10,9 @@
 
 struct change;
 
+/* A worker's call gets NOT_LEADER if its command is not applied within this time. */
+enum { DISPATCH_APPLY_MS = 3000 };
+
 struct worker_timeouts {
     uint64_t started_ms, checked_ms;
     /* When a worker last reconnected late during a mass reconnect; 0 if none has. */
@@ -35,6 +38,12 @@ struct pull_queue {
     uint64_t since_ms; /* When `budget` was last updated. */
 };
 
+/* Reports that wait for room in the log (reports.h). */
+struct report_queue {
+    struct list rpcs;
+    size_t proposed_tasks; /* In reports that are proposed but not applied. */
+};
+
 struct dispatch {
     struct core *core;
     const struct core_config *config;
@@ -45,6 +54,7 @@ struct dispatch {
     size_t awaited;   /* How many of those have not reconnected to this leader yet. */
     struct worker_timeouts timeouts;
     struct pull_queue pulls;
+    struct report_queue reports;
     struct leases leases;
 };
 

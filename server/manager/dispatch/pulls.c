@@ -2,6 +2,7 @@
 
 #include "proto/base/err.h"
 #include "server/manager/dispatch/assignments.h"
+#include "server/manager/dispatch/worker_timeouts.h"
 
 enum {
     RESPONSES_PER_MS = 1,
@@ -18,6 +19,8 @@ static void answer(struct dispatch *dispatch, struct session *session,
     if (session->members != members)
         dispatch_add_managers(dispatch, response);
     session->members = members;
+    worker_timeouts_set_extra(dispatch, session, response);
+    list_remove(&session->queued);
     core_answer_rpc(dispatch->core, steal(session->pull), &response->base);
 }
 

@@ -11,6 +11,8 @@
 enum {
     BATCH_TASKS = 250, /* Tasks per command, unless a single call has more. */
     BATCH_BYTES = LIMIT_COMMAND_BYTES / 2,
+    /* This slows the scheduler down, but never stops it. */
+    PROPOSED_TASKS = PROPOSE_AHEAD_TASKS - LIMIT_REPORTS,
 };
 
 static bool is_refused(const Command__CommandResult *result, uint64_t worker_seq)
@@ -26,6 +28,7 @@ static void reports_applied(void *context, struct proposal *proposal,
 {
     struct dispatch *dispatch = context;
 
+    dispatch->reports.proposed_tasks -= proposal->weight;
     list_each (link, &proposal->rpcs) {
         struct rpc *rpc = list_entry(link, struct rpc, link);
         Worker__Outcome outcome = WORKER__OUTCOME__OK;
@@ -79,20 +82,35 @@ static int drop_known(struct dispatch *dispatch, struct rpc *rpc)
     return err_up(r);
 }
 
+void reports_drop_queued(struct dispatch *dispatch, uint64_t worker_seq)
+{
+    list_each (link, &dispatch->reports.rpcs) {
+        struct rpc *rpc = list_entry(link, struct rpc, link);
+
+        if (rpc->worker_seq != worker_seq)
+            continue;
+        list_remove(link);
+        dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__REGISTER);
+    }
+}
+
 int dispatch_report_add(struct dispatch *dispatch, const struct session *session, struct rpc *rpc,
                         struct list *reports)
 {
     const Worker__ReportRequest *request = (const Worker__ReportRequest *)rpc->request;
-    int r;
+    int r = 0;
 
     if (request->n_reports > LIMIT_REPORTS) {
         dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__REFUSED);
         return 0;
     }
     rpc->worker_seq = session->worker_seq;
-    r = session->is_rejoining ? drop_known(dispatch, rpc) : 0;
+    if (session->is_rejoining) {
+        reports_drop_queued(dispatch, session->worker_seq);
+        r = drop_known(dispatch, rpc);
+    }
     if (r < 0 || request->n_reports > 0)
-        list_append(reports, &rpc->link);
+        list_append(session->is_rejoining ? reports : &dispatch->reports.rpcs, &rpc->link);
     else
         dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__OK);
     return err_up(r);
@@ -137,46 +155,69 @@ static size_t batch_size(const struct list *reports)
     return count;
 }
 
-static void propose_one(struct dispatch *dispatch, struct list *reports)
+/* Takes ownership of `bodies`. */
+static Command__Command *command_of(const struct dispatch *dispatch, Command__ReportTasks **bodies,
+                                    size_t count)
 {
-    struct rpc *rpc = list_entry(reports->next, struct rpc, link);
     Command__Command *command = command_new(dispatch->core);
 
-    command->body_case = COMMAND__COMMAND__BODY_REPORT_TASKS;
-    command->report_tasks = take_body(dispatch, rpc);
-    list_remove(&rpc->link);
-    list_append(&propose(dispatch->core, command, reports_applied, dispatch)->rpcs, &rpc->link);
+    if (count == 1) {
+        command->body_case = COMMAND__COMMAND__BODY_REPORT_TASKS;
+        command->report_tasks = bodies[0];
+        free(bodies);
+        return command;
+    }
+    command->body_case = COMMAND__COMMAND__BODY_REPORT_WORKERS;
+    command->report_workers = mem_new(Command__ReportWorkers);
+    command__report_workers__init(command->report_workers);
+    command->report_workers->workers = bodies;
+    command->report_workers->n_workers = count;
+    return command;
 }
 
-static void propose_batch(struct dispatch *dispatch, struct list *reports, size_t count)
+static void propose_batch(struct dispatch *dispatch, struct list *reports)
 {
-    Command__Command *command = command_new(dispatch->core);
-    Command__ReportWorkers *body = mem_new(Command__ReportWorkers);
+    size_t count = batch_size(reports), tasks = 0;
+    Command__ReportTasks **bodies = mem_new_array(Command__ReportTasks *, count);
+    struct proposal *proposal;
     struct list rpcs;
 
     list_init(&rpcs);
-    command__report_workers__init(body);
-    body->workers = mem_new_array(Command__ReportTasks *, count);
-    while (body->n_workers < count) {
-        struct list *link = reports->next;
+    for (size_t i = 0; i < count; i++) {
+        struct rpc *rpc = list_entry(reports->next, struct rpc, link);
 
-        body->workers[body->n_workers++] = take_body(dispatch, list_entry(link, struct rpc, link));
-        list_remove(link);
-        list_append(&rpcs, link);
+        bodies[i] = take_body(dispatch, rpc);
+        tasks += bodies[i]->n_reports;
+        rpc->deadline_ms = dispatch->turn->now_ms + DISPATCH_APPLY_MS;
+        list_remove(&rpc->link);
+        list_append(&rpcs, &rpc->link);
     }
-    command->body_case = COMMAND__COMMAND__BODY_REPORT_WORKERS;
-    command->report_workers = body;
-    list_splice(&propose(dispatch->core, command, reports_applied, dispatch)->rpcs, &rpcs);
+    proposal =
+        propose(dispatch->core, command_of(dispatch, bodies, count), reports_applied, dispatch);
+    list_splice(&proposal->rpcs, &rpcs);
+    propose_set_weight(dispatch->core, proposal, tasks);
+    dispatch->reports.proposed_tasks += tasks;
+}
+
+bool reports_are_due(const struct dispatch *dispatch)
+{
+    return !list_is_empty(&dispatch->reports.rpcs) &&
+           dispatch->reports.proposed_tasks < PROPOSED_TASKS;
 }
 
 void dispatch_report(struct dispatch *dispatch, struct list *reports)
 {
-    while (!list_is_empty(reports)) {
-        size_t count = batch_size(reports);
+    while (reports_are_due(dispatch))
+        propose_batch(dispatch, &dispatch->reports.rpcs);
+    while (!list_is_empty(reports))
+        propose_batch(dispatch, reports);
+}
 
-        if (count == 1)
-            propose_one(dispatch, reports);
-        else
-            propose_batch(dispatch, reports, count);
+void reports_abandon(struct dispatch *dispatch)
+{
+    list_each (link, &dispatch->reports.rpcs) {
+        list_remove(link);
+        dispatch_answer_outcome(dispatch, list_entry(link, struct rpc, link),
+                                WORKER__OUTCOME__NOT_LEADER);
     }
 }

@@ -10,6 +10,7 @@
 #include "server/base/log.h"
 #include "server/manager/dispatch/machine_probes.h"
 #include "server/manager/dispatch/pulls.h"
+#include "server/manager/dispatch/reports.h"
 #include "server/manager/dispatch/worker_health.h"
 #include "storage/log.h"
 
@@ -24,6 +25,9 @@ enum {
     STRAGGLE_MS = 60 * 1000, /* How long a mass reconnect to a new leader may take. */
     /* Tasks are replaced once all lost workers are declared, or after this time. */
     LOSE_FIRST_MS = 3000,
+    TOLERATED_LATE_MS = 200, /* Workers' usual timeouts allow for this lateness. */
+    EXTRA_PER_LATE = 8,      /* A handshake and a call are delayed at each of their steps. */
+    EXTRA_TIMEOUTS = 3,      /* So many may pass before a worker finds the next leader. */
 };
 
 /* Workers that the command did not declare lost may be proposed again. */
@@ -92,6 +96,7 @@ static void lose(struct dispatch *dispatch, const struct silent *silent)
         /* A worker that registers again in the meantime is not lost. */
         body->sessions[body->n_sessions++] = session->number;
         session->losing = true;
+        reports_drop_queued(dispatch, session->worker_seq);
     }
     body->silent_ms = silence_of(dispatch, silent);
     body->reason = mem_format("%s for %u ms", reasons[silent->verdict], (unsigned)body->silent_ms);
@@ -329,6 +334,25 @@ uint64_t worker_timeouts_deadline(const struct dispatch *dispatch)
 {
     return dispatch->timeouts.checked_ms +
            (dispatch->timeouts.is_rapid ? LIVENESS_RAPID_MS : CHECK_INTERVAL_MS);
+}
+
+/* If this leader fails, the worker reaches the next one later. That one waits long enough only for
+ * a machine that answers probes. */
+void worker_timeouts_set_extra(const struct dispatch *dispatch, const struct session *session,
+                               Worker__PullResponse *response)
+{
+    uint64_t late_ms = peak_ms(&dispatch->timeouts.late, dispatch->turn->now_ms);
+    uint64_t usual_ms = dispatch->config->worker_lost_ms;
+    uint64_t max_ms = dispatch->config->worker_lost_max_ms;
+    uint64_t answered_ms = session->liveness.answered_ms;
+    bool answers_probes = answered_ms != 0 && dispatch->turn->now_ms < answered_ms + max_ms;
+
+    if (max_ms <= usual_ms || !answers_probes)
+        return;
+    response->max_extra_timeout_ms = (uint32_t)((max_ms - usual_ms) / EXTRA_TIMEOUTS);
+    if (late_ms > TOLERATED_LATE_MS)
+        response->extra_timeout_ms = (uint32_t)MIN(EXTRA_PER_LATE * (late_ms - TOLERATED_LATE_MS),
+                                                   response->max_extra_timeout_ms);
 }
 
 bool zone_loss_suspected(const struct dispatch *dispatch)

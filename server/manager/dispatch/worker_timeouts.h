@@ -31,6 +31,11 @@ uint64_t worker_timeouts_deadline(const struct dispatch *dispatch);
 /* Propose to declare silent workers lost, and answer Pulls that have reached their deadline. */
 int worker_timeouts_check(struct dispatch *dispatch);
 
+/* Set how much longer than usual this worker should wait for responses. Workers that give up on
+ * an overloaded leader add handshakes to its load, and may never get through again. */
+void worker_timeouts_set_extra(const struct dispatch *dispatch, const struct session *session,
+                               Worker__PullResponse *response);
+
 /* Return whether a zone seems to be lost and its workers are still being declared lost. Task
  * replacement then waits briefly, because replacing a few at a time would take longer. */
 bool zone_loss_suspected(const struct dispatch *dispatch);

@@ -19,6 +19,7 @@ enum {
     REDIRECTS_MAX = 3,        /* Consecutive redirects before the next manager is tried. */
     OVERLOAD_RETRIES_MAX = 3, /* Attempts at an overloaded manager before the next one is tried. */
     OVERLOAD_DOUBLINGS = 2,   /* How often the delay between such attempts doubles. */
+    TIMEOUTS_OF_OVERLOAD = 3, /* Fewer timeouts of Register suggest a stopped manager instead. */
 };
 
 enum phase { DISCONNECTED, REGISTERING, REPORTING, PULLING };
@@ -35,7 +36,7 @@ struct session {
     bool renewing;         /* A Renew is in flight. */
     bool logged_no_leader; /* The lack of a leader has been logged. */
     unsigned rounds;       /* Rounds since the last leader. */
-    unsigned redirects, overload_retries;
+    unsigned redirects, overload_retries, register_timeouts;
     uint64_t pull;    /* Number of the last Pull. */
     uint64_t version; /* Version of the last response that was applied. */
     char **deferred;  /* The tasks that it deferred. */
@@ -43,6 +44,7 @@ struct session {
     char *refusal;    /* Last logged reason of a refusal; NULL: none. */
     char *impairment; /* NULL: not known yet. */
     uint32_t heartbeat_ms;
+    uint32_t extra_timeout_ms, max_extra_timeout_ms; /* As in the last PullResponse. */
     /* Window over which workers reconnect if this leader is lost; 0: immediately. */
     uint32_t spread_ms;
     uint64_t reconnect_delay_ms; /* This worker's place in that window. */
@@ -73,11 +75,19 @@ static void hang_up(struct session *session)
     session->deadline_ms = UINT64_MAX;
 }
 
+/* A lease holder cannot afford to wait longer than usual for a manager. */
+static bool has_lease(const struct session *session)
+{
+    return session->config.renewals && renewals_due_ms(session->config.renewals) != UINT64_MAX;
+}
+
 static void send_call(struct session *session, enum manager_call call,
                       const ProtobufCMessage *request, uint64_t timeout_ms)
 {
     struct manager_link *link = session->config.link;
 
+    if (!has_lease(session))
+        timeout_ms += session->extra_timeout_ms;
     link->ops->call(link, call, request, timeout_ms);
 }
 
@@ -230,6 +240,9 @@ static void call_failed(struct session *session, const struct manager_reply *rep
         back_off_overloaded(session);
         return;
     }
+    if (session->phase == REGISTERING && reply->status == GRPC_DEADLINE_EXCEEDED &&
+        ++session->register_timeouts >= TIMEOUTS_OF_OVERLOAD)
+        session->extra_timeout_ms = session->max_extra_timeout_ms;
     abandon_manager(session, *reply->text ? reply->text : grpc_status_name((int)reply->status),
                     is_timeout(session, reply->status));
 }
@@ -351,14 +364,13 @@ static void save_failover_hints(struct session *session, uint32_t spread_ms, con
 }
 
 /* In a large cluster the usual keepalive would add a ping to each heartbeat, and would close the
- * connection before an overdue Pull times out. A lease holder cannot afford to wait longer. */
+ * connection before an overdue Pull times out. */
 static void update_keepalive(struct session *session)
 {
     struct manager_link *link = session->config.link;
-    const struct renewals *renewals = session->config.renewals;
-    bool has_lease = renewals && renewals_due_ms(renewals) != UINT64_MAX;
+    uint64_t extra_ms = (uint64_t)session->spread_ms + session->extra_timeout_ms;
 
-    link->ops->extend_keepalive(link, has_lease ? 0 : session->spread_ms);
+    link->ops->extend_keepalive(link, has_lease(session) ? 0 : extra_ms);
 }
 
 static void on_registered(struct session *session, const Worker__RegisterResponse *response)
@@ -371,7 +383,7 @@ static void on_registered(struct session *session, const Worker__RegisterRespons
     learn_managers(session, response->managers, response->n_managers);
     save_failover_hints(session, response->spread_ms, response->successor);
     session->rounds = 0;
-    session->overload_retries = 0;
+    session->overload_retries = session->register_timeouts = 0;
     session->logged_no_leader = false;
     free(steal(session->refusal));
     session->version = 0;
@@ -427,6 +439,8 @@ static void pull_done(struct session *session, const Worker__PullResponse *respo
     if (!is_ok(session, response->outcome, response->leader, response->term))
         return;
     session->redirects = 0;
+    session->extra_timeout_ms = response->extra_timeout_ms;
+    session->max_extra_timeout_ms = response->max_extra_timeout_ms;
     save_failover_hints(session, response->spread_ms, response->successor);
     learn_managers(session, response->managers, response->n_managers);
     if (session->config.on_pull_response(session->config.context, session->pull, response) < 0) {
@@ -473,13 +487,15 @@ static void send_report(struct session *session)
 {
     Worker__ReportRequest request = WORKER__REPORT_REQUEST__INIT;
     Command__TaskReport *reports[LIMIT_REPORTS];
+    bool may_be_queued = session->phase == PULLING && session->spread_ms > 0;
 
     request.worker_id = session->config.identity->worker_id;
     request.session = session->config.identity->session;
     request.reports = reports;
     request.n_reports = agent_take_reports(session->config.agent, reports, LIMIT_REPORTS);
     session->reporting = true;
-    send_call(session, LINK_REPORT, &request.base, REPORT_TIMEOUT_MS);
+    send_call(session, LINK_REPORT, &request.base,
+              may_be_queued ? REPORT_QUEUED_TIMEOUT_MS : REPORT_TIMEOUT_MS);
     for (size_t i = 0; i < request.n_reports; i++)
         report_free(reports[i]);
 }

@@ -32,6 +32,8 @@ enum session_time {
     CONNECT_TIMEOUT_MS = 500,
     REGISTER_TIMEOUT_MS = 1500,
     REPORT_TIMEOUT_MS = 5000,
+    /* A large cluster's leader may queue reports. The pending Pull shows that it is alive. */
+    REPORT_QUEUED_TIMEOUT_MS = 60000,
     PULL_MARGIN_MS = 1000, /* Added to the manager's heartbeat_ms. */
     HEARTBEAT_DEFAULT_MS = 1000,
     ROUND_FIRST_MS = 50,

@@ -11,8 +11,6 @@
 #include "server/manager/consensus/core/core_internal.h"
 #include "server/manager/consensus/core/forward.h"
 
-enum { AHEAD_TASKS = 6000 };
-
 Command__Command *command_new(const struct core *core)
 {
     Command__Command *command = mem_new(Command__Command);
@@ -52,7 +50,7 @@ struct proposal *propose(struct core *core, Command__Command *command, proposal_
 
 bool propose_should_wait(const struct core *core)
 {
-    return core->proposals.ahead >= AHEAD_TASKS;
+    return core->proposals.ahead >= PROPOSE_AHEAD_TASKS;
 }
 
 void propose_set_weight(struct core *core, struct proposal *proposal, size_t tasks)

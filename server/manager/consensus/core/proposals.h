@@ -59,6 +59,7 @@ struct proposal *propose_copy(struct core *core, const Command__Command *command
                               proposal_applied *applied, void *context);
 /* Create a command with the current time. The caller frees the result. */
 Command__Command *command_new(const struct core *core);
+enum { PROPOSE_AHEAD_TASKS = 6000 };
 /* Return whether the leader's own commands should wait, because those in flight already change
  * enough tasks and other requests queue behind them. propose_set_weight() records how many tasks a
  * proposal changes. */
