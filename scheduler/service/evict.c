@@ -12,6 +12,7 @@ struct batch {
     const struct task **tasks;
     size_t count;
     size_t cap;
+    uint64_t next_ms; /* When more are due. */
 };
 
 static const struct service *service_of(const struct task *task)
@@ -28,6 +29,20 @@ static bool in_flight(const struct view *view, const struct task *task)
     return service ? service->flights > 0 : seqmap_get(&view->flights, view->emptying_token) != 0;
 }
 
+/* Return when the task may be stopped, which is later after a refused plan. */
+static uint64_t hold_until_ms(const struct view *view, const struct task *task)
+{
+    return service_of(task) ? service_of(task)->hold_until_ms : view->emptying_hold_until_ms;
+}
+
+/* If not, note the time in the batch. */
+static bool is_due(struct batch *batch, uint64_t at_ms, uint64_t now_ms)
+{
+    if (now_ms < at_ms && at_ms < batch->next_ms)
+        batch->next_ms = at_ms;
+    return now_ms >= at_ms;
+}
+
 static void add(struct batch *batch, const struct task *task)
 {
     if (batch->count == batch->cap) {
@@ -37,7 +52,8 @@ static void add(struct batch *batch, const struct task *task)
     batch->tasks[batch->count++] = task;
 }
 
-static void collect(const struct view *view, const struct worker *worker, struct batch *batch)
+static void collect(const struct view *view, const struct worker *worker, uint64_t now_ms,
+                    struct batch *batch)
 {
     list_each (link, &worker->residents) {
         const struct task *task = list_entry(link, struct task, on_worker);
@@ -45,7 +61,7 @@ static void collect(const struct view *view, const struct worker *worker, struct
         if (batch->count == EVICT_TASKS_MAX)
             return;
         if ((task->phase == VIEW_TASK_PENDING || task->phase == VIEW_TASK_RUNNING) &&
-            !in_flight(view, task))
+            !in_flight(view, task) && is_due(batch, hold_until_ms(view, task), now_ms))
             add(batch, task);
     }
 }
@@ -95,18 +111,13 @@ static void stop(struct view *view, const struct task *const *tasks, size_t coun
 
 uint64_t evict_tasks(struct view *view, uint64_t now_ms, struct plan *plan)
 {
-    struct batch batch = {0};
-    uint64_t next_ms = PLAN_NEVER;
+    struct batch batch = {.next_ms = PLAN_NEVER};
 
     list_each (link, &view->emptying) {
         const struct worker *worker = list_entry(link, struct worker, emptying_link);
 
-        if (worker->tasks == 0)
-            continue;
-        if (now_ms >= worker->empty_by_ms)
-            collect(view, worker, &batch);
-        else if (worker->empty_by_ms < next_ms)
-            next_ms = worker->empty_by_ms;
+        if (worker->tasks > 0 && is_due(&batch, worker->empty_by_ms, now_ms))
+            collect(view, worker, now_ms, &batch);
     }
     if (batch.count > 0)
         qsort(batch.tasks, batch.count, sizeof *batch.tasks, by_item);
@@ -118,5 +129,5 @@ uint64_t evict_tasks(struct view *view, uint64_t now_ms, struct plan *plan)
         stop(view, batch.tasks + first, end - first, plan);
     }
     free(batch.tasks);
-    return batch.count == EVICT_TASKS_MAX ? now_ms : next_ms;
+    return batch.count == EVICT_TASKS_MAX ? now_ms : batch.next_ms;
 }

@@ -82,6 +82,8 @@ static void release(struct view *view, struct flight *flight, uint64_t retry_ms)
         release_worker(view, flight, flight->workers[i]);
     if (service)
         release_service(view, service, retry_ms);
+    if (flight->token == view->emptying_token)
+        view->emptying_hold_until_ms = retry_ms;
     task_group_release(view, flight->task_group);
     need_fini(&flight->need);
     free(flight->workers);

@@ -275,10 +275,11 @@ struct view {
     struct textmap expressions;
     struct expression *recent[EXPRESSIONS_RECENT];
     struct work_queue work_queue;
-    size_t impaired;         /* Number of impaired workers. */
-    struct list emptying;    /* Workers that must be empty by a deadline (evict.h). */
-    struct list silent;      /* Workers that are not connected (silent_workers.h). */
-    uint64_t emptying_token; /* Flight of the last eviction of standalone tasks. */
+    size_t impaired;                 /* Number of impaired workers. */
+    struct list emptying;            /* Workers that must be empty by a deadline (evict.h). */
+    struct list silent;              /* Workers that are not connected (silent_workers.h). */
+    uint64_t emptying_token;         /* Flight of the last eviction of standalone tasks. */
+    uint64_t emptying_hold_until_ms; /* Plan no other before then. */
 };
 
 /* Return the index of a name, adding it if it is new. */

@@ -73,4 +73,28 @@ TEST(what_is_being_stopped_is_not_stopped_again)
     view_release(world.view, first.items[0].token, 0);
 }
 
+/* Rows: a service's task, and a standalone one. */
+TEST(a_refused_stop_is_retried_after_the_delay, .rows = 2)
+{
+    scope(plan_fini) struct plan refused = {0};
+    uint64_t retry_ms;
+
+    if (_i == 0) {
+        world_add_service(&world, 6, 100, 100);
+    } else {
+        world.tasks[world.task_count++] = (struct world_task){
+            .seq = 1, .worker_seq = 1, .cpu = 10, .memory = 10, .phase = VIEW_TASK_RUNNING};
+        world_put_task(&world, &world.tasks[0]);
+    }
+    world_settle(&world);
+    empty_by(1, VIEW_DEREGISTERED, 0);
+    schedule(world.view, world.now_ms, WORLD_BUDGET, &refused);
+    retry_ms = world.now_ms + 100;
+    view_release(world.view, refused.items[0].token, retry_ms);
+    ck_assert_uint_eq(world_turn(&world), 0);
+    ck_assert_uint_eq(world.next_wakeup_ms, retry_ms);
+    world.now_ms = retry_ms;
+    ck_assert_uint_eq(world_turn(&world), 1);
+}
+
 SUITE(.set_up = set_up, .tear_down = tear_down);
