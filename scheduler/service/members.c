@@ -260,8 +260,9 @@ static bool is_outdated(const struct round *round, const struct task *task)
     return (task->deployment != primary || task_leaves(task)) && primary->rollout != DEPLOY_FAILED;
 }
 
-/* Return why the member should be stopped now, or NULL. The caller frees the result. */
-static char *stop_reason(const struct round *round, const struct task *task)
+/* Return why the member should be stopped now, or NULL. The caller frees the result. A forced stop
+ * does not depend on the health of any member. */
+static char *stop_reason(const struct round *round, const struct task *task, bool *out_is_forced)
 {
     scope(volume_set_fini) struct volume_set volumes =
         volumes_of_member(round->view, task->deployment, task->member - 1);
@@ -269,7 +270,8 @@ static char *stop_reason(const struct round *round, const struct task *task)
     bool has_turn = others_are_healthy(round, task->member - 1) && !round->surplus;
     bool is_own = locked && strchr(locked->name, '.');
 
-    if (locked && (has_turn || !is_own || !is_healthy(task) || locked->lock == VIEW_RESTORING))
+    *out_is_forced = locked && (!is_own || locked->lock == VIEW_RESTORING);
+    if (locked && (*out_is_forced || has_turn || !is_healthy(task)))
         return event_locked(locked->name);
     if (has_turn && task->worker->connected && is_outdated(round, task) &&
         !is_protected(round, task) && has_successor(round, task))
@@ -278,7 +280,8 @@ static char *stop_reason(const struct round *round, const struct task *task)
 }
 
 /* Takes ownership of `reason`. */
-static void add_stop(const struct round *round, const struct task *task, char *reason)
+static void add_stop(const struct round *round, const struct task *task, char *reason,
+                     bool is_forced)
 {
     struct plan_item *item = plan_add(round->plan, PLAN_STOP, round->service->seq,
                                       flight_begin(round->view, round->service, NULL)->token);
@@ -286,8 +289,7 @@ static void add_stop(const struct round *round, const struct task *task, char *r
     item->seqs = mem_copy(&task->seq, sizeof task->seq);
     item->count = 1;
     item->reason = reason;
-    item->needs_all_members = task->member > round->service->desired_count ||
-                              (!round->surplus && round->healthy == round->service->desired_count);
+    item->needs_all_members = !is_forced;
 }
 
 static bool is_older(const struct task *task, const struct task *other)
@@ -302,22 +304,26 @@ static void stop_one(const struct round *round)
     const struct task *surplus = round->surplus, *failed = NULL;
 
     if (surplus && surplus->phase != VIEW_TASK_STOPPING && !is_protected(round, surplus)) {
-        add_stop(round, surplus, event_scaling(round->service->primary->id));
+        bool is_duplicate = surplus->member <= round->service->desired_count;
+
+        add_stop(round, surplus, event_scaling(round->service->primary->id), is_duplicate);
         return;
     }
     for (uint32_t i = round->service->desired_count; i-- > 0;) {
         const struct task *task = round->tasks[i];
-        char *reason = task && task->phase != VIEW_TASK_STOPPING ? stop_reason(round, task) : NULL;
+        bool is_forced = false;
+        char *reason =
+            task && task->phase != VIEW_TASK_STOPPING ? stop_reason(round, task, &is_forced) : NULL;
 
         if (reason) {
-            add_stop(round, task, reason);
+            add_stop(round, task, reason, is_forced);
             return;
         }
         if (task && has_failed(round, task) && is_older(task, failed))
             failed = task;
     }
     if (failed && round->changing == 0)
-        add_stop(round, failed, event_scaling(round->service->primary->id));
+        add_stop(round, failed, event_scaling(round->service->primary->id), false);
 }
 
 bool members_reconcile(struct view *view, struct service *service, uint64_t now_ms,

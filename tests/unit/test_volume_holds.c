@@ -363,4 +363,50 @@ TEST(a_member_is_stopped_by_the_desired_count_at_apply)
     ck_assert(stop_member(10, 0));
 }
 
+static void report_health(unsigned worker, unsigned task, State__HealthState health)
+{
+    Command__TaskReport line = COMMAND__TASK_REPORT__INIT, *lines[] = {&line};
+    Command__ReportTasks body = COMMAND__REPORT_TASKS__INIT;
+
+    line.task_id = id_of(task);
+    line.state = RUNNING;
+    line.health = health;
+    body.worker_seq = worker;
+    body.session = 1;
+    body.reports = lines;
+    body.n_reports = 1;
+    APPLY(REPORT_TASKS, report_tasks, &body);
+}
+
+static const State__HealthState not_healthy[] = {STATE__HEALTH_STATE__HEALTH_UNKNOWN,
+                                                 STATE__HEALTH_STATE__HEALTH_UNHEALTHY};
+
+TEST(a_member_is_stopped_by_the_health_at_apply, .rows = ROWS(not_healthy))
+{
+    add_members();
+    report_health(W2, 10, not_healthy[_i]);
+    report_health(W3, 11, STATE__HEALTH_STATE__HEALTH_HEALTHY);
+    ck_assert(!stop_member(11, 2));
+    report_health(W3, 11, not_healthy[_i]);
+    ck_assert(stop_member(11, 2));
+}
+
+static bool is_silent(unsigned task)
+{
+    scope(task_status_record_free) State__TaskStatus *status = status_of(task);
+
+    return status->silent;
+}
+
+TEST(a_report_that_follows_the_loss_of_its_worker_confirms_nothing)
+{
+    add_members();
+    lose_worker(W2);
+    report_health(W2, 10, STATE__HEALTH_STATE__HEALTH_HEALTHY);
+    ck_assert(is_silent(10));
+    ck_assert(!stop_member(11, 2));
+    end_task(W2, 10);
+    ck_assert_int_eq(state_of(10), STATE__TASK_STATE__TASK_STOPPED);
+}
+
 SUITE(.set_up = job_world_open, .tear_down = world_close);

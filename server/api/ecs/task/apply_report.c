@@ -385,6 +385,20 @@ static int update_in_same_state(struct apply *a, const struct task_pair *pair,
 
 /* ---- applying reports */
 
+/* Return 1 if the report was sent before its worker was lost, and so does not show that a silent
+ * task still runs. The worker reports all tasks again when it returns. */
+static int is_outdated(struct apply *a, const struct task_pair *pair,
+                       const Command__TaskReport *report)
+{
+    struct loaded *usage;
+    int r;
+
+    if (!pair->status->silent || report->state == STATE__TASK_STATE__TASK_STOPPED)
+        return 0;
+    r = load_usage(a, pair->task->worker_seq, &usage);
+    return r < 0 ? err_up(r) : r > 0 || !usage->usage->connected;
+}
+
 static int apply_one(struct apply *a, uint64_t worker_seq, Command__TaskReport *report)
 {
     struct task_pair pair = {0};
@@ -395,6 +409,8 @@ static int apply_one(struct apply *a, uint64_t worker_seq, Command__TaskReport *
 
     if (r == 0)
         r = task_load(a, seq, &pair);
+    if (r == 0)
+        r = is_outdated(a, &pair, report);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     if (pair.task->worker_seq != worker_seq)

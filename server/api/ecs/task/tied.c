@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "proto/task/member.h"
+#include "proto/task/target_health.h"
 #include "proto/task/volume_name.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/kit/tables_write.h"
@@ -126,14 +127,26 @@ static int check_member(struct apply *a, const struct placing *placing, const St
     return err_up(r);
 }
 
-static bool is_serving(const State__TaskStatus *status)
+static bool is_gone(const State__TaskStatus *status)
 {
-    return status && status->state == STATE__TASK_STATE__TASK_RUNNING && !status->desired_stopped &&
-           !status->silent && status->health != STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
+    return !status || status->desired_stopped;
 }
 
-static int expect_serving(struct apply *a, const State__Service *service, uint32_t number,
-                          bool expected)
+/* Load balancers count only without a health check, because a standby fails theirs. */
+static bool is_healthy(const State__TaskStatus *status)
+{
+    State__HealthState health;
+
+    if (is_gone(status) || status->state != STATE__TASK_STATE__TASK_RUNNING || status->silent)
+        return false;
+    health = status->health == STATE__HEALTH_STATE__HEALTH_NONE ? targets_health(status)
+                                                                : status->health;
+    return health == STATE__HEALTH_STATE__HEALTH_NONE ||
+           health == STATE__HEALTH_STATE__HEALTH_HEALTHY;
+}
+
+static int expect_member(struct apply *a, const State__Service *service, uint32_t number,
+                         bool (*is_expected)(const State__TaskStatus *status))
 {
     State__Member member = STATE__MEMBER__INIT;
     const State__Task task = {.service_seq = service->seq, .member = &member};
@@ -143,7 +156,7 @@ static int expect_serving(struct apply *a, const State__Service *service, uint32
 
     member.number = number;
     r = read_slot(a, &task, &slot, &last);
-    if (r < 0 || is_serving(last.status) == expected)
+    if (r < 0 || is_expected(last.status))
         return err_up(r);
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                         "Member %u has changed since this was planned.", number);
@@ -157,10 +170,13 @@ int tied_check_stop(struct apply *a, const State__Service *service, uint64_t tas
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     if (pair.task->member && pair.task->member->number >= service->desired_count)
-        return out_up(expect_serving(a, service, pair.task->member->number + 1, false));
+        return out_up(expect_member(a, service, pair.task->member->number + 1, is_gone));
+    if (!is_healthy(pair.status))
+        return 0;
     /* One beyond the count shows that the service was scaled in, and has to stop first. */
     for (uint32_t number = 0; number <= service->desired_count && r == 0; number++)
-        r = expect_serving(a, service, number, number < service->desired_count);
+        r = expect_member(a, service, number,
+                          number < service->desired_count ? is_healthy : is_gone);
     return out_up(r);
 }
 

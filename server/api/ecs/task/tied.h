@@ -15,7 +15,7 @@ int tied_check(struct apply *a, const struct placing *placing, const Command__Pl
                const State__Worker *worker, const char **out_refusal);
 
 /* Refuse the command unless it is this member's turn to stop. Above the desired count, the next
- * higher member must have stopped. Otherwise every member must run, and none be unhealthy. */
+ * higher member must have stopped. Otherwise a healthy member stops only if all are healthy. */
 int tied_check_stop(struct apply *a, const State__Service *service, uint64_t task_seq);
 
 /* Record a new task in its member's slot, and in the copies of its volumes. */
