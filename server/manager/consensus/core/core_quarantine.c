@@ -126,5 +126,9 @@ bool core_quarantines(const struct core *core, struct proposal *proposal)
     if (core->quarantine.count == 0)
         return false;
     outline_read((struct bytes){proposal->command.base, proposal->command.len}, &outline);
-    return proposal->call ? is_refused(core, proposal, &outline) : is_paused(core, outline.body);
+    /* Target verdicts are submitted as a call, but in batches. To refuse the first verdict would
+     * hold back those of all other targets too. */
+    if (!proposal->call || outline.body == COMMAND__COMMAND__BODY_REPORT_TARGETS)
+        return is_paused(core, outline.body);
+    return is_refused(core, proposal, &outline);
 }
