@@ -25,3 +25,14 @@ void schedule(struct view *view, uint64_t now_ms, uint32_t budget, struct plan *
     if (silent_ms < out->next_wakeup_ms)
         out->next_wakeup_ms = silent_ms;
 }
+
+void schedule_on_clock_set_back(struct view *view)
+{
+    struct service *service;
+
+    for (size_t at = 0; (service = seqmap_next(&view->services, &at));)
+        service->hold_until_ms = 0;
+    view->emptying_hold_until_ms = 0;
+    silent_reset(view);
+    work_queue_wake(view, PLAN_NEVER);
+}

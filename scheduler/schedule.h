@@ -33,8 +33,15 @@
 #define SCHEDULE_REPEAT_MS    300000u
 #define SCHEDULE_STOP_WAIT_MS 30000u
 
+/* Smaller differences between readings of wall clocks are ignored. */
+#define SCHEDULE_SKEW_MS 1000u
+
 /* Append to *out what to do at now_ms (the leader's wall clock), and set out->next_wakeup_ms, which
  * is now_ms if the budget ran out. `budget` limits the work: each service costs 1, as does each
  * task started or stopped and every 16 workers searched for capacity. At least one service is
  * always handled. A budget of 4,096 takes a few milliseconds. */
 void schedule(struct view *view, uint64_t now_ms, uint32_t budget, struct plan *out);
+
+/* Forget the times of retries and wake-ups, which would otherwise wait for the clock to catch up.
+ * Call schedule() afterwards. */
+void schedule_on_clock_set_back(struct view *view);

@@ -667,6 +667,19 @@ static void reconcile_daemon(struct context *context)
     replace_unhealthy(context);
 }
 
+/* A back-off that ends later than one that starts now was dated by a clock that was ahead, and may
+ * have ended long ago. */
+static void drop_misdated_back_offs(const struct context *context)
+{
+    list_each (link, &context->service->deployments) {
+        struct deployment *deployment = list_entry(link, struct deployment, link);
+
+        if (deployment->start_after_ms >
+            context->now_ms + deployment->back_off_ms + SCHEDULE_SKEW_MS)
+            deployment->start_after_ms = 0;
+    }
+}
+
 static void reconcile_service(struct context *context)
 {
     struct service *service = context->service;
@@ -678,6 +691,7 @@ static void reconcile_service(struct context *context)
         return;
     }
     update_health(context);
+    drop_misdated_back_offs(context);
     if (service->status == VIEW_SERVICE_DRAINING) {
         drain(context);
         return;

@@ -147,6 +147,7 @@ struct view_deployment {
     enum service_volumes policy; /* VOLUMES_HOLD, VOLUMES_PREFER, or either other value for none. */
     /* Back-off after failed starts: the earliest time to start a task. 0: immediately. */
     uint64_t start_after_ms;
+    uint64_t back_off_ms; /* The length of the delay that ends then. */
     const struct view_avoided *avoided;
     size_t avoided_count;
     uint32_t desired_count; /* Only with view_service.independent. */

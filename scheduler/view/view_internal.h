@@ -132,6 +132,7 @@ struct deployment {
     size_t written_count;      /* The first so many are written. */
     enum service_volumes policy;
     uint64_t start_after_ms;
+    uint64_t back_off_ms;
     struct view_avoided *avoided;
     size_t avoided_count;
     uint32_t desired_count;

@@ -101,6 +101,7 @@ static void put_deployment(struct view *view, struct service *service,
     volumes_of_deployment(view, deployment, &from->volumes);
     view_deployment_policy(deployment, from->policy);
     deployment->start_after_ms = from->start_after_ms;
+    deployment->back_off_ms = from->back_off_ms;
     set_avoided(deployment, from);
     deployment->desired_count = from->desired_count;
     deployment->ends = from->ends;

@@ -64,7 +64,7 @@ struct world_deployment {
     const char *member; /* An expression; NULL: none. */
     struct view_strategy strategy;
     size_t strategy_count; /* 0 or 1. */
-    uint64_t start_after_ms;
+    uint64_t start_after_ms, back_off_ms;
     struct view_avoided avoided[6];
     size_t avoided_count;
     uint32_t desired; /* Used if the service's deployments scale separately. */
@@ -231,6 +231,7 @@ static inline void world_put_service(struct world *world, const struct world_ser
                       .strategies = &deployment->strategy,
                       .strategy_count = deployment->strategy_count},
             .start_after_ms = deployment->start_after_ms,
+            .back_off_ms = deployment->back_off_ms,
             .avoided = deployment->avoided,
             .avoided_count = deployment->avoided_count,
             .desired_count = service->shifts ? world_shift_desired(service, deployment->seq)

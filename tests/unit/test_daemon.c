@@ -250,6 +250,7 @@ TEST(it_backs_off_after_failed_starts)
 {
     world_set_phase(&world, &world.tasks[0], VIEW_TASK_STOPPED);
     world_primary(agent)->start_after_ms = world.now_ms + 60000;
+    world_primary(agent)->back_off_ms = 60000;
     world_put_service(&world, agent);
     world_settle(&world);
     ck_assert_uint_eq(world.started, 6);

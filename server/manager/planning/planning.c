@@ -249,6 +249,11 @@ void planning_turn(struct planning *planning)
 {
     scope(plan_fini) struct plan plan = {0};
 
+    if (planning->turn->wall_ms + SCHEDULE_SKEW_MS < planning->last_wall_ms) {
+        schedule_on_clock_set_back(planning->turn->view);
+        planning->view_changed = true;
+    }
+    planning->last_wall_ms = planning->turn->wall_ms;
     if (!may_plan(planning) ||
         (!planning->view_changed && planning->turn->wall_ms < planning->schedule_at_ms))
         return;

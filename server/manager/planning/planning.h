@@ -23,6 +23,7 @@ struct planning {
 
     uint16_t id_counter; /* For task ids. It wraps around. */
     bool view_changed;
+    uint64_t last_wall_ms;   /* Of the previous turn. */
     uint64_t schedule_at_ms; /* Wall time at which to run the scheduler even if nothing changed. */
     uint64_t reservations_at_ms; /* When to next count each pool's reservations. */
     /* The last counts (reservations.h), which other threads read. */

@@ -129,6 +129,7 @@ static int add_deployment(void *context, const State__Deployment *deployment)
         .resource_count = feed.needs.resource_count,
         .rules = feed.needs.rules,
         .start_after_ms = deployment->start_after_ms,
+        .back_off_ms = breaker_back_off_ms(deployment->consecutive_failures),
         .avoided = feed.avoided,
         .avoided_count = deployment->n_failing_workers,
         .desired_count = desired_of(all, deployment),

@@ -71,3 +71,12 @@ bool deployment_needs_healthy_task(const State__Service *service,
     return breaker_watches(service, deployment) &&
            (!deployment->proven || (deployment->breaker_failures > 0 && breaker_resets(service)));
 }
+
+uint64_t breaker_back_off_ms(uint32_t failures)
+{
+    uint64_t ms = BACK_OFF_FIRST_MS;
+
+    for (uint32_t i = 1; i < failures && ms < BACK_OFF_MAX_MS; i++)
+        ms *= 2;
+    return ms < BACK_OFF_MAX_MS ? ms : BACK_OFF_MAX_MS;
+}

@@ -24,3 +24,11 @@ bool breaker_resets(const State__Service *service);
 /* Return whether a healthy task would change any of the deployment's stored failure state. */
 bool deployment_needs_healthy_task(const State__Service *service,
                                    const State__Deployment *deployment);
+
+enum {
+    BACK_OFF_FIRST_MS = 1000,
+    BACK_OFF_MAX_MS = 15 * 60 * 1000,
+};
+
+/* Return how long starts are delayed after this many consecutive failures. */
+uint64_t breaker_back_off_ms(uint32_t failures);

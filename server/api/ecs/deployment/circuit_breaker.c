@@ -12,21 +12,7 @@
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/deployment/breaker_limits.h"
 
-enum {
-    BACK_OFF_FIRST_MS = 1000,
-    BACK_OFF_MAX_MS = 15 * 60 * 1000,
-};
-
 /* ---- failures */
-
-static uint64_t back_off_ms(uint32_t failures)
-{
-    uint64_t ms = BACK_OFF_FIRST_MS;
-
-    for (uint32_t i = 1; i < failures && ms < BACK_OFF_MAX_MS; i++)
-        ms *= 2;
-    return ms < BACK_OFF_MAX_MS ? ms : BACK_OFF_MAX_MS;
-}
 
 static void apply_back_off(const struct apply *a, State__Deployment *deployment,
                            enum task_failure failure)
@@ -34,7 +20,8 @@ static void apply_back_off(const struct apply *a, State__Deployment *deployment,
     switch (failure) {
     case FAILURE_START:
         deployment->consecutive_failures++;
-        deployment->start_after_ms = a->now_ms + back_off_ms(deployment->consecutive_failures);
+        deployment->start_after_ms =
+            a->now_ms + breaker_back_off_ms(deployment->consecutive_failures);
         break;
     /* The task did run, so the delay does not grow; it only keeps tasks from restarting in a tight
      * loop. */
