@@ -7,6 +7,7 @@
 #include "proto/balancing/ssl_policies.h"
 #include "proto/codec/message.h"
 #include "server/base/program.h"
+#include "server/worker/balancer/bind_trial.h"
 #include "server/worker/balancer/node_files.h"
 #include "tests/unit/balancer_world.h"
 #include "tests/unit/cases.h"
@@ -15,10 +16,12 @@ enum { PORT = 8080, ONE = 9001, TWO = 9002 };
 
 static struct node *node;
 static struct target_server one, two;
+static unsigned changes; /* Every poll counts as one. */
 
 static void changed(void *context)
 {
     (void)context;
+    changes++;
 }
 
 static void set_up(void)
@@ -188,9 +191,24 @@ TEST(private_keys_and_sockets_are_removed_when_no_listener_uses_them)
     ck_assert(has_subject(served_certificate("b.example"), "a.example"));
     serve(3, (void *)message_new(&balancer__configuration__descriptor));
     ck_assert_uint_eq(count_files("*/certificates/*.pem") + count_files("*/l1[.-]*"), 0);
+    loop_until(bind_trial("127.0.0.1", PORT) == 0); /* The replaced process closes it. */
     serve(4, with_tls("HTTPS"));
     ck_assert_uint_eq(count_files("*/l1[.-]*"), 2);
     ck_assert(has_subject(served_certificate("b.example"), "b.example"));
+}
+
+/* HAProxy also fails to respond during every reload. */
+TEST(the_last_listener_is_not_reported_as_removed_while_haproxy_does_not_respond)
+{
+    serve(1, with_tls("HTTPS"));
+    ck_assert_int_eq(rename(scratch_path(MASTER_SOCKET), scratch_path("hidden")), 0);
+    changes = 0;
+    node_use(node, 2, configuration());
+    loop_until(changes >= 2);
+    ck_assert(has_subject(served_certificate(NULL), "a.example"));
+    ck_assert_uint_eq(node_version(node), 1);
+    ck_assert_int_eq(rename(scratch_path("hidden"), scratch_path(MASTER_SOCKET)), 0);
+    loop_until(node_version(node) == 2);
 }
 
 TEST(a_listener_whose_certificate_is_missing_keeps_no_other_from_being_served)

@@ -153,22 +153,23 @@ static void reload(struct node *node, uint64_t now_ms)
 }
 
 /* Handle an HAProxy that does not respond: it was never started, has exited, or is still
- * starting. */
+ * starting or reloading. */
 static void ensure_running(struct node *node, uint64_t now_ms)
 {
     bool is_wanted = node->configuration->n_listeners + node->configuration->n_udp_listeners > 0;
     uint64_t start_ms = node->hold_start_ms > node->load_ms ? node->hold_start_ms : node->load_ms;
 
-    if (!is_wanted) {
+    if (proxy_is_running(node->proxy)) {
+        sleep_until(node, now_ms, node->next_poll_ms);
+    } else if (!is_wanted) {
         node->is_unused = true;
         mark_applied(node);
-    }
-    if (proxy_is_running(node->proxy) || !is_wanted)
-        sleep_until(node, now_ms, is_wanted ? node->next_poll_ms : now_ms + POLL_MS);
-    else if (now_ms < start_ms)
+        sleep_until(node, now_ms, now_ms + POLL_MS);
+    } else if (now_ms < start_ms) {
         sleep_until(node, now_ms, start_ms);
-    else
+    } else {
         load(node, now_ms);
+    }
 }
 
 void node_turn(struct node *node)
