@@ -282,13 +282,27 @@ static void report_log(struct sim_manager *manager, uint64_t index)
     must_succeed(inspect_applied(&manager->inspector, txn, manager_now_us(manager)));
 }
 
+/* A sole voter may have stored and committed entries earlier in the turn that filled its disk. A
+ * new write transaction reads them back from the journal. */
+static void report_log_of_full_disk(struct sim_manager *manager)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+
+    if (manager->disk.spent_us == 0)
+        return;
+    must_succeed(env_write(manager->env, &txn));
+    must_succeed(inspect_stored(&manager->inspector, txn, manager_now_us(manager), 0));
+}
+
 void manager_report_turn(struct sim_manager *manager)
 {
     if (manager->core->turn.raft)
         report_voters(manager);
     report_leader(manager);
-    if (!manager->core->turn.raft)
+    if (!manager->core->turn.raft) {
+        report_log_of_full_disk(manager);
         return;
+    }
     report_log(manager, raft_node_commit_index(manager->core->turn.raft));
     if (check_wants(manager->config.check, manager->config.number) == CHECK_WORKERS)
         must_succeed(sim_manager_inspect(manager, INSPECT_WORKERS));
