@@ -13,9 +13,12 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 SKIPPED = 77  # The exit status of a check that cannot run here and says why.
 VERDICTS = {0: "ok", SKIPPED: "skipped"}
 CHECKS = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)$", re.M)
+FAILED_CHECK = re.compile(r"^\S+:\d+:[FE]:.*|^SUMMARY: .*", re.M)  # From Check, or from a sanitizer.
 HANG_SECONDS = 2400  # Of any one command. It only ends one that hangs.
 IDLE = 19  # The niceness of a command that gets only the processor time that others leave.
 LOG_LINES_SHOWN = 80
+CAUSES_SHOWN = 3
+CAUSE_CHARS = 400
 SLOWEST_SHOWN = 10
 
 
@@ -59,6 +62,7 @@ class Run:
         self.began = time.monotonic()
         self.passed = 0
         self.failures = []  # A name for each.
+        self.causes = {}  # By name, lines that say why. The end of the output may be all that a reader gets.
         self.skipped = []  # (name, reason)
         self.durations = []  # (seconds, name)
 
@@ -152,6 +156,8 @@ class Run:
         checks, failures, errors = (sum(map(int, column)) for column in zip(*CHECKS.findall(output) or [(0, 0, 0)]))
         self.passed += checks - failures - errors
         self.failures += [name] * (failures + errors)
+        if not ok:
+            self.causes[name] = FAILED_CHECK.findall(output)
         if checks == 0 or (not ok and failures + errors == 0):
             self.count(name, ok)
         self.durations.append((float(case.get("time", 0)), name))
@@ -161,7 +167,9 @@ class Run:
         if skipped is not None:
             self.skipped.append((name, skipped.get("message", "")))
             return
-        self.count(name, case.find("failure") is None and case.find("error") is None)
+        problems = case.findall("failure") + case.findall("error")
+        self.count(name, not problems)
+        self.causes[name] = [line for problem in problems for line in problem.get("message", "").splitlines()]
         self.durations.append((float(case.get("time", 0)), name))
 
     def suite(self, name, words, report_flag, count_case, **how):
@@ -184,6 +192,8 @@ class Run:
             print(f"skipped: {name}: {reason}")
         for name in dict.fromkeys(self.failures):
             print(f"FAILED: {name}")
+            for line in self.causes.get(name, [])[:CAUSES_SHOWN]:
+                print(f"   {line[:CAUSE_CHARS]}")
         print(f"took {time.monotonic() - self.began:.0f} s, {processor_seconds():.0f} processor seconds; logs are in {self.logs}")
         print(f"{self.passed} passed, {len(self.failures)} failed")
         return 0 if self.passed and not self.failures else 1
