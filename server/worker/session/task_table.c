@@ -256,6 +256,16 @@ static struct agent_action *plan_add(struct agent_plan *plan, enum agent_action_
     return action;
 }
 
+void agent_plan_keep_stops(struct agent_plan *plan)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->actions[i].kind == AGENT_STOP || plan->actions[i].kind == AGENT_DRAIN)
+            plan->actions[kept++] = plan->actions[i];
+    plan->count = kept;
+}
+
 void agent_plan_fini(struct agent_plan *plan)
 {
     free(plan->actions);

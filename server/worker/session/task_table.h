@@ -81,6 +81,9 @@ struct agent_plan {
 
 void agent_plan_fini(struct agent_plan *plan);
 
+/* Drop all actions but stops and drains, which store nothing and are never revoked. */
+void agent_plan_keep_stops(struct agent_plan *plan);
+
 /* Call before each Pull; returns its number. */
 uint64_t agent_pull(struct agent *agent);
 

@@ -272,15 +272,15 @@ static int on_pull_response(void *context, uint64_t pull, const Worker__PullResp
     if (plan.malformed)
         log_error("worker.orders_malformed count=%zu", plan.malformed);
     save_plan(core, &plan);
-    if (commit(core)) {
-        execute_plan(core, &plan, &secrets);
-        if (response->complete)
-            sequencer_confirm_adopted(core->succession);
-        agent_apply_plan(core->agent, &plan, core->wall_ms);
-    } else { /* The same Pull is resent, and the response may then differ. */
+    if (!commit(core)) { /* The same Pull is resent, and the response may then differ. */
         store_roll_back(core->store, mark);
+        agent_plan_keep_stops(&plan);
         r = -EIO;
     }
+    execute_plan(core, &plan, &secrets);
+    if (response->complete)
+        sequencer_confirm_adopted(core->succession);
+    agent_apply_plan(core->agent, &plan, core->wall_ms);
     agent_plan_fini(&plan);
     return r;
 }
