@@ -172,7 +172,9 @@ static void check_new_tasks(struct spread *s, struct service_state *state,
     const struct seen_rows *rows = &check_picture(&s->checker)->rows;
     const struct zone *emptiest = NULL, *grown = NULL;
     struct zones zones = {.count = 0};
-    bool has_shrunk = false;
+    /* A task that is missing may have ended after its zone grew, which the counts do not show. */
+    bool has_shrunk =
+        service->service.running + service->service.pending < service->service.desired;
 
     for (size_t i = 0; i < rows->worker_count; i++)
         zone_add(&zones, rows->workers[i].worker.zone, 0);
