@@ -6,6 +6,7 @@
 
 #include "proto/base/crc32c.h"
 #include "proto/base/err.h"
+#include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
 #include "proto/command.pb-c.h"
 #include "server/api/render.h"
@@ -236,6 +237,24 @@ int inspect_log(struct inspector *inspector, struct txn *txn, uint64_t at_us, ui
     int r = inspect_stored(inspector, txn, at_us, commit_index);
 
     return r < 0 ? err_up(r) : err_up(inspect_applied(inspector, txn, at_us));
+}
+
+bool inspect_awaits_pass_over(struct txn *txn, uint64_t applied)
+{
+    struct log_entry entry;
+    bool awaits = false;
+
+    for (uint64_t index = applied + 1; !awaits && log_get(txn, index, &entry) == 0; index++) {
+        Command__Command *command;
+
+        if (kind_of(&entry) != COMMAND__COMMAND__BODY_PASS_OVER)
+            continue;
+        command = command__command__unpack(&unpacking, entry.data.len, entry.data.base);
+        must(command);
+        awaits = command->pass_over->index <= applied;
+        command__command__free_unpacked(command, NULL);
+    }
+    return awaits;
 }
 
 /* ---- tables */

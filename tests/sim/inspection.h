@@ -45,6 +45,10 @@ int inspect_stored(struct inspector *inspector, struct txn *txn, uint64_t at_us,
                    uint64_t commit_index);
 int inspect_applied(struct inspector *inspector, struct txn *txn, uint64_t at_us);
 
+/* Return whether the tables are between a skipped entry and its PassOver. A manager that survived
+ * that entry has other tables there, and replaces them at the PassOver (core_fatal.c). */
+bool inspect_awaits_pass_over(struct txn *txn, uint64_t applied);
+
 /* Report the table rows, between a FACT_SCAN and a FACT_SCAN_DONE. */
 int inspect_tables(struct inspector *inspector, struct txn *txn, uint64_t at_us,
                    enum inspect_depth depth);

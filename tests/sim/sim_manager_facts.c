@@ -373,7 +373,7 @@ int sim_manager_report_state(struct sim_manager *manager)
         r = log_applied_get(txn, &applied);
     if (r == 0)
         r = table_hash(txn, &fact.state.hash);
-    if (r < 0)
+    if (r < 0 || inspect_awaits_pass_over(txn, applied.index))
         return err_up(r);
     fact.state.index = applied.index;
     manager_report_fact(manager, fact);
