@@ -10,7 +10,7 @@
 struct accepted {
     uint64_t index;    /* Tables at this index or later must have the task. */
     bool stopped;      /* STOPPED in the tables. */
-    uint64_t seen_us;  /* When it was first seen STOPPED. */
+    uint64_t seen_us;  /* When it was first seen STOPPED, or else last seen. */
     size_t inspection; /* The number of the last inspection that found it. */
     uint64_t gone_us;  /* Since when it has not been running although it should. */
 };
@@ -35,8 +35,10 @@ static void on_made(struct lost_task *l, const struct fact *fact)
 {
     struct accepted *task = idmap_find_or_add(&l->tasks, fact->made.id);
 
-    if (task->index == 0)
-        task->index = check_picture(&l->checker)->committed;
+    if (task->index != 0)
+        return;
+    task->index = check_picture(&l->checker)->committed;
+    task->seen_us = fact->at_us;
 }
 
 static bool runs(struct lost_task *l, const struct fact *row)
@@ -69,19 +71,22 @@ static void on_row(struct lost_task *l, const struct fact *row)
 
     if (task->index < picture->rows.index)
         task->index = picture->rows.index;
-    if (!task->stopped && row->task.state == STATE__TASK_STATE__TASK_STOPPED) {
-        task->stopped = true;
+    if (!task->stopped) {
+        task->stopped = row->task.state == STATE__TASK_STATE__TASK_STOPPED;
         task->seen_us = picture->now_us;
     }
     task->inspection = l->inspections;
     check_row(l, row, task);
 }
 
-static bool may_be_forgotten(struct lost_task *l, const struct accepted *task)
+/* If the leaders' clocks are an hour apart, a task can end and expire between two inspections. */
+static bool may_be_forgotten(struct lost_task *l, struct fact_id id, const struct accepted *task)
 {
+    const struct seen_run *run = idmap_find(&check_picture(&l->checker)->runs, id);
     uint64_t kept_us = check_configuration(&l->checker)->kept_ms * 1000;
 
-    return task->stopped && check_picture(&l->checker)->now_us >= task->seen_us + kept_us;
+    return (task->stopped || (run && !run->live)) &&
+           check_picture(&l->checker)->now_us >= task->seen_us + kept_us;
 }
 
 static void on_absent(struct lost_task *l, const struct fact *fact)
@@ -91,7 +96,7 @@ static void on_absent(struct lost_task *l, const struct fact *fact)
         struct accepted *task = idmap_at(&l->tasks, i, &id);
 
         if (task->inspection == l->inspections || task->index > fact->at.index ||
-            may_be_forgotten(l, task))
+            may_be_forgotten(l, id, task))
             continue;
         check_fail(&l->checker,
                    "task " ID_FORMAT " was accepted by index %" PRIu64
