@@ -81,6 +81,19 @@ TEST(a_start_on_an_empty_volume_is_reported)
     ck_assert_contains(read_json("DescribeVolume", "{'name':'data'}"), "on w2 started empty");
 }
 
+TEST(a_start_on_a_copy_that_was_only_claimed_is_reported)
+{
+    add_service("cache", SHARED("files"), MOUNT("files"), 2, W2);
+    call("TagResource",
+         "{'resourceArn':'" ARN "cache','tags':[{'key':'cais:volumes','value':'any'}]}");
+    end_task(W2, 2);
+    ck_assert(place("cache", 3, W3, NO_MEMBER));
+    has_directories(W3, "files");
+    end_task(W3, 3);
+    ck_assert(place("cache", 4, W2, NO_MEMBER));
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'files'}"), "on w2 started empty");
+}
+
 TEST(only_a_held_task_outlasts_its_worker)
 {
     lose_worker(W1);

@@ -66,7 +66,8 @@ static int read_uses(struct apply *a, const State__TaskDefinition *definition,
 }
 
 /* Get a worker that has, or should have, the volume's data; or 0. */
-static int find_holder(struct apply *a, const Volume__Volume *volume, uint64_t *out_worker_seq)
+static int find_holder(struct apply *a, const Volume__Volume *volume, bool counts_claims,
+                       uint64_t *out_worker_seq)
 {
     scope(scan_fini) struct scan scan =
         scan_prefix(a->txn, &volume_copy_table, key_number(volume->seq));
@@ -74,7 +75,8 @@ static int find_holder(struct apply *a, const Volume__Volume *volume, uint64_t *
 
     *out_worker_seq = 0;
     while (*out_worker_seq == 0 && scan_next(&scan, &copy))
-        if (copy_is_usable(copy) || copy->state == VOLUME__COPY_STATE__COPY_MISSING)
+        if ((copy_is_usable(copy) || copy->state == VOLUME__COPY_STATE__COPY_MISSING) &&
+            (counts_claims || copy->state != VOLUME__COPY_STATE__COPY_CLAIMED))
             *out_worker_seq = copy->worker_seq;
     return err_up(scan.error);
 }
@@ -93,7 +95,7 @@ static int check_volume(struct apply *a, const State__Task *task, const char *na
         return r > 0 ? 0 : err_up(r);
     r = table_get(a->txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq), &copy);
     if (r > 0)
-        r = holds ? find_holder(a, volume, &holder_seq) : 0;
+        r = holds ? find_holder(a, volume, true, &holder_seq) : 0;
     if (volume_is_locked(volume) || holder_seq != 0 ||
         (copy && !copy_is_usable(copy) && copy->state != VOLUME__COPY_STATE__COPY_MISSING))
         *out_refusal = "VOLUME";
@@ -252,12 +254,15 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
                              &copy);
     if (r != 0 || (copy->volume_seq != 0 && !is_new))
         return err_up(r);
+    /* The task of an earlier claim may never have started, while another worker got the data. */
+    if (is_new && copy->state == VOLUME__COPY_STATE__COPY_CLAIMED && !copy->started_empty) {
+        r = find_holder(a, volume, copy->volume_seq == 0, &holder_seq);
+        copy->started_empty = holder_seq != 0;
+    }
     if (copy->volume_seq == 0) {
-        r = is_new ? find_holder(a, volume, &holder_seq) : 0;
         copy->volume_seq = volume->seq;
         copy->worker_seq = task->worker_seq;
         copy->created_ms = a->now_ms;
-        copy->started_empty = holder_seq != 0;
     }
     if (copy->state == VOLUME__COPY_STATE__COPY_CLAIMED) /* It is no longer known to be empty. */
         copy->measured_ms = 0;
