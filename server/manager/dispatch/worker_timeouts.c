@@ -164,20 +164,19 @@ struct check {
 };
 
 static enum liveness_verdict judge(const struct dispatch *dispatch, const struct session *session,
-                                   const struct liveness_rules *rules)
+                                   struct liveness_rules rules)
 {
     uint64_t silent_ms =
         dispatch->turn->now_ms - MAX(session->last_seen_ms, dispatch->timeouts.straggled_ms);
-    enum liveness_verdict verdict;
 
     if (session->losing ||
         (!session->is_back && dispatch->turn->now_ms < dispatch->timeouts.return_until_ms))
         return LIVENESS_ALIVE;
     if (!is_adaptive(dispatch))
         return silent_ms < dispatch->config->worker_lost_ms ? LIVENESS_ALIVE : LIVENESS_TIMED_OUT;
-    verdict = liveness_judge(&session->liveness, rules, silent_ms);
     /* An agent that has not found this leader yet cannot refute a suspicion. */
-    return verdict == LIVENESS_UNREACHABLE && !session->is_back ? LIVENESS_ALIVE : verdict;
+    rules.is_cautious |= !session->is_back;
+    return liveness_judge(&session->liveness, &rules, silent_ms);
 }
 
 /* Report that only the agent is silent, unless an experiment simulates a power loss there: then the
@@ -213,7 +212,7 @@ static int check_session(struct dispatch *dispatch, struct session *session, str
             MIN(session->last_seen_ms + check->stalled_ms, dispatch->turn->now_ms);
         liveness_excuse(&session->liveness, dispatch->turn->now_ms, check->stalled_ms);
     }
-    verdict = judge(dispatch, session, &check->rules);
+    verdict = judge(dispatch, session, check->rules);
     if (verdict == LIVENESS_ALIVE)
         return 0;
     if (verdict != LIVENESS_AGENT_SILENT)
