@@ -111,23 +111,24 @@ static void on_hello(void *context, uint64_t peer, const Peer__Hello *hello)
     core_loop_due(transport->core_loop);
 }
 
-static bool is_removed(void *context, uint64_t id)
+static uint64_t removed_as_of(void *context, uint64_t id)
 {
     struct transport *transport = context;
 
-    return transport->core_loop->core && core_has_removed(transport->core_loop->core, id);
+    return transport->core_loop->core ? core_removed_as_of(transport->core_loop->core, id) : 0;
 }
 
-static void on_goodbye(void *context, uint64_t from, const char *reason)
+static void on_goodbye(void *context, uint64_t from, const Peer__Goodbye *goodbye)
 {
     struct transport *transport = context;
+    const struct core *core = transport->core_loop->core;
 
-    if (transport->removed)
+    if (transport->removed || (core && core_is_goodbye_outdated(core, goodbye->index)))
         return;
     log_error("manager.removed said_by=%" PRIu64
               " reason=\"%.200s\" help=\"this manager was removed "
               "from the cluster; to join again, give it an empty directory\"",
-              from, reason);
+              from, goodbye->reason);
     transport->removed = true;
     uv_stop(transport->core_loop->timer.loop);
 }
@@ -162,7 +163,7 @@ int transport_open(struct transport *transport, const struct peers_config *confi
     full_config.received = on_frame;
     full_config.lost = on_peer_lost;
     full_config.on_hello = on_hello;
-    full_config.is_removed = is_removed;
+    full_config.removed_as_of = removed_as_of;
     full_config.goodbye = on_goodbye;
     full_config.joining = on_join_request;
     full_config.context = transport;

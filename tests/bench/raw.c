@@ -243,18 +243,18 @@ static void peer_lost(void *context, uint64_t peer)
     core_loop_due(&node->core_loop);
 }
 
-static bool is_removed(void *context, uint64_t id)
+static uint64_t removed_as_of(void *context, uint64_t id)
 {
     (void)context;
     (void)id;
-    return false;
+    return 0;
 }
 
-static void goodbye(void *context, uint64_t from, const char *reason)
+static void goodbye(void *context, uint64_t from, const Peer__Goodbye *message)
 {
     (void)context;
     (void)from;
-    (void)reason;
+    (void)message;
 }
 
 static void make_member(struct member *member, unsigned number)
@@ -309,7 +309,7 @@ static void open_peers(struct node *node, unsigned number)
         .source = &source,
         .received = peer_received,
         .lost = peer_lost,
-        .is_removed = is_removed,
+        .removed_as_of = removed_as_of,
         .goodbye = goodbye,
         .context = node,
     };

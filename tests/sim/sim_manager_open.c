@@ -122,15 +122,17 @@ static void peer_greeted(void *context, uint64_t peer, const Peer__Hello *hello)
     manager_wake(manager);
 }
 
-static bool peer_is_removed(void *context, uint64_t id)
+static uint64_t peer_removed_as_of(void *context, uint64_t id)
 {
-    return core_has_removed(((struct sim_manager *)context)->core, id);
+    return core_removed_as_of(((struct sim_manager *)context)->core, id);
 }
 
-static void on_peer_goodbye(void *context, uint64_t from)
+static void on_peer_goodbye(void *context, uint64_t from, uint64_t index)
 {
     struct sim_manager *manager = context;
 
+    if (core_is_goodbye_outdated(manager->core, index))
+        return;
     sim_trace(manager->config.sim, "%s is told that it was removed by=%llu", manager->name,
               (unsigned long long)from);
     manager->removed = true;
@@ -186,7 +188,7 @@ static void open_peers(struct sim_manager *manager)
         .received = on_peer_frame,
         .lost = peer_lost,
         .greeted = peer_greeted,
-        .is_removed = peer_is_removed,
+        .removed_as_of = peer_removed_as_of,
         .goodbye = on_peer_goodbye,
         .joining = on_join_request,
         .context = manager,

@@ -116,15 +116,16 @@ static void link_received(void *context, struct packet *packet)
     struct link *link = context;
     const struct sim_peers_config *config = &link->peers->config;
     Peer__PeerFrame *frame = peer__peer_frame__unpack(&unpacking, packet->len, packet->bytes);
-    bool removed;
+    uint64_t index = 0;
 
     must(frame);
-    removed = frame->from == link->member.id && frame->body_case == PEER__PEER_FRAME__BODY_GOODBYE;
+    if (frame->from == link->member.id && frame->body_case == PEER__PEER_FRAME__BODY_GOODBYE)
+        index = frame->goodbye->index;
     peer__peer_frame__free_unpacked(frame, NULL);
     pipe_close(steal(link->pipe));
     link_lost(link);
-    if (removed)
-        config->goodbye(config->context, link->member.id); /* This ends the process. */
+    if (index != 0)
+        config->goodbye(config->context, link->member.id, index); /* This may end the process. */
 }
 
 static void redial_due(struct event *event)
@@ -224,13 +225,17 @@ static void incoming_ended(void *context, enum net_reason reason)
     incoming_free(context);
 }
 
-static void send_goodbye(struct incoming *incoming)
+static void send_goodbye_if_removed(struct incoming *incoming, uint64_t id)
 {
+    const struct sim_peers_config *config = &incoming->peers->config;
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Goodbye goodbye = PEER__GOODBYE__INIT;
 
+    goodbye.index = config->removed_as_of(config->context, id);
+    if (goodbye.index == 0)
+        return;
     goodbye.reason = (char *)"it is no longer a member";
-    frame.from = incoming->peers->config.self.id;
+    frame.from = config->self.id;
     frame.body_case = PEER__PEER_FRAME__BODY_GOODBYE;
     frame.goodbye = &goodbye;
     send_frame(incoming->pipe, &frame);
@@ -248,7 +253,6 @@ static void dial_back(struct sim_peers *peers, const Peer__PeerFrame *frame)
 static bool admits(struct incoming *incoming, const Peer__PeerFrame *frame)
 {
     struct sim_peers *peers = incoming->peers;
-    const struct sim_peers_config *config = &peers->config;
 
     if (peers->member_count == 0) {
         dial_back(peers, frame);
@@ -256,8 +260,7 @@ static bool admits(struct incoming *incoming, const Peer__PeerFrame *frame)
     }
     if (member_find(peers->members, peers->member_count, frame->from))
         return true;
-    if (config->is_removed(config->context, frame->from))
-        send_goodbye(incoming);
+    send_goodbye_if_removed(incoming, frame->from);
     return false;
 }
 

@@ -29,8 +29,8 @@ struct sim_peers_config {
     void (*received)(void *context, Peer__PeerFrame *frame);
     void (*lost)(void *context, uint64_t peer);
     void (*greeted)(void *context, uint64_t peer, const Peer__Hello *hello);
-    bool (*is_removed)(void *context, uint64_t id);
-    void (*goodbye)(void *context, uint64_t from);
+    uint64_t (*removed_as_of)(void *context, uint64_t id);
+    void (*goodbye)(void *context, uint64_t from, uint64_t index);
     void (*joining)(void *context, uint64_t guest, Peer__PeerFrame *frame);
     void *context;
 };

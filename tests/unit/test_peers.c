@@ -22,7 +22,7 @@ struct side {
     size_t count;
     int lost;
     int closed;
-    bool knows_removed; /* Return value of is_removed. */
+    uint64_t removed_as_of;
     int goodbyes;
     uint32_t peer_level; /* From the peer's Hello; 0 once it has disconnected. */
 };
@@ -59,10 +59,10 @@ static void side_closed(void *context)
     ((struct side *)context)->closed++;
 }
 
-static bool side_is_removed(void *context, uint64_t id)
+static uint64_t side_removed_as_of(void *context, uint64_t id)
 {
     ck_assert_uint_ne(id, 1);
-    return ((struct side *)context)->knows_removed;
+    return ((struct side *)context)->removed_as_of;
 }
 
 static void side_greeted(void *context, uint64_t peer, const Peer__Hello *hello)
@@ -73,10 +73,11 @@ static void side_greeted(void *context, uint64_t peer, const Peer__Hello *hello)
     side->peer_level = hello ? hello->highest_level : 0;
 }
 
-static void side_goodbye(void *context, uint64_t from, const char *reason)
+static void side_goodbye(void *context, uint64_t from, const Peer__Goodbye *goodbye)
 {
     ck_assert_uint_eq(from, 1);
-    ck_assert_uint_gt(strlen(reason), 0);
+    ck_assert_uint_gt(strlen(goodbye->reason), 0);
+    ck_assert_uint_eq(goodbye->index, 7);
     ((struct side *)context)->goodbyes++;
 }
 
@@ -92,7 +93,7 @@ static void side_listen(size_t i)
         .lost = side_lost,
         .on_hello = side_greeted,
         .highest_level = (uint32_t)(10 + i),
-        .is_removed = side_is_removed,
+        .removed_as_of = side_removed_as_of,
         .goodbye = side_goodbye,
         .context = &sides[i],
     };
@@ -377,7 +378,7 @@ TEST(who_was_removed_for_certain_is_told)
 {
     side_open(1);
     loop_until(ping_gets_through(1));
-    sides[0].knows_removed = true;
+    sides[0].removed_as_of = 7;
     peers_set(sides[0].peers, members, 1);
     loop_until(sides[1].goodbyes > 0);
 }

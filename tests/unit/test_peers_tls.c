@@ -46,15 +46,15 @@ static void on_lost(void *context, uint64_t peer)
     (void)context, (void)peer;
 }
 
-static bool was_removed(void *context, uint64_t id)
+static uint64_t removed_as_of(void *context, uint64_t id)
 {
     (void)context;
-    return id == REMOVED;
+    return id == REMOVED ? 7 : 0;
 }
 
-static void on_goodbye(void *context, uint64_t from, const char *reason)
+static void on_goodbye(void *context, uint64_t from, const Peer__Goodbye *goodbye)
 {
-    (void)context, (void)from, (void)reason;
+    (void)context, (void)from, (void)goodbye;
     ck_abort_msg("nobody has removed us");
 }
 
@@ -90,7 +90,7 @@ static void set_up(void)
                                   .listen = &here,
                                   .received = on_frame,
                                   .lost = on_lost,
-                                  .is_removed = was_removed,
+                                  .removed_as_of = removed_as_of,
                                   .goodbye = on_goodbye,
                                   .joining = on_guest};
     struct sockaddr_storage source;

@@ -173,10 +173,13 @@ struct certificate_request {
 };
 void core_certify(struct core *core, const struct certificate_request *request);
 
-/* Return whether it is certain that this id belonged to a removed member. Only a leader with a
- * committed configuration can know: ids are never reused, and a manager gets an id in this cluster
- * only by becoming a member. */
-bool core_has_removed(const struct core *core, uint64_t id);
+/* Return the index of a committed entry as of which this id is no member, or 0. Only a leader with
+ * a committed configuration answers. Ids are never reused, so that manager was either removed, or
+ * added after this leader was deposed. */
+uint64_t core_removed_as_of(const struct core *core, uint64_t id);
+
+/* Return whether this manager knows that it is a member after the entry that a Goodbye names. */
+bool core_is_goodbye_outdated(const struct core *core, uint64_t index);
 
 /* Call `each` for every member, with whether it has recently responded to this manager, which only
  * a leader knows. Thread-safe. `each` must not call the core. */

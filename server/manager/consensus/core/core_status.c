@@ -32,17 +32,29 @@ void core_publish_members(struct core *core)
         core->config.members_changed(core->config.context, members, count);
 }
 
-bool core_has_removed(const struct core *core, uint64_t id)
+uint64_t core_removed_as_of(const struct core *core, uint64_t id)
 {
     const struct member *members;
-    uint64_t index;
+    uint64_t index, committed;
     size_t count;
 
-    if (!core->turn.raft)
-        return false;
+    if (!core->turn.raft || !raft_node_ready(core->turn.raft))
+        return 0;
     members = raft_node_members(core->turn.raft, &count, &index);
-    return raft_node_ready(core->turn.raft) && index <= raft_node_commit_index(core->turn.raft) &&
-           !member_find(members, count, id);
+    committed = raft_node_commit_index(core->turn.raft);
+    return index <= committed && !member_find(members, count, id) ? committed : 0;
+}
+
+bool core_is_goodbye_outdated(const struct core *core, uint64_t index)
+{
+    const struct member *members;
+    uint64_t own_index;
+    size_t count;
+
+    if (!core->turn.raft || index == 0)
+        return false;
+    members = raft_node_members(core->turn.raft, &count, &own_index);
+    return own_index > index && member_find(members, count, core->config.id);
 }
 
 void core_each_member(struct core *core,

@@ -122,7 +122,7 @@ static void link_received(void *context, struct bytes bytes)
     frame = r == 0 ? peer__peer_frame__unpack(&unpacking, message.len, message.base) : NULL;
     if (frame && frame->from == link->member.id &&
         frame->body_case == PEER__PEER_FRAME__BODY_GOODBYE)
-        config->goodbye(config->context, frame->from, frame->goodbye->reason);
+        config->goodbye(config->context, frame->from, frame->goodbye);
     if (frame)
         peer__peer_frame__free_unpacked(frame, NULL);
     link_lost(link, "it does not accept this manager as a peer");

@@ -100,13 +100,17 @@ static void send_frame(struct incoming *incoming, const Peer__PeerFrame *frame)
     (void)stream_write_buffer(incoming->stream, &bytes);
 }
 
-static void send_goodbye(struct incoming *incoming)
+static void send_goodbye_if_removed(struct incoming *incoming, uint64_t id)
 {
+    const struct peers_config *config = &incoming->peers->config;
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
     Peer__Goodbye goodbye = PEER__GOODBYE__INIT;
 
+    goodbye.index = config->removed_as_of(config->context, id);
+    if (goodbye.index == 0)
+        return;
     goodbye.reason = (char *)"it is no longer a member";
-    frame.from = incoming->peers->config.self.id;
+    frame.from = config->self.id;
     frame.body_case = PEER__PEER_FRAME__BODY_GOODBYE;
     frame.goodbye = &goodbye;
     send_frame(incoming, &frame);
@@ -130,7 +134,6 @@ static void dial_back(struct peers *peers, const Peer__PeerFrame *frame)
 static int admit(struct incoming *incoming, const Peer__PeerFrame *frame)
 {
     struct peers *peers = incoming->peers;
-    const struct peers_config *config = &peers->config;
 
     if (peers->member_count == 0) {
         dial_back(peers, frame);
@@ -138,8 +141,7 @@ static int admit(struct incoming *incoming, const Peer__PeerFrame *frame)
     }
     if (member_find(peers->members, peers->member_count, frame->from))
         return 0;
-    if (config->is_removed(config->context, frame->from))
-        send_goodbye(incoming);
+    send_goodbye_if_removed(incoming, frame->from);
     return -EACCES;
 }
 

@@ -53,10 +53,10 @@ struct peers_config {
     /* Called with the Hello of a manager that has connected, or with NULL when it disconnects.
      * Borrows `hello`. May be NULL. */
     void (*on_hello)(void *context, uint64_t peer, const Peer__Hello *hello);
-    /* Return whether this non-member was definitely removed. If so, it is notified. */
-    bool (*is_removed)(void *context, uint64_t id);
+    /* Return the index of a committed entry as of which this is no member, to notify it; or 0. */
+    uint64_t (*removed_as_of)(void *context, uint64_t id);
     /* Called when a member reports that this manager was removed. */
-    void (*goodbye)(void *context, uint64_t from, const char *reason);
+    void (*goodbye)(void *context, uint64_t from, const Peer__Goodbye *goodbye);
     /* Called for a join request; respond with peers_answer(). The callback takes ownership of
      * `frame`. May be NULL. */
     void (*joining)(void *context, uint64_t join_id, Peer__PeerFrame *frame);
