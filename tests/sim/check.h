@@ -68,7 +68,7 @@ struct check_config {
     uint64_t controlled_ms; /* L9, and check_is_undisturbed() */
     /* S9: a worker declared lost must have been impaired at most this long before. */
     uint64_t hindered_ms;
-    uint64_t kept_ms; /* S3: a task may be forgotten this long after it stopped. */
+    uint64_t kept_ms; /* S1: a client may miss a task this long after it stopped. */
     /* S1: step limit for the linearizability search of one object. 0 means 4 million. */
     uint64_t steps;
 };

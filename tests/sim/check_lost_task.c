@@ -9,8 +9,7 @@
 
 struct accepted {
     uint64_t index;    /* Tables at this index or later must have the task. */
-    bool stopped;      /* STOPPED in the tables. */
-    uint64_t seen_us;  /* When it was first seen STOPPED, or else last seen. */
+    bool expired;      /* It may be deleted. */
     size_t inspection; /* The number of the last inspection that found it. */
     uint64_t gone_us;  /* Since when it has not been running although it should. */
 };
@@ -35,10 +34,8 @@ static void on_made(struct lost_task *l, const struct fact *fact)
 {
     struct accepted *task = idmap_find_or_add(&l->tasks, fact->made.id);
 
-    if (task->index != 0)
-        return;
-    task->index = check_picture(&l->checker)->committed;
-    task->seen_us = fact->at_us;
+    if (task->index == 0)
+        task->index = fact->made.index ? fact->made.index : check_picture(&l->checker)->committed;
 }
 
 static bool runs(struct lost_task *l, const struct fact *row)
@@ -71,22 +68,15 @@ static void on_row(struct lost_task *l, const struct fact *row)
 
     if (task->index < picture->rows.index)
         task->index = picture->rows.index;
-    if (!task->stopped) {
-        task->stopped = row->task.state == STATE__TASK_STATE__TASK_STOPPED;
-        task->seen_us = picture->now_us;
-    }
     task->inspection = l->inspections;
     check_row(l, row, task);
 }
 
-/* If the leaders' clocks are an hour apart, a task can end and expire between two inspections. */
-static bool may_be_forgotten(struct lost_task *l, struct fact_id id, const struct accepted *task)
+static void on_expired(struct lost_task *l, const struct fact *fact)
 {
-    const struct seen_run *run = idmap_find(&check_picture(&l->checker)->runs, id);
-    uint64_t kept_us = check_configuration(&l->checker)->kept_ms * 1000;
+    struct accepted *task = idmap_find_or_add(&l->tasks, fact->run.id);
 
-    return (task->stopped || (run && !run->live)) &&
-           check_picture(&l->checker)->now_us >= task->seen_us + kept_us;
+    task->expired = true;
 }
 
 static void on_absent(struct lost_task *l, const struct fact *fact)
@@ -95,8 +85,7 @@ static void on_absent(struct lost_task *l, const struct fact *fact)
         struct fact_id id;
         struct accepted *task = idmap_at(&l->tasks, i, &id);
 
-        if (task->inspection == l->inspections || task->index > fact->at.index ||
-            may_be_forgotten(l, id, task))
+        if (task->inspection == l->inspections || task->index > fact->at.index || task->expired)
             continue;
         check_fail(&l->checker,
                    "task " ID_FORMAT " was accepted by index %" PRIu64
@@ -112,6 +101,8 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 
     if (fact->kind == FACT_MADE)
         on_made(l, fact);
+    else if (fact->kind == FACT_EXPIRED)
+        on_expired(l, fact);
     else if (fact->kind == FACT_TASK)
         on_row(l, fact);
     else if (fact->kind == FACT_SCAN)
@@ -123,8 +114,8 @@ static void on_fact(struct checker *checker, const struct fact *fact)
 const struct checker_type check_lost_task = {
     .name = "S3",
     .size = sizeof(struct lost_task),
-    .kinds =
-        FACT_BIT(FACT_MADE) | FACT_BIT(FACT_TASK) | FACT_BIT(FACT_SCAN) | FACT_BIT(FACT_SCAN_DONE),
+    .kinds = FACT_BIT(FACT_MADE) | FACT_BIT(FACT_EXPIRED) | FACT_BIT(FACT_TASK) |
+             FACT_BIT(FACT_SCAN) | FACT_BIT(FACT_SCAN_DONE),
     .init = init,
     .on_fact = on_fact,
     .fini = fini,

@@ -144,8 +144,11 @@ int __wrap_apply(struct txn *txn, uint64_t index, struct bytes command, struct c
     bool notifies = current && current->applied;
     /* A write may invalidate `command`. */
     void *copy = notifies ? mem_copy(command.base, command.len) : NULL;
-    int r = __real_apply(txn, index, command, changes, out);
+    int r;
 
+    if (current && current->applying)
+        current->applying(current->context, command, txn);
+    r = __real_apply(txn, index, command, changes, out);
     if (r == 0 && notifies)
         current->applied(current->context, index, (struct bytes){copy, command.len}, *out, txn);
     free(copy);

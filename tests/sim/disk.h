@@ -34,6 +34,8 @@ struct disk {
     uint64_t changes;  /* Number of durable changes. */
     struct rng rng;
 
+    /* Called before a command is applied. May be NULL. */
+    void (*applying)(void *context, struct bytes command, struct txn *txn);
     /* Called after a command was applied; `txn` shows the tables at this index. May be NULL. */
     void (*applied)(void *context, uint64_t index, struct bytes command,
                     const Command__CommandResult *result, struct txn *txn);

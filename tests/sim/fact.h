@@ -56,7 +56,9 @@ enum fact_kind {
     /* placed: the command at this index placed tasks of a service. Reported by the leader. */
     FACT_PLACED,
     FACT_GIVEN, /* given: the command at this index gave a worker a task. Reported by the leader. */
-    FACT_KNOWS, /* level: the highest level that its program knows. Follows FACT_UP. */
+    /* run: by the time of the command that it applies, this task's retention has ended. */
+    FACT_EXPIRED,
+    FACT_KNOWS,   /* level: the highest level that its program knows. Follows FACT_UP. */
     FACT_NEEDED,  /* level: it applied a command that was introduced at this level. */
     FACT_RAISED,  /* level: it applied the command that raised the cluster to this level. */
     FACT_UNHEARD, /* From now on a fault keeps it and the workers from reaching each other. */
@@ -304,6 +306,7 @@ struct fact {
         struct {
             uint64_t call;
             struct fact_id id;
+            uint64_t index; /* The index in the response, if it has one. */
         } made;
         struct {
             uint64_t call;

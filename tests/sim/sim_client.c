@@ -103,9 +103,9 @@ static void end_call(struct sim_client *client, enum fact_outcome outcome, uint6
     think(client);
 }
 
-static void record_created_task(struct sim_client *client, const char *id)
+static void record_created_task(struct sim_client *client, const char *id, uint64_t index)
 {
-    struct fact fact = {.kind = FACT_MADE, .made = {.call = client->call}};
+    struct fact fact = {.kind = FACT_MADE, .made = {.call = client->call, .index = index}};
 
     if (!fact_id_parse(id, &fact.made.id))
         return;
@@ -128,7 +128,7 @@ static void handle_result(struct sim_client *client, const struct sim_response *
         value = result->revision;
     if (client->order.operation == CLIENT_RUN && outcome == RETURN_DONE)
         for (size_t i = 0; i < result->n_task_ids; i++)
-            record_created_task(client, result->task_ids[i]);
+            record_created_task(client, result->task_ids[i], response->index);
     end_call(client, outcome, value, response->index);
 }
 

@@ -320,6 +320,7 @@ struct sim_manager *sim_manager_new(const struct sim_manager_config *config)
     manager->work_ends.due = manager_work_due;
     manager->restart.due = restart_due;
     manager->host = net_add_host(config->net, manager->name, config->zone);
+    manager->disk.applying = manager_applying;
     manager->disk.applied = manager_applied;
     manager->disk.context = manager;
     manager->disk.commit_us = config->plan->disk_us;

@@ -8,7 +8,9 @@
 #include "proto/base/err.h"
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
+#include "proto/limits/ecs.h"
 #include "server/api/state/tables.h"
+#include "server/api/state/tables_write.h"
 #include "storage/log.h"
 #include "tests/sim/check.h"
 #include "tests/sim/command_text.h"
@@ -202,6 +204,42 @@ static void report_queue_facts(struct sim_manager *manager, uint64_t index, stru
     command = command__command__unpack(&unpacking, bytes.len, bytes.base);
     must(command);
     queue_facts_applied(&to, command, result, txn);
+    command__command__free_unpacked(command, NULL);
+}
+
+struct expiry {
+    struct sim_manager *manager;
+    uint64_t time_ms;
+};
+
+static int report_if_expired(void *context, struct txn *txn, uint64_t seq)
+{
+    const struct expiry *expiry = context;
+    struct fact fact = {.kind = FACT_EXPIRED};
+    State__TaskStatus *status = NULL;
+    State__Task *task = NULL;
+
+    if (table_task(txn, seq, &task) == 0 && table_task_status(txn, seq, &status) == 0 &&
+        status->state == STATE__TASK_STATE__TASK_STOPPED &&
+        status->stopped_ms + LIMIT_TASK_KEPT_MS <= expiry->time_ms &&
+        fact_id_parse(task->id, &fact.run.id))
+        manager_report_fact(expiry->manager, fact);
+    state__task__free_unpacked(task, NULL);
+    state__task_status__free_unpacked(status, NULL);
+    return 0;
+}
+
+/* If the leaders' clocks are an hour apart, a task can stop and expire between two inspections. */
+void manager_applying(void *context, struct bytes bytes, struct txn *txn)
+{
+    Command__Command *command;
+
+    if (inspect_command_kind(bytes) != COMMAND__COMMAND__BODY_EXPIRE)
+        return;
+    command = command__command__unpack(&unpacking, bytes.len, bytes.base);
+    must(command);
+    table_tasks_stopped(txn, command->expire->stopped_before_ms, report_if_expired,
+                        &(struct expiry){context, command->time_ms});
     command__command__free_unpacked(command, NULL);
 }
 

@@ -93,6 +93,7 @@ void manager_drop_probes(struct sim_manager *manager);
 void manager_report_fact(struct sim_manager *manager, struct fact fact);
 void manager_report_startup(struct sim_manager *manager); /* Report that it is up. */
 void manager_report_turn(struct sim_manager *manager);
-/* Called when a command was applied on its disk. */
+/* Called before and after a command is applied on its disk. */
+void manager_applying(void *manager, struct bytes command, struct txn *txn);
 void manager_applied(void *manager, uint64_t index, struct bytes command,
                      const Command__CommandResult *result, struct txn *txn);

@@ -172,7 +172,10 @@ static const struct history lost_task[] = {
      "2 SCAN 1 index=4\n2 TASK 1 seq=1 id=" T1 " state=3 version=1\n2 SCAN_DONE 1 index=4\n"
      "3 SCAN 1 index=5\n3 TASK 1 seq=1 id=" T1 " state=7 version=2 desired_stopped=1 stop_code=3\n"
      "3 SCAN_DONE 1 index=5\n"
-     "10000004 SCAN 1 index=9\n10000004 SCAN_DONE 1 index=9\n"},
+     "4 EXPIRED 1 id=" T1 "\n5 SCAN 1 index=9\n5 SCAN_DONE 1 index=9\n"},
+    {"the leader crashed after it responded, before it reported the commit", NULL, "",
+     "1 COMMITTED 1 index=4 term=1 hash=1\n1 MADE 1 call=1 id=" T1 " index=5\n"
+     "2 SCAN 1 index=4\n2 SCAN_DONE 1 index=4\n"},
     {"older tables, of another manager, need not have it", NULL, "",
      "1 COMMITTED 1 index=4 term=1 hash=1\n1 MADE 1 call=1 id=" T1 "\n"
      "2 SCAN 2 index=3\n2 SCAN_DONE 2 index=3\n"},
