@@ -1,4 +1,5 @@
 """Managers join, stand by, replace a lost voter, and continue alone when the others are lost."""
+import json
 import socket
 
 import pytest
@@ -43,6 +44,22 @@ def test_a_voter_killed_for_good_is_replaced_by_the_stand_by(cluster):
     assert clusters(cluster, "m5") == {"kept"}
     cluster.again("m3")
     harness.wait_until("it is back and stands by", lambda: cluster.quiet("m3").get("member") == "standby")
+
+
+def test_the_majority_survives_a_zone_with_a_voter_and_a_standby(cluster):
+    def silence_ms(name):
+        listed = json.loads(cluster.run_cais("m1", "managers", "list", "--json"))["managers"]
+        return next(each.get("silentMs", 0) for each in listed if each["name"] == name)
+
+    three(cluster)
+    cluster.join("m4", "c")
+    cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter", "m4": "standby"})
+    cluster.kill("m3")
+    harness.wait_until("the standby has outlived the voter", lambda: silence_ms("m3") > 300)
+    cluster.kill("m4")
+    harness.wait_until("both are lost", lambda: silence_ms("m4") > managers.LOST_MS, every=0.5)
+    client(cluster, "m1").create_cluster(clusterName="later")
+    assert clusters(cluster, "m2") == {"later"}
 
 
 def test_a_restart_needs_the_directory_alone_and_takes_no_other_name(cluster):

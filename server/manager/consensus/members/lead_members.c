@@ -19,6 +19,18 @@ static uint64_t silence(const struct membership *membership, uint64_t id)
     return membership->turn->now_ms - heard_ms;
 }
 
+/* Members that die together were last heard from at slightly different times. Half the time to lose
+ * one keeps the others from counting at the moment when the first is lost. */
+static bool responds(const struct membership *membership, uint64_t id)
+{
+    const struct core_config *config = membership->config;
+    const uint64_t silent_ms = silence(membership, id);
+
+    return id == config->id ||
+           (raft_node_match(membership->turn->raft, id) > 0 && silent_ms <= config->election_ms &&
+            silent_ms <= config->manager_lost_ms / 2);
+}
+
 static size_t collect_states(const struct membership *membership,
                              struct members_state out[LIMIT_MANAGERS])
 {
@@ -33,6 +45,7 @@ static size_t collect_states(const struct membership *membership,
             .member = &members[i],
             .silent_ms = silence(membership, members[i].id),
             .match_lag = match < last ? last - match : 0,
+            .responds = responds(membership, members[i].id),
             .is_leader = members[i].id == membership->config->id,
         };
     }

@@ -15,9 +15,9 @@ static bool is_alive(const struct members_state *state, uint64_t lost_ms)
     return state->is_leader || state->silent_ms <= lost_ms;
 }
 
-static bool can_vote(const struct members_state *state, uint64_t lost_ms)
+static bool can_vote(const struct members_state *state)
 {
-    return is_alive(state, lost_ms) && state->match_lag <= LAG_MAX;
+    return state->responds && state->match_lag <= LAG_MAX;
 }
 
 static size_t voter_count(const struct members_state *states, size_t count)
@@ -41,31 +41,19 @@ static size_t voters_in(const struct members_state *states, size_t count, const 
     return voters;
 }
 
-/* Count the voters that can acknowledge new entries. */
-static size_t live_voters(const struct members_state *states, size_t count, uint64_t lost_ms)
+/* Return whether a majority of the voters responds, not counting `without`, which may be NULL. */
+static bool has_majority(const struct members_state *states, size_t count,
+                         const struct members_state *without)
 {
-    size_t live = 0;
-
-    for (size_t i = 0; i < count; i++)
-        live += is_voter(&states[i]) && is_alive(&states[i], lost_ms);
-    return live;
-}
-
-bool members_can_remove(const struct members_state *states, size_t count, uint64_t lost_ms,
-                        uint64_t id)
-{
-    size_t voters = voter_count(states, count);
-    size_t live = live_voters(states, count, lost_ms);
+    size_t voters = 0, responding = 0;
 
     for (size_t i = 0; i < count; i++) {
-        if (states[i].member->id != id)
+        if (!is_voter(&states[i]) || &states[i] == without)
             continue;
-        if (!is_voter(&states[i]))
-            return true;
-        live -= is_alive(&states[i], lost_ms);
-        return voters > 1 && live > (voters - 1) / 2;
+        voters++;
+        responding += states[i].responds;
     }
-    return false;
+    return responding > voters / 2;
 }
 
 /* ---- whom to promote */
@@ -80,7 +68,7 @@ static const struct members_state *best_standby(const struct members_state *stat
     for (size_t i = 0; i < count; i++) {
         size_t in_zone = voters_in(states, count, states[i].member->zone, lost_ms);
 
-        if (is_voter(&states[i]) || states[i].member->held || !can_vote(&states[i], lost_ms))
+        if (is_voter(&states[i]) || states[i].member->held || !can_vote(&states[i]))
             continue;
         if (best && in_zone >= best_in_zone)
             continue;
@@ -147,7 +135,7 @@ static struct members_advice advise_demotion(const struct members_state *states,
 
     if (!out)
         out = spare_voter(states, count, policy->lost_ms);
-    if (!out || !members_can_remove(states, count, policy->lost_ms, out->member->id))
+    if (!out || !has_majority(states, count, out))
         return (struct members_advice){MEMBERS_NOTHING, 0};
     return advice(MEMBERS_DEMOTE, out);
 }
@@ -162,7 +150,7 @@ struct members_advice members_advise(const struct members_state *states, size_t 
 
     if (voters > policy->voters)
         return advise_demotion(states, count, policy);
-    if (!in || live_voters(states, count, policy->lost_ms) <= voters / 2)
+    if (!in || !has_majority(states, count, NULL))
         return (struct members_advice){MEMBERS_NOTHING, 0}; /* Nothing could be committed. */
     if (voters < policy->voters)
         return advice(MEMBERS_PROMOTE, in);

@@ -3,8 +3,8 @@
  *
  * The goal is the configured number of voters, all alive, with at most half of them in one zone if
  * the available managers allow it. Only one member changes at a time, a lost voter is replaced
- * before it is demoted, and no change is proposed that would cost the live voters their majority. A
- * member that the operator holds as a standby is never promoted.
+ * before it is demoted, and no change is proposed that would cost the responding voters their
+ * majority. A member that the operator holds as a standby is never promoted.
  */
 #pragma once
 
@@ -18,6 +18,8 @@ struct members_state {
     const struct member *member; /* Borrowed. */
     uint64_t silent_ms;          /* Time since it was last heard from; 0 for the leader. */
     uint64_t match_lag;          /* Entries of the leader's log that the member is missing. */
+    /* It is the leader, or has just acknowledged it. A dead member is not lost for a while. */
+    bool responds;
     bool is_leader;
 };
 
@@ -41,8 +43,3 @@ struct members_advice {
  * it repeatedly terminates. */
 struct members_advice members_advise(const struct members_state *states, size_t count,
                                      const struct members_policy *policy);
-
-/* Return whether this member can be removed or demoted without costing the live voters their
- * majority. False if there is no such member; always true for a non-voter. */
-bool members_can_remove(const struct members_state *states, size_t count, uint64_t lost_ms,
-                        uint64_t id);
