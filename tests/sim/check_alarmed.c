@@ -52,6 +52,8 @@ static void check_scaling(struct alarmed *c, bool is_out, const struct fact *fac
         check_fail(&c->checker, "the service is scaled %s, and no alarm has asked", direction);
     if (is_cooling(&c->out, fact) || (!is_out && is_cooling(&c->in, fact)))
         check_fail(&c->checker, "the service is scaled %s within the cooldown", direction);
+    c->out =
+        (struct fact){0}; /* Its cooldown is over, even if the next leader's clock is behind. */
     *(is_out ? &c->out : &c->in) = *fact;
 }
 

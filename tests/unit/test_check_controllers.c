@@ -43,6 +43,8 @@ static const struct history histories[] = {
     {"scaled in within it", "S17", "in within the cooldown",
      EMITTED(2, 0) SCALED(1, 0) SCALED(90, 0)},
     {"scaled out right after in", NULL, "", EMITTED(2, 0) SCALED(1, 0) ALARM SCALED(2, 1)},
+    {"scaled out right after in, by a clock that is behind", NULL, "",
+     ALARM SCALED(1, 1) METRIC(0) EMITTED(2, 0) SCALED(100, 0) ALARM SCALED(80, 1)},
     {"scaled the wrong way", "S17", "no alarm has asked", ALARM SCALED(1, 0)},
 
     {"a deposed leader repeats", NULL, "", DELIVERED POSTED(2, 0, "term=1")},
