@@ -55,7 +55,7 @@ foreach(file ${SCHEMA_FILES})
     get_filename_component(schema ${file} NAME_WE)
     list(APPEND SCHEMA_NAMES ${schema}.proto)
     list(APPEND SCHEMA_SOURCES ${PROJECT_BINARY_DIR}/generated/proto/${schema}.pb-c.c)
-    list(APPEND SCHEMA_HEADERS ${PROJECT_BINARY_DIR}/generated/proto/${schema}.pb-c.h)
+    list(APPEND SCHEMA_HEADERS ${PROJECT_BINARY_DIR}/generated/proto/${schema}.pb-c.h ${PROJECT_BINARY_DIR}/generated/proto/${schema}.pb-c.inc)
 endforeach()
 add_custom_command(
     OUTPUT ${SCHEMA_SOURCES} ${SCHEMA_HEADERS}
@@ -106,8 +106,10 @@ include(cmake/preload.cmake)
 layer(setup server/setup manager worker lab cli)
 
 precompiled(schema_precompiled)
-foreach(layer api manager worker lab setup)
-    target_link_libraries(${layer} PRIVATE schema_precompiled)
+target_link_libraries(api PRIVATE schema_precompiled)
+precompiled(io_precompiled -DPRECOMPILE_IO)
+foreach(layer manager worker lab setup)
+    target_link_libraries(${layer} PRIVATE io_precompiled)
 endforeach()
 
 # Only these files get the version, so that a new one does not recompile the others.

@@ -12,3 +12,15 @@
 #include <string.h>
 
 #include "proto/command.pb-c.h"
+
+#ifdef PRECOMPILE_IO /* For the layers that have an event loop. */
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "proto/peer.pb-c.h"
+#include "proto/supervise.pb-c.h"
+#include "proto/worker.pb-c.h"
+#endif

@@ -6,6 +6,9 @@ Usage: cmake/schema.py PROTOC OUTPUT_DIR ARGUMENT...
 protoc-c writes five wrapper functions and a closure type for each of about 1,900 messages, and few are used. This
 replaces the wrappers by macros of the same names (proto/codec/schema_calls.h) and drops the closure types. Output that
 does not have the expected form is left as it is. An unchanged file keeps its time, so its users are not rebuilt.
+
+A header's text goes to NAME.pb-c.inc, and NAME.pb-c.h only includes that. gcc does not keep include guards in a
+precompiled header, so it would otherwise read a megabyte again for each source file, just to skip it.
 """
 import pathlib
 import re
@@ -40,6 +43,11 @@ def shorten(header: str, source: str) -> tuple[str, str]:
     return header, DEFINITION.sub("", source)
 
 
+def include_once(name: str) -> str:
+    guard = re.sub(r"\W", "_", name).upper()
+    return f'#ifndef {guard}\n#define {guard}\n#include "{name}"\n#endif\n'
+
+
 def write_if_changed(path: pathlib.Path, text: str) -> None:
     if not path.exists() or path.read_text() != text:
         path.write_text(text)
@@ -52,9 +60,10 @@ def main(protoc: str, output: str, *arguments: str) -> int:
         if subprocess.run([protoc, f"--c_out={generated}", *arguments], check=False).returncode:
             return 1
         for header in pathlib.Path(generated).glob("*.h"):
-            source = header.with_suffix(".c")
-            for path, text in zip((header, source), shorten(header.read_text(), source.read_text())):
+            body, source = header.with_suffix(".inc"), header.with_suffix(".c")
+            for path, text in zip((body, source), shorten(header.read_text(), source.read_text())):
                 write_if_changed(folder / path.name, text)
+            write_if_changed(folder / header.name, include_once(body.name))
     return 0
 
 

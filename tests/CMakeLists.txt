@@ -163,7 +163,7 @@ if(NOT CAIS_FUZZ)
     file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
     list(FILTER sim_sources EXCLUDE REGEX "sim/(run|check.*|fact.*|idmap|picture|inspection)\\.c$")
     add_library(sim STATIC ${sim_sources})
-    target_link_libraries(sim PUBLIC checkers inspection manager worker PRIVATE house schema_precompiled)
+    target_link_libraries(sim PUBLIC checkers inspection manager worker PRIVATE house io_precompiled)
     target_link_options(sim INTERFACE -Wl,--wrap=txn_commit,--wrap=txn_sync_journal,--wrap=env_swap,--wrap=apply
                         -Wl,--wrap=env_space,--wrap=env_reserve,--wrap=env_release_reserve
                         -Wl,--wrap=sender_open,--wrap=sender_free,--wrap=sender_count,--wrap=sender_send
