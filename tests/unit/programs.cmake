@@ -69,7 +69,7 @@ set(unit_options ${CHECK_CFLAGS_OTHER}) # The precompiled header needs Check's -
 if(CAIS_SANITIZE)
     list(APPEND unit_options -O0) # Compiling tests takes longer than running them.
 endif()
-precompiled(unit_precompiled -DPRECOMPILE_IO ${unit_options})
+precompiled(unit_precompiled ${unit_options})
 add_library(unit_main OBJECT unit/main.c unit/mark_once.c)
 target_link_options(unit_main INTERFACE -Wl,--wrap=_mark_point)
 if(CAIS_SANITIZE STREQUAL "address")
