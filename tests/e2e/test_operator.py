@@ -149,7 +149,6 @@ def test_the_majority_is_guarded_and_force_is_force(lab):
     leader = lab.leader()
     gone, kept = lab.followers()
     lab.cais("kill", gone)
-    wait_until("it is missed", lambda: listed(lab, leader)[1][gone]["silentMs"] > 2000)
     said = operate(lab, leader, "managers", "remove", kept, fails=True)
     assert f"removing {kept} would leave 1 of 2 voters reachable, fewer than a majority" in said
     assert "so it cannot take over" in operate(lab, leader, "managers", "transfer", gone, fails=True)

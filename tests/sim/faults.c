@@ -382,16 +382,16 @@ static void begin_world(struct fault *fault)
         world_join(world, plan->a);
         break;
     case FAULT_REMOVE:
-        world_operate(world, "RemoveManager", plan->a);
+        world_operate(world, "RemoveManager", plan->a, false);
         break;
     case FAULT_PROMOTE:
-        world_operate(world, "PromoteManager", plan->a);
+        world_operate(world, "PromoteManager", plan->a, false);
         break;
     case FAULT_DEMOTE:
-        world_operate(world, "DemoteManager", plan->a);
+        world_operate(world, "DemoteManager", plan->a, false);
         break;
     case FAULT_TRANSFER:
-        world_operate(world, "TransferLeadership", plan->a);
+        world_operate(world, "TransferLeadership", plan->a, false);
         break;
     case FAULT_FATAL_ENTRY:
         world_add_fatal_entry(world, plan->b ? 0 : plan->a + 1);

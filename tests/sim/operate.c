@@ -66,7 +66,8 @@ static ProtobufCMessage *request_of(const char *action, const char *name)
     return NULL;
 }
 
-void operate_request(struct operate *operate, const char *action, const char *name, size_t host)
+void operate_request(struct operate *operate, const char *action, const char *name, bool force,
+                     size_t host)
 {
     struct pipe_owner owner = {.received = received, .ended = ended, .context = operate};
     struct sim_request *ask = mem_new(struct sim_request);
@@ -74,6 +75,12 @@ void operate_request(struct operate *operate, const char *action, const char *na
     ask->action = action;
     ask->write = true;
     ask->request = request_of(action, name);
+    if (force) {
+        Operator__DemoteManagerRequest *demote = (Operator__DemoteManagerRequest *)ask->request;
+
+        must(ask->request->descriptor == &operator__demote_manager_request__descriptor);
+        demote->has_force = demote->force = true;
+    }
     pipe_close(operate->pipe);
     operate->pipe = net_dial(operate->net, operate->host, host, NET_API, CONNECT_US, &owner);
     sim_trace(operate->sim, "operator %s name=%s", action, name);

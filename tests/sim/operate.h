@@ -12,5 +12,7 @@ struct operate;
 struct operate *operate_new(struct sim *sim, struct net *net, const char *zone);
 void operate_free(struct operate *operate); /* Accepts NULL. */
 
-/* Send an action of operator.proto about the manager called `name` to `host`. */
-void operate_request(struct operate *operate, const char *action, const char *name, size_t host);
+/* Send an action of operator.proto about the manager called `name` to `host`. Only
+ * DemoteManager can be forced. */
+void operate_request(struct operate *operate, const char *action, const char *name, bool force,
+                     size_t host);

@@ -349,17 +349,17 @@ static void operate(struct script *script, const struct statement *statement)
 {
     static const struct {
         const char *word, *action;
+        bool force;
     } actions[] = {
-        {"remove", "RemoveManager"},
-        {"promote", "PromoteManager"},
-        {"demote", "DemoteManager"},
-        {"transfer", "TransferLeadership"},
+        {"remove", "RemoveManager", false},        {"promote", "PromoteManager", false},
+        {"demote", "DemoteManager", false},        {"force-demote", "DemoteManager", true},
+        {"transfer", "TransferLeadership", false},
     };
     size_t target = script_manager(script, statement->words[1]);
 
     for (size_t i = 0; target != SIZE_MAX && i < sizeof actions / sizeof *actions; i++)
         if (!strcmp(actions[i].word, statement->words[0]) &&
-            !world_operate(script->world, actions[i].action, target))
+            !world_operate(script->world, actions[i].action, target, actions[i].force))
             script_fail(script, "nobody leads who could %s", actions[i].word);
 }
 
@@ -419,6 +419,7 @@ static const struct {
     {"remove", 2, 2, operate},
     {"promote", 2, 2, operate},
     {"demote", 2, 2, operate},
+    {"force-demote", 2, 2, operate},
     {"transfer", 2, 2, operate},
     {"upgrade", 2, 2, upgrade},
     {"sicken", 2, 2, balance},

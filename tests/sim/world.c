@@ -207,13 +207,13 @@ struct sim_manager *world_join(struct world *world, size_t via)
     return manager;
 }
 
-bool world_operate(struct world *world, const char *action, size_t target)
+bool world_operate(struct world *world, const char *action, size_t target, bool force)
 {
     struct sim_manager *leader = world_leader(world);
 
     if (!leader || target >= world->manager_count)
         return false;
-    operate_request(world->operate, action, sim_manager_name(world->managers[target]),
+    operate_request(world->operate, action, sim_manager_name(world->managers[target]), force,
                     sim_manager_host(leader));
     return true;
 }

@@ -107,7 +107,7 @@ struct sim_manager *world_join(struct world *world, size_t via);
 
 /* Send the leader an operator action (RemoveManager, TransferLeadership, PromoteManager or
  * DemoteManager) about the manager at index `target`. Return false if there is no leader. */
-bool world_operate(struct world *world, const char *action, size_t target);
+bool world_operate(struct world *world, const char *action, size_t target, bool force);
 
 /* Report a fact about the world itself, or about a worker's links. */
 void world_report_fact(struct world *world, const struct fact *fact);

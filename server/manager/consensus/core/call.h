@@ -73,6 +73,7 @@ struct call {
     const ProtobufCMessage
         *original_request; /* The caller's request, while `request` is the core's trimmed copy. */
     uint64_t term;         /* The Raft term in which a membership change started. */
+    uint64_t round;        /* The round that members must acknowledge before it starts, or 0. */
     size_t weight;         /* Its contribution to calls.admitted_bytes. */
     bool transfers;        /* Waits until another manager leads. */
 };

@@ -248,6 +248,12 @@ static int propose_call(struct core *core, struct call *call)
     return 0;
 }
 
+void call_requeue(struct core *core, struct call *call)
+{
+    list_remove(&call->link);
+    list_append(&core->calls.parked, &call->link);
+}
+
 void calls_leadership(struct core *core)
 {
     uint64_t leader = raft_node_leader(core->turn.raft);

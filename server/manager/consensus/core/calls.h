@@ -66,6 +66,8 @@ void calls_shut_turn(struct core *core);
 uint64_t calls_deadline(const struct core *core);
 /* After the commit, call `done` for each answered call. */
 void calls_complete(struct core *core);
+/* Take a call that has had no effect off its list, and route it again in the next turn. */
+void call_requeue(struct core *core, struct call *call);
 /* Let a write that was applied in this turn collect its response. */
 void call_collect(struct core *core, struct call *call, const Command__CommandResult *result);
 /* Answer with this outcome after the commit, or refuse with this problem. */

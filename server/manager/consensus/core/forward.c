@@ -88,8 +88,7 @@ void forward_leader_changed(struct core *core, uint64_t to)
         if (call->to != to)
             continue;
         if (!call->write) {
-            list_remove(link);
-            list_append(&core->calls.parked, &call->link);
+            call_requeue(core, call);
         } else if (call->deadline_ms > core->turn.now_ms + FORMER_LEADER_WAIT_MS) {
             call->deadline_ms = core->turn.now_ms + FORMER_LEADER_WAIT_MS;
         }

@@ -10,27 +10,6 @@
 
 enum { CHECK_EVERY_MS = 20 };
 
-static uint64_t silence(const struct membership *membership, uint64_t id)
-{
-    uint64_t heard_ms = raft_node_last_seen_ms(membership->turn->raft, id);
-
-    if (id == membership->config->id || membership->turn->now_ms < heard_ms)
-        return 0;
-    return membership->turn->now_ms - heard_ms;
-}
-
-/* Members that die together were last heard from at slightly different times. Half the time to lose
- * one keeps the others from counting at the moment when the first is lost. */
-static bool responds(const struct membership *membership, uint64_t id)
-{
-    const struct core_config *config = membership->config;
-    const uint64_t silent_ms = silence(membership, id);
-
-    return id == config->id ||
-           (raft_node_match(membership->turn->raft, id) > 0 && silent_ms <= config->election_ms &&
-            silent_ms <= config->manager_lost_ms / 2);
-}
-
 static size_t collect_states(const struct membership *membership,
                              struct members_state out[LIMIT_MANAGERS])
 {
@@ -40,13 +19,14 @@ static size_t collect_states(const struct membership *membership,
 
     for (size_t i = 0; i < count; i++) {
         uint64_t match = raft_node_match(membership->turn->raft, members[i].id);
+        bool is_leader = members[i].id == membership->config->id;
 
         out[i] = (struct members_state){
             .member = &members[i],
-            .silent_ms = silence(membership, members[i].id),
+            .silent_ms = manage_silent_ms(membership, &members[i]),
             .match_lag = match < last ? last - match : 0,
-            .responds = responds(membership, members[i].id),
-            .is_leader = members[i].id == membership->config->id,
+            .responds = is_leader || (match > 0 && manage_is_reachable(membership, &members[i])),
+            .is_leader = is_leader,
         };
     }
     return count;
@@ -95,11 +75,42 @@ static int execute(struct membership *membership, struct members_advice advice,
     return 0;
 }
 
+static void start_round(struct membership *membership)
+{
+    membership->round = raft_node_next_round(membership->turn->raft);
+    membership->round_term = membership->turn->term;
+    membership->round_ends_ms = membership->turn->now_ms + MEMBER_REACHABLE_MS;
+}
+
+/* Return the advice that counts only members that have acknowledged the round. Until the round
+ * ends, wait for those that would make a better choice possible. */
+static struct members_advice confirmed_advice(struct membership *membership,
+                                              struct members_state *states, size_t count)
+{
+    const struct members_policy policy = {membership->config->voters,
+                                          membership->config->manager_lost_ms};
+    const struct members_advice best = members_advise(states, count, &policy);
+    struct members_advice confirmed;
+
+    if (best.change == MEMBERS_NOTHING) {
+        membership->round = 0;
+        return best;
+    }
+    if (membership->round == 0 || membership->round_term != membership->turn->term)
+        start_round(membership);
+    for (size_t i = 0; i < count; i++)
+        if (!raft_node_has_acked(membership->turn->raft, states[i].member->id, membership->round))
+            states[i].responds = false;
+    confirmed = members_advise(states, count, &policy);
+    if (confirmed.id != best.id && membership->turn->now_ms < membership->round_ends_ms)
+        return (struct members_advice){MEMBERS_NOTHING, 0};
+    membership->round = 0;
+    return confirmed;
+}
+
 int lead_members_turn(struct membership *membership)
 {
     struct members_state states[LIMIT_MANAGERS] = {0};
-    struct members_policy policy = {membership->config->voters,
-                                    membership->config->manager_lost_ms};
     struct members_advice advice;
     size_t count;
 
@@ -107,7 +118,7 @@ int lead_members_turn(struct membership *membership)
         return 0;
     membership->check_at_ms = membership->turn->now_ms + CHECK_EVERY_MS;
     count = collect_states(membership, states);
-    advice = members_advise(states, count, &policy);
+    advice = confirmed_advice(membership, states, count);
     return advice.change == MEMBERS_NOTHING ? 0
                                             : err_up(execute(membership, advice, states, count));
 }

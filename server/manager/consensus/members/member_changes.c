@@ -17,7 +17,6 @@
 #include "server/manager/consensus/members/membership.h"
 
 enum {
-    REACHABLE_WITHIN_MS = 2000, /* A member heard from within this time is reachable. */
     PROMOTE_LAG_ENTRIES = 1000, /* A new voter that is further behind would delay every commit. */
 };
 
@@ -108,7 +107,7 @@ static void finish(struct membership *membership, struct call *call,
     call_finish(membership->core, call, CALL_DONE);
 }
 
-static uint64_t silent_ms(const struct membership *membership, const struct member *member)
+uint64_t manage_silent_ms(const struct membership *membership, const struct member *member)
 {
     uint64_t heard_ms = raft_node_last_seen_ms(membership->turn->raft, member->id);
 
@@ -119,7 +118,7 @@ static uint64_t silent_ms(const struct membership *membership, const struct memb
 
 bool manage_is_reachable(const struct membership *membership, const struct member *member)
 {
-    return silent_ms(membership, member) < REACHABLE_WITHIN_MS;
+    return manage_silent_ms(membership, member) < MEMBER_REACHABLE_MS;
 }
 
 static size_t find(const struct member *members, size_t count, const char *name)
@@ -166,7 +165,7 @@ static Operator__Manager *describe(const struct membership *membership, const st
     out->has_held = true;
     out->held = member->held;
     out->has_leader = out->has_silent_ms = out->has_match_index = out->has_lag = true;
-    out->silent_ms = (int64_t)silent_ms(membership, member);
+    out->silent_ms = (int64_t)manage_silent_ms(membership, member);
     out->match_index = (int64_t)match;
     out->lag = last > match ? (int64_t)(last - match) : 0;
     out->has_disk_full = true;
@@ -221,13 +220,18 @@ static int list_managers(struct membership *membership, struct call *call)
 
 /* ---- membership changes */
 
+static void keep_waiting(struct membership *membership, struct call *call)
+{
+    call->term = membership->turn->term;
+    list_append(membership->calls, &call->link);
+}
+
 /* Handle the result of starting a membership change. On success the call waits for the commit. */
 static int handle_start_result(struct membership *membership, struct call *call, int r)
 {
     switch (r) {
     case 0:
-        call->term = membership->turn->term;
-        list_append(membership->calls, &call->link);
+        keep_waiting(membership, call);
         return 0;
     case RAFT_NODE_EXISTS:
         finish(membership, call, NULL);
@@ -283,6 +287,22 @@ static int execute(struct membership *membership, struct call *call, struct memb
     return err_up(handle_start_result(membership, call, r));
 }
 
+/* Return whether the change is safe with only the members that have acknowledged `round`. */
+static bool is_confirmed(const struct membership *membership, size_t target,
+                         enum manage_change change, uint64_t round)
+{
+    bool acked[LIMIT_MANAGERS] = {0};
+    size_t count;
+    const struct member *members = raft_node_members(membership->turn->raft, &count, NULL);
+    scope(text_free) char *error = NULL;
+
+    for (size_t i = 0; i < count; i++)
+        acked[i] = raft_node_has_acked(membership->turn->raft, members[i].id, round);
+    error = manage_check_majority(&(struct manage_view){members, acked, count}, target, change);
+    return !error;
+}
+
+/* Runs in every turn until the change is confirmed, or a member that it needs is unreachable. */
 static int change_members(struct membership *membership, struct call *call, const char *name,
                           bool force, enum manage_change change)
 {
@@ -312,6 +332,13 @@ static int change_members(struct membership *membership, struct call *call, cons
         free(error);
         return 0;
     }
+    if (call->round == 0 || call->term != membership->turn->term)
+        call->round = raft_node_next_round(membership->turn->raft);
+    if (!force && !is_confirmed(membership, target, change, call->round)) {
+        keep_waiting(membership, call);
+        return 0;
+    }
+    call->round = 0;
     return err_up(execute(membership, call, members[target], change));
 }
 
@@ -319,11 +346,11 @@ static int change_members(struct membership *membership, struct call *call, cons
 
 static char *check_can_lead(const struct membership *membership, const struct member *member)
 {
-    uint64_t silent = silent_ms(membership, member);
+    uint64_t silent = manage_silent_ms(membership, member);
 
     if (member->role != MEMBER_VOTER)
         return mem_format("%s is a standby: it must be promoted before it can lead", member->name);
-    if (silent >= REACHABLE_WITHIN_MS)
+    if (silent >= MEMBER_REACHABLE_MS)
         return mem_format("%s has been silent for %llu s, so it cannot take over", member->name,
                           (unsigned long long)silent / 1000);
     return NULL;
@@ -452,7 +479,9 @@ void manage_turn(struct membership *membership)
     list_each (link, membership->calls) {
         struct call *call = list_entry(link, struct call, link);
 
-        if (call->transfers)
+        if (call->round != 0)
+            call_requeue(membership->core, call);
+        else if (call->transfers)
             check_transfer(membership, call);
         else
             check_change(membership, call);

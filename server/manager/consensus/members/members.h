@@ -18,8 +18,7 @@ struct members_state {
     const struct member *member; /* Borrowed. */
     uint64_t silent_ms;          /* Time since it was last heard from; 0 for the leader. */
     uint64_t match_lag;          /* Entries of the leader's log that the member is missing. */
-    /* It is the leader, or has just acknowledged it. A dead member is not lost for a while. */
-    bool responds;
+    bool responds; /* A change may count on it. A member can be dead and not yet lost. */
     bool is_leader;
 };
 

@@ -1,6 +1,10 @@
 /*
  * Changes of the set of managers, as the core's turn sees them. Only the files in this directory
  * use the fields of struct membership.
+ *
+ * A change takes effect before it commits, so one that counts on a dead member can cost the
+ * majority. It therefore starts only when the members that it needs have acknowledged a new round
+ * of heartbeats.
  */
 #pragma once
 
@@ -8,6 +12,8 @@
 #include "proto/base/rng.h"
 #include "server/manager/consensus/core/turn.h"
 #include "server/manager/consensus/members/member.h"
+
+enum { MEMBER_REACHABLE_MS = 2000 }; /* A member heard from within this time is reachable. */
 
 struct call;
 
@@ -21,6 +27,9 @@ struct membership {
     struct list joining;  /* Managers that have requested to join. */
     struct list admitted; /* Joining managers to respond to after the commit. */
     uint64_t check_at_ms; /* When the leader next checks who votes. */
+    uint64_t round;       /* The round that the leader's own change waits for, or 0. */
+    uint64_t round_term;
+    uint64_t round_ends_ms;
 };
 
 /* Borrows its arguments for the lifetime of `membership`. */
@@ -42,6 +51,7 @@ void admission_stop(struct membership *membership);
 /* Needs a ready leader. */
 int manage_begin(struct membership *membership, struct call *call);
 void manage_turn(struct membership *membership);
+uint64_t manage_silent_ms(const struct membership *membership, const struct member *member);
 /* Return whether this manager, as leader, has recently received anything from the member. */
 bool manage_is_reachable(const struct membership *membership, const struct member *member);
 

@@ -180,6 +180,11 @@ int raft_node_read(struct raft_node *node, uint64_t *out_round, uint64_t *out_in
  * raft_node_term(). */
 bool raft_node_read_confirmed(const struct raft_node *node, uint64_t round);
 
+/* On the leader: return a round that the next heartbeats carry to all members, standbys too. A
+ * member that acknowledges it was alive, and following this leader, after this call. */
+uint64_t raft_node_next_round(const struct raft_node *node);
+bool raft_node_has_acked(const struct raft_node *node, uint64_t id, uint64_t round);
+
 /* (turn) On the leader: notify this peer that entries up to `index` are committed, by the end of
  * the turn or as soon as it has them, instead of with the next heartbeat. */
 void raft_node_notify_commit(struct raft_node *node, uint64_t peer, uint64_t index);

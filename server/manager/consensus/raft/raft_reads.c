@@ -100,7 +100,12 @@ int raft_node_read(struct raft_node *node, uint64_t *out_round, uint64_t *out_in
     return 0;
 }
 
-static bool has_acked(const struct raft_node *node, uint64_t id, uint64_t round)
+uint64_t raft_node_next_round(const struct raft_node *node)
+{
+    return node->seq + 1;
+}
+
+bool raft_node_has_acked(const struct raft_node *node, uint64_t id, uint64_t round)
 {
     if (id == node->config.self)
         return true;
@@ -122,7 +127,7 @@ bool raft_node_read_confirmed(const struct raft_node *node, uint64_t round)
         if (member->role != MEMBER_VOTER)
             continue;
         voters++;
-        acked += has_acked(node, member->id, round);
+        acked += raft_node_has_acked(node, member->id, round);
     }
     return acked > voters / 2;
 }
