@@ -3,7 +3,6 @@ import contextlib
 import os
 import pathlib
 import re
-import resource
 import signal
 import subprocess
 import time
@@ -23,9 +22,9 @@ SLOWEST_SHOWN = 10
 
 
 def processor_seconds():
-    """Used by the children that have ended."""
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
+    """Used by the whole machine. The children's own usage would omit labs, which detach."""
+    user, nice, system, _idle, _iowait, irq, softirq = map(int, pathlib.Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
 
 
 def wait(child):
@@ -59,7 +58,7 @@ class Run:
         self.build = build
         self.logs = build / "test-logs"
         self.logs.mkdir(parents=True, exist_ok=True)
-        self.began = time.monotonic()
+        self.began, self.used = time.monotonic(), processor_seconds()
         self.passed = 0
         self.failures = []  # A name for each.
         self.causes = {}  # By name, lines that say why. The end of the output may be all that a reader gets.
@@ -194,6 +193,6 @@ class Run:
             print(f"FAILED: {name}")
             for line in self.causes.get(name, [])[:CAUSES_SHOWN]:
                 print(f"   {line[:CAUSE_CHARS]}")
-        print(f"took {time.monotonic() - self.began:.0f} s, {processor_seconds():.0f} processor seconds; logs are in {self.logs}")
+        print(f"took {time.monotonic() - self.began:.0f} s, {processor_seconds() - self.used:.0f} processor seconds; logs are in {self.logs}")
         print(f"{self.passed} passed, {len(self.failures)} failed")
         return 0 if self.passed and not self.failures else 1

@@ -110,7 +110,7 @@ def gate_e2e(run, tests):
 
 
 def gate(run):
-    """End-to-end tests leave half of the processor time, so lint and the simulator run in their background."""
+    """Lint and the simulator use the processor time that the end-to-end tests leave."""
     asan = run.build / "asan"
     if not build(run, "asan", ["gate", *CRASH_TARGETS, *GATE_E2E_TARGETS]):
         return
