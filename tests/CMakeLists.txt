@@ -210,3 +210,13 @@ foreach(source ${targets})
             COMMAND ${name} ${runs} ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${input} PROPERTIES TIMEOUT 180)
     endif()
 endforeach()
+
+# Tests start thousands of short processes, which would spend most of their time in the sanitizer.
+if(CAIS_SANITIZE STREQUAL "address")
+    add_library(fast_sanitizer OBJECT sanitizer/leak_check.c sanitizer/fast_memmove.c)
+    target_compile_options(fast_sanitizer PRIVATE -O2 -fno-sanitize=all)
+    target_link_libraries(fast_sanitizer PRIVATE house)
+    target_link_libraries(sim_run PRIVATE fast_sanitizer)
+    target_link_libraries(cais PRIVATE fast_sanitizer)
+    target_sources(cais PRIVATE sanitizer/no_footprint.c)
+endif()

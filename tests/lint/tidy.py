@@ -68,7 +68,7 @@ BANNED = {
 # A C file outside these is built by no target.
 BUILT = re.compile(
     r"(proto|scheduler|storage|server/(base|disk|net|inspect|policy|api|manager|worker|lab|setup|cli))/(\w+/)*\w+\.c|server/main\.c"
-    r"|tests/unit/(test_\w+|main|idle_clock|leak_check|fast_memmove|mark_once)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|bench|bench/queue|filter|interop|crash|history|next)/\w+\.c"
+    r"|tests/unit/(test_\w+|main|idle_clock|mark_once)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|bench|bench/queue|filter|interop|crash|history|next|sanitizer)/\w+\.c"
 )
 # Retired word, as a regular expression -> what to write (docs/dev/style.md).
 RETIRED = {

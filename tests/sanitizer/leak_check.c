@@ -1,5 +1,5 @@
 /*
- * A faster leak check at the exit of each unit test, under AddressSanitizer.
+ * A faster leak check at the exit of each process, under AddressSanitizer.
  *
  * LeakSanitizer searches all global data for pointers. Here that is over 40 MB, nearly all of it
  * the sanitizers' own tables, and the search takes longer than most tests. A page that was never
