@@ -75,3 +75,17 @@ TEST(changes_end_and_never_cost_the_majority)
             }
     ck_assert_uint_gt(changes, 0);
 }
+
+TEST(a_standby_that_is_held_or_lags_is_not_promoted)
+{
+    struct cluster cluster;
+
+    make_cluster(&cluster, 2, 1);
+    cluster.members[1].held = true;
+    ck_assert_uint_eq(follow_advice(&cluster, 2), 0);
+    cluster.members[1].held = false;
+    cluster.states[1].match_lag = 1000;
+    ck_assert_uint_eq(follow_advice(&cluster, 2), 0);
+    cluster.states[1].match_lag = 1;
+    ck_assert_uint_eq(follow_advice(&cluster, 2), 1);
+}

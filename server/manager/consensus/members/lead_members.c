@@ -75,8 +75,9 @@ static int execute(struct membership *membership, struct members_advice advice,
     return 0;
 }
 
-static void start_round(struct membership *membership)
+static void start_round(struct membership *membership, uint64_t member)
 {
+    membership->round_member = member;
     membership->round = raft_node_next_round(membership->turn->raft);
     membership->round_term = membership->turn->term;
     membership->round_ends_ms = membership->turn->now_ms + MEMBER_REACHABLE_MS;
@@ -96,8 +97,9 @@ static struct members_advice confirmed_advice(struct membership *membership,
         membership->round = 0;
         return best;
     }
-    if (membership->round == 0 || membership->round_term != membership->turn->term)
-        start_round(membership);
+    if (membership->round == 0 || membership->round_term != membership->turn->term ||
+        membership->round_member != best.id)
+        start_round(membership, best.id);
     for (size_t i = 0; i < count; i++)
         if (!raft_node_has_acked(membership->turn->raft, states[i].member->id, membership->round))
             states[i].responds = false;

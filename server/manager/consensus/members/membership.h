@@ -24,10 +24,11 @@ struct membership {
     struct rng *rng;
     struct list *calls; /* Calls that wait for a change. The core times them out. */
 
-    struct list joining;  /* Managers that have requested to join. */
-    struct list admitted; /* Joining managers to respond to after the commit. */
-    uint64_t check_at_ms; /* When the leader next checks who votes. */
-    uint64_t round;       /* The round that the leader's own change waits for, or 0. */
+    struct list joining;   /* Managers that have requested to join. */
+    struct list admitted;  /* Joining managers to respond to after the commit. */
+    uint64_t check_at_ms;  /* When the leader next checks who votes. */
+    uint64_t round;        /* The round that the leader's own change waits for, or 0. */
+    uint64_t round_member; /* The member that the change is about. */
     uint64_t round_term;
     uint64_t round_ends_ms;
 };
