@@ -62,6 +62,19 @@ def test_the_majority_survives_a_zone_with_a_voter_and_a_standby(cluster):
     assert clusters(cluster, "m2") == {"later"}
 
 
+def test_one_leader_outlives_more_managers_than_a_cluster_can_have(cluster):
+    three(cluster)
+    for number in range(4, 11):
+        old, kept, new = f"m{number - 2}", f"m{number - 1}", f"m{number}"
+        harness.wait_until("the last change is committed, and the next is accepted",
+                           lambda: cluster.run_cais("m1", "managers", "remove", old, check=False))
+        cluster.kill(old)
+        cluster.join(new, new)
+        cluster.wait_roles({"m1": "voter", kept: "voter", new: "voter"})
+    client(cluster, "m1").create_cluster(clusterName="later")
+    assert clusters(cluster, "m1") == {"later"}
+
+
 def test_a_restart_needs_the_directory_alone_and_takes_no_other_name(cluster):
     three(cluster)
     cluster.kill("m2")

@@ -12,17 +12,24 @@ void raft_node_reset_acks(struct raft_node *node)
     node->peer_count = 0;
 }
 
+/* Return NULL for a manager that is not a member. A new member reuses a former member's slot. */
 static struct raft_peer *peer_of(struct raft_node *node, uint64_t id)
 {
-    size_t i = 0;
+    size_t slot = node->peer_count;
 
-    while (i < node->peer_count && node->peers[i].id != id)
-        i++;
-    if (i == LIMIT_MANAGERS)
+    if (!member_find(node->members, node->member_count, id))
         return NULL;
-    if (i == node->peer_count)
-        node->peers[node->peer_count++] = (struct raft_peer){.id = id};
-    return &node->peers[i];
+    for (size_t i = 0; i < node->peer_count; i++) {
+        if (node->peers[i].id == id)
+            return &node->peers[i];
+        if (!member_find(node->members, node->member_count, node->peers[i].id))
+            slot = i;
+    }
+    must(slot < LIMIT_MANAGERS);
+    if (slot == node->peer_count)
+        node->peer_count++;
+    node->peers[slot] = (struct raft_peer){.id = id};
+    return &node->peers[slot];
 }
 
 void raft_node_record_ack(struct raft_node *node, uint64_t peer, uint64_t seq)
