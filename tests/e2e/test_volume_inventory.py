@@ -39,7 +39,8 @@ def test_a_cluster_whose_volume_hardly_changes_writes_nothing(cluster):
 
 
 def test_a_volume_is_listed_with_its_size_and_user_until_it_is_removed(cluster):
-    cluster.add_service("db", "pg", f"head -c {3 * MIB} /dev/urandom >data/table; sync data/table; {WRITE}")
+    # The file appears at once, because a size within a tenth of the stored one does not replace it.
+    cluster.add_service("db", "pg", f"head -c {3 * MIB} /dev/urandom >table; sync table; ln table data/table; {WRITE}")
     task, _ = cluster.wait_running("db")
     wait_until("its size is known", lambda: (cluster.metric("cais_volume_size_bytes", volume="pg") or 0) >= 3 * MIB)
     assert cluster.metric("cais_volume_copies", volume="pg") == 1

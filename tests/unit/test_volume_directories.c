@@ -132,6 +132,22 @@ TEST(sizes_are_measured_ever_less_often_until_the_directory_is_replaced)
     ck_assert_uint_eq(listing_due_ms(&listing), 0);
 }
 
+static void measure_slowly(uint64_t start_ms, uint64_t end_ms)
+{
+    ck_assert_int_eq(listing_read(&listing), 0);
+    ck_assert(!listing_poll(&listing, start_ms));
+    measure(end_ms);
+}
+
+TEST(one_slow_measurement_does_not_postpone_the_next_but_two_do)
+{
+    add_directory("volumes/data");
+    measure_slowly(0, 3000);
+    ck_assert_uint_eq(listing_due_ms(&listing), 5000);
+    measure_slowly(5000, 9000);
+    ck_assert_uint_eq(listing_due_ms(&listing), 9000 + 50 * 3000);
+}
+
 TEST(a_size_that_cannot_be_measured_stays_unknown)
 {
     add_directory("volumes");

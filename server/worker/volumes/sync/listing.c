@@ -106,8 +106,9 @@ int listing_read(struct listing *listing)
 
 static void schedule(struct listed_volume *item, uint64_t now_ms, uint64_t took_ms)
 {
-    uint64_t rest_ms = REST_FACTOR * took_ms;
+    uint64_t rest_ms = REST_FACTOR * (took_ms < item->took_ms ? took_ms : item->took_ms);
 
+    item->took_ms = took_ms;
     item->due_ms = now_ms + (rest_ms > item->interval_ms ? rest_ms : item->interval_ms);
     item->interval_ms *= 2;
     if (item->interval_ms > MAX_INTERVAL_MS)

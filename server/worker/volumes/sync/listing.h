@@ -4,7 +4,7 @@
  * A volume is a directory, or an operator's symbolic link to one, that has a valid stored name.
  * Sizes come from du(1), which runs for one volume at a time: when it is first listed, and then at
  * intervals that double from 2 seconds to 5 minutes. An interval is never shorter than 50 times the
- * last measurement.
+ * faster of the last two measurements: one slow one may only mean that the machine stalled.
  */
 #pragma once
 
@@ -20,6 +20,7 @@ struct listed_volume {
     uint64_t size_bytes;
     bool is_measured;
     uint64_t due_ms, interval_ms; /* For the next measurement. */
+    uint64_t took_ms;             /* The duration of the last one. */
 };
 
 /* Initialize it with zeroes and `dir`. */
