@@ -83,8 +83,8 @@ static uint32_t *count_tasks(const struct shares *shares, const struct deploymen
 
     if (!deployment)
         return task_counts;
-    list_each (link, &deployment->group_counts.presences) {
-        const struct presence *presence = list_entry(link, struct presence, link);
+    for (uint32_t i = 0; i < deployment->group_counts.count; i++) {
+        const struct presence *presence = &deployment->group_counts.presences[i];
         size_t share = share_of(shares, presence->worker);
 
         if (share != NONE)

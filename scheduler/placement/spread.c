@@ -86,8 +86,8 @@ uint64_t *spread_weigh(const struct spread *spread, const struct group_counts *g
 {
     uint64_t *weights = mem_new_array(uint64_t, spread->count);
 
-    list_each (link, &group_counts->presences) {
-        const struct presence *presence = list_entry(link, struct presence, link);
+    for (uint32_t i = 0; i < group_counts->count; i++) {
+        const struct presence *presence = &group_counts->presences[i];
         uint32_t at = spread_leaf(spread, presence->worker);
 
         for (; at != SPREAD_ROOT; at = spread->parents[at])

@@ -28,7 +28,7 @@ struct trial {
 static void pretend_to_leave(const struct trial *trial, bool leave)
 {
     for (size_t i = 0; i < trial->count; i++) {
-        struct presence *presence = trial->tasks[i]->presence;
+        struct presence *presence = task_presence(trial->tasks[i]);
 
         presence->tasks += leave ? UINT32_MAX : 1; /* UINT32_MAX subtracts 1. */
         presence->leaving += leave ? 1 : UINT32_MAX;
@@ -88,8 +88,8 @@ static uint32_t *count_zones(const struct trial *trial)
 {
     uint32_t *zones = mem_new_array(uint32_t, trial->view->zone_count);
 
-    list_each (link, &trial->service->primary->group_counts.presences) {
-        const struct presence *presence = list_entry(link, struct presence, link);
+    for (uint32_t i = 0; i < trial->service->primary->group_counts.count; i++) {
+        const struct presence *presence = &trial->service->primary->group_counts.presences[i];
 
         zones[presence->worker->class->zone] += presence->tasks;
     }
@@ -122,16 +122,15 @@ static void try_fullest(struct trial *trial, uint32_t zone)
     list_each (link, &trial->service->primary->tasks) {
         const struct task *task = list_entry(link, struct task, link);
 
-        if (task->worker->class->zone != zone || task->presence->tasks < 2 ||
+        if (task->worker->class->zone != zone || task_presence(task)->tasks < 2 ||
             !balance_may_move(task, trial->now_ms))
             continue;
-        if (!best || task->presence->tasks > best->presence->tasks ||
-            (task->presence->tasks == best->presence->tasks && task->seq > best->seq))
+        if (!best || task_moves_before(task, best))
             best = task;
     }
     if (!best)
         return;
-    trial->from = best->presence;
+    trial->from = task_presence(best);
     trial->tasks[0] = best;
     trial->count = 1;
 }
@@ -144,7 +143,7 @@ static void select_all(struct trial *trial, const struct presence *presence)
     list_each (link, &presence->worker->residents) {
         const struct task *task = list_entry(link, struct task, on_worker);
 
-        if (task->presence != presence)
+        if (task->deployment != trial->service->primary)
             continue;
         if (trial->count == PACKED_MAX || !balance_may_move(task, trial->now_ms)) {
             trial->count = 0;
@@ -160,8 +159,8 @@ static void try_emptiest(struct trial *trial, uint32_t zone)
     enum order_part measure = measure_of(trial->service);
     const struct presence *best = NULL;
 
-    list_each (link, &trial->service->primary->group_counts.presences) {
-        const struct presence *presence = list_entry(link, struct presence, link);
+    for (uint32_t i = 0; i < trial->service->primary->group_counts.count; i++) {
+        const struct presence *presence = &trial->service->primary->group_counts.presences[i];
         uint32_t use = use_of(presence->worker, measure);
 
         if (presence->worker->class->zone != zone || presence->tasks == 0)

@@ -264,8 +264,7 @@ static uint64_t pick_task(const struct zone_counts *zone_counts, size_t zone, ui
         if (task->worker->class->zone != zone || !balance_may_move(task, now_ms) ||
             is_chosen(chosen, count, task->seq))
             continue;
-        if (!best || task->presence->tasks > best->presence->tasks ||
-            (task->presence->tasks == best->presence->tasks && task->seq > best->seq))
+        if (!best || task_moves_before(task, best))
             best = task;
     }
     return best ? best->seq : 0;

@@ -7,22 +7,47 @@
 #include "proto/base/must.h"
 #include "scheduler/view/view_internal.h"
 
-void group_counts_init(struct group_counts *group_counts)
+/* Return the link to the worker's presence, or the one that ends its bucket. */
+static uint32_t *link_to(const struct group_counts *group_counts, const struct worker *worker)
 {
-    *group_counts = (struct group_counts){0};
-    list_init(&group_counts->presences);
+    uint32_t *link = &group_counts->buckets[seq_hash(worker->seq) & (group_counts->cap - 1)];
+
+    while (*link && group_counts->presences[*link - 1].worker != worker)
+        link = &group_counts->presences[*link - 1].next;
+    return link;
 }
 
-void group_counts_fini(struct group_counts *group_counts)
+static struct presence *append(struct group_counts *group_counts, struct presence presence)
 {
-    must(list_is_empty(&group_counts->presences));
-    seqmap_fini(&group_counts->by_worker);
+    struct presence *added = &group_counts->presences[group_counts->count++];
+
+    *added = presence;
+    added->next = 0;
+    *link_to(group_counts, presence.worker) = group_counts->count;
+    return added;
+}
+
+static void resize(struct group_counts *group_counts, uint32_t cap)
+{
+    const struct group_counts old = *group_counts;
+
+    *group_counts = (struct group_counts){.cap = cap};
+    if (cap > 0) {
+        group_counts->presences = mem_new_array(struct presence, cap);
+        group_counts->buckets = mem_new_array(uint32_t, cap);
+        for (uint32_t i = 0; i < old.count; i++)
+            append(group_counts, old.presences[i]);
+    }
+    free(old.presences);
+    free(old.buckets);
 }
 
 struct presence *group_counts_on(const struct group_counts *group_counts,
                                  const struct worker *worker)
 {
-    return seqmap_get(&group_counts->by_worker, worker->seq);
+    uint32_t link = group_counts->count ? *link_to(group_counts, worker) : 0;
+
+    return link ? &group_counts->presences[link - 1] : NULL;
 }
 
 struct presence *group_counts_hold(struct group_counts *group_counts, struct worker *worker)
@@ -30,23 +55,30 @@ struct presence *group_counts_hold(struct group_counts *group_counts, struct wor
     struct presence *presence = group_counts_on(group_counts, worker);
 
     if (!presence) {
-        presence = mem_new(struct presence);
-        presence->worker = worker;
-        list_append(&group_counts->presences, &presence->link);
-        seqmap_add(&group_counts->by_worker, worker->seq, presence);
+        if (group_counts->count == group_counts->cap)
+            resize(group_counts, group_counts->cap ? 2 * group_counts->cap : 1);
+        presence = append(group_counts, (struct presence){.worker = worker});
     }
     presence->refs++;
     return presence;
 }
 
-void group_counts_release(struct group_counts *group_counts, struct presence *presence)
+void group_counts_release(struct group_counts *group_counts, const struct worker *worker)
 {
+    uint32_t *link = link_to(group_counts, worker), gap = *link;
+    struct presence *presence = &group_counts->presences[gap - 1], *last;
+
     if (--presence->refs > 0)
         return;
     must(presence->tasks + presence->leaving + presence->in_flight == 0);
-    seqmap_remove(&group_counts->by_worker, presence->worker->seq);
-    list_remove(&presence->link);
-    free(presence);
+    *link = presence->next;
+    last = &group_counts->presences[--group_counts->count];
+    if (last != presence) {
+        *link_to(group_counts, last->worker) = gap;
+        *presence = *last;
+    }
+    if (group_counts->count == 0)
+        resize(group_counts, 0);
 }
 
 struct task_group *task_group_hold(struct view *view, uint64_t cluster_seq, const char *name)
@@ -64,7 +96,6 @@ struct task_group *task_group_hold(struct view *view, uint64_t cluster_seq, cons
         task_group = mem_new(struct task_group);
         task_group->key = key;
         task_group->name = strchr(key, '/') + 1;
-        group_counts_init(&task_group->group_counts);
         textmap_add(&view->task_groups, task_group->key, task_group);
     }
     task_group->refs++;
@@ -76,7 +107,7 @@ void task_group_release(struct view *view, struct task_group *task_group)
     if (!task_group || --task_group->refs > 0)
         return;
     textmap_remove(&view->task_groups, task_group->key);
-    group_counts_fini(&task_group->group_counts);
+    must(task_group->group_counts.count == 0);
     free(task_group->key);
     free(task_group);
 }

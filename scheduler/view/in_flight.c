@@ -46,10 +46,8 @@ void flight_hold(struct flight *flight, struct worker *worker)
 
 static void release_presence(struct group_counts *group_counts, const struct worker *worker)
 {
-    struct presence *presence = group_counts_on(group_counts, worker);
-
-    presence->in_flight--;
-    group_counts_release(group_counts, presence);
+    group_counts_on(group_counts, worker)->in_flight--;
+    group_counts_release(group_counts, worker);
 }
 
 static void release_worker(struct view *view, const struct flight *flight, struct worker *worker)

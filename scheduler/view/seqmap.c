@@ -7,10 +7,9 @@
 
 #define CAP_MIN 8u
 
-/* Multiplicative hashing: 2^64 divided by the golden ratio spreads consecutive numbers. */
 static size_t home(const struct seqmap *map, uint64_t seq)
 {
-    return (size_t)((seq * 0x9e3779b97f4a7c15u) >> 32) & (map->cap - 1);
+    return seq_hash(seq) & (map->cap - 1);
 }
 
 /* Return the slot with this seq, or the free slot where it belongs. */

@@ -20,6 +20,12 @@ struct seqmap {
     size_t count;
 };
 
+/* Multiplicative hashing: 2^64 divided by the golden ratio spreads consecutive numbers. */
+static inline uint32_t seq_hash(uint64_t seq)
+{
+    return (uint32_t)((seq * 0x9e3779b97f4a7c15u) >> 32);
+}
+
 /* Does not free the values. */
 void seqmap_fini(struct seqmap *map);
 

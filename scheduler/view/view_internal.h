@@ -201,14 +201,14 @@ struct service {
     struct list blocked; /* In view->blocked while it has waits. */
 };
 
+/* Every manager has one for each task, so its size matters. */
 struct task {
     uint64_t seq;
-    enum view_phase phase;
     struct worker *worker;
     struct deployment *deployment; /* NULL: standalone. */
     struct task_group *task_group; /* For a standalone task, or NULL. */
-    struct presence *presence;     /* The presence of its deployment or task group on its worker. */
-    bool leaving;                  /* Set for this task; see also task_leaves(). */
+    enum view_phase phase : 8;
+    bool leaving; /* Set for this task; see also task_leaves(). */
     bool healthy;
     bool unhealthy; /* As in struct view_task. */
     uint32_t member;
@@ -219,6 +219,20 @@ struct task {
     struct list link;      /* deployment->tasks */
     struct list on_worker; /* worker->residents */
 };
+
+/* Return the presence of a service task's deployment on its worker. */
+static inline struct presence *task_presence(const struct task *task)
+{
+    return group_counts_on(&task->deployment->group_counts, task->worker);
+}
+
+/* Order a deployment's tasks for moving: those on the fullest worker first, then the newest. */
+static inline bool task_moves_before(const struct task *a, const struct task *b)
+{
+    uint32_t beside_a = task_presence(a)->tasks, beside_b = task_presence(b)->tasks;
+
+    return beside_a != beside_b ? beside_a > beside_b : a->seq > b->seq;
+}
 
 /* A task that its volume holds does not leave with its worker. */
 static inline bool task_leaves(const struct task *task)

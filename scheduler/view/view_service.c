@@ -52,7 +52,6 @@ struct deployment *view_deployment_at(struct service *service, uint64_t seq)
     list_init(&deployment->waiting);
     list_init(&deployment->tasks);
     list_init(&deployment->awaiting_health);
-    group_counts_init(&deployment->group_counts);
     link_in_order(service, deployment);
     return deployment;
 }
@@ -62,7 +61,7 @@ static void deployment_free(struct view *view, struct deployment *deployment)
     must(list_is_empty(&deployment->tasks));
     list_remove(&deployment->link);
     list_remove(&deployment->waiting);
-    group_counts_fini(&deployment->group_counts);
+    must(deployment->group_counts.count == 0);
     rules_fini(view, &deployment->rules);
     volumes_of_deployment(view, deployment, NULL);
     need_fini(&deployment->need);

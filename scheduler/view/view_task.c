@@ -25,6 +25,13 @@ static bool stays(enum view_phase phase)
 
 /* ---- counts: a task is counted by its phase, and uncounted before that changes */
 
+static struct group_counts *group_counts_of(const struct task *task)
+{
+    if (task->deployment)
+        return &task->deployment->group_counts;
+    return task->task_group ? &task->task_group->group_counts : NULL;
+}
+
 static void count_in_deployment(const struct task *task, bool leaves, uint32_t by)
 {
     struct deployment *deployment = task->deployment;
@@ -50,8 +57,11 @@ static void count(struct task *task, uint32_t by)
     if (task->deployment && task->leaving && task->healthy_ms != VIEW_NEVER && !worker->leaving)
         task->deployment->moving += by;
     worker_index_touch(worker);
-    if (task->presence)
-        *(leaves ? &task->presence->leaving : &task->presence->tasks) += by;
+    if (group_counts_of(task)) {
+        struct presence *presence = group_counts_on(group_counts_of(task), worker);
+
+        *(leaves ? &presence->leaving : &presence->tasks) += by;
+    }
 }
 
 static void count_in(struct task *task)
@@ -109,13 +119,6 @@ static void queue_owner(struct view *view, const struct task *task)
         work_queue_add(view, task->deployment->service);
 }
 
-static struct group_counts *group_counts_of(const struct task *task)
-{
-    if (task->deployment)
-        return &task->deployment->group_counts;
-    return task->task_group ? &task->task_group->group_counts : NULL;
-}
-
 static void insert(struct view *view, const struct view_task *from)
 {
     struct task *task = mem_new(struct task);
@@ -143,7 +146,7 @@ static void insert(struct view *view, const struct view_task *from)
     }
     set_health(task, from->healthy_ms);
     if (group_counts_of(task))
-        task->presence = group_counts_hold(group_counts_of(task), task->worker);
+        group_counts_hold(group_counts_of(task), task->worker);
     seqmap_add(&view->tasks, task->seq, task);
     count_in(task);
     queue_owner(view, task);
@@ -163,8 +166,8 @@ static void task_free(struct view *view, struct task *task)
 {
     count_out(task);
     list_remove(&task->awaiting_health);
-    if (task->presence)
-        group_counts_release(group_counts_of(task), task->presence);
+    if (group_counts_of(task))
+        group_counts_release(group_counts_of(task), task->worker);
     if (task->deployment)
         leave_deployment(view, task);
     task_group_release(view, task->task_group);
