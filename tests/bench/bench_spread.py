@@ -15,6 +15,11 @@ STEP = common.size(10, 2)  # Tasks that start together. Each start makes nft rea
 BOUND_S = 60
 
 
+def newest(folders, file):
+    """File times lag behind the clock by up to a tick, so only another file time shows that a write is new."""
+    return max((folder / file).stat().st_mtime for folder in folders)
+
+
 def last_written(folders, file, after):
     """Wait until all these workers have written this file since `after`, and return the latest time."""
     def all_written():
@@ -58,12 +63,14 @@ def run(rounds):
                 services=["servers"])["services"][0]["runningCount"] == count, BOUND_S, every=0.5)
         watched = {"map": ([lab.directory / f"w{number}" for number in range(1, WORKERS + 1)], "network-map"),
                    "filter": ([file.parents[1] for file in lab.directory.glob("w*/filter/applied")], "filter/applied")}
-        last_written(*watched["filter"], allow(2))
+        started = newest(*watched["filter"])
+        allow(2)
+        last_written(*watched["filter"], started)
         found = {}
         for number in range(rounds or ROUNDS):
             for change, make in (("rule", allow), ("member", join)):
-                before = time.time()
+                before = {name: newest(*each) for name, each in watched.items()}
                 began = make(3 + number)
                 for name, (folders, file) in watched.items():
-                    found.setdefault(f"spread_{change}_{name}_ms", []).append((last_written(folders, file, before) - began) * 1000)
+                    found.setdefault(f"spread_{change}_{name}_ms", []).append((last_written(folders, file, before[name]) - began) * 1000)
         return {name: round(statistics.median(values)) for name, values in found.items()}
