@@ -27,19 +27,23 @@ static struct presence *append(struct group_counts *group_counts, struct presenc
     return added;
 }
 
+static void clear(struct group_counts *group_counts)
+{
+    free(group_counts->presences);
+    free(group_counts->buckets);
+    *group_counts = (struct group_counts){0};
+}
+
 static void resize(struct group_counts *group_counts, uint32_t cap)
 {
-    const struct group_counts old = *group_counts;
+    struct group_counts old = *group_counts;
 
     *group_counts = (struct group_counts){.cap = cap};
-    if (cap > 0) {
-        group_counts->presences = mem_new_array(struct presence, cap);
-        group_counts->buckets = mem_new_array(uint32_t, cap);
-        for (uint32_t i = 0; i < old.count; i++)
-            append(group_counts, old.presences[i]);
-    }
-    free(old.presences);
-    free(old.buckets);
+    group_counts->presences = mem_new_array(struct presence, cap);
+    group_counts->buckets = mem_new_array(uint32_t, cap);
+    for (uint32_t i = 0; i < old.count; i++)
+        append(group_counts, old.presences[i]);
+    clear(&old);
 }
 
 struct presence *group_counts_on(const struct group_counts *group_counts,
@@ -55,8 +59,10 @@ struct presence *group_counts_hold(struct group_counts *group_counts, struct wor
     struct presence *presence = group_counts_on(group_counts, worker);
 
     if (!presence) {
-        if (group_counts->count == group_counts->cap)
-            resize(group_counts, group_counts->cap ? 2 * group_counts->cap : 1);
+        if (!group_counts->presences)
+            resize(group_counts, 1);
+        else if (group_counts->count == group_counts->cap)
+            resize(group_counts, 2 * group_counts->cap);
         presence = append(group_counts, (struct presence){.worker = worker});
     }
     presence->refs++;
@@ -78,7 +84,7 @@ void group_counts_release(struct group_counts *group_counts, const struct worker
         *presence = *last;
     }
     if (group_counts->count == 0)
-        resize(group_counts, 0);
+        clear(group_counts);
 }
 
 struct task_group *task_group_hold(struct view *view, uint64_t cluster_seq, const char *name)
