@@ -14,6 +14,7 @@
 #include "proto/base/list.h"
 #include "scheduler/service/waits.h"
 #include "scheduler/view/demand.h"
+#include "scheduler/view/dense_map.h"
 #include "scheduler/view/group_counts.h"
 #include "scheduler/view/placement_rules.h"
 #include "scheduler/view/pool.h"
@@ -271,7 +272,7 @@ struct view {
     struct seqmap clusters;
     struct seqmap workers;
     struct seqmap services;
-    struct seqmap tasks;
+    struct dense_map tasks;
     struct seqmap flights;
     struct seqmap volumes;
     struct textmap volume_names;

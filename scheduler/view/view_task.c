@@ -147,7 +147,7 @@ static void insert(struct view *view, const struct view_task *from)
     set_health(task, from->healthy_ms);
     if (group_counts_of(task))
         group_counts_hold(group_counts_of(task), task->worker);
-    seqmap_add(&view->tasks, task->seq, task);
+    dense_map_add(&view->tasks, task->seq, task);
     count_in(task);
     queue_owner(view, task);
     daemon_on_worker_changed(view, task->worker);
@@ -179,18 +179,18 @@ static void task_free(struct view *view, struct task *task)
 
 void view_remove_task(struct view *view, uint64_t task_seq)
 {
-    struct task *task = seqmap_get(&view->tasks, task_seq);
+    struct task *task = dense_map_get(&view->tasks, task_seq);
 
     if (!task)
         return;
     queue_owner(view, task);
-    seqmap_remove(&view->tasks, task_seq);
+    dense_map_remove(&view->tasks, task_seq);
     task_free(view, task);
 }
 
 void view_put_task(struct view *view, const struct view_task *from)
 {
-    struct task *task = seqmap_get(&view->tasks, from->seq);
+    struct task *task = dense_map_get(&view->tasks, from->seq);
 
     if (from->phase == VIEW_TASK_STOPPED) {
         view_remove_task(view, from->seq);
@@ -238,11 +238,12 @@ void view_deployment_policy(struct deployment *deployment, enum service_volumes 
         count_in(list_entry(link, struct task, link));
 }
 
+static void release_task(void *view, void *task)
+{
+    task_free(view, task);
+}
+
 void view_tasks_free(struct view *view)
 {
-    struct task *task;
-
-    for (size_t at = 0; (task = seqmap_next(&view->tasks, &at));)
-        task_free(view, task);
-    seqmap_fini(&view->tasks);
+    dense_map_fini(&view->tasks, release_task, view);
 }
