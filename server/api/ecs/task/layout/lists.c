@@ -4,14 +4,13 @@
 
 #include "proto/base/err.h"
 #include "server/api/ecs/task/leased.h"
+#include "storage/short_number.h"
 
 /* These are part of the stored format. */
 enum {
     BLOCK_SEQS = 64,       /* The bits of one bitmap. */
     STRIPE_SEQS = 1 << 14, /* So many consecutive seqs are in the same partition. */
     PARTITIONS = 16,
-    PREFIX_BYTES = 9, /* Of a compact key: the kind or the partition, and the owner. */
-    COMPACT_KEY_BYTES = PREFIX_BYTES + 8,
 };
 
 size_t task_lists_of(const State__Task *task, const State__TaskStatus *status,
@@ -52,12 +51,17 @@ static enum table flat_key(struct task_list list, uint64_t seq, struct key *out)
     return table;
 }
 
-static void compact_key(uint8_t first, uint64_t owner_seq, uint64_t number, struct key *out)
+/* `first` is the kind or the partition. Returns the length of the key without `number`. */
+static size_t compact_key(uint8_t first, uint64_t owner_seq, uint64_t number, struct key *out)
 {
+    size_t prefix_len;
+
     out->len = 0;
     key_add_byte(out, first);
-    key_add_u64(out, owner_seq);
-    key_add_u64(out, number);
+    short_number_add(out, owner_seq);
+    prefix_len = out->len;
+    short_number_add(out, number);
+    return prefix_len;
 }
 
 static void worker_key(uint64_t worker_seq, uint64_t seq, struct key *out)
@@ -65,9 +69,12 @@ static void worker_key(uint64_t worker_seq, uint64_t seq, struct key *out)
     compact_key(seq / STRIPE_SEQS % PARTITIONS, worker_seq, seq, out);
 }
 
-static uint64_t last_number(struct bytes key)
+static bool parse_compact_key(struct bytes key, uint64_t *out_owner_seq, uint64_t *out_number)
 {
-    return be64_get((const uint8_t *)key.base + PREFIX_BYTES);
+    struct bytes left = {(const uint8_t *)key.base + 1, key.len - 1}; /* LMDB has no empty keys. */
+
+    return short_number_take(&left, out_owner_seq) && short_number_take(&left, out_number) &&
+           left.len == 0;
 }
 
 /* ---- bitmaps */
@@ -118,14 +125,13 @@ static int visit(void *context, struct txn *txn, uint64_t seq)
 
 static int visit_bitmap(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
-    uint64_t first_seq;
+    uint64_t owner_seq, block;
     int r = 0;
 
-    if (key.len != COMPACT_KEY_BYTES || value.len != sizeof(uint64_t))
+    if (!parse_compact_key(key, &owner_seq, &block) || value.len != sizeof(uint64_t))
         return err_new(-EUCLEAN);
-    first_seq = last_number(key) * BLOCK_SEQS;
     for (uint64_t bits = be64_get(value.base); bits && r == 0; bits &= bits - 1)
-        r = visit(context, txn, first_seq + (unsigned)__builtin_ctzll(bits));
+        r = visit(context, txn, block * BLOCK_SEQS + (unsigned)__builtin_ctzll(bits));
     return r;
 }
 
@@ -141,6 +147,7 @@ struct merge {
 static int merge_advance(struct merge *merge, size_t partition, uint64_t after_seq)
 {
     struct bytes key, value;
+    uint64_t worker_seq, seq;
     struct key from;
     int r;
 
@@ -150,11 +157,11 @@ static int merge_advance(struct merge *merge, size_t partition, uint64_t after_s
     r = cursor_seek(merge->cursor, key_bytes(&from), &key, &value);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    if (key.len != COMPACT_KEY_BYTES)
+    if (!parse_compact_key(key, &worker_seq, &seq))
         return err_new(-EUCLEAN);
     merge->landed = *(const uint8_t *)key.base;
-    if (memcmp(key.base, from.at, PREFIX_BYTES) == 0)
-        merge->next_seqs[partition] = last_number(key);
+    if (merge->landed == partition && worker_seq == merge->worker_seq)
+        merge->next_seqs[partition] = seq;
     return 0;
 }
 
@@ -193,6 +200,7 @@ int task_list_walk(struct txn *txn, struct task_list list, uint64_t after_seq, t
 {
     struct walk walk = {.after_seq = after_seq, .each = each, .context = context};
     struct key key;
+    size_t prefix_len;
     enum table flat = flat_prefix(list, &key);
     int r = record_walk_seqs(txn, flat, &key, after_seq, visit, &walk);
 
@@ -200,8 +208,8 @@ int task_list_walk(struct txn *txn, struct task_list list, uint64_t after_seq, t
         return err_up(r);
     if (list.kind == TASKS_OF_WORKER)
         return err_up(walk_worker(txn, list.owner_seq, &walk));
-    compact_key((uint8_t)list.kind, list.owner_seq, after_seq / BLOCK_SEQS, &key);
-    return err_up(record_walk(txn, TABLE_TASK_BITMAP, &key, PREFIX_BYTES, visit_bitmap, &walk));
+    prefix_len = compact_key((uint8_t)list.kind, list.owner_seq, after_seq / BLOCK_SEQS, &key);
+    return err_up(record_walk(txn, TABLE_TASK_BITMAP, &key, prefix_len, visit_bitmap, &walk));
 }
 
 static int store_seq(void *context, struct txn *txn, uint64_t seq)

@@ -8,23 +8,45 @@
 #include "proto/codec/unpacking.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/state/tables_write.h"
+#include "storage/short_number.h"
 
 const struct record_table ecs_task_table = {.id = TABLE_TASK, &state__task__descriptor};
 const struct record_table task_group_table = {.id = TABLE_TASK_GROUP, &state__task__descriptor};
 
 enum { TASKS_PER_ARENA = 256 }; /* Bounds the memory of a walk. */
 
-/* As stored. */
+enum { REFERENCE_MARK = 0 }; /* No packed message starts with this byte. */
+
 struct reference {
-    uint8_t zero; /* No packed message starts with this byte. */
-    uint8_t group_seq[8], worker_seq[8], id[KEY_ID_BYTES];
+    uint64_t group_seq, worker_seq;
+    uint8_t id[KEY_ID_BYTES];
 };
+
+static bool format_reference(const State__Task *task, uint64_t group_seq, struct key *out)
+{
+    struct key id;
+
+    if (!key_id(&id, task->id))
+        return false;
+    out->len = 0;
+    key_add_byte(out, REFERENCE_MARK);
+    short_number_add(out, group_seq);
+    short_number_add(out, task->worker_seq);
+    key_add(out, id.at, id.len);
+    return true;
+}
 
 static bool parse_reference(struct bytes value, struct reference *out)
 {
-    if (value.len != sizeof *out || *(const uint8_t *)value.base != 0)
+    const uint8_t *first = value.base;
+
+    if (value.len == 0 || *first != REFERENCE_MARK)
         return false;
-    memcpy(out, value.base, sizeof *out);
+    value = (struct bytes){first + 1, value.len - 1};
+    if (!short_number_take(&value, &out->group_seq) ||
+        !short_number_take(&value, &out->worker_seq) || value.len != sizeof out->id)
+        return false;
+    memcpy(out->id, value.base, sizeof out->id);
     return true;
 }
 
@@ -76,12 +98,12 @@ int task_record_read(struct txn *txn, struct task_reader *reader, uint64_t seq, 
         *out = state__task__unpack(memory, value.len, value.base);
         return *out ? 0 : err_new(-EUCLEAN);
     }
-    r = reader ? copy_group(txn, reader, be64_get(reference.group_seq), out)
-               : read_group(txn, memory, be64_get(reference.group_seq), out);
+    r = reader ? copy_group(txn, reader, reference.group_seq, out)
+               : read_group(txn, memory, reference.group_seq, out);
     if (r < 0)
         return err_up(r);
     (*out)->seq = seq;
-    (*out)->worker_seq = be64_get(reference.worker_seq);
+    (*out)->worker_seq = reference.worker_seq;
     (*out)->id = hex_put(reference.id, KEY_ID_BYTES,
                          memory->alloc(memory->allocator_data, 2 * KEY_ID_BYTES + 1));
     return 0;
@@ -139,7 +161,7 @@ int task_record_group(struct txn *txn, uint64_t seq, uint64_t *out)
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    *out = parse_reference(value, &reference) ? be64_get(reference.group_seq) : 0;
+    *out = parse_reference(value, &reference) ? reference.group_seq : 0;
     return 0;
 }
 
@@ -184,22 +206,18 @@ static int put_whole(struct txn *txn, const State__Task *task)
 static int put_reference(struct txn *txn, struct task_writer *writer, struct recent_group *group,
                          const State__Task *task)
 {
-    struct reference reference = {0};
-    struct key key;
+    struct key key, reference;
     int r = 0;
 
-    if (!key_id(&key, task->id))
-        return err_new(-EUCLEAN);
-    memcpy(reference.id, key.at, sizeof reference.id);
     key_seq(&key, task->seq);
     if (group->seq == 0) {
         group->seq = task->seq;
         r = txn_put(txn, TABLE_TASK_GROUP, key_bytes(&key), buffer_bytes(&group->packed));
     }
-    be64_put(reference.group_seq, group->seq);
-    be64_put(reference.worker_seq, task->worker_seq);
+    if (!format_reference(task, group->seq, &reference))
+        return err_new(-EUCLEAN);
     if (r == 0)
-        r = txn_put(txn, TABLE_TASK, key_bytes(&key), (struct bytes){&reference, sizeof reference});
+        r = txn_put(txn, TABLE_TASK, key_bytes(&key), key_bytes(&reference));
     if (r == 0)
         r = task_list_add(txn, &writer->lists, (struct task_list){TASKS_OF_GROUP, group->seq},
                           task->seq);
