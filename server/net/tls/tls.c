@@ -16,8 +16,8 @@
 #include "server/net/tls/tls_internal.h"
 
 /*
- * OpenSSL reads from `in` and writes to `output`, both in memory. Input is read before more is
- * added, so `in` holds at most one incomplete record besides the newest bytes.
+ * OpenSSL reads from `input` and writes to `output`, both in memory. Input is read before more is
+ * added, so `input` holds at most one incomplete record besides the newest bytes.
  *
  * A listener requires a certificate unless the protocol chosen by ALPN needs none. A client that
  * offers no protocol gets this stricter rule, and is ultimately refused.
@@ -25,9 +25,9 @@
 
 struct tls {
     SSL *ssl;
-    BIO *in; /* Owned by ssl. */
-    BIO_METHOD *output_method;
-    struct buffer output;
+    BIO_METHOD *bio_method;
+    struct buffer input, output;
+    size_t input_at;      /* OpenSSL has read `input` up to here. */
     struct identity self; /* `id` is 0 if there is none. */
     enum tls_protocol protocol;
     bool is_server;
@@ -279,13 +279,35 @@ void tls_set_verification(SSL_CTX *context)
 
 /* ---- connections */
 
-static int output_write(BIO *bio, const char *bytes, int len)
+static int bio_read(BIO *bio, char *out, int size)
 {
-    buffer_append(BIO_get_data(bio), bytes, (size_t)len);
+    struct tls *tls = BIO_get_data(bio);
+    size_t left = tls->input.len - tls->input_at;
+    size_t len = left < (size_t)size ? left : (size_t)size;
+
+    BIO_clear_retry_flags(bio);
+    if (left == 0) {
+        BIO_set_retry_read(bio);
+        return -1;
+    }
+    memcpy(out, tls->input.base + tls->input_at, len);
+    tls->input_at += len;
+    if (len == left) {
+        buffer_fini(&tls->input);
+        tls->input_at = 0;
+    }
+    return (int)len;
+}
+
+static int bio_write(BIO *bio, const char *bytes, int len)
+{
+    struct tls *tls = BIO_get_data(bio);
+
+    buffer_append(&tls->output, bytes, (size_t)len);
     return len;
 }
 
-static long output_control(BIO *bio, int command, long number, void *pointer)
+static long bio_control(BIO *bio, int command, long number, void *pointer)
 {
     (void)bio, (void)number, (void)pointer;
     return command == BIO_CTRL_FLUSH;
@@ -293,17 +315,18 @@ static long output_control(BIO *bio, int command, long number, void *pointer)
 
 /* A memory BIO would keep the space of the connection's largest message, and clear all of it after
  * each later one. */
-static BIO *output_new(struct tls *tls)
+static BIO *bio_new(struct tls *tls)
 {
     BIO *bio;
 
-    tls->output_method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "buffer");
-    must(tls->output_method);
-    BIO_meth_set_write(tls->output_method, output_write);
-    BIO_meth_set_ctrl(tls->output_method, output_control);
-    bio = BIO_new(tls->output_method);
+    tls->bio_method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "buffer");
+    must(tls->bio_method);
+    BIO_meth_set_read(tls->bio_method, bio_read);
+    BIO_meth_set_write(tls->bio_method, bio_write);
+    BIO_meth_set_ctrl(tls->bio_method, bio_control);
+    bio = BIO_new(tls->bio_method);
     must(bio);
-    BIO_set_data(bio, &tls->output);
+    BIO_set_data(bio, tls);
     BIO_set_init(bio, 1);
     return bio;
 }
@@ -311,12 +334,11 @@ static BIO *output_new(struct tls *tls)
 static struct tls *tls_new(SSL_CTX *context)
 {
     struct tls *tls = mem_new(struct tls);
+    BIO *bio = bio_new(tls);
 
     tls->ssl = SSL_new(context);
-    tls->in = BIO_new(BIO_s_mem());
     must(tls->ssl);
-    must(tls->in);
-    SSL_set_bio(tls->ssl, tls->in, output_new(tls));
+    SSL_set_bio(tls->ssl, bio, bio); /* Takes the one reference. */
     SSL_set_app_data(tls->ssl, tls);
     return tls;
 }
@@ -327,7 +349,8 @@ void tls_free(struct tls *tls)
         return;
     ERR_clear_error();
     SSL_free(tls->ssl);
-    BIO_meth_free(tls->output_method);
+    BIO_meth_free(tls->bio_method);
+    buffer_fini(&tls->input);
     buffer_fini(&tls->output);
     OPENSSL_cleanse(&tls->pass, sizeof tls->pass);
     free(tls);
@@ -486,8 +509,7 @@ struct tls *tls_accept_worker(struct tls_identity *identity, const char *peer_ke
 
 int tls_feed(struct tls *tls, struct bytes bytes)
 {
-    if (bytes.len > 0)
-        must_do(BIO_write(tls->in, bytes.base, (int)bytes.len) == (int)bytes.len);
+    buffer_append(&tls->input, bytes.base, bytes.len);
     return tls->is_open ? 0 : handshake(tls);
 }
 
@@ -515,7 +537,7 @@ int tls_write(struct tls *tls, struct bytes bytes)
         return 0;
     r = SSL_write(tls->ssl, bytes.base, (int)bytes.len);
     if (r > 0)
-        return 0; /* output_write() accepts everything. */
+        return 0; /* bio_write() accepts everything. */
     r = translate_result(tls, r);
     return r < 0 ? r : -EPROTO;
 }
