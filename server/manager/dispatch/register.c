@@ -53,27 +53,24 @@ static char *registered_arn(struct dispatch *dispatch, uint64_t worker_seq)
 static const struct session *find_neighbour(const struct dispatch *dispatch,
                                             const struct session *except, const char *address)
 {
-    for (size_t i = 0; i < dispatch->sessions.count; i++) {
-        const struct session *other = dispatch->sessions.items[i];
+    const struct session *other = sessions_at_address(&dispatch->sessions, address);
 
-        if (other && other != except && other->connected && other->address &&
-            strcmp(other->address, address) == 0 &&
+    for (; other; other = other->next_at_address)
+        if (other != except && other->connected &&
             dispatch->turn->now_ms < other->last_seen_ms + dispatch->config->worker_lost_ms)
             return other;
-    }
     return NULL;
 }
 
 /* Record the worker's address. Registered workers that share an address may continue. Returns a
  * warning, or "". The caller frees the result. */
-static char *warn_of_address(struct session *session, const struct dispatch *dispatch,
+static char *warn_of_address(struct session *session, struct dispatch *dispatch,
                              const Worker__RegisterRequest *request)
 {
     const struct session *other = find_neighbour(dispatch, session, request->address);
 
-    free(session->address);
+    sessions_set_address(&dispatch->sessions, session, request->address);
     free(session->name);
-    session->address = mem_string(request->address);
     session->name = mem_string(request->name);
     return other ? mem_format("the worker %s also has --address %s: " SHARED_ADDRESS_ADVICE,
                               other->name, other->address)

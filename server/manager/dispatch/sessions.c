@@ -19,6 +19,7 @@ void sessions_clear(struct sessions *sessions)
         free(sessions->items[i]);
     }
     free(sessions->items);
+    textmap_fini(&sessions->by_address);
     *sessions = (struct sessions){0};
 }
 
@@ -50,6 +51,41 @@ struct session *sessions_get(struct sessions *sessions, uint64_t worker_seq)
 struct session *sessions_find(const struct sessions *sessions, uint64_t worker_seq)
 {
     return worker_seq < sessions->count ? sessions->items[worker_seq] : NULL;
+}
+
+/* ---- the index by address */
+
+struct session *sessions_at_address(const struct sessions *sessions, const char *address)
+{
+    return textmap_get(&sessions->by_address, address);
+}
+
+/* The map borrows its key from the first session, which may be NULL. */
+static void set_first(struct sessions *sessions, const char *address, struct session *first)
+{
+    textmap_remove(&sessions->by_address, address);
+    if (first)
+        textmap_add(&sessions->by_address, first->address, first);
+}
+
+static void leave_address(struct sessions *sessions, const struct session *session)
+{
+    struct session *first = sessions_at_address(sessions, session->address), **link = &first;
+
+    while (*link != session)
+        link = &(*link)->next_at_address;
+    *link = session->next_at_address;
+    set_first(sessions, session->address, first);
+}
+
+void sessions_set_address(struct sessions *sessions, struct session *session, const char *address)
+{
+    if (session->address)
+        leave_address(sessions, session);
+    free(session->address);
+    session->address = mem_string(address);
+    session->next_at_address = sessions_at_address(sessions, address);
+    set_first(sessions, address, session);
 }
 
 /* ---- loading from the tables */

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "scheduler/view/textmap.h"
 #include "server/manager/detection/liveness.h"
 #include "server/manager/dispatch/pending_orders.h"
 #include "server/manager/dispatch/rpc.h"
@@ -26,7 +27,8 @@ struct session {
     bool losing;       /* A LoseWorkers command that names it has been proposed. */
     uint64_t members;  /* Index of the managers' configuration that it was last sent. */
     uint64_t last_seen_ms;
-    char *address, *name;   /* As registered with this leader; NULL if it has not. */
+    char *address, *name; /* As registered with this leader; NULL if it has not. */
+    struct session *next_at_address;
     char *impairment;       /* As in state.Worker, or as proposed; NULL if unknown. */
     uint64_t health_due_ms; /* No health change is proposed before this time. */
 
@@ -42,6 +44,7 @@ struct session {
 struct sessions {
     struct session **items; /* Indexed by worker seq; the seqs are dense. */
     size_t count;
+    struct textmap by_address; /* The first of each chain of next_at_address. */
 };
 
 /* Drop all sessions. Their Pulls must have been answered. */
@@ -51,6 +54,13 @@ void sessions_clear(struct sessions *sessions);
  * sessions_get() creates it and sessions_find() returns NULL. */
 struct session *sessions_get(struct sessions *sessions, uint64_t worker_seq);
 struct session *sessions_find(const struct sessions *sessions, uint64_t worker_seq);
+
+/* Store a copy of the address with which a worker has registered. */
+void sessions_set_address(struct sessions *sessions, struct session *session, const char *address);
+
+/* Return the session that registered last with this address, or NULL. next_at_address leads to the
+ * others. */
+struct session *sessions_at_address(const struct sessions *sessions, const char *address);
 
 /* Create a session for each worker that is connected according to the tables, as if it was seen
  * now. */
