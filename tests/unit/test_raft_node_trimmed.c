@@ -34,6 +34,40 @@ TEST(the_log_keeps_a_trail)
         ck_assert_uint_eq(servers[i].applied.len, 150);
 }
 
+static uint64_t tail_of(const struct server *server)
+{
+    return raft_node_applied_index(server->node) + 1 - raft_node_first_index(server->node);
+}
+
+TEST(the_tail_is_long_only_while_a_member_needs_it)
+{
+    enum { WRITES = 700, SHORT_TAIL_MAX = 600 };
+    struct server *first, *lagging, *successor;
+
+    open_all(3);
+    first = elect(2000);
+    lagging = next_of(first);
+    successor = next_of(lagging);
+    lagging->cut = true;
+    write_many(WRITES);
+    run(200);
+    ck_assert_uint_ge(tail_of(first), WRITES);
+    ck_assert_uint_ge(tail_of(successor), WRITES);
+
+    crash(first);
+    lagging->cut = false;
+    ck_assert_ptr_eq(elect(5000), successor);
+    run(500);
+    ck_assert_uint_eq(lagging->applied.len, WRITES); /* Without a snapshot. */
+
+    start(first);
+    run(500);
+    write_many(10);
+    run(200);
+    for (size_t i = 0; i < 3; i++)
+        ck_assert_uint_le(tail_of(&servers[i]), SHORT_TAIL_MAX);
+}
+
 TEST(what_is_held_is_not_trimmed)
 {
     uint64_t held;

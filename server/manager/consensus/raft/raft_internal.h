@@ -40,7 +40,8 @@ struct raft_node {
     /* The log and the tables. */
     uint64_t first_index; /* First retained entry; last_index + 1 if there are none. */
     uint64_t last_index;
-    uint64_t trim_to; /* libraft has dropped the entries up to here. */
+    uint64_t trim_to;          /* libraft has dropped the entries up to here. */
+    uint64_t replicated_index; /* Append.replicated, as last received. */
     /* A snapshot being fetched from this node ends here, so do not trim beyond it. */
     uint64_t hold_index;
     bool must_trim_first;  /* At least the first entry must be trimmed. */
@@ -126,6 +127,10 @@ int raft_node_pump_transfer(struct raft_node *node);
 
 /* raft_trim.c. */
 int raft_node_trim(struct raft_node *node);
+
+/* Return the last entry that every member is known to have stored. Only trimming uses it: if it is
+ * too high, a member fetches a snapshot. */
+uint64_t raft_node_replicated_index(const struct raft_node *node);
 
 /* Get the term of the entry at `index`, which may be the newest applied one. It is 0 for index 0 or
  * a missing entry. */

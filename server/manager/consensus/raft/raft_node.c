@@ -99,6 +99,7 @@ static int send_append(struct raft_node *node, const struct raft_message *messag
         wire.append.prev_log_index = next - 1;
         wire.append.prev_log_term = prev_term;
         wire.append.seq = ++node->seq;
+        wire.append.replicated = raft_node_replicated_index(node);
         raft_node_time_send(node);
         for (; next < end && bytes < LIMIT_APPEND_BYTES && sent + bytes < budget; next++, count++) {
             struct log_entry entry;

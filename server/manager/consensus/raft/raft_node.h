@@ -51,7 +51,7 @@ struct raft_node_config {
     unsigned election_min_ms, election_max_ms;
     unsigned heartbeat_ms;
     uint64_t seed;
-    /* Applied entries to retain for lagging followers. 0 means LIMIT_KEPT_ENTRIES. */
+    /* The most applied entries to retain for lagging followers. 0 means LIMIT_KEPT_ENTRIES. */
     uint64_t keep_entries;
 
     /* Send a frame to a peer. `frame` is borrowed during the call; hold the packed copy until the

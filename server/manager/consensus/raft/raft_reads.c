@@ -70,6 +70,7 @@ static int send_commit_notice(struct raft_node *node, struct raft_peer *peer)
     message.append_entries.leader_commit = node->commit_index;
     known = wire_encode(&message, node->config.self, &wire);
     must(known);
+    wire.append.replicated = raft_node_replicated_index(node);
     wire.append.seq = ++node->seq;
     node->config.send(node->config.context, peer->id, &wire.frame);
     peer->notified_index = match < node->commit_index ? match : node->commit_index;

@@ -214,6 +214,7 @@ static int receive_append(struct raft_node *node, struct raft_message *message,
     if (!agrees)
         return RAFT_NODE_REFUSED;
     node->lost_leader = 0; /* There is a live leader. */
+    node->replicated_index = append->replicated;
     raft_node_time_append(node, append);
     node->leader_heard_ms = node->now_ms;
     record_leader_seq(node, message->server_id, message->append_entries.term, append->seq);

@@ -1,19 +1,42 @@
 /*
  * Log compaction (Raft 5.1). The tables are the snapshot. The log retains a tail of the entries
  * that they contain, for followers that lag slightly. Followers that lag further fetch a snapshot
- * (snapshot_fetch.h).
+ * (snapshot_fetch.h). Entries can be large, so the tail is short while no member needs it.
  */
 #include <errno.h>
+#include <sys/param.h>
 
 #include "proto/base/err.h"
 #include "proto/base/must.h"
 #include "server/manager/consensus/raft/raft_internal.h"
 
+enum { SHORT_TAIL_ENTRIES = 512 };
+
+uint64_t raft_node_replicated_index(const struct raft_node *node)
+{
+    uint64_t index = node->commit_index;
+
+    if (!raft_node_leads(node))
+        return node->replicated_index;
+    for (size_t i = 0; i < node->member_count; i++)
+        if (node->members[i].id != node->config.self)
+            index = MIN(index, raft_node_match(node, node->members[i].id));
+    return index;
+}
+
+/* Return how many applied entries to retain. */
+static uint64_t tail_entries(const struct raft_node *node)
+{
+    uint64_t replicated = raft_node_replicated_index(node);
+    uint64_t needed = node->applied.index - MIN(node->applied.index, replicated);
+
+    return MIN(needed + SHORT_TAIL_ENTRIES, node->config.keep_entries);
+}
+
 /* Return the last entry that may be trimmed: everything applied, except the tail and the entries
  * after a snapshot that is being fetched from this node. */
-static uint64_t trim_limit(const struct raft_node *node)
+static uint64_t trim_limit(const struct raft_node *node, uint64_t keep)
 {
-    uint64_t keep = node->config.keep_entries;
     uint64_t to = node->applied.index > keep ? node->applied.index - keep : node->must_trim_first;
 
     return to < node->hold_index ? to : node->hold_index;
@@ -45,9 +68,8 @@ static int report_snapshot(struct raft_node *node, uint64_t to)
 /* Trim rarely, and in steps: a follower's response must not wait for a large deletion. */
 int raft_node_trim(struct raft_node *node)
 {
-    uint64_t limit = trim_limit(node);
-    uint64_t slack =
-        node->must_trim_first && node->trim_to == 0 ? 0 : node->config.keep_entries / 8;
+    uint64_t keep = tail_entries(node), limit = trim_limit(node, keep);
+    uint64_t slack = node->must_trim_first && node->trim_to == 0 ? 0 : keep / 8;
     uint64_t removed;
     int r;
 
