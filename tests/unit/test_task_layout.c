@@ -184,7 +184,10 @@ static int read_task(void *context, struct txn *txn, const State__Task *walked,
 {
     scope(task_record_free) State__Task *task = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
+    uint64_t worker_seq;
 
+    must_succeed(task_record_worker(txn, walked->seq, &worker_seq));
+    ck_assert_uint_eq(worker_seq, walked->worker_seq);
     must_succeed(table_task(txn, walked->seq, &task));
     must_succeed(table_task_status(txn, walked->seq, &status));
     ck_assert(message_equals(&task->base, &walked->base));

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "server/api/ecs/task/layout/records.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/nodes.h"
 
@@ -97,15 +98,15 @@ static bool is_target(const State__TaskStatus *status)
 static int visit_task(struct reading *reading, struct txn *txn, const State__TaskStatus *status,
                       uint64_t seq)
 {
-    scope(task_record_free) State__Task *task = NULL;
-    int r = table_task(txn, seq, &task);
+    uint64_t worker_seq;
+    int r = task_record_worker(txn, seq, &worker_seq);
 
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (r < 0)
+        return err_up(r);
     for (size_t i = 0; i < status->n_targets && !reading->stopped && r == 0; i++) {
         const State__TaskTarget *record = status->targets[i];
         const struct target target = {.task_seq = seq,
-                                      .worker_seq = task->worker_seq,
+                                      .worker_seq = worker_seq,
                                       .address = record->address,
                                       .port = record->port,
                                       .drain_until_ms = status->drain_until_ms,

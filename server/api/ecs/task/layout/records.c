@@ -165,6 +165,26 @@ int task_record_group(struct txn *txn, uint64_t seq, uint64_t *out)
     return 0;
 }
 
+int task_record_worker(struct txn *txn, uint64_t seq, uint64_t *out)
+{
+    scope(task_record_free) State__Task *task = NULL;
+    struct reference reference;
+    struct bytes value;
+    int r = peek(txn, seq, &value);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (parse_reference(value, &reference)) {
+        *out = reference.worker_seq;
+        return 0;
+    }
+    task = state__task__unpack(&unpacking, value.len, value.base);
+    if (!task)
+        return err_new(-EUCLEAN);
+    *out = task->worker_seq;
+    return 0;
+}
+
 /* ---- writing */
 
 void task_writer_fini(struct task_writer *writer)

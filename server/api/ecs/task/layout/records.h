@@ -31,6 +31,9 @@ int task_records_walk(struct txn *txn, task_visitor *each, void *context);
 /* Get the group of a task that exists, or 0 if it has a whole record. */
 int task_record_group(struct txn *txn, uint64_t seq, uint64_t *out);
 
+/* Get the worker of a task that exists, without unpacking its group. */
+int task_record_worker(struct txn *txn, uint64_t seq, uint64_t *out);
+
 /* Writes a series of tasks. Initialise it with zeroes, and set lists.is_compact. */
 struct task_writer {
     struct task_list_writer lists;
