@@ -1,6 +1,8 @@
 """The peer port accepts only the cluster's own managers, and joining managers that know the cluster."""
+import contextlib
 import re
 import socket
+import ssl
 import stat
 import subprocess
 
@@ -32,7 +34,7 @@ def s_client(cluster, *words):
 
 
 def openssl(*words):
-    subprocess.run(["openssl", *map(str, words)], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    subprocess.run(["openssl", *map(str, words)], check=True)
 
 
 def self_made(path, subject):
@@ -54,10 +56,15 @@ def test_strangers_are_refused_at_the_handshake(cluster, tmp_path):
 
 def authority_of(cluster, path):
     """Return the cluster's CA, which is available to anybody who can read a manager's state."""
+    certificate, key = cluster.path / "m1" / "identity" / "ca.pem", path / "authority.pem"
     state = (cluster.path / "m1" / "state" / "data.mdb").read_bytes()
-    (path / "authority.pem").write_bytes(re.search(rb"-----BEGIN PRIVATE KEY-----.*?-----END PRIVATE KEY-----\n", state,
-                                                   re.DOTALL)[0])
-    return ["-CA", cluster.path / "m1" / "identity" / "ca.pem", "-CAkey", path / "authority.pem", "-CAcreateserial"]
+    # The file's free space has old copies of the key, which may be partly overwritten.
+    for found in re.findall(rb"-----BEGIN PRIVATE KEY-----[^-]*-----END PRIVATE KEY-----\n", state):
+        key.write_bytes(found)
+        with contextlib.suppress(ssl.SSLError):
+            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(certificate, key)
+            return ["-CA", certificate, "-CAkey", key, "-CAcreateserial"]
+    pytest.fail("the state has no key for the authority's certificate")
 
 
 def signed(path, subject, authority):
