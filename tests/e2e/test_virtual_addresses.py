@@ -169,6 +169,9 @@ def test_flows_leave_a_dead_task(shop):
         receives_datagrams(first)
         established.connect((address, 8000))
         shop.site.run_in(first, "nft", "table ip mute { chain out { type filter hook output priority 0; policy drop; }; }")
+        pending.bind(("", 0))  # The machine must be silent too: it refuses connections to an address that no task has any more.
+        shop.site.machines["b"].run("nft", "table ip mute { chain in { type filter hook prerouting priority 0; "
+                                    f"ip daddr {address_of(first)} tcp sport {pending.getsockname()[1]} drop; }}; }}")
         pending.connect_ex((address, 8000))
         shop.ecs.update_service(service="flows", forceNewDeployment=True)
         shop.settle("flows")
