@@ -1,7 +1,10 @@
 /* Tests Balance calls on a leader. The core, the configuration and the gRPC server are mocked. */
+#include <stdatomic.h>
+
 #include "server/api/elbv2/configuration.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/services/balancing/node_calls.h"
+#include "server/manager/services/balancing/node_scan.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/loop.h"
 
@@ -14,7 +17,10 @@ struct node_call {
 static struct node_calls *calls;
 static uint64_t clock_ms, applied_index;
 static unsigned polls;
-static bool has_group; /* The configuration has one. */
+static bool is_deposed, is_scanning;
+static atomic_bool has_group;        /* The configuration has one. */
+static atomic_bool blocks_next_scan; /* That scan clears this, and waits for `resume_scan`. */
+static uv_sem_t resume_scan;
 
 /* ---- mocks */
 
@@ -25,13 +31,28 @@ __typeof__(grpc_call_peer) __wrap_grpc_call_peer;
 __typeof__(grpc_call_is_gone) __wrap_grpc_call_is_gone;
 __typeof__(grpc_reply) __wrap_grpc_reply;
 __typeof__(grpc_fail) __wrap_grpc_fail;
+__typeof__(node_scanner_start) __wrap_node_scanner_start, __real_node_scanner_start;
+__typeof__(node_scan_free) __wrap_node_scan_free, __real_node_scan_free;
+
+void __wrap_node_scanner_start(struct node_scanner *scanner, struct node_scan *scan)
+{
+    is_scanning = true;
+    __real_node_scanner_start(scanner, scan);
+}
+
+void __wrap_node_scan_free(struct node_scan *scan)
+{
+    is_scanning = false;
+    __real_node_scan_free(scan);
+}
 
 void __wrap_core_status(struct core *core, struct core_status *out)
 {
     (void)core;
     polls++;
-    clock_ms += 10;
-    *out = (struct core_status){.ready = true, .applied_index = applied_index};
+    if (!is_scanning) /* Or a call could time out because the machine is busy. */
+        clock_ms += 10;
+    *out = (struct core_status){.ready = !is_deposed, .applied_index = applied_index};
 }
 
 uint64_t __wrap_core_loop_now_ms(void)
@@ -49,6 +70,8 @@ int __wrap_configuration_read(struct txn *txn, struct target_cache *cache,
     (void)txn, (void)cache, (void)settings, (void)worker;
     configuration.groups = &groups;
     configuration.n_groups = has_group;
+    if (atomic_exchange(&blocks_next_scan, false))
+        uv_sem_wait(&resume_scan);
     *out = (Balancer__Configuration *)message_copy(&configuration.base);
     return 0;
 }
@@ -100,7 +123,8 @@ static void set_up(void)
     register_worker(1, "default", 1, 1, 1);
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
     loop_set_up();
-    calls = node_calls_open(&loop, &(struct node_calls_config){.env = w.env});
+    ck_assert_int_eq(uv_sem_init(&resume_scan, 0), 0);
+    ck_assert_int_eq(node_calls_open(&loop, &(struct node_calls_config){.env = w.env}, &calls), 0);
     loop_until(polls > 0);
 }
 
@@ -151,10 +175,63 @@ TEST(a_change_between_two_calls_reaches_the_second)
 
     has_group = true;
     applied_index++;
-    loop_until(polls > before);
+    loop_until(polls > before && !is_scanning);
     balance(&sent, version);
     loop_until(sent.has_ended);
     ck_assert(sent.got_configuration);
+}
+
+static void block_a_scan_of_a_change(struct node_call *sent, uint64_t version)
+{
+    has_group = true;
+    blocks_next_scan = true;
+    applied_index++;
+    balance(sent, version);
+    loop_until(!blocks_next_scan);
+}
+
+TEST(calls_are_answered_during_a_scan)
+{
+    uint64_t version = catch_up_and_time_out();
+    struct node_call sent;
+
+    block_a_scan_of_a_change(&sent, version);
+    clock_ms += 1000;
+    loop_until(sent.has_ended);
+    ck_assert(!sent.got_configuration);
+    balance(&sent, version);
+    uv_sem_post(&resume_scan);
+    loop_until(sent.has_ended);
+    ck_assert(sent.got_configuration);
+}
+
+TEST(a_scan_from_an_earlier_term_is_discarded)
+{
+    uint64_t version = catch_up_and_time_out();
+    struct node_call sent;
+    unsigned before;
+
+    block_a_scan_of_a_change(&sent, version);
+    is_deposed = true;
+    loop_until(sent.has_ended);
+    is_deposed = false;
+    has_group = false;
+    before = polls;
+    loop_until(polls > before);
+    balance(&sent, 0);
+    uv_sem_post(&resume_scan);
+    loop_until(sent.has_ended);
+    ck_assert_uint_eq(sent.version, version);
+}
+
+TEST(a_manager_can_stop_during_a_scan)
+{
+    struct node_call sent;
+
+    block_a_scan_of_a_change(&sent, 0);
+    uv_sem_post(&resume_scan);
+    node_calls_close(steal(calls));
+    ck_assert_int_eq(sent.status, GRPC_UNAVAILABLE);
 }
 
 TEST(a_call_supersedes_the_last_one_and_ends_when_the_manager_stops)

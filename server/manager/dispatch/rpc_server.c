@@ -468,9 +468,10 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
     if (server->identity && config->env)
         uv_timer_start(&server->key_timer, poll_for_secret, 0, KEY_POLL_MS);
     if (config->env && config->core)
-        server->node_calls = node_calls_open(
-            &server->loop, &(struct node_calls_config){config->core, config->env, config->traffic,
-                                                       config->addresses});
+        r = node_calls_open(&server->loop,
+                            &(struct node_calls_config){config->core, config->env, config->traffic,
+                                                        config->addresses},
+                            &server->node_calls);
     if (config->env && config->core)
         server->map_calls = map_calls_open(&server->loop, config->core, config->env);
     if (config->env && config->core)
@@ -486,9 +487,8 @@ int rpc_server_open(const struct rpc_server_config *config, struct rpc_server **
             name_calls_new(&server->loop, config->env, config->managers, config->unreachable);
     if (config->api)
         server->tasks = task_api_new(&server->loop, config->api);
-    r = config->remote_broker
-            ? remote_broker_open(&server->loop, config->remote_broker, &server->remote_broker)
-            : 0;
+    if (r == 0 && config->remote_broker)
+        r = remote_broker_open(&server->loop, config->remote_broker, &server->remote_broker);
     if (r == 0)
         r = uv_thread_create(&server->thread, run, server);
     if (r < 0) {

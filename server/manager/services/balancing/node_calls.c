@@ -1,17 +1,14 @@
 #include "server/manager/services/balancing/node_calls.h"
 
-#include <openssl/sha.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
-#include "proto/base/endian.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
-#include "server/api/elbv2/configuration.h"
 #include "server/api/operation.h"
 #include "server/base/clock.h"
 #include "server/base/log.h"
@@ -20,7 +17,7 @@
 #include "server/manager/dispatch/watch_server.h"
 #include "server/manager/services/balancing/address_reports.h"
 #include "server/manager/services/balancing/group_traffic.h"
-#include "server/manager/services/balancing/verdicts.h"
+#include "server/manager/services/balancing/node_scan.h"
 #include "server/net/tls/identity.h"
 
 enum {
@@ -30,7 +27,6 @@ enum {
     WAIT_MS = 1000, /* Maximum wait of a call; the calls also serve as a node's heartbeat. */
     COMMAND_VERDICTS = 500,
     COMMANDS_IN_FLIGHT = 8,
-    VERSION_BYTES = 8,
 };
 
 /* A node that has called this leader. */
@@ -44,6 +40,7 @@ struct node {
      * waiting, so its next call always triggers a scan. */
     bool is_behind;
     uint64_t since_ms;
+    Balancer__BalanceRequest *request; /* Its last one, until a scan takes it; or NULL. */
     struct parked_call parked;
 };
 
@@ -51,10 +48,13 @@ struct node_calls {
     struct node_calls_config config;
     struct watch_server *server; /* Never sleeps, because verdicts are due without calls too. */
     struct list nodes;
-    struct verdicts *verdicts; /* NULL if this manager is not the leader. */
+    struct node_scanner *scanner;
+    bool is_leader, is_scanning;
+    struct verdicts *verdicts; /* NULL if this manager is not the leader, or a scan has them. */
+    bool has_requests;         /* A node has called since the last scan. */
     uint64_t scanned_index;    /* Applied index at the last scan. */
     uint64_t next_ms;          /* Earliest time of the next scan. */
-    bool has_updates;          /* A node has reported something new since the last scan. */
+    bool has_updates;          /* The next scan must read the tables. */
     bool has_deadline;         /* The passage of time alone may change something. */
     uint64_t reported_index;   /* The tables contain the last report from this index on. */
     bool is_reporting;
@@ -67,6 +67,7 @@ static void node_free(struct node *node)
     if (node->parked.call)
         parked_call_fail(&node->parked, GRPC_UNAVAILABLE, "this manager does not lead");
     list_remove(&node->link);
+    message_free((ProtobufCMessage *)node->request);
     free(node->worker_id);
     free(node);
 }
@@ -75,17 +76,18 @@ static void forget_all(struct node_calls *calls)
 {
     while (!list_is_empty(&calls->nodes))
         node_free(list_entry(calls->nodes.next, struct node, link));
-    if (calls->verdicts && calls->config.traffic)
+    if (calls->is_leader && calls->config.traffic)
         group_traffic_forget(calls->config.traffic);
     message_free((ProtobufCMessage *)steal(calls->unsent));
     verdicts_free(steal(calls->verdicts));
+    calls->is_leader = false;
 }
 
 /* ---- responses */
 
-/* Borrows `configuration`, which may be NULL. */
+/* Append the remaining fields to a `packed` response, which may be empty, and send it. */
 static void respond(const struct node_calls *calls, struct node *node, uint64_t version,
-                    Balancer__Configuration *configuration)
+                    struct buffer *packed)
 {
     scope(message_free) ProtobufCMessage *message =
         message_new(&balancer__balance_response__descriptor);
@@ -95,46 +97,23 @@ static void respond(const struct node_calls *calls, struct node *node, uint64_t 
         address_reports_add_rivals(calls->config.addresses, node->worker_seq, clock_steady_ms(),
                                    response);
     response->version = version;
-    response->configuration = configuration;
-    parked_call_reply(&node->parked, message);
-    response->configuration = NULL;
+    protobuf_c_message_pack(message,
+                            buffer_extend(packed, protobuf_c_message_get_packed_size(message)));
+    parked_call_reply_packed(&node->parked, (struct bytes){packed->base, packed->len});
 }
 
-/* Never returns 0, which means that a node has no configuration. */
-static uint64_t version_of(const Balancer__Configuration *configuration)
+/* Send a configuration to its node, if that has a different one. */
+static void serve(struct node_calls *calls, struct scanned_node *scanned)
 {
-    scope(buffer_fini) struct buffer packed = {0};
-    size_t len = protobuf_c_message_get_packed_size(&configuration->base);
-    uint8_t digest[SHA256_DIGEST_LENGTH];
-    uint64_t version;
+    list_each (link, &calls->nodes) {
+        struct node *node = list_entry(link, struct node, link);
 
-    protobuf_c_message_pack(&configuration->base, buffer_extend(&packed, len));
-    SHA256(packed.base, packed.len, digest);
-    version = be64_get(digest);
-    return version ? version : 1;
-}
-
-/* Compute the node's configuration, and send it if the node has a different one. */
-static int serve(struct node_calls *calls, struct txn *txn, struct target_cache *cache,
-                 const State__Settings *settings, struct node *node)
-{
-    scope(worker_record_free) State__Worker *worker = NULL;
-    Balancer__Configuration *configuration = NULL;
-    uint64_t version;
-    int r = table_worker(txn, node->worker_seq, &worker);
-
-    if (r != 0)
-        return r < 0 ? err_up(r) : 0;
-    r = configuration_read(txn, cache, settings, worker, &configuration);
-    if (r < 0)
-        return err_up(r);
-    version = version_of(configuration);
-    verdicts_expect(calls->verdicts, node->worker_seq, version, core_loop_now_ms());
-    node->is_behind |= version != node->applied_version;
-    if (node->parked.call && version != node->applied_version)
-        respond(calls, node, version, configuration);
-    balancer__configuration__free_unpacked(configuration, NULL);
-    return 0;
+        if (node->worker_seq != scanned->worker_seq || node->applied_version == scanned->version)
+            continue;
+        node->is_behind = true;
+        if (node->parked.call)
+            respond(calls, node, scanned->version, &scanned->response);
+    }
 }
 
 /* ---- reports to the log */
@@ -196,34 +175,64 @@ static void submit_unsent(struct node_calls *calls)
     }
 }
 
-static int decide(struct node_calls *calls, struct txn *txn, struct target_cache *cache)
-{
-    const struct verdict_time time = {core_loop_now_ms(), core_loop_wall_ms()};
-
-    return err_up(
-        verdicts_decide(calls->verdicts, txn, cache, time, &calls->unsent, &calls->has_deadline));
-}
-
 /* ---- scans */
 
-static int scan_tables(struct node_calls *calls)
+static bool must_read(const struct node_calls *calls, const struct core_status *status)
 {
-    scope(txn_abort) struct txn *txn = NULL;
-    scope(target_cache_fini) struct target_cache cache = {0};
-    scope(settings_record_free) State__Settings *settings = NULL;
-    int r = read_stale(calls->config.env, &txn);
-
-    if (r == 0)
-        r = table_settings(txn, &settings);
-    if (r != 0)
-        return r < 0 ? err_up(r) : 0;
-    list_each (link, &calls->nodes) {
-        r = serve(calls, txn, &cache, settings, list_entry(link, struct node, link));
-        if (r < 0)
-            return err_up(r);
-    }
-    return calls->is_reporting ? 0 : err_up(decide(calls, txn, &cache));
+    return status->applied_index != calls->scanned_index || calls->has_updates ||
+           calls->has_deadline;
 }
+
+static void start_scan(struct node_calls *calls, const struct core_status *status, uint64_t now_ms)
+{
+    struct node_scan *scan = mem_new(struct node_scan);
+
+    *scan = (struct node_scan){.verdicts = steal(calls->verdicts),
+                               .time = {now_ms, core_loop_wall_ms()},
+                               .must_read = must_read(calls, status),
+                               .may_decide = !calls->is_reporting};
+    list_each (link, &calls->nodes) {
+        struct node *node = list_entry(link, struct node, link);
+
+        scan->nodes = mem_resize(scan->nodes, scan->count + 1, sizeof *scan->nodes);
+        scan->nodes[scan->count++] = (struct scanned_node){.worker_seq = node->worker_seq,
+                                                           .request = steal(node->request),
+                                                           .called_ms = node->since_ms};
+    }
+    calls->scanned_index = status->applied_index;
+    calls->has_updates = calls->has_requests = false;
+    calls->is_scanning = true;
+    node_scanner_start(calls->scanner, scan);
+}
+
+/* A scan is measured in CPU time, which does not grow while other programs use the CPU. */
+static void use_scan(struct node_calls *calls, struct node_scan *scan)
+{
+    calls->verdicts = steal(scan->verdicts);
+    calls->next_ms = scan->time.now_ms + scan->cpu_ns * SCAN_PAUSE_FACTOR / 1000000;
+    for (size_t i = 0; i < scan->count; i++)
+        if (scan->nodes[i].version != 0)
+            serve(calls, &scan->nodes[i]);
+    if (!scan->has_decided)
+        return;
+    calls->has_deadline = scan->has_deadline;
+    calls->unsent = steal(scan->command);
+    submit_unsent(calls);
+}
+
+/* A scan is discarded if this manager has stopped leading meanwhile, even if it leads again. */
+static void on_scan_done(void *context, struct node_scan *scan)
+{
+    struct node_calls *calls = context;
+
+    calls->is_scanning = false;
+    if (calls->is_leader && !calls->verdicts)
+        use_scan(calls, scan);
+    node_scan_free(scan);
+    watch_server_wake(calls->server);
+}
+
+/* ---- polling */
 
 static void expire_calls(struct node_calls *calls, uint64_t now_ms)
 {
@@ -237,8 +246,9 @@ static void expire_calls(struct node_calls *calls, uint64_t now_ms)
     }
     while ((parked = watch_server_expired(calls->server, now_ms))) {
         struct node *node = list_entry(parked, struct node, parked);
+        scope(buffer_fini) struct buffer packed = {0};
 
-        respond(calls, node, node->applied_version, NULL);
+        respond(calls, node, node->applied_version, &packed);
     }
 }
 
@@ -255,43 +265,33 @@ static void check_report_done(struct node_calls *calls, const struct core_status
 
 static bool needs_scan(const struct node_calls *calls, const struct core_status *status)
 {
-    return status->applied_index != calls->scanned_index || calls->has_updates ||
-           calls->has_deadline;
+    return calls->has_requests || must_read(calls, status);
 }
 
 static bool is_due(const struct node_calls *calls, const struct core_status *status,
                    uint64_t now_ms)
 {
-    return now_ms >= calls->next_ms && status->applied_index >= calls->reported_index &&
-           needs_scan(calls, status);
+    return !calls->is_scanning && now_ms >= calls->next_ms &&
+           status->applied_index >= calls->reported_index && needs_scan(calls, status);
 }
 
-/* A scan is measured in CPU time, which does not grow while other programs use the CPU. */
 static uint64_t tick(void *context)
 {
     struct node_calls *calls = context;
     struct core_status status;
-    uint64_t now_ms = core_loop_now_ms(), took_ns;
-    int r;
+    uint64_t now_ms = core_loop_now_ms();
 
     core_status(calls->config.core, &status);
     check_report_done(calls, &status);
     if (!status.ready) {
         forget_all(calls);
     } else {
-        if (!calls->verdicts)
+        if (!calls->is_leader)
             calls->verdicts = verdicts_new(now_ms);
+        calls->is_leader = true;
         expire_calls(calls, now_ms);
-        if (is_due(calls, &status, now_ms)) {
-            calls->scanned_index = status.applied_index;
-            calls->has_updates = false;
-            took_ns = clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
-            r = scan_tables(calls);
-            took_ns = clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - took_ns;
-            calls->next_ms = now_ms + took_ns * SCAN_PAUSE_FACTOR / 1000000;
-            if (r < 0)
-                log_error("balancing.failed error=\"%s\"", strerror(-r));
-        }
+        if (is_due(calls, &status, now_ms))
+            start_scan(calls, &status, now_ms);
         submit_unsent(calls);
     }
     if (list_is_empty(&calls->nodes) && !calls->unsent)
@@ -355,22 +355,23 @@ static void log_problems(const struct node *node, const Balancer__BalanceRequest
                     request->problems[i]->text);
 }
 
-static void handle_balance(struct node_calls *calls, struct grpc_call *call,
-                           Balancer__BalanceRequest *request)
+/* Return the node for which the call is now parked, or NULL if the call has failed. */
+static struct node *handle_balance(struct node_calls *calls, struct grpc_call *call,
+                                   Balancer__BalanceRequest *request)
 {
     const struct identity *peer = grpc_call_peer(call);
     struct node *node;
 
     if (peer && strcmp(peer->worker_id, request->worker_id) != 0) {
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
-        return;
+        return NULL;
     }
-    node = calls->verdicts ? identify(calls, request) : NULL;
+    node = calls->is_leader ? identify(calls, request) : NULL;
     if (!node) {
-        grpc_fail(call, calls->verdicts ? GRPC_FAILED_PRECONDITION : GRPC_UNAVAILABLE,
-                  calls->verdicts ? "the tables do not show this session"
-                                  : "this manager does not lead");
-        return;
+        grpc_fail(call, calls->is_leader ? GRPC_FAILED_PRECONDITION : GRPC_UNAVAILABLE,
+                  calls->is_leader ? "the tables do not show this session"
+                                   : "this manager does not lead");
+        return NULL;
     }
     if (node->parked.call)
         parked_call_fail(&node->parked, GRPC_CANCELLED, "superseded by a newer call");
@@ -384,14 +385,14 @@ static void handle_balance(struct node_calls *calls, struct grpc_call *call,
         group_traffic_put(calls->config.traffic, request, node->since_ms);
     if (calls->config.addresses)
         address_reports_put(calls->config.addresses, node->worker_seq, request, clock_steady_ms());
-    calls->has_updates |=
-        verdicts_record(calls->verdicts, node->worker_seq, request, node->since_ms);
+    return node;
 }
 
 bool node_calls_handle(struct node_calls *calls, struct grpc_call *call, const char *path,
                        struct bytes message)
 {
     Balancer__BalanceRequest *request;
+    struct node *node;
 
     if (strcmp(path, "/worker.Dispatcher/Balance") != 0)
         return false;
@@ -401,24 +402,37 @@ bool node_calls_handle(struct node_calls *calls, struct grpc_call *call, const c
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
         return true;
     }
-    handle_balance(calls, call, request);
-    balancer__balance_request__free_unpacked(request, NULL);
+    node = handle_balance(calls, call, request);
+    if (node) {
+        message_free((ProtobufCMessage *)node->request);
+        node->request = steal(request);
+        calls->has_requests = true;
+    }
+    message_free((ProtobufCMessage *)request);
     return true;
 }
 
 /* ---- lifecycle */
 
-struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_config *config)
+int node_calls_open(uv_loop_t *loop, const struct node_calls_config *config,
+                    struct node_calls **out)
 {
     struct node_calls *calls = mem_new(struct node_calls);
     const struct watch_server_config server = {
         .first_poll_ms = POLL_MS, .poll = tick, .context = calls};
+    int r = node_scanner_open(loop, &(struct node_scanner_config){config->env, on_scan_done, calls},
+                              &calls->scanner);
 
+    if (r < 0) {
+        free(calls);
+        return err_up(r);
+    }
     calls->config = *config;
     calls->server = watch_server_open(loop, &server);
     list_init(&calls->nodes);
     watch_server_wake(calls->server);
-    return calls;
+    *out = calls;
+    return 0;
 }
 
 void node_calls_notify(struct node_calls *calls)
@@ -431,6 +445,7 @@ void node_calls_close(struct node_calls *calls)
     if (!calls)
         return;
     forget_all(calls);
+    node_scanner_close(calls->scanner);
     watch_server_close(calls->server);
     free(calls);
 }

@@ -3,8 +3,8 @@
  * call is answered when the node's configuration has changed, or after a timeout. The nodes'
  * reports about their targets go into the log if they change something (verdicts.h).
  *
- * Everything runs on the worker RPC thread, using read transactions. The tables are scanned after
- * something was applied, and less often the longer a scan takes.
+ * The calls are handled on the worker RPC thread. The tables are scanned on another (node_scan.h)
+ * after something was applied or reported, and less often the longer a scan takes.
  */
 #pragma once
 
@@ -25,7 +25,8 @@ struct node_calls_config {
     struct address_reports *addresses; /* Receives their floating addresses; may be NULL. */
 };
 
-struct node_calls *node_calls_open(uv_loop_t *loop, const struct node_calls_config *config);
+int node_calls_open(uv_loop_t *loop, const struct node_calls_config *config,
+                    struct node_calls **out);
 
 /* Handle a worker's call and take ownership of it. Returns false, without taking it, if the call is
  * for another handler. */
