@@ -205,14 +205,17 @@ uint64_t dispatch_deadline(const struct dispatch *dispatch)
     return MIN(worker_timeouts_deadline(dispatch), leases_deadline(dispatch));
 }
 
-void dispatch_changed(struct dispatch *dispatch, uint64_t index, const struct change *change)
+int dispatch_changed(struct dispatch *dispatch, uint64_t index, const struct change *change)
 {
     uint64_t seq = change->kind == CHANGE_TASK ? change->task.worker_seq : change->seq;
     struct session *session = sessions_find(&dispatch->sessions, seq);
 
     leases_changed(&dispatch->leases, change);
+    if (change->kind == CHANGE_WORKER && dispatch->turn->ready)
+        return err_up(session_refresh(sessions_get(&dispatch->sessions, seq), dispatch->turn->txn,
+                                      dispatch->turn->now_ms));
     if (!session)
-        return;
+        return 0;
     if (change->kind == CHANGE_TASK && change->task.is_order) {
         pulls_add_order(dispatch, session, index, change->seq);
     } else if (change->kind == CHANGE_WORKER_LOST) {
@@ -220,6 +223,7 @@ void dispatch_changed(struct dispatch *dispatch, uint64_t index, const struct ch
         reports_drop_queued(dispatch, seq);
         pulls_end(dispatch, session, WORKER__OUTCOME__REGISTER);
     }
+    return 0;
 }
 
 /* ---- leadership */

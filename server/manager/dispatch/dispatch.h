@@ -71,8 +71,8 @@ void dispatch_register_again(struct dispatch *dispatch);
 
 /* Handle the calls in `arrived`, a list of struct rpc. Takes ownership of them. */
 int dispatch_accept(struct dispatch *dispatch, struct list *arrived);
-/* Notify the worker, if any, that is affected by a change of the command at `index`. */
-void dispatch_changed(struct dispatch *dispatch, uint64_t index, const struct change *change);
+/* Update the session, if any, that is affected by a change of the command at `index`. */
+int dispatch_changed(struct dispatch *dispatch, uint64_t index, const struct change *change);
 int dispatch_turn(struct dispatch *dispatch);
 uint64_t dispatch_deadline(const struct dispatch *dispatch);
 

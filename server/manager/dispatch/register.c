@@ -92,22 +92,17 @@ static int check_address(const struct dispatch *dispatch, const Worker__Register
     return r < 0 ? err_up(r) : 0;
 }
 
-/* Respond that the worker is registered; it is in the tables. */
+/* Respond that the registration was applied. A later entry may already have declared the worker
+ * lost; its next call is then answered with REGISTER. */
 static void confirm_registration(struct dispatch *dispatch, struct rpc *rpc, uint64_t worker_seq)
 {
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
     Worker__RegisterResponse *response = dispatch_register_response(dispatch, WORKER__OUTCOME__OK);
     struct session *session = sessions_get(&dispatch->sessions, worker_seq);
 
-    if (!session->connected || session->number != request->session)
-        session->liveness = (struct liveness){0};
     liveness_agent_called(&session->liveness, dispatch->turn->now_ms);
-    free(session->probe_address);
-    session->probe_address = mem_string(request->address);
-    session->number = request->session;
     session->last_seen_ms = dispatch->turn->now_ms;
     session->losing = session->is_outdated = false;
-    session->connected = true;
     session->is_back = true;
     session->is_rejoining = true;
     session->members = dispatch_managers_index(dispatch);

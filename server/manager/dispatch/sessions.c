@@ -4,6 +4,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/api/render.h"
 #include "server/api/state/tables.h"
 
 void sessions_clear(struct sessions *sessions)
@@ -141,35 +142,54 @@ size_t sessions_awaited(const struct sessions *sessions)
     return count;
 }
 
-/* Load from the tables a worker that this leader has not seen before. */
+/* Copy what the leader tracks itself from then on. */
+static void load_once(struct session *session, const State__Worker *worker,
+                      const State__WorkerUsage *usage)
+{
+    free(session->impairment);
+    session->impairment = worker->health_ms ? mem_string(worker->impairment) : NULL;
+    pending_orders_reset(&session->pending, usage->changed_index);
+    session->is_known = true;
+}
+
 static int read_tables(struct session *session, struct txn *txn)
 {
-    State__Worker *worker = NULL;
-    State__WorkerUsage *usage = NULL;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    State__WorkerUsage *usage;
     int r = table_worker(txn, session->worker_seq, &worker);
 
     if (r == 0)
         r = table_worker_usage(txn, session->worker_seq, &usage);
-    if (r == 0) {
-        session->number = worker->session;
-        session->connected = usage->connected;
-        free(session->impairment);
-        session->impairment = worker->health_ms ? mem_string(worker->impairment) : NULL;
-        pending_orders_reset(&session->pending, usage->changed_index);
-        free(session->probe_address);
-        session->probe_address = mem_string(worker->address);
-        session->is_known = true;
-    }
-    if (worker)
-        state__worker__free_unpacked(worker, NULL);
-    if (usage)
-        state__worker_usage__free_unpacked(usage, NULL);
-    return r < 0 ? err_up(r) : 0;
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    session->number = worker->session;
+    session->connected = usage->connected;
+    free(session->probe_address);
+    session->probe_address = mem_string(worker->address);
+    if (!session->is_known)
+        load_once(session, worker, usage);
+    state__worker_usage__free_unpacked(usage, NULL);
+    return 0;
 }
 
 int session_load(struct session *session, struct txn *txn)
 {
     return session->is_known ? 0 : err_up(read_tables(session, txn));
+}
+
+int session_refresh(struct session *session, struct txn *txn, uint64_t now_ms)
+{
+    bool was_known = session->is_known, was_connected = session->connected;
+    uint64_t number = session->number;
+    int r = read_tables(session, txn);
+
+    if (r < 0 || !session->connected)
+        return err_up(r);
+    if (!was_connected || (was_known && session->number != number)) {
+        session->liveness = (struct liveness){0};
+        session->last_seen_ms = now_ms;
+    }
+    return 0;
 }
 
 int sessions_identify(struct sessions *sessions, struct txn *txn, const char *worker_id,

@@ -69,6 +69,10 @@ int sessions_begin(struct sessions *sessions, struct txn *txn, uint64_t now_ms);
 /* Load the session from the tables, unless it is known. */
 int session_load(struct session *session, struct txn *txn);
 
+/* Call when an applied command has changed the worker. If that was its registration, its timeout
+ * starts now, even if its call has expired. */
+int session_refresh(struct session *session, struct txn *txn, uint64_t now_ms);
+
 /* Return the number of connected workers. */
 size_t sessions_connected(const struct sessions *sessions);
 

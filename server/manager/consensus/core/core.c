@@ -82,11 +82,12 @@ static int follow_changes(struct core *core, uint64_t index)
     int r = view_feed(core->turn.view, core->turn.txn, &time, &core->changes);
 
     for (size_t i = 0; r == 0 && i < core->changes.count; i++) {
-        dispatch_changed(&core->dispatch, index, &core->changes.items[i]);
         if (core->changes.items[i].kind == CHANGE_LEVEL)
             r = core_set_level(core, core->changes.items[i].seq);
         if (core->changes.items[i].kind == CHANGE_DIFFERS)
             r = core_fatal_differs(core, index);
+        if (r == 0)
+            r = dispatch_changed(&core->dispatch, index, &core->changes.items[i]);
         if (r == 0)
             r = queues_changed(core, index, &core->changes.items[i]);
     }
