@@ -43,6 +43,14 @@ def wait(child):
     return -signal.SIGKILL
 
 
+def interrupt_on_signals() -> None:
+    """Treat each request to stop like Ctrl-C. A script's background job ignores SIGINT, and commands would inherit that."""
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # Not under nohup.
+        signal.signal(signal.SIGHUP, signal.default_int_handler)
+
+
 def set_niceness(child, niceness):
     """Of a child and its descendants, as far as this user may."""
     with contextlib.suppress(OSError):
@@ -55,6 +63,7 @@ class Run:
     """Where things are built, and the results so far."""
 
     def __init__(self, build):
+        interrupt_on_signals()
         self.build = build
         self.logs = build / "test-logs"
         self.logs.mkdir(parents=True, exist_ok=True)

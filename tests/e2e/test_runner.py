@@ -1,0 +1,29 @@
+"""The runner behind tests/run ends its commands when it is stopped. They have their own sessions, so nothing else does."""
+import pathlib
+import signal
+import subprocess
+import sys
+
+import pytest
+
+# SIGINT is ignored, as in a background job of a script.
+SCRIPT = """
+import pathlib, signal, sys, time
+import runner
+signal.signal(signal.SIGINT, signal.SIG_IGN)
+signal.signal(signal.SIGHUP, signal.SIG_DFL)
+with runner.Run(pathlib.Path(sys.argv[1])).running("sleep", ["sleep", 120]) as child:
+    print(child.pid, flush=True)
+    while child.poll() is None:
+        time.sleep(0.1)
+"""
+
+
+@pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGHUP"])
+def test_a_signal_ends_the_running_command(tmp_path, name):
+    with subprocess.Popen([sys.executable, "-B", "-c", SCRIPT, tmp_path], cwd=pathlib.Path(__file__).parents[1],
+                          stdout=subprocess.PIPE, text=True) as runner:
+        pid = next(int(line) for line in runner.stdout if line.strip().isdigit())
+        runner.send_signal(signal.Signals[name])
+        assert runner.wait(60) != 0
+    assert not pathlib.Path(f"/proc/{pid}").exists()
