@@ -356,8 +356,8 @@ static void log_problems(const struct node *node, const Balancer__BalanceRequest
 }
 
 /* Return the node for which the call is now parked, or NULL if the call has failed. */
-static struct node *handle_balance(struct node_calls *calls, struct grpc_call *call,
-                                   Balancer__BalanceRequest *request)
+static struct node *park_call(struct node_calls *calls, struct grpc_call *call,
+                              Balancer__BalanceRequest *request)
 {
     const struct identity *peer = grpc_call_peer(call);
     struct node *node;
@@ -402,7 +402,7 @@ bool node_calls_handle(struct node_calls *calls, struct grpc_call *call, const c
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
         return true;
     }
-    node = handle_balance(calls, call, request);
+    node = park_call(calls, call, request);
     if (node) {
         message_free((ProtobufCMessage *)node->request);
         node->request = steal(request);
