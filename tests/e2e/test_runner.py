@@ -8,22 +8,22 @@ import pytest
 
 # SIGINT is ignored, as in a background job of a script.
 SCRIPT = """
-import pathlib, signal, sys, time
+import pathlib, signal, sys
 import runner
 signal.signal(signal.SIGINT, signal.SIG_IGN)
 signal.signal(signal.SIGHUP, signal.SIG_DFL)
 with runner.Run(pathlib.Path(sys.argv[1])).running("sleep", ["sleep", 120]) as child:
     print(child.pid, flush=True)
-    while child.poll() is None:
-        time.sleep(0.1)
+    sys.stdin.read()
 """
 
 
 @pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGHUP"])
 def test_a_signal_ends_the_running_command(tmp_path, name):
     with subprocess.Popen([sys.executable, "-B", "-c", SCRIPT, tmp_path], cwd=pathlib.Path(__file__).parents[1],
-                          stdout=subprocess.PIPE, text=True) as runner:
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as runner:
         pid = next(int(line) for line in runner.stdout if line.strip().isdigit())
         runner.send_signal(signal.Signals[name])
+        runner.stdin.close()
         assert runner.wait(60) != 0
     assert not pathlib.Path(f"/proc/{pid}").exists()
