@@ -1,17 +1,15 @@
 /*
  * S21: an experiment's log lines are stored in order, and leave the tables only once they are
- * stored. Lines that are sent again have the same time, so that the store knows them.
+ * stored. Lines that are sent again have the same time, so that the store knows them. The
+ * simulated store never fails for so long that the controller may drop lines.
  *
  * L12: every experiment ends, and its log is delivered.
  */
 #include "tests/sim/check_internal.h"
 
-/* The controller gives lines up after ten minutes, on a clock that may be a little ahead. */
-enum { MAY_GIVE_UP_MS = 9 * 60 * 1000 };
-
 struct experiments {
     struct checker checker;
-    struct idmap done;  /* uint64_t, by experiment: how many lines are stored or given up. */
+    struct idmap done;  /* uint64_t, by experiment: how many lines are stored. */
     struct idmap times; /* uint64_t, by experiment and first line: the time of that request. */
     uint64_t active;
 };
@@ -42,7 +40,7 @@ static void on_fact(struct checker *checker, const struct fact *fact)
     done = idmap_find_or_add(&c->done, fact->log.id);
     if (fact->kind == FACT_LOG_STORED)
         check_stored(c, fact, done);
-    else if (end > *done && fact->log.time_ms < MAY_GIVE_UP_MS)
+    else if (end > *done)
         check_fail(checker, "log line %" PRIu64 " is dropped before it is stored", *done);
     if (end > *done)
         *done = end;

@@ -139,7 +139,7 @@ static const struct {
     [FACT_DEREGISTERED] = {"DEREGISTERED", {N(pool, machine), N(pool, count)}},
     [FACT_EXPERIMENTS] = {"EXPERIMENTS", {N(log, count)}},
     [FACT_LOG_STORED] = {"LOG_STORED", {I(log), N(log, first), N(log, count), N(log, time_ms)}},
-    [FACT_LOG_TRIMMED] = {"LOG_TRIMMED", {I(log), N(log, count), N(log, time_ms)}},
+    [FACT_LOG_TRIMMED] = {"LOG_TRIMMED", {I(log), N(log, count)}},
     [FACT_WRITTEN] = {"WRITTEN", {I(backup)}},
     [FACT_BACKUP] = {"BACKUP", {I(backup), N(backup, due_ms), N(backup, time_ms)}},
     [FACT_COPIED] = {"COPIED", {I(backup)}},

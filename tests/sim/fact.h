@@ -137,8 +137,7 @@ enum fact_kind {
     FACT_EXPERIMENTS, /* log: `count` experiments have not ended, or have log lines to deliver. */
     /* log: the store has `count` lines of this experiment, from line `first`, as of time_ms. */
     FACT_LOG_STORED,
-    /* log: a command has dropped the first `count` lines; the experiment is time_ms old. */
-    FACT_LOG_TRIMMED,
+    FACT_LOG_TRIMMED, /* log: a command has dropped the first `count` lines. */
 
     /* Backups (workload_backups.h). */
     FACT_WRITTEN,  /* backup: the manager `node` has created this file. */

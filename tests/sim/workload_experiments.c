@@ -50,8 +50,6 @@ static const struct api_step setup[] = {
 
 static const struct record_table templates = {TABLE_EXPERIMENT_TEMPLATE,
                                               .type = &experiment__template__descriptor};
-static const struct record_table experiments = {TABLE_EXPERIMENT,
-                                                .type = &experiment__experiment__descriptor};
 
 /* ---- the log store */
 
@@ -76,21 +74,14 @@ static bool store(struct workload *workload, const struct peer_query *query)
 
 /* ---- facts from applied commands */
 
-static void report_trimmed(struct workload *workload, const Command__Command *command,
-                           struct txn *txn)
+static void report_trimmed(struct workload *workload, const Command__AdvanceExperiment *advance)
 {
-    const Command__AdvanceExperiment *advance = command->change_experiments->advance_experiment;
-    scope(message_free) ProtobufCMessage *record = NULL;
     struct fact fact = {.kind = FACT_LOG_TRIMMED};
-    uint64_t created_ms;
 
-    if (advance->delivered == 0 ||
-        table_get(txn, &experiments, key_text(advance->id), &record) != 0)
+    if (advance->delivered == 0)
         return;
-    created_ms = (uint64_t)((Experiment__Experiment *)record)->shown->creation_time;
     fact.log.id = id_of_text(advance->id);
     fact.log.count = advance->delivered;
-    fact.log.time_ms = command->time_ms > created_ms ? command->time_ms - created_ms : 0;
     world_report_fact(workload->world, &fact);
 }
 
@@ -114,7 +105,7 @@ static void applied(struct workload *workload, const Command__Command *command, 
         return;
     if (command->change_experiments->request_case ==
         COMMAND__CHANGE_EXPERIMENTS__REQUEST_ADVANCE_EXPERIMENT)
-        report_trimmed(workload, command, txn);
+        report_trimmed(workload, command->change_experiments->advance_experiment);
     if (!experimenter->template_id)
         find_template(experimenter, txn);
     must_succeed(txn_count(txn, TABLE_EXPERIMENT_RUN, &active));

@@ -22,6 +22,7 @@ static struct {
     Experiment__Manager managers[MANAGERS];
     uint32_t limit_percent;
     bool delivers;
+    uint64_t failing_ms;
     struct buffer log; /* The lines that were delivered. */
 } fis;
 
@@ -42,6 +43,7 @@ static inline void fis_world_open(void)
     }
     fis.limit_percent = 100;
     fis.delivers = true;
+    fis.failing_ms = 0;
     register_web();
     make_role("chaos", "fis", "`*`");
 }
@@ -71,7 +73,7 @@ static inline void fis_advance(uint64_t ms)
         struct txn *txn = NULL;
 
         ck_assert_int_eq(env_read(world.env, &txn), 0);
-        ck_assert_int_eq(experiments_scan(txn, &known, world.time_ms, &due), 0);
+        ck_assert_int_eq(experiments_scan(txn, &known, world.time_ms, fis.failing_ms, &due), 0);
         txn_abort(txn);
         has_worked = fis.delivers && fis_submit(due.delivered);
         for (size_t i = 0; has_worked && i < due.lines->n_log_events; i++)

@@ -12,7 +12,7 @@
 #define DRAINED           POOL(POWERED_ON, 1) POOL(SCALED_IN, 0)
 
 #define STORED(first, time) "1 LOG_STORED 0 first=" #first " count=2 time_ms=" #time "\n"
-#define TRIMMED(count, age) "1 LOG_TRIMMED 0 count=" #count " time_ms=" #age "\n"
+#define TRIMMED(count)      "1 LOG_TRIMMED 0 count=" #count "\n"
 
 #define FILE_OF(kind, node, id) "1 " #kind " " #node " id=" id "\n"
 #define BACKUP(us, id, due_s)                                                                      \
@@ -38,11 +38,10 @@ static const struct history histories[] = {
     {"a removal is forgotten", "L11", "never deregistered", DRAINED POOL(POWERED_OFF, 0) TOO_LATE},
     {"a pool does not grow", "L11", "has 0 machines and needs 2", "1 DEMAND 0 count=2\n" TOO_LATE},
 
-    {"a log is delivered", NULL, "", STORED(0, 5) STORED(0, 5) TRIMMED(2, 0) STORED(2, 6)},
-    {"old lines are given up", NULL, "", TRIMMED(2, 600000) STORED(2, 6)},
+    {"a log is delivered", NULL, "", STORED(0, 5) STORED(0, 5) TRIMMED(2) STORED(2, 6)},
     {"a gap in a log", "S21", "2 is stored before line 0", STORED(2, 6)},
     {"lines are duplicated", "S21", "with another time", STORED(0, 5) STORED(0, 6)},
-    {"lines are lost", "S21", "line 2 is dropped", STORED(0, 5) TRIMMED(3, 0)},
+    {"lines are lost", "S21", "line 2 is dropped", STORED(0, 5) TRIMMED(3)},
     {"an experiment hangs", "L12", "1 experiments do not end",
      "1 EXPERIMENTS 0 count=1\n" TOO_LATE},
 

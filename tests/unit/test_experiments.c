@@ -617,4 +617,22 @@ TEST(the_log_tells_what_was_hit_and_how_alarms_stood)
     ck_assert_str_eq(text_at(records, "8.details.experiment_state.status"), "stopped");
 }
 
+static const struct {
+    uint64_t age_minutes, failing_minutes;
+    bool is_kept;
+} late_logs[] = {{60, 0, true}, {60, 9, true}, {9, 60, true}, {11, 11, false}};
+
+TEST(only_old_lines_that_cannot_be_delivered_are_dropped, .rows = ROWS(late_logs))
+{
+    done("Logs_20140328.CreateLogGroup", "{'logGroupName':'g'}");
+    fis.delivers = false;
+    run_experiment(LOGGED ",'actions':{" PAUSE "}");
+    fis.failing_ms = late_logs[_i].failing_minutes * MINUTE_MS;
+    fis_advance(late_logs[_i].age_minutes * MINUTE_MS);
+    fis.delivers = true;
+    fis_advance(0);
+    ck_assert_int_eq(strstr(buffer_text(&fis.log), "experiment-start") != NULL,
+                     late_logs[_i].is_kept);
+}
+
 SUITE(.set_up = open_with_tasks, .tear_down = fis_world_close);

@@ -19,6 +19,7 @@ struct experiments {
     unsigned pending_count; /* Commands that the core has not completed. */
     /* Submitted once the log lines in flight are delivered; or NULL. */
     Command__AdvanceExperiment *delivered;
+    uint64_t log_ok_ms; /* When a delivery last succeeded, or no lines were waiting. */
 };
 
 struct manager_list {
@@ -57,10 +58,12 @@ static void delivery_done(struct controller *controller, struct submission *subm
 {
     Command__AdvanceExperiment *delivered = steal(experiments_of(controller)->delivered);
 
-    if (submission->succeeded)
+    if (submission->succeeded) {
+        experiments_of(controller)->log_ok_ms = controller->now_ms;
         advance(controller, delivered);
-    else
+    } else {
         message_free(&delivered->base);
+    }
 }
 
 /* A line's id is derived from the broadcast's time, so use the line's timestamp instead of the
@@ -90,6 +93,7 @@ static int find_due(struct controller *controller, struct experiments_due *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct manager_list managers = {0};
+    uint64_t failing_ms = controller->now_ms - experiments_of(controller)->log_ok_ms;
     int r = read_stale(controller->host.env, &txn);
 
     core_each_member(controller->host.handle.core, add_manager, &managers);
@@ -97,10 +101,16 @@ static int find_due(struct controller *controller, struct experiments_due *out)
         r = experiments_scan(txn,
                              &(struct plan_inputs){managers.items, managers.count,
                                                    experiments_of(controller)->limit_percent},
-                             controller->wall_ms, out);
+                             controller->wall_ms, failing_ms, out);
     for (size_t i = 0; i < managers.count; i++)
         message_free(&managers.items[i]->base);
     return err_up(r);
+}
+
+static uint64_t experiments_start(struct controller *controller)
+{
+    experiments_of(controller)->log_ok_ms = controller->now_ms;
+    return 0;
 }
 
 static uint64_t experiments_run(struct controller *controller)
@@ -117,7 +127,9 @@ static uint64_t experiments_run(struct controller *controller)
         log_error("experiments.failed error=\"%s\"", strerror(-r));
     for (size_t i = 0; i < due.n_commands; i++)
         advance(controller, steal(due.commands[i]));
-    if (due.lines && !experiments->delivered)
+    if (!due.lines)
+        experiments->log_ok_ms = controller->now_ms;
+    else if (!experiments->delivered)
         deliver(controller, &due);
     is_busy = due.is_busy && r == 0;
     experiments_due_fini(&due);
@@ -141,6 +153,7 @@ struct controller *experiments_new(uint32_t limit_percent)
 {
     static const struct controller_type type = {
         .name = "experiments",
+        .start = experiments_start,
         .run = experiments_run,
         .stop = experiments_stop,
         .free = experiments_free,

@@ -6,14 +6,15 @@
 #include "server/api/logs/tables.h"
 #include "server/base/log.h"
 
-/* Drop log lines that no manager has stored after this long. */
+/* Drop log lines of this age once deliveries have failed for as long. Age alone is no evidence: the
+ * cluster may have been down, or the previous leader's clock behind. */
 enum { GIVE_UP_MS = 10 * 60 * 1000 };
 
 struct due_search {
     struct txn *txn;
     State__Settings *settings;
     const struct plan_inputs *world;
-    uint64_t wall_ms;
+    uint64_t wall_ms, failing_ms;
     struct experiments_due *due;
     bool has_planned;
 };
@@ -62,7 +63,8 @@ static int check_log(const struct due_search *due_search, const Fis__Experiment 
 
     if (r < 0)
         return err_up(r);
-    *out_lost = !group || due_search->wall_ms > run->lines[0]->time_ms + GIVE_UP_MS;
+    *out_lost = !group || (due_search->failing_ms > GIVE_UP_MS &&
+                           due_search->wall_ms > run->lines[0]->time_ms + GIVE_UP_MS);
     if (*out_lost)
         log_warning("experiment.log_lost experiment=%s group=%s lines=%zu reason=\"%s\"", run->id,
                     name, run->n_lines,
@@ -118,10 +120,11 @@ static int check_oldest(struct due_search *due_search)
 }
 
 int experiments_scan(struct txn *txn, const struct plan_inputs *world, uint64_t wall_ms,
-                     struct experiments_due *out)
+                     uint64_t failing_ms, struct experiments_due *out)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
-    struct due_search due_search = {.txn = txn, .world = world, .wall_ms = wall_ms, .due = out};
+    struct due_search due_search = {
+        .txn = txn, .world = world, .wall_ms = wall_ms, .failing_ms = failing_ms, .due = out};
     scope(scan_fini) struct scan runs = scan_all(txn, &experiment_run_table);
     Experiment__Run *run;
     int r = table_settings(txn, &settings);

@@ -20,9 +20,10 @@ struct experiments_due {
     Command__AdvanceExperiment *delivered;
 };
 
-/* Callable on any thread. Release `out` with experiments_due_fini(), even on failure. */
+/* `failing_ms` is how long all of the caller's deliveries of log lines have failed. Callable on any
+ * thread. Release `out` with experiments_due_fini(), even on failure. */
 int experiments_scan(struct txn *txn, const struct plan_inputs *world, uint64_t wall_ms,
-                     struct experiments_due *out);
+                     uint64_t failing_ms, struct experiments_due *out);
 
 /* Free the fields that the caller has not stolen, and zero the struct. */
 void experiments_due_fini(struct experiments_due *due);
