@@ -267,6 +267,19 @@ TEST(a_hint_is_followed_at_once_but_not_for_ever)
     ck_assert_uint_gt(session_deadline_ms(session), now_ms);
 }
 
+TEST(outdated_hints_do_not_hide_the_next_managers_hint)
+{
+    open_session(3, SEED);
+    run_until_deadline();
+    for (unsigned manager = 0; manager < 2; manager++) {
+        reply_register(WORKER__OUTCOME__NOT_LEADER, "m8", 1);
+        reply_register(WORKER__OUTCOME__NOT_LEADER, "", 1); /* m8 is the former leader. */
+    }
+    buffer_clear(&link_log);
+    reply_register(WORKER__OUTCOME__NOT_LEADER, "m9", 1);
+    expect_link_log("hang up, dial m9, register, ");
+}
+
 TEST(a_hint_that_cannot_be_dialled_is_none)
 {
     open_session(1, SEED);

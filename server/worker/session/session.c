@@ -157,6 +157,7 @@ static bool try_successor(struct session *session)
 static void try_next(struct session *session)
 {
     hang_up(session);
+    session->redirects = 0; /* The next manager may be the only one that knows the leader. */
     if (try_successor(session) || manager_list_next(&session->managers, session->now_ms))
         reconnect(session);
     else
