@@ -81,17 +81,51 @@ TEST(a_start_on_an_empty_volume_is_reported)
     ck_assert_contains(read_json("DescribeVolume", "{'name':'data'}"), "on w2 started empty");
 }
 
-TEST(a_start_on_a_copy_that_was_only_claimed_is_reported)
+/* Place a task on w2 and its successor on w3. Neither worker reports a directory. */
+static void claim_two_copies(void)
 {
     add_service("cache", SHARED("files"), MOUNT("files"), 2, W2);
     call("TagResource",
          "{'resourceArn':'" ARN "cache','tags':[{'key':'cais:volumes','value':'any'}]}");
     end_task(W2, 2);
     ck_assert(place("cache", 3, W3, NO_MEMBER));
-    has_directories(W3, "files");
     end_task(W3, 3);
+}
+
+TEST(a_start_on_a_copy_that_was_only_claimed_is_reported)
+{
+    claim_two_copies();
+    has_directories(W3, "files");
     ck_assert(place("cache", 4, W2, NO_MEMBER));
-    ck_assert_contains(read_json("DescribeVolume", "{'name':'files'}"), "on w2 started empty");
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'files'}"), "w2 may have started");
+}
+
+static int append_event(void *events, const State__ServiceEvent *event)
+{
+    buffer_append_text(events, event->message);
+    return WALK_CONTINUE;
+}
+
+TEST(an_unreported_copy_may_have_the_data)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    scope(buffer_fini) struct buffer events = {0};
+
+    claim_two_copies();
+    ck_assert(place("cache", 4, W2, NO_MEMBER));
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'files'}"), "w2 may have started");
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'files'}"), "w3 may have started");
+    service = service_named("cache");
+    ck_assert_int_eq(table_service_events(w.txn, service->seq, append_event, &events), 0);
+    ck_assert_contains(buffer_text(&events), "may start on an empty volume files on worker w2");
+}
+
+TEST(a_second_start_on_the_only_claim_is_not_reported)
+{
+    add_service("cache", SHARED("files"), MOUNT("files"), 2, W2);
+    end_task(W2, 2);
+    ck_assert(place("cache", 3, W2, NO_MEMBER));
+    ck_assert_ptr_null(strstr(read_json("DescribeVolume", "{'name':'files'}"), "started empty"));
 }
 
 TEST(only_a_held_task_outlasts_its_worker)

@@ -34,6 +34,15 @@ static char *recovery_of(const struct advice *advice, bool is_usable, const char
     return mem_format("restore the newest backup with `cais volumes restore %s`", advice->name);
 }
 
+/* Tasks that alternate between workers before those report their directories mark every copy. */
+static bool has_original(const Operator__Volume *volume)
+{
+    for (size_t i = 0; i < volume->n_copies; i++)
+        if (!volume->copies[i]->started_empty)
+            return true;
+    return false;
+}
+
 static void advise_on_usable(struct advice *advice, const Operator__VolumeCopy *copy,
                              const char *removal, const char *recovery)
 {
@@ -43,7 +52,12 @@ static void advise_on_usable(struct advice *advice, const Operator__VolumeCopy *
     else if (text_equals(copy->worker_state, "removed"))
         TROUBLE(advice, "The copy is on %s, which has left the cluster. To go on, %s.",
                 place_of(copy), recovery);
-    if (copy->started_empty)
+    if (copy->started_empty && !has_original(advice->volume))
+        TROUBLE(advice,
+                "The copy on %s may have started empty, like every other copy. Check which one has "
+                "the data. If this one does not, stop the tasks that use it and run %s.",
+                place_of(copy), removal);
+    else if (copy->started_empty)
         TROUBLE(advice,
                 "The copy on %s started empty while another worker had the data. To return to "
                 "that data, stop the tasks that use this copy and run %s. To keep this copy, "

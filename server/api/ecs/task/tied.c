@@ -65,8 +65,8 @@ static int read_uses(struct apply *a, const State__TaskDefinition *definition,
     return 0;
 }
 
-/* Get a worker that has, or should have, the volume's data; or 0. */
-static int find_holder(struct apply *a, const Volume__Volume *volume, bool counts_claims,
+/* Get another worker that has, or may have, the volume's data; or 0. */
+static int find_holder(struct apply *a, const Volume__Volume *volume, uint64_t own_seq,
                        uint64_t *out_worker_seq)
 {
     scope(scan_fini) struct scan scan =
@@ -76,7 +76,7 @@ static int find_holder(struct apply *a, const Volume__Volume *volume, bool count
     *out_worker_seq = 0;
     while (*out_worker_seq == 0 && scan_next(&scan, &copy))
         if ((copy_is_usable(copy) || copy->state == VOLUME__COPY_STATE__COPY_MISSING) &&
-            (counts_claims || copy->state != VOLUME__COPY_STATE__COPY_CLAIMED))
+            copy->worker_seq != own_seq)
             *out_worker_seq = copy->worker_seq;
     return err_up(scan.error);
 }
@@ -95,7 +95,7 @@ static int check_volume(struct apply *a, const State__Task *task, const char *na
         return r > 0 ? 0 : err_up(r);
     r = table_get(a->txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq), &copy);
     if (r > 0)
-        r = holds ? find_holder(a, volume, true, &holder_seq) : 0;
+        r = holds ? find_holder(a, volume, task->worker_seq, &holder_seq) : 0;
     if (volume_is_locked(volume) || holder_seq != 0 ||
         (copy && !copy_is_usable(copy) && copy->state != VOLUME__COPY_STATE__COPY_MISSING))
         *out_refusal = "VOLUME";
@@ -203,7 +203,7 @@ int tied_check(struct apply *a, const struct placing *placing, const Command__Pl
 /* ---- claims */
 
 static int report_empty(struct apply *a, struct loaded *service, const State__Task *task,
-                        const char *name, uint64_t holder_seq)
+                        const char *name, uint64_t holder_seq, bool is_certain)
 {
     const State__Worker *worker, *holder;
     int r = read_worker(a, task->worker_seq, &worker);
@@ -215,10 +215,11 @@ static int report_empty(struct apply *a, struct loaded *service, const State__Ta
     return err_up(service_add_event(
         a, service, "",
         apply_text(a,
-                   "(service %.64s) (task %s) starts on an empty volume %.128s on worker %.64s, "
+                   "(service %.64s) (task %s) %s on an empty volume %.128s on worker %.64s, "
                    "although worker %.64s has a copy. To wait for the data instead, set the tag "
                    "cais:volumes=hold.",
-                   service->service->name, task->id, name, worker->name, holder->name)));
+                   service->service->name, task->id, is_certain ? "starts" : "may start", name,
+                   worker->name, holder->name)));
 }
 
 static int report_untracked(struct apply *a, const State__Task *task, const char *name)
@@ -256,9 +257,11 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
         return err_up(r);
     /* The task of an earlier claim may never have started, while another worker got the data. */
     if (is_new && copy->state == VOLUME__COPY_STATE__COPY_CLAIMED && !copy->started_empty) {
-        r = find_holder(a, volume, copy->volume_seq == 0, &holder_seq);
+        r = find_holder(a, volume, task->worker_seq, &holder_seq);
         copy->started_empty = holder_seq != 0;
     }
+    if (r == 0 && holder_seq != 0 && uses->service)
+        r = report_empty(a, uses->service, task, name, holder_seq, copy->volume_seq == 0);
     if (copy->volume_seq == 0) {
         copy->volume_seq = volume->seq;
         copy->worker_seq = task->worker_seq;
@@ -268,8 +271,6 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
         copy->measured_ms = 0;
     copy->used_ms = a->now_ms;
     text_set(&copy->service, uses->service ? uses->service->service->name : "");
-    if (r == 0 && holder_seq != 0 && uses->service)
-        r = report_empty(a, uses->service, task, name, holder_seq);
     return err_up(r < 0 ? r : volume_copy_put(a, copy));
 }
 
