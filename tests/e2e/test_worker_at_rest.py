@@ -181,3 +181,13 @@ def test_containers_are_started_and_entered_later(tmp_path, keys):
             cluster.wait_running(late)
             assert cluster.main_process(late)
         go_through(cluster, task, public, keys, meanwhile)
+
+
+def test_a_stopped_lab_leaves_no_private_files_in_memory(fresh_lab, keys, monkeypatch):
+    monkeypatch.setenv("CAIS_DISK_KEY", str(keys[0]))
+    for _ in range(2):  # The worker starts again without them, as after a reboot.
+        fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1")
+        memory = (fresh_lab.directory / "w1/memory").resolve()
+        harness.wait_until("the load balancer node is configured", (memory / "certificates/configuration").exists)
+        fresh_lab.cais("down")
+        assert not memory.exists()

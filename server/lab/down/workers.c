@@ -107,7 +107,6 @@ static void clear_task(void *context, const char *path)
     Supervise__Spec *spec;
 
     (void)context;
-    log_failure(path, private_files_remove(path));
     if (task_dir_read_spec(path, &spec) != 0) {
         remove_unnamed_groups(strrchr(path, '/') + 1);
         return;
@@ -145,7 +144,7 @@ static void clear_worker(void *context, const char *worker_dir)
     (void)context;
     machine_clear_tasks(worker_dir);
     log_failure(worker_dir, task_files_each(worker_dir, clear_task, NULL));
-    private_files_close(worker_dir);
+    log_failure(worker_dir, private_files_clear(worker_dir));
     log_failure(worker_dir, network_leave(worker_dir));
     clear_filter(worker_dir);
     unmount_disks_in(worker_dir);

@@ -1,6 +1,6 @@
 /*
  * Removes what a lab's workers and tasks have created on this machine outside the lab's directory:
- * cgroups, network namespaces, bridges, routes, rules, user ID ranges and mounted disks.
+ * cgroups, network namespaces, bridges, routes, rules, user ID ranges, private files and mounts.
  *
  * Agents and supervisors remove all of this when they exit cleanly. This module cleans up after
  * those that did not.

@@ -280,6 +280,15 @@ void private_files_close(const char *dir)
         unlink(link);
 }
 
+int private_files_clear(const char *dir)
+{
+    scope(text_free) char *memory_dir = existing_memory_dir(dir);
+    int r = memory_dir ? tree_remove(memory_dir) : 0;
+
+    private_files_close(dir);
+    return err_up(r);
+}
+
 bool private_files_exist(const char *task_path)
 {
     scope(text_free) char *path = mem_format("%s/private", task_path);

@@ -29,6 +29,9 @@ char *private_files_open(const char *dir, const char *worker_id);
  * encrypted. */
 void private_files_close(const char *dir);
 
+/* Remove the tmpfs directory with all its files, as a reboot does. Nothing may be using them. */
+int private_files_clear(const char *dir);
+
 /* Create the task's `private` link, and move its secret files there. */
 int private_files_create(const char *task_path);
 
