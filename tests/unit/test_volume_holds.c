@@ -120,6 +120,15 @@ TEST(an_unreported_copy_may_have_the_data)
     ck_assert_contains(buffer_text(&events), "may start on an empty volume files on worker w2");
 }
 
+TEST(a_copy_that_is_being_removed_is_no_reason_to_remove_the_last)
+{
+    claim_two_copies();
+    call("RemoveVolume", "{'name':'files','worker':'w2'}");
+    ck_assert_done();
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'files'}"), "removing");
+    ck_assert_ptr_null(strstr(read_json("DescribeVolume", "{'name':'files'}"), "volumes remove"));
+}
+
 TEST(a_second_start_on_the_only_claim_is_not_reported)
 {
     add_service("cache", SHARED("files"), MOUNT("files"), 2, W2);

@@ -34,11 +34,18 @@ static char *recovery_of(const struct advice *advice, bool is_usable, const char
     return mem_format("restore the newest backup with `cais volumes restore %s`", advice->name);
 }
 
-/* Tasks that alternate between workers before those report their directories mark every copy. */
+static bool may_have_data(const Operator__VolumeCopy *copy)
+{
+    return text_equals(copy->state, "present") || text_equals(copy->state, "claimed") ||
+           text_equals(copy->state, "missing");
+}
+
+/* Return whether a copy remains that did not start empty. All copies are marked as started empty if
+ * tasks alternate between workers that have not reported their directories yet. */
 static bool has_original(const Operator__Volume *volume)
 {
     for (size_t i = 0; i < volume->n_copies; i++)
-        if (!volume->copies[i]->started_empty)
+        if (may_have_data(volume->copies[i]) && !volume->copies[i]->started_empty)
             return true;
     return false;
 }
@@ -52,12 +59,12 @@ static void advise_on_usable(struct advice *advice, const Operator__VolumeCopy *
     else if (text_equals(copy->worker_state, "removed"))
         TROUBLE(advice, "The copy is on %s, which has left the cluster. To go on, %s.",
                 place_of(copy), recovery);
-    if (copy->started_empty && !has_original(advice->volume))
+    if (copy->started_empty && !has_original(advice->volume) && advice->volume->usable_count > 1)
         TROUBLE(advice,
                 "The copy on %s may have started empty, like every other copy. Check which one has "
                 "the data. If this one does not, stop the tasks that use it and run %s.",
                 place_of(copy), removal);
-    else if (copy->started_empty)
+    else if (copy->started_empty && has_original(advice->volume))
         TROUBLE(advice,
                 "The copy on %s started empty while another worker had the data. To return to "
                 "that data, stop the tasks that use this copy and run %s. To keep this copy, "
