@@ -91,23 +91,31 @@ static const struct {
     {"bound, not listened on", "127.0.0.1", "127.0.0.1", false, false},
 };
 
-TEST(a_listener_is_reached_at_its_address, .rows = ROWS(cases))
+/* Our own listeners come from sock_diag, and those of the parent, in the same network, from /proc.
+ */
+static struct listeners *read_listeners(int variant)
 {
+    return listeners_read(variant % 2 ? getppid() : getpid());
+}
+
+TEST(a_listener_is_reached_at_its_address, .rows = 2 * ROWS(cases))
+{
+    int row = _i / 2;
     uint32_t port;
-    int fd = bind_somewhere(cases[_i].bound, SOCK_STREAM, &port);
+    int fd = bind_somewhere(cases[row].bound, SOCK_STREAM, &port);
     struct listeners *listeners;
 
-    if (cases[_i].listens)
+    if (cases[row].listens)
         ck_assert_int_eq(listen(fd, 1), 0);
-    listeners = listeners_read(getpid());
-    ck_assert_msg(listeners_reach(listeners, cases[_i].queried, port) == cases[_i].reached, "%s",
-                  cases[_i].why);
-    ck_assert(!listeners_reach(listeners, cases[_i].queried, port + 1));
+    listeners = read_listeners(_i);
+    ck_assert_msg(listeners_reach(listeners, cases[row].queried, port) == cases[row].reached, "%s",
+                  cases[row].why);
+    ck_assert(!listeners_reach(listeners, cases[row].queried, port + 1));
     listeners_free(listeners);
     close(fd);
 }
 
-TEST(a_listener_on_all_of_ipv6_is_reached_over_ipv4)
+TEST(a_listener_on_all_of_ipv6_is_reached_over_ipv4, .rows = 2)
 {
     struct sockaddr_in6 at = {.sin6_family = AF_INET6};
     socklen_t len = sizeof at;
@@ -120,7 +128,7 @@ TEST(a_listener_on_all_of_ipv6_is_reached_over_ipv4)
     }
     ck_assert_int_eq(listen(fd, 1), 0);
     ck_assert_int_eq(getsockname(fd, (struct sockaddr *)&at, &len), 0);
-    listeners = listeners_read(getpid());
+    listeners = read_listeners(_i);
     ck_assert(listeners_reach(listeners, "127.0.0.1", ntohs(at.sin6_port)));
     ck_assert(listeners_reach(listeners, "::1", ntohs(at.sin6_port)));
     listeners_free(listeners);

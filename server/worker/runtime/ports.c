@@ -1,14 +1,20 @@
 #include "server/worker/runtime/ports.h"
 
 #include <arpa/inet.h>
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/base/tcp_listeners.h"
+#include "server/worker/network/routes/netlink.h"
 #include "storage/files/file.h"
 
 enum { ADDRESS_BYTES = 16 };
@@ -83,11 +89,52 @@ static bool parse_address(const char *text, uint8_t out[ADDRESS_BYTES])
            inet_pton(AF_INET6, text, out) == 1;
 }
 
+static void add_listener(void *all, const struct nlmsghdr *message)
+{
+    const struct inet_diag_msg *socket = mnl_nlmsg_get_payload(message);
+    struct tcp_listener listener = {0};
+    size_t prefix;
+
+    if (mnl_nlmsg_get_payload_len(message) < sizeof *socket)
+        return;
+    prefix = socket->idiag_family == AF_INET ? sizeof mapped : 0;
+    memcpy(listener.address.s6_addr, mapped, prefix);
+    memcpy(listener.address.s6_addr + prefix, socket->id.idiag_src, ADDRESS_BYTES - prefix);
+    listener.port = ntohs(socket->id.idiag_sport);
+    buffer_append(all, &listener, sizeof listener);
+}
+
+static bool query_family(struct netlink *netlink, uint8_t family, struct buffer *out)
+{
+    struct inet_diag_req_v2 request = {
+        .sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = 1 << TCP_LISTEN};
+
+    netlink_begin(netlink, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &request, sizeof request);
+    return netlink_request(netlink, add_listener, out) == 0;
+}
+
+/* For /proc the kernel walks its whole hash table of connections, which takes milliseconds even if
+ * that is empty. sock_diag(7) does not, but sees only our own network, and a kernel may lack it. */
+static bool query_own_network(struct listeners *out)
+{
+    scope(netlink_close) struct netlink *netlink = NULL;
+    struct buffer all = {0};
+
+    if (netlink_open(NETLINK_SOCK_DIAG, &netlink) < 0 || !query_family(netlink, AF_INET, &all) ||
+        !query_family(netlink, AF_INET6, &all)) {
+        buffer_fini(&all);
+        return false;
+    }
+    *out = (struct listeners){.list = (void *)all.base, .count = all.len / sizeof *out->list};
+    return true;
+}
+
 struct listeners *listeners_read(pid_t pid)
 {
     struct listeners *listeners = mem_new(struct listeners);
 
-    listeners->count = tcp_listeners_read(pid, &listeners->list);
+    if (pid != getpid() || !query_own_network(listeners))
+        listeners->count = tcp_listeners_read(pid, &listeners->list);
     return listeners;
 }
 
