@@ -105,8 +105,8 @@ def second_tier_files():
 # ---- the gate: one sanitized build, and Debian's packages only
 
 
-def gate_e2e(run, tests):
-    pytest(run, "end to end, sanitized", "asan", tests, {})
+def gate_e2e(run, tests, env=None):
+    pytest(run, "end to end, sanitized", "asan", tests, env or {})
 
 
 def gate(run):
@@ -118,7 +118,7 @@ def gate(run):
     run.check("power cuts, sanitized", [ROOT / "tests/crash/run", "--build", asan, "--images", GATE_POWER_CUTS], env=SANITIZED)
     with run.in_background("simulator, sanitized", [ROOT / "tests/sim/run", "--seeds", GATE_SEEDS, "--jobs", JOBS],
                            env={"CAIS_SIM_BUILD": str(asan)}):
-        ctest(run, "lint", "asan", ["-L", "^lint$"], meanwhile=lambda: gate_e2e(run, list(filter(is_in_gate, e2e_files()))))
+        ctest(run, "lint", "asan", ["-L", "^lint$"], meanwhile=lambda: gate_e2e(run, list(filter(is_in_gate, e2e_files())), SHORT_STACKS))
 
 
 # ---- the second tier
@@ -173,7 +173,7 @@ def download_tools(run, tests):
     sources = "".join(pathlib.Path(str(test).partition("::")[0]).read_text() for test in tests)
     for folder, used_by, program, more in tools.values():
         if used_by in sources:
-            run.command(f"download {folder}", [*program, run.build / folder, *more])
+            run.command(f"download {folder}", [*program, run.build / folder, *more], env={"CONDA_CACHE": str(run.build / "conda")})
     return {variable: str(run.build / tool[0]) for variable, tool in tools.items()}
 
 

@@ -15,6 +15,8 @@ import time
 import boto3
 import botocore.config
 import botocore.exceptions
+import botocore.loaders
+import botocore.session
 
 import aws_cli
 
@@ -43,6 +45,7 @@ REPORTS = "E2E_SANITIZER_REPORTS"  # The directory for them, while a test file r
 SANITIZER_REPORT = re.compile(rb"ERROR: \w+Sanitizer|: runtime error: ")
 FAILOVER = re.compile("No leader is known|Leadership was lost|no manager (can be reached )?that keeps", re.I)
 SESSIONS = threading.local()
+MODELS = botocore.loaders.create_loader()  # Shared by all sessions: reading them costs as much as many calls.
 NOT_YET = (botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError, OSError, http.client.HTTPException)
 
 
@@ -102,12 +105,14 @@ def version():
 
 
 def session(**keys):
-    """boto3's session for these keys. A new one reads all of its models, which costs as much as many calls."""
+    """boto3's session for these keys."""
     keys = {"region_name": REGION, **(keys or KEYS)}
     made = SESSIONS.__dict__.setdefault("made", {})  # They belong to their thread.
     name = tuple(sorted(keys.items()))
     if name not in made:
-        made[name] = boto3.session.Session(**keys)
+        core = botocore.session.get_session()
+        core.register_component("data_loader", MODELS)
+        made[name] = boto3.session.Session(botocore_session=core, **keys)
     return made[name]
 
 
