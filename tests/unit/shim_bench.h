@@ -24,8 +24,6 @@
 #include "tests/unit/as_cais.h"
 #include "tests/unit/cases.h"
 
-#define TASK_ID "0123456789abcdef0123456789abcdef"
-
 /* Marker in the environment of every process that a test starts. It is unique so that parallel
  * tests do not kill each other's processes. */
 static char bench_mark[96];
@@ -37,6 +35,7 @@ static inline const char *bench_mark_value(void)
 
 struct bench {
     char dir[64];
+    char *id;   /* Unique, because it names cgroups and marks processes on the whole machine. */
     char *task; /* DIR/tasks/ID */
     int agent;  /* The socket that supervisors notify. */
     int shim;   /* pidfd */
@@ -64,9 +63,10 @@ static inline void bench_open(void)
     snprintf(bench.dir, sizeof bench.dir, "/tmp/cais-shim-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(bench.dir));
     snprintf(bench_mark, sizeof bench_mark, "BENCH=%s", bench.dir);
+    bench.id = mem_format("%032x", (unsigned)getpid());
     ck_assert_int_eq(task_dir_init(bench.dir), 0);
-    ck_assert_int_eq(task_dir_create(bench.dir, TASK_ID), 0);
-    bench.task = task_dir_path(bench.dir, TASK_ID);
+    ck_assert_int_eq(task_dir_create(bench.dir, bench.id), 0);
+    bench.task = task_dir_path(bench.dir, bench.id);
     bench.shim = -1;
     bench.fork_server = fork_server_new(bench.dir, 1);
     bench.agent = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -105,6 +105,7 @@ static inline void bench_close(void)
     close(bench.agent);
     bench_remove(bench.dir);
     free(bench.task);
+    free(bench.id);
 }
 
 /* Create a container that runs a shell script in the task's work/ directory. The caller frees the
@@ -166,7 +167,7 @@ static inline int bench_start(void)
 {
     int pidfd = -1;
 
-    ck_assert_int_eq(fork_server_start(bench.fork_server, TASK_ID, &pidfd), 0);
+    ck_assert_int_eq(fork_server_start(bench.fork_server, bench.id, &pidfd), 0);
     return pidfd;
 }
 
@@ -176,7 +177,7 @@ static inline void bench_run(Supervise__Container **containers, size_t count)
     Supervise__Spec *spec = mem_new(Supervise__Spec);
 
     supervise__spec__init(spec);
-    spec->task_id = mem_string(TASK_ID);
+    spec->task_id = mem_string(bench.id);
     spec->containers = mem_new_array(Supervise__Container *, count);
     spec->n_containers = count;
     memcpy(spec->containers, containers, count * sizeof *containers);

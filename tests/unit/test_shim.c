@@ -26,7 +26,7 @@ TEST(how_an_essential_container_ended_is_recorded, .rows = ROWS(exits))
     bench_run_one(exits[_i].script, 1000);
     state = bench_ended();
     report = state->report;
-    ck_assert_str_eq(report->task_id, TASK_ID);
+    ck_assert_str_eq(report->task_id, bench.id);
     ck_assert_int_eq(report->stop_code, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED);
     ck_assert_str_eq(report->reason, "Essential container in task exited");
     ck_assert_uint_eq(report->n_containers, 1);

@@ -31,7 +31,7 @@ static Supervise__Spec *spec_source(const char *containers)
     scope(text_free) char *text =
         mem_format("{'family':'f','networkMode':'host','containerDefinitions':[%s]}", containers);
     Ecs__RegisterTaskDefinitionRequest *definition = bench_definition(text);
-    Worker__Assignment *assignment = bench_assignment(TASK_ID);
+    Worker__Assignment *assignment = bench_assignment(bench.id);
     struct cgroup_base base;
     struct spec_source spec_source = {.assignment = assignment,
                                       .definition = definition,
@@ -128,10 +128,17 @@ static size_t lines_of(const char *name)
     return count;
 }
 
-/* Count the process if its last argument is "4711". */
+/* Return seconds to sleep that no other run of this test uses. The caller frees the result. */
+static char *unique_seconds(void)
+{
+    return mem_format("4711.%d", (int)getpid());
+}
+
+/* Count the process if its last argument is unique_seconds(). */
 static void count_argument(void *context, pid_t pid)
 {
-    static const char wanted[] = "4711";
+    scope(text_free) char *wanted = unique_seconds();
+    size_t size = strlen(wanted) + 1;
     scope(text_free) char *path = mem_format("/proc/%d/cmdline", (int)pid);
     FILE *file = fopen(path, "re");
     char line[256];
@@ -139,7 +146,7 @@ static void count_argument(void *context, pid_t pid)
 
     if (file)
         fclose(file);
-    if (n >= sizeof wanted && !memcmp(line + n - sizeof wanted, wanted, sizeof wanted))
+    if (n >= size && !memcmp(line + n - size, wanted, size))
         ++*(size_t *)context;
 }
 
@@ -169,15 +176,18 @@ static State__HealthState await_health(State__HealthState wanted)
  * is left to the container's init process. */
 TEST(a_check_that_hangs_is_killed_with_all_that_it_started, .rows = OCI_PROGRAMS)
 {
+    scope(text_free) char *seconds = unique_seconds();
+    scope(text_free) char *container =
+        mem_format("{'name':'main','image':'x','memory':32,'command':['sleep','600'],'healthCheck':"
+                   "{'command':['CMD-SHELL','setsid sleep %s & sleep %s || exit 1']}}",
+                   seconds, seconds);
     const char *installed[OCI_PROGRAMS];
     Supervise__Spec *spec;
 
     if (oci_find(installed) <= (size_t)_i)
         return;
     runtime = installed[_i];
-    spec = spec_source(
-        "{'name':'main','image':'x','memory':32,'command':['sleep','600'],'healthCheck':"
-        "{'command':['CMD-SHELL','setsid sleep 4711 & sleep 4711 || exit 1']}}");
+    spec = spec_source(container);
     spec->containers[0]->health_check->interval_ms = 100;
     spec->containers[0]->health_check->timeout_ms = 700;
     spec->containers[0]->health_check->retries = 2;
