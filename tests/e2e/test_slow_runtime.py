@@ -1,6 +1,7 @@
 """A task is still supervised while its OCI runtime is slow or hangs."""
 import os
 import shutil
+import signal
 
 import pytest
 
@@ -94,6 +95,14 @@ def test_a_start_that_hangs_can_be_stopped(slow):
     task = slow.wait(arn, "STOPPED")
     assert task.raw["stopCode"] == "UserInitiated"
     assert task.raw["containers"][0]["reason"].endswith("/runtime timed out and was killed")
+
+
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
+def test_a_runtime_that_another_process_kills_has_not_timed_out(slow, number):
+    slow.hang("run")
+    arn = slow.run("exec sleep 600")
+    os.kill(slow.hanging(), number)
+    assert slow.wait(arn, "STOPPED").raw["containers"][0]["reason"].endswith(f"/runtime was killed by signal {number:d}")
 
 
 def test_a_runtime_that_starts_nothing_is_told(fresh_lab, tmp_path, monkeypatch):

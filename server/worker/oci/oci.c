@@ -122,8 +122,8 @@ char *oci_started(const Supervise__Spec *spec, const Supervise__Container *conta
         return failed;
     if (code == 0)
         return read_pid(path, out_pid);
-    if (code == 128 + SIGKILL)
-        return mem_format("%s timed out and was killed", spec->runtime);
+    if (code > 128 && code < 128 + NSIG)
+        return mem_format("%s was killed by signal %d", spec->runtime, code - 128);
     failed = last_log_message(container);
     return failed ? name_volume(spec, container, failed)
                   : mem_format("%s failed without an error message", spec->runtime);

@@ -365,7 +365,7 @@ static void lower_deadline(uint64_t *next_ms, uint64_t ms)
 }
 
 /* Kill once *at_ms is reached, and set it to UINT64_MAX to mark that as done. */
-static void kill_when_due(const struct launch *launch, uint64_t *at_ms, uint64_t now_ms)
+static void kill_when_due(struct launch *launch, uint64_t *at_ms, uint64_t now_ms)
 {
     if (*at_ms == 0 || *at_ms > now_ms)
         return;

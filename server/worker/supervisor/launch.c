@@ -1,8 +1,10 @@
 #include "server/worker/supervisor/launch.h"
 
 #include <signal.h>
+#include <stdlib.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/supervisor/checks/check_group.h"
 #include "storage/files/file.h"
@@ -45,6 +47,10 @@ char *launch_finish(struct launch *launch, const Supervise__Spec *spec,
 
     launch->pid = 0;
     failed = oci_started(spec, container, launch->is_check, &launch->runtime, code, &launch->pid);
+    if (launch->is_killed && code == 128 + SIGKILL) {
+        free(failed);
+        failed = mem_format("%s timed out and was killed", spec->runtime);
+    }
     if (failed)
         launch_end(launch);
     return failed;
@@ -59,10 +65,11 @@ static void kill_group_of(pid_t pid)
         kill(-group, SIGKILL);
 }
 
-void launch_kill(const struct launch *launch)
+void launch_kill(struct launch *launch)
 {
     if (!launch->pid)
         return;
+    launch->is_killed = true;
     if (!launch->is_check) {
         kill(-launch->pid, SIGKILL);
     } else if (launch->has_subreaper) {
@@ -73,7 +80,7 @@ void launch_kill(const struct launch *launch)
     }
 }
 
-void launch_abort_check(const struct launch *launch)
+void launch_abort_check(struct launch *launch)
 {
     if (launch->group < 0 || launch_is_in_progress(launch))
         launch_kill(launch);

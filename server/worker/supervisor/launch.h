@@ -20,6 +20,7 @@ struct launch {
     pid_t pid;                 /* 0: no process. */
     struct shim_child runtime; /* The OCI runtime; its pid is 0 when it is done. */
     bool is_check;
+    bool is_killed;     /* By launch_kill(). */
     bool has_subreaper; /* `pid` is the check's subreaper (check_subreaper.h). */
     int group;          /* The cgroup of a check in an OCI container, or -1. */
 };
@@ -43,12 +44,12 @@ char *launch_finish(struct launch *launch, const Supervise__Spec *spec,
 
 /* Send SIGKILL to the main process and its process group, or to the check and everything that it
  * started. */
-void launch_kill(const struct launch *launch);
+void launch_kill(struct launch *launch);
 
 /* Abort a check that has timed out. In an OCI container this kills the check's children but spares
  * the check itself, so that it reaps them (which the container's PID 1 may not do) and then fails.
  * Call launch_kill() shortly afterwards for the rest. */
-void launch_abort_check(const struct launch *launch);
+void launch_abort_check(struct launch *launch);
 
 /* Release the launch's resources after the process has exited. */
 void launch_end(struct launch *launch);
