@@ -409,10 +409,12 @@ static int wait_ready(struct up *up)
     return EXIT_FAILED;
 }
 
-/* Undo the start. An existing lab keeps its files. */
+/* Undo the start. An existing lab keeps its files; a new one loses its logs too. */
 static void undo(struct up *up)
 {
     if (up->holds_lock) {
+        if (!ready_is_interrupted())
+            ready_print_logs(up->dir, up->layout, stderr);
         ready_stop_daemon(up->dir);
         if (!up->resumes)
             lab_dir_clear(up->dir);

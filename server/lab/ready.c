@@ -149,7 +149,7 @@ static char *read_report(int fd)
         len += (size_t)n;
     json = json_loadb(line, len, 0, NULL);
     if (!json)
-        problem = mem_string("the lab's daemon exited without a message; see lab.log");
+        problem = mem_string("the lab's daemon exited without a message");
     else if (!json_is_true(json_object_get(json, "ok")))
         problem = mem_string(json_string_value(json_object_get(json, "error")));
     json_decref(json);
@@ -187,17 +187,19 @@ static json_t *fetch_status(const char *dir)
     return status;
 }
 
-/* Return the last line of a node's log that contains `text`, or NULL. The caller frees the
- * result. */
+/* Return the last line of a node's log that contains `text`, or NULL. A NULL `node` means the
+ * daemon. The caller frees the result. */
 static char *last_logged(const char *dir, const char *node, const char *text)
 {
-    scope(text_free) char *path = mem_format("%s/%s/log", dir, node);
+    scope(text_free) char *path =
+        node ? mem_format("%s/%s/log", dir, node) : mem_format("%s/lab.log", dir);
     scope(file_fclose) FILE *file = fopen(path, "re");
     char *line = NULL, *found = NULL;
     size_t size = 0;
 
     while (file && getline(&line, &size, file) > 0) {
-        if (!strstr(line, text))
+        /* argp follows a usage error with a hint about --help. */
+        if (!strstr(line, text) || text_starts_with(line, "Try `"))
             continue;
         free(found);
         found = mem_format("%.*s", (int)MIN(strcspn(line, "\n"), LINE_SIZE), line);
@@ -325,7 +327,7 @@ static void poll_progress(const char *dir, const struct layout *layout, struct p
 
     *out = (struct progress){.started = out->started};
     if (!status) {
-        out->failed = mem_string("the lab's daemon does not respond; see lab.log");
+        out->failed = mem_string("the lab's daemon does not respond");
         return;
     }
     note_dead(dir, json_object_get(status, "managers"), layout->manager_count, out);
@@ -409,6 +411,36 @@ char *ready_wait(const char *dir, const struct layout *layout)
                            workers, READY_TIMEOUT_MS / 1000);
     }
     return progress.failed;
+}
+
+/* Lines start with their time, so the latest one sorts last. */
+static char *last_warning(const char *dir, const struct layout *layout)
+{
+    static const char *const levels[] = {" warning ", " error "};
+    char *latest = NULL;
+
+    for (size_t i = 0; i < layout->node_count; i++) {
+        for (size_t k = 0; k < sizeof levels / sizeof *levels; k++) {
+            scope(text_free) char *line = last_logged(dir, layout->nodes[i].name, levels[k]);
+
+            if (line && (!latest || strcmp(line, latest) > 0)) {
+                free(latest);
+                latest = steal(line);
+            }
+        }
+    }
+    return latest;
+}
+
+void ready_print_logs(const char *dir, const struct layout *layout, FILE *out)
+{
+    scope(text_free) char *line = last_logged(dir, NULL, "");
+    scope(text_free) char *warning = last_warning(dir, layout);
+
+    if (line)
+        fprintf(out, "  the daemon's last log line: %s\n", line);
+    if (warning)
+        fprintf(out, "  the last warning of a node: %s\n", warning);
 }
 
 void ready_stop_daemon(const char *dir)

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdio.h>
 
 #include "server/lab/layout.h"
 
@@ -35,6 +36,9 @@ int ready_start_daemon(const char *dir, int lock_fd, char **out_problem);
  * that the operator has drained, demoted or removed stay that way. Return NULL, or an error message
  * that the caller frees. */
 char *ready_wait(const char *dir, const struct layout *layout);
+
+/* Print the log lines that may explain a failed start. */
+void ready_print_logs(const char *dir, const struct layout *layout, FILE *out);
 
 /* Take down the lab in this directory, if one is running, and wait until its daemon has exited. */
 void ready_stop_daemon(const char *dir);

@@ -77,6 +77,13 @@ def test_a_busy_port(fresh_lab):
     assert processes_naming(str(fresh_lab.directory)) == []
 
 
+def test_a_failed_start_quotes_the_logs_that_it_removes(fresh_lab, monkeypatch):
+    monkeypatch.setenv("CAIS_WORKER_LOST_MS", "soon")
+    done = fresh_lab.up("--managers", "1", "--workers", "0", check=False)
+    refused(done, "m1 exited", "soon", "the daemon's last log line: ")
+    assert not fresh_lab.directory.exists()
+
+
 def test_a_directory_that_cannot_be_made(tmp_path):
     (tmp_path / "file").write_text("in the way\n")
     lab = Lab(tmp_path / "file" / "lab")

@@ -13,8 +13,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
+#include "server/lab/ready.h"
+#include "storage/files/file.h"
 #include "tests/unit/cases.h"
 
 enum { ARGS_MAX = 8 };
@@ -216,6 +219,32 @@ TEST(what_a_killed_daemon_left_is_noticed)
     ck_assert_int_eq(record_save(dir, record), 0);
     ck_assert_int_eq(up(NULL), 1);
     expect_error_output("daemon was killed");
+}
+
+static void write_log(const char *node, const char *lines)
+{
+    scope(text_free) char *node_dir = mem_format("%s/%s", root, node);
+    scope(text_free) char *path = mem_format("%s/log", node_dir);
+    scope(file_fclose) FILE *file = mkdir(node_dir, 0700) == 0 ? fopen(path, "we") : NULL;
+
+    ck_assert(file && fputs(lines, file) >= 0);
+}
+
+TEST(the_latest_warning_of_all_nodes_is_printed)
+{
+    FILE *out = fmemopen(error_output, sizeof error_output, "w");
+    struct layout_options options;
+    struct layout *layout;
+
+    layout_options_default(&options);
+    layout = layout_new(&options);
+    write_log("m1", "10:01 m1 error first\n");
+    write_log("w1", "10:03 w1 warning third\n10:04 w1 info fourth\n");
+    write_log("w2", "10:02 w2 warning second\n");
+    ready_print_logs(root, layout, out);
+    fclose(out);
+    layout_free(layout);
+    ck_assert_str_eq(error_output, "  the last warning of a node: 10:03 w1 warning third\n");
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);
