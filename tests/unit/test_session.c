@@ -531,6 +531,21 @@ TEST(an_overloaded_leader_gets_more_time_also_after_a_reconnect)
     ck_assert_uint_eq(link_timeout_ms, HEARTBEAT_MS + PULL_MARGIN_MS);
 }
 
+TEST(the_first_register_gets_more_time_if_it_keeps_timing_out)
+{
+    open_session(1, SEED);
+    run_until_deadline();
+    for (int i = 0; i < 3; i++) {
+        ck_assert_uint_eq(link_timeout_ms, REGISTER_TIMEOUT_MS);
+        fail_call(LINK_REGISTER, GRPC_DEADLINE_EXCEEDED);
+        run_until_deadline();
+    }
+    ck_assert_uint_eq(link_timeout_ms, REGISTER_TIMEOUT_MS + MAX_EXTRA_DEFAULT_MS);
+    reply_register(WORKER__OUTCOME__OK, "", 1);
+    reply_pull(WORKER__OUTCOME__OK, 1, 1);
+    ck_assert_uint_eq(link_timeout_ms, HEARTBEAT_MS + PULL_MARGIN_MS);
+}
+
 TEST(register_gets_more_time_if_it_keeps_timing_out)
 {
     open_registered(1);

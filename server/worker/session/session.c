@@ -593,6 +593,7 @@ struct session *session_new(const struct session_config *config)
     session->config = *config;
     session->config.managers = NULL;
     session->config.learnt = NULL;
+    session->max_extra_timeout_ms = MAX_EXTRA_DEFAULT_MS;
     rng_seed(&session->rng, config->seed);
     manager_list_init(&session->managers);
     for (size_t i = 0; i < config->manager_count; i++)

@@ -45,6 +45,8 @@ enum session_time {
     OVERLOAD_RETRY_MS = 1000, /* Mean delay before the first retry at an overloaded manager. */
     /* Timeout of a Register after that. Giving up early would waste the manager's handshake. */
     OVERLOAD_TIMEOUT_MS = 5000,
+    /* PullResponse.max_extra_timeout_ms until a leader has sent it, as with default settings. */
+    MAX_EXTRA_DEFAULT_MS = 4000,
 };
 
 struct renewals;
