@@ -171,6 +171,8 @@ class Run:
         self.durations.append((float(case.get("time", 0)), name))
 
     def count_pytest(self, case):
+        if case.get("name") is None:  # It was interrupted.
+            return
         name, skipped = f"{case.get('classname').removeprefix('tests.')}.{case.get('name')}", case.find("skipped")
         if skipped is not None:
             self.skipped.append((name, skipped.get("message", "")))

@@ -16,6 +16,13 @@ with runner.Run(pathlib.Path(sys.argv[1])).running("sleep", ["sleep", 120]) as c
     print(child.pid, flush=True)
     sys.stdin.read()
 """
+SUITE = """
+import pathlib, sys
+import runner
+run = runner.Run(pathlib.Path(sys.argv[1]))
+run.suite("cut short", [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", run.build], "--junitxml", run.count_pytest)
+sys.exit(run.summarize())
+"""
 
 
 @pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGHUP"])
@@ -27,3 +34,11 @@ def test_a_signal_ends_the_running_command(tmp_path, name):
         runner.stdin.close()
         assert runner.wait(60) != 0
     assert not pathlib.Path(f"/proc/{pid}").exists()
+
+
+def test_an_interrupted_suite_is_summarized_as_failed(tmp_path):
+    (tmp_path / "test_cut.py").write_text("def test_first(): pass\ndef test_second(): raise KeyboardInterrupt\n")
+    done = subprocess.run([sys.executable, "-B", "-c", SUITE, tmp_path], cwd=pathlib.Path(__file__).parents[1],
+                          capture_output=True, text=True)
+    assert (done.returncode, done.stderr) == (1, "")
+    assert "FAILED: cut short\n" in done.stdout and done.stdout.endswith("1 passed, 1 failed\n")
