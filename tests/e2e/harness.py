@@ -215,12 +215,20 @@ def no_containers():
 
 
 def environment_of(pid):
-    try:
-        words = pathlib.Path(f"/proc/{pid}/environ").read_bytes().split(b"\0")
-        status = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    except OSError:
-        return {}, None
-    return dict(w.decode(errors="replace").partition("=")[::2] for w in words if w), status
+    """Return a process's variables, and the fields of /proc/PID/stat from the third on. Waits for an exec to finish."""
+    def read():
+        try:
+            with open(f"/proc/{pid}/environ", "rb", buffering=0) as file:
+                text = file.read(1 << 20)  # In one call, which an exec cannot cut short.
+            status = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+        except OSError:
+            return {}, None
+        memory, code_end, start, end = (int(status[field - 3]) for field in (23, 27, 50, 51))
+        if not text and memory and (code_end == 0 or start < end):  # An exec is under way, or has just finished.
+            return None
+        return dict(w.decode(errors="replace").partition("=")[::2] for w in text.split(b"\0") if w), status
+
+    return wait_until(f"process {pid} has finished its exec", read, every=0.001)
 
 
 def processes_of_tasks():

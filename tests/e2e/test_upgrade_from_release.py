@@ -89,7 +89,7 @@ class Service:
         for program in (self.old, NEW):
             assert connected(program, directory) == 2
             for task in newest:
-                assert output_of(program, "logs", "--dir", directory, task) == "here\n"
+                assert harness.wait_until("it has written", lambda: output_of(program, "logs", "--dir", directory, task)) == "here\n"
                 assert output_of(program, "exec", "--dir", directory, task, "echo", "there") == "there\n"
 
 
