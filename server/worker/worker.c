@@ -540,6 +540,13 @@ static struct machine_state machine_state(void *context)
     };
 }
 
+static bool is_task_active(void *context, const char *task_id)
+{
+    const struct worker *worker = context;
+
+    return worker_core_is_task_active(worker->core, task_id);
+}
+
 /* Open the components that call the leader outside the session: usage reports, metadata, remote
  * commands, images, load balancers, the network map, volumes and fault injection. */
 static void open_side_channels(struct worker *worker, uv_loop_t *loop,
@@ -555,6 +562,7 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
                                                                    .choice = worker->choice,
                                                                    .balancer = &worker->balancer,
                                                                    .machine_state = machine_state,
+                                                                   .is_task_active = is_task_active,
                                                                    .context = worker});
     worker->shutdown = shutdown_open(loop, worker->link, worker->core);
     open_prefetch(worker, loop, config);

@@ -6,6 +6,7 @@ import io
 import json
 import os
 import pathlib
+import signal
 import subprocess
 
 import botocore.auth
@@ -51,8 +52,12 @@ assert denied == ["AccessDenied"] * len(denied), denied
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    store = object_store.Store(tmp_path_factory.mktemp("store"))
+def store(tmp_path_factory):
+    return object_store.Store(tmp_path_factory.mktemp("store"))
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory, store):
     made = harness.Lab(tmp_path_factory.mktemp("lab") / "lab")
     with pytest.MonkeyPatch.context() as patch:
         try:
@@ -152,6 +157,27 @@ def test_a_role_that_was_made_a_moment_ago_reads_its_file(lab, s3, tmp_path):
         (task,) = ecs.run_task(taskDefinition="quick", overrides={"executionRoleArn": role})["tasks"]
         told = tmp_path / harness.Task(task).id
         assert wait_until("it has run", told.read_text) == "soup\n"  # An API read would make the manager commit.
+
+
+def test_following_logs_waits_for_a_task_that_has_not_started(lab, s3, store):
+    s3.put_object(Bucket="ready", Key="slow.env", Body=b"MENU=soup")
+    ecs = lab.client()
+    ecs.register_task_definition(family="slow", executionRoleArn=roles.make_role(lab, "slow", may_read("ready")), containerDefinitions=[{
+        "name": "web", "image": "x", "memory": 64, "command": ["/bin/sh", "-c", "echo $MENU"],
+        "environmentFiles": [{"type": "s3", "value": "arn:aws:s3:::ready/slow.env"}]}])
+    logs = ["logs", "--dir", lab.directory, "-f", "--tail", "0"]
+    store.child.send_signal(signal.SIGSTOP)
+    try:
+        task = harness.Task(ecs.run_task(taskDefinition="slow")["tasks"][0]).id
+        lab.catch_up()
+        wait_until("the worker has the task", lambda: task in (lab.directory / "w1/log").read_text())
+        following = subprocess.Popen([harness.CAIS, *logs, task], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        wait_until("the request is sent", lambda: f"task={task} worker=" in (lab.directory / "m1/log").read_text())
+        # By the time that the worker gives up on an unknown task, it would have given up on this one too.
+        assert "has no logs" in lab.run_cais(*logs, "--worker", "w1", "f" * 32).stderr
+    finally:
+        store.child.send_signal(signal.SIGCONT)
+    assert (*following.communicate(timeout=harness.HANG_S), following.returncode) == ("soup\n", "", 0)
 
 
 @test_firelens.pytestmark

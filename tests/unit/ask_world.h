@@ -31,6 +31,7 @@ static int operator_fd;
 static struct frame_reader operator_reader;
 static Ask__Frame *last_frame; /* The last frame that the operator received. */
 static bool has_frame;
+static bool task_is_starting;
 
 static void called(void *context, struct grpc_call *call, const char *path, struct bytes message)
 {
@@ -87,11 +88,18 @@ static inline bool always_leads(void *context)
     return true;
 }
 
+static bool is_task_active(void *context, const char *task_id)
+{
+    (void)context, (void)task_id;
+    return task_is_starting;
+}
+
 static void ask_set_up(void)
 {
     struct sockaddr_storage any;
     const struct grpc_server_config grpc = {.listen = &any, .called = called};
-    struct remote_listener_config config = {.dir = ask_dir, .identity = &identity};
+    struct remote_listener_config config = {
+        .dir = ask_dir, .identity = &identity, .is_task_active = is_task_active};
 
     loop_set_up();
     fill_tables();

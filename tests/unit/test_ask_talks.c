@@ -145,6 +145,29 @@ static pid_t hold_task(int *out_end)
     return child;
 }
 
+/* In row 1 the task has no directory yet either. It starts and stops between two polls. */
+TEST(following_waits_for_a_task_without_a_supervisor, .rows = 2)
+{
+    Ask__Question query = logs_query(TASK);
+
+    if (_i == 1)
+        ck_assert_int_eq(task_dir_retire(ask_dir, TASK), 0);
+    task_is_starting = true;
+    logs.follow = true;
+    logs.tail = 0;
+    operator_ask(&query);
+    loop_until(operator_poll_frame());
+    ck_assert_int_eq(last_frame->body_case, ASK__FRAME__BODY_CAUGHT_UP);
+    ck_assert_int_eq(task_dir_create(ask_dir, TASK), 0);
+    write_log("hello\n", 1);
+    ck_assert_int_eq(task_dir_retire(ask_dir, TASK), 0);
+    task_is_starting = false;
+    operator_receive();
+    ck_assert_int_eq(last_frame->body_case, ASK__FRAME__BODY_OUTPUT);
+    ck_assert_uint_eq(last_frame->output->data.len, 6);
+    ck_assert_str_eq(operator_receive_end(), "");
+}
+
 TEST(following_tells_what_is_added_until_the_task_is_over)
 {
     Ask__Question query = logs_query(TASK);

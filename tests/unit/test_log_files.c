@@ -122,10 +122,23 @@ TEST(a_container_that_starts_later_is_told_from_its_beginning)
     files = open_tail(0);
     ck_assert_reads(files, "");
     add("b.stdout.log", "b\n");
-    ck_assert_reads(files, ""); /* The new file is found at the end of a scan. */
     ck_assert_reads(files, "b\n");
     ck_assert_uint_eq(log_files_count(files), 2);
     log_files_free(files);
+}
+
+TEST(unopened_files_are_read_after_their_directory_moved)
+{
+    scope(log_files_free) struct log_files *files = open_tail(0);
+    char before[sizeof dir];
+
+    ck_assert_reads(files, "");
+    add("a.stdout.log", "a\n");
+    strcpy(before, dir);
+    set_up();
+    ck_assert_int_eq(rename(before, dir), 0);
+    log_files_set_path(files, dir);
+    ck_assert_reads(files, "a\n");
 }
 
 TEST(who_was_cut_off_goes_on_where_he_was)

@@ -228,8 +228,8 @@ static bool read_source(struct log_files *files, struct source *source, size_t m
     return false;
 }
 
-bool log_files_read(struct log_files *files, size_t max_bytes, struct buffer *out,
-                    const char **out_container)
+static bool read_any_source(struct log_files *files, size_t max_bytes, struct buffer *out,
+                            const char **out_container)
 {
     for (size_t i = 0; i < files->count; i++) {
         struct source *source = &files->sources[(files->next_source + i) % files->count];
@@ -240,8 +240,24 @@ bool log_files_read(struct log_files *files, size_t max_bytes, struct buffer *ou
         *out_container = source->container;
         return true;
     }
-    scan_directory(files); /* More containers may have started. */
     return false;
+}
+
+bool log_files_read(struct log_files *files, size_t max_bytes, struct buffer *out,
+                    const char **out_container)
+{
+    size_t known = files->count;
+
+    if (read_any_source(files, max_bytes, out, out_container))
+        return true;
+    scan_directory(files); /* More containers may have started. */
+    return files->count > known && read_any_source(files, max_bytes, out, out_container);
+}
+
+void log_files_set_path(struct log_files *files, const char *path)
+{
+    free(files->path);
+    files->path = mem_string(path);
 }
 
 struct log_offset log_files_offset(const struct log_files *files)

@@ -33,6 +33,9 @@ void log_files_free(struct log_files *files);
 bool log_files_read(struct log_files *files, size_t max_bytes, struct buffer *out,
                     const char **out_container);
 
+/* Continue in the directory's new location, after it was moved. Copies `path`. */
+void log_files_set_path(struct log_files *files, const char *path);
+
 /* A position in a log file. log_files_offset() returns the position after the last read. */
 struct log_offset {
     uint64_t file; /* Inode number. */

@@ -109,7 +109,7 @@ static void answer(struct remote_listener *listener, const Worker__ListenRespons
     list_append(&listener->sessions, &answer->link);
     switch (response->question->what_case) {
     case ASK__QUESTION__WHAT_LOGS:
-        remote_handle_logs(listener->loop, listener->config.dir, response->question, remote);
+        remote_handle_logs(listener->loop, &listener->config, response->question, remote);
         return;
     case ASK__QUESTION__WHAT_DESCRIBE:
     case ASK__QUESTION__WHAT_REBOOT:

@@ -24,6 +24,8 @@ struct remote_listener_config {
     const struct oci_choice *choice;  /* NULL: tasks are plain processes. */
     struct balancer *const *balancer; /* Where the worker keeps its node, if any. May be NULL. */
     struct machine_state (*machine_state)(void *context);
+    /* Whether the task is assigned to this worker and has not stopped. May be NULL. */
+    bool (*is_task_active)(void *context, const char *task_id);
     void *context;
 };
 
@@ -41,8 +43,8 @@ void remote_listener_close(struct remote_listener *listener);
 /* ---- request handlers: each takes ownership of the session */
 
 /* Send the logs of tasks (remote_logs.c). */
-void remote_handle_logs(uv_loop_t *loop, const char *dir, const Ask__Question *request,
-                        struct remote_session *remote);
+void remote_handle_logs(uv_loop_t *loop, const struct remote_listener_config *config,
+                        const Ask__Question *request, struct remote_session *remote);
 
 /* Connect the operator to a command that runs alongside a container (remote_exec.c). */
 void remote_handle_exec(uv_loop_t *loop, const char *dir, const Ask__Question *request,

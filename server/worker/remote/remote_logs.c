@@ -13,18 +13,24 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/clock.h"
 #include "server/worker/logs/log_files.h"
 #include "server/worker/logs/log_marks.h"
 #include "server/worker/remote/remote.h"
 #include "server/worker/runtime/task_dir.h"
 #include "storage/files/file.h"
 
-enum { CHUNK_BYTES = 32 << 10, POLL_MS = 200 };
+enum {
+    CHUNK_BYTES = 32 << 10,
+    POLL_MS = 200,
+    ASSIGNMENT_MS = 3000, /* How much earlier than its task's assignment a request may arrive. */
+};
 
 /* The standard output or standard error of a task. */
 struct stream {
     char *task;
     bool errors;
+    bool is_awaited;         /* Output may come even if no supervisor is running now. */
     bool is_finished;        /* Everything was sent, and no more can come. */
     bool is_caught_up;       /* A read has reached the end. */
     struct log_files *files; /* NULL: not open yet, or finished. */
@@ -32,7 +38,9 @@ struct stream {
 };
 
 struct logs {
-    struct remote_session *remote; /* NULL: the operator has disconnected. */
+    struct remote_session *remote;               /* NULL: the operator has disconnected. */
+    const struct remote_listener_config *config; /* Valid while `remote` is set. */
+    uint64_t started_ms;
     uv_timer_t timer;
     uv_work_t work;
     bool has_sent_caught_up;
@@ -43,12 +51,12 @@ struct logs {
     size_t count;
     size_t next_stream; /* Index of the stream to read next. */
     char *problem;      /* Why there are no logs. */
-    bool is_running;    /* A task was running before the last read. */
+    bool is_running;    /* A task was running or awaited before the last read. */
     struct buffer chunk;
-    const struct stream *chunk_stream; /* The stream that `chunk` came from. */
-    const char *chunk_container;       /* The container that `chunk` came from. */
-    struct log_offset chunk_end;       /* The position just after `chunk`. */
-    struct buffer run_bytes, run_ms;   /* The arrays of ask.Output for `chunk`. */
+    struct stream *chunk_stream;     /* The stream that `chunk` came from. */
+    const char *chunk_container;     /* The container that `chunk` came from. */
+    struct log_offset chunk_end;     /* The position just after `chunk`. */
+    struct buffer run_bytes, run_ms; /* The arrays of ask.Output for `chunk`. */
 };
 
 static void stream_fini(struct stream *stream)
@@ -115,11 +123,13 @@ static void resume(const struct logs *logs, const struct stream *stream)
     }
 }
 
+/* Logs that appear after the first attempt are new, so `tail` does not apply to them. */
 static void open_files(struct logs *logs, struct stream *stream)
 {
     struct log_files_config config = {.container = logs->request->container,
                                       .errors = stream->errors,
-                                      .tail = logs->request->logs->tail};
+                                      .tail =
+                                          stream->is_caught_up ? -1 : logs->request->logs->tail};
     int r = task_dir_find(logs->dir, stream->task, &stream->path);
 
     switch (r) {
@@ -128,6 +138,9 @@ static void open_files(struct logs *logs, struct stream *stream)
                      mem_format("several task ids on the worker match %s", stream->task));
         return;
     case TASK_DIR_ABSENT:
+        stream->is_caught_up = true;
+        if (stream->is_awaited)
+            return;
         mark_missing(logs, stream,
                      mem_format("the worker has no logs of task %s; they may have been removed",
                                 stream->task));
@@ -150,26 +163,27 @@ static void close_files(struct stream *stream)
     log_files_free(steal(stream->files));
 }
 
-static int open_marks_in(const struct logs *logs, const char *task_path)
+/* The directory of a task moves when it stops. Return whether the path has changed. */
+static bool update_path(const struct logs *logs, struct stream *stream)
 {
-    scope(text_free) char *name = mem_format("%s/%s.%s", task_path, logs->chunk_container,
-                                             logs->chunk_stream->errors ? "stderr" : "stdout");
-    scope(text_free) char *path = log_marks_path(name, logs->chunk_end.file);
+    char *moved;
 
-    return open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (access(stream->path, F_OK) == 0 || task_dir_find(logs->dir, stream->task, &moved) != 0)
+        return false;
+    free(stream->path);
+    stream->path = moved;
+    log_files_set_path(stream->files, moved);
+    return true;
 }
 
-/* The directory of a task moves when it stops. */
 static int open_marks(const struct logs *logs)
 {
     const struct stream *stream = logs->chunk_stream;
-    scope(text_free) char *moved = NULL;
-    int fd = open_marks_in(logs, stream->path);
+    scope(text_free) char *name = mem_format("%s/%s.%s", stream->path, logs->chunk_container,
+                                             stream->errors ? "stderr" : "stdout");
+    scope(text_free) char *path = log_marks_path(name, logs->chunk_end.file);
 
-    if (fd < 0 && access(stream->path, F_OK) < 0 &&
-        task_dir_find(logs->dir, stream->task, &moved) == 0)
-        return open_marks_in(logs, moved);
-    return fd;
+    return open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 }
 
 /* Find when the chunk's lines were written. A line gets the time of its end. */
@@ -183,6 +197,8 @@ static void find_runs(struct logs *logs)
     uint64_t before_ms = 0;
     size_t count, done = 0;
 
+    if (fd < 0 && update_path(logs, logs->chunk_stream))
+        fd = open_marks(logs);
     log_marks_read(fd, start, logs->chunk_end.at, &found);
     file_close(fd);
     marks = (const void *)found.base;
@@ -208,19 +224,22 @@ static void find_runs(struct logs *logs)
     }
 }
 
-/* Checks whether the supervisor is running before reading: if it is not, the log is complete. */
+/* Checks before reading whether the task can still write: if not, the log is complete. */
 static void read_stream(struct logs *logs, struct stream *stream)
 {
     const char *container = logs->request->container;
     bool is_running;
 
+    logs->is_running |= stream->is_awaited;
     if (!stream->files && !stream->is_finished)
         open_files(logs, stream);
     if (!stream->files)
         return;
-    is_running = task_dir_lock_holder(stream->path) > 0;
+    is_running = stream->is_awaited || task_dir_lock_holder(stream->path) > 0;
     logs->is_running |= is_running;
-    log_files_read(stream->files, CHUNK_BYTES, &logs->chunk, &logs->chunk_container);
+    if (!log_files_read(stream->files, CHUNK_BYTES, &logs->chunk, &logs->chunk_container) &&
+        update_path(logs, stream))
+        log_files_read(stream->files, CHUNK_BYTES, &logs->chunk, &logs->chunk_container);
     stream->is_caught_up |= logs->chunk.len == 0;
     if (logs->chunk.len > 0) {
         logs->chunk_stream = stream;
@@ -314,12 +333,26 @@ static void on_read_done(uv_work_t *work, int status)
         remote_session_end(logs->remote, "", 0);
 }
 
+/* A task that is starting has no supervisor, and at first no directory. */
+static bool is_awaited(const struct logs *logs, const struct stream *stream)
+{
+    const struct remote_listener_config *config = logs->config;
+
+    if (!logs->request->logs->follow || stream->is_finished ||
+        (stream->files && log_files_count(stream->files) > 0))
+        return false;
+    return (config->is_task_active && config->is_task_active(config->context, stream->task)) ||
+           clock_steady_ms() < logs->started_ms + ASSIGNMENT_MS;
+}
+
 static void send_more(void *context)
 {
     struct logs *logs = context;
 
     if (logs->is_reading || !logs->remote || send_caught_up(logs))
         return;
+    for (size_t i = 0; i < logs->count; i++)
+        logs->streams[i].is_awaited = is_awaited(logs, &logs->streams[i]);
     logs->is_reading = true;
     must_succeed(uv_queue_work(logs->timer.loop, &logs->work, read_next_chunk, on_read_done));
 }
@@ -334,8 +367,8 @@ static void add_streams(struct logs *logs, const char *task)
                 (struct stream){.task = mem_string(task), .errors = errors == 1};
 }
 
-void remote_handle_logs(uv_loop_t *loop, const char *dir, const Ask__Question *request,
-                        struct remote_session *remote)
+void remote_handle_logs(uv_loop_t *loop, const struct remote_listener_config *config,
+                        const Ask__Question *request, struct remote_session *remote)
 {
     struct logs *logs = mem_new(struct logs);
     const struct remote_session_callbacks callbacks = {
@@ -343,7 +376,9 @@ void remote_handle_logs(uv_loop_t *loop, const char *dir, const Ask__Question *r
     const Ask__Logs *requested = request->logs;
 
     logs->remote = remote;
-    logs->dir = mem_string(dir);
+    logs->config = config;
+    logs->started_ms = clock_steady_ms();
+    logs->dir = mem_string(config->dir);
     logs->request = (Ask__Question *)message_copy(&request->base);
     logs->streams = mem_new_array(struct stream, 2 * (requested->n_tasks + 1));
     for (size_t i = 0; i < requested->n_tasks; i++)

@@ -180,6 +180,13 @@ bool agent_was_rebooted(const struct agent *agent, const char *task_id)
     return task && task->was_rebooted;
 }
 
+bool agent_is_task_active(const struct agent *agent, const char *task_id)
+{
+    const struct agent_task *task = find(agent, task_id);
+
+    return task && !is_stopped(task);
+}
+
 void agent_disown(struct agent *agent, const char *task_id)
 {
     must(agent->pulls == 0);

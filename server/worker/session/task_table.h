@@ -42,6 +42,9 @@ int agent_check_term(struct agent *agent, uint64_t term);
 
 size_t agent_task_count(const struct agent *agent);
 
+/* Return whether the task is known and not STOPPED. It may not have started yet. */
+bool agent_is_task_active(const struct agent *agent, const char *task_id);
+
 /* Add a task that was known before the restart, with its last report or NULL. Copies the
  * arguments. */
 void agent_adopt(struct agent *agent, const char *task_id, const Command__TaskReport *report);

@@ -137,6 +137,11 @@ const Worker__RegisterRequest *worker_core_identity(const struct worker_core *co
     return &core->identity;
 }
 
+bool worker_core_is_task_active(const struct worker_core *core, const char *task_id)
+{
+    return agent_is_task_active(core->agent, task_id);
+}
+
 bool worker_core_is_refused(const struct worker_core *core)
 {
     return session_is_refused(core->session);

@@ -74,6 +74,9 @@ void worker_core_set_impairment(struct worker_core *core, const char *impairment
  * follow. */
 size_t worker_core_stop_tasks(struct worker_core *core);
 
+/* As agent_is_task_active() in task_table.h. */
+bool worker_core_is_task_active(const struct worker_core *core, const char *task_id);
+
 /* Return the worker's Register request. Borrowed until worker_core_free(). */
 const Worker__RegisterRequest *worker_core_identity(const struct worker_core *core);
 
