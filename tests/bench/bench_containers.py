@@ -106,10 +106,10 @@ class Bare:
     def start(self, number):
         """Milliseconds until it runs."""
         name = f"cais-bare-{os.getpid()}-{number}"
-        self.config["linux"]["cgroupsPath"] = f"/{name}"
+        config = self.config | {"linux": self.config["linux"] | {"cgroupsPath": f"/{name}"}}  # Threads share self.config.
         bundle = self.bundle / name
         bundle.mkdir()
-        (bundle / "config.json").write_text(json.dumps(self.config))
+        (bundle / "config.json").write_text(json.dumps(config))
         self.names.append(name)
         began = time.monotonic()
         subprocess.run([*self.words, "run", "--detach", "--bundle", bundle, name], check=True, stdin=subprocess.DEVNULL,
@@ -125,7 +125,16 @@ class Bare:
         with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
             began = time.monotonic()
             started = list(pool.map(self.start, range(first, first + BURST)))
-            return len(started) / (time.monotonic() - began)
+            rate = len(started) / (time.monotonic() - began)
+        for name in self.names:
+            self.check_cgroup(name)
+        return rate
+
+    def check_cgroup(self, name):
+        """Containers that share a cgroup skip the work of creating one, and overwrite each other's limits."""
+        pid = json.loads(subprocess.check_output([*self.words, "state", name], timeout=60))["pid"]
+        cgroups = pathlib.Path(f"/proc/{pid}/cgroup").read_text()
+        assert f"/{name}\n" in cgroups, f"{name} does not run in its own cgroup:\n{cgroups}"
 
 
 def hide_version_2():
