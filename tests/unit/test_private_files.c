@@ -88,7 +88,8 @@ static void tear_down(void)
 
 static bool open_memory_dir(void)
 {
-    scope(text_free) char *problem = private_files_open(scratch, ID);
+    const char *worker_id = strrchr(scratch, '/') + 1; /* Must be unique on the machine. */
+    scope(text_free) char *problem = private_files_open(scratch, worker_id);
 
     if (problem)
         ck_assert_ptr_nonnull(strstr(problem, "tmpfs"));
