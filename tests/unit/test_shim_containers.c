@@ -114,6 +114,60 @@ TEST(one_waits_until_another_is_healthy)
     supervise__state__free_unpacked(state, NULL);
 }
 
+/* Create a runtime that does not start container "side" until "go" exists in bench.dir. Return its
+ * path, which the caller frees. */
+static char *create_blocking_runtime(void)
+{
+    const char *installed[OCI_PROGRAMS];
+    char *path = mem_format("%s/blocking-runtime", bench.dir);
+    FILE *script = fopen(path, "we");
+
+    ck_assert_ptr_nonnull(script);
+    ck_assert_uint_gt(oci_find(installed), 0);
+    fprintf(script,
+            "#!/bin/sh\n"
+            "case \"$*\" in *--detach*side) until [ -e %s/go ]; do sleep 0.02; done; esac\n"
+            "exec %s \"$@\"\n",
+            bench.dir, installed[0]);
+    ck_assert_int_eq(fclose(script), 0);
+    ck_assert_int_eq(chmod(path, 0700), 0);
+    return path;
+}
+
+TEST(a_task_that_exits_while_a_sidecar_launches_has_started)
+{
+    scope(text_free) char *script = create_blocking_runtime();
+    scope(text_free) char *go = mem_format("%s/go", bench.dir);
+    Supervise__State *state;
+
+    runtime = script;
+    run(spec_source("{'name':'main','image':'x','memory':32,'command':['true']},"
+                    "{'name':'side','image':'x','memory':32,'command':['true'],"
+                    "'essential':false}"));
+    runtime = NULL;
+    supervise__state__free_unpacked(bench_await(STATE__TASK_STATE__TASK_STOPPING), NULL);
+    ck_assert_int_eq(mkdir(go, 0700), 0);
+    state = bench_ended();
+    ck_assert_str_eq(state->report->reason, "Essential container in task exited");
+    ck_assert_uint_gt(state->report->started_ms, 0);
+    ck_assert_uint_le(state->report->started_ms, state->report->stopping_ms);
+    supervise__state__free_unpacked(state, NULL);
+}
+
+TEST(a_task_that_exits_before_a_dependency_is_met_has_not_started)
+{
+    Supervise__State *state;
+
+    run(spec_source("{'name':'db','image':'x','memory':32,'command':['true'],"
+                    "'healthCheck':{'command':['CMD','false']}},"
+                    "{'name':'web','image':'x','memory':32,'command':['true'],"
+                    "'dependsOn':[{'containerName':'db','condition':'HEALTHY'}]}"));
+    state = bench_ended();
+    ck_assert_str_eq(state->report->reason, "Essential container in task exited");
+    ck_assert_uint_eq(state->report->started_ms, 0);
+    supervise__state__free_unpacked(state, NULL);
+}
+
 static size_t lines_of(const char *name)
 {
     scope(text_free) char *path = mem_format("%s/%s", bench.task, name);

@@ -208,15 +208,22 @@ static void stop_unneeded(struct shim_task *task)
 }
 
 /* Once all containers have started, the task counts as having run, even if one has already
- * exited. */
+ * exited. After an essential container has run and exited, it is enough that all were launched: the
+ * result must not depend on which call of the OCI runtime returns first. */
 static void record_start(struct shim_task *task)
 {
     Command__TaskReport *report = task->state->report;
+    bool all_started = true, essential_exited = false;
 
-    for (size_t i = 0; i < task->count; i++)
-        if (!task->containers[i].started_ms)
+    for (size_t i = 0; i < task->count; i++) {
+        const struct container *container = &task->containers[i];
+
+        if (container_is_waiting(container))
             return;
-    if (!report->started_ms)
+        all_started &= container->started_ms != 0;
+        essential_exited |= container->spec->essential && container->report->has_exit_code;
+    }
+    if (!report->started_ms && (all_started || essential_exited))
         report->started_ms = clock_wall_ms();
 }
 
