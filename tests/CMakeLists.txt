@@ -11,7 +11,8 @@ function(cais_test name)
         add_dependencies(gate ${target})
         list(APPEND test_LABELS target:${target})
     endforeach()
-    set_tests_properties(${name} PROPERTIES LABELS "${test_LABELS}" ${test_PROPERTIES})
+    # The timeout only detects hangs: a busy machine must not cause a failure.
+    set_tests_properties(${name} PROPERTIES LABELS "${test_LABELS}" TIMEOUT 600 ${test_PROPERTIES})
 endfunction()
 
 # Was a history of calls and answers right? No I/O inside: for real processes and for simulated ones.
@@ -33,14 +34,15 @@ target_link_libraries(facts_check PRIVATE checkers house)
 function(history name expected)
     cais_test(sim.history.${name} LABELS unit TARGETS facts_check
         COMMAND facts_check ${PROJECT_SOURCE_DIR}/tests/sim/histories/${name}.facts
-        PROPERTIES TIMEOUT 60 PASS_REGULAR_EXPRESSION ${expected})
+        PROPERTIES PASS_REGULAR_EXPRESSION ${expected})
 endfunction()
 history(holds "facts: 20\nholds\n$")
 history(two_places "S4 at 2.000000 s: task 00000000000000000000000000000001 is started on w2, and was on w1")
 
 # Lint, each a program in tests/lint that says what is wrong and exits 1, or 77 if it cannot run here.
+# It runs at low priority beside other tests, so only its stage has a time limit.
 function(lint name)
-    cais_test(lint.${name} LABELS lint COMMAND ${ARGN} PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} SKIP_RETURN_CODE 77)
+    cais_test(lint.${name} LABELS lint COMMAND ${ARGN} PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} TIMEOUT 0 SKIP_RETURN_CODE 77)
 endfunction()
 lint(layers python3 -B tests/lint/layers.py)
 lint(tidy python3 -B tests/lint/tidy.py)
@@ -125,21 +127,20 @@ if(NOT CAIS_FUZZ)
     target_link_libraries(grpc_echo PRIVATE net house)
     cais_test(net.grpcio LABELS unit TARGETS grpc_echo
         COMMAND /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/tests/interop/test_grpcio.py $<TARGET_FILE:grpc_echo>
-        PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
+        PROPERTIES SKIP_RETURN_CODE 77)
 
     # The packet filter, read back from nftables and compared with a model.
     add_executable(filter_worker filter/worker.c)
     target_link_libraries(filter_worker PRIVATE worker house)
     cais_test(filter.model LABELS unit TARGETS filter_worker
         COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/filter/run --changes 60 --seed 1 --worker $<TARGET_FILE:filter_worker>
-        PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+        PROPERTIES SKIP_RETURN_CODE 77)
 
     # Policies, decided twice.
     add_executable(policy_verdicts interop/policy_verdicts.c)
     target_link_libraries(policy_verdicts PRIVATE policy house)
     cais_test(policy.reference LABELS unit TARGETS policy_verdicts
-        COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/interop/test_policies.py $<TARGET_FILE:policy_verdicts>
-        PROPERTIES TIMEOUT 120)
+        COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/interop/test_policies.py $<TARGET_FILE:policy_verdicts>)
 endif()
 
 # Power cuts and failures, driven by tests/crash/run: what is loaded into programs, and what looks at the outcome.
@@ -180,7 +181,7 @@ if(NOT CAIS_FUZZ)
     file(GLOB scripts CONFIGURE_DEPENDS sim/scripts/*.sim)
     foreach(script ${scripts}) # A script is a file; adding one is adding the file.
         get_filename_component(name ${script} NAME_WE)
-        cais_test(sim.${name} LABELS sim TARGETS sim_run COMMAND sim_run ${script} PROPERTIES TIMEOUT 60)
+        cais_test(sim.${name} LABELS sim TARGETS sim_run COMMAND sim_run ${script})
     endforeach()
 endif()
 
@@ -207,7 +208,7 @@ foreach(source ${targets})
             set(runs 200)
         endif()
         cais_test(fuzz.${input} LABELS unit TARGETS ${name}
-            COMMAND ${name} ${runs} ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${input} PROPERTIES TIMEOUT 180)
+            COMMAND ${name} ${runs} ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${input})
     endif()
 endforeach()
 

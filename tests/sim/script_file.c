@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,7 +14,7 @@
 #include "proto/base/must.h"
 #include "tests/sim/script.h"
 
-enum { CONTEXT = 3, LINES_MAX = 4000, SECONDS_MAX = 120, DIR_CHARS = 40 };
+enum { CONTEXT = 3, LINES_MAX = 4000, CPU_SECONDS_MAX = 120, DIR_CHARS = 40 };
 
 static const char separator[] = "----\n";
 
@@ -182,7 +183,7 @@ static void report_crash(const char *path, int pid, int number)
     printf("%s: ended by signal %d\n", path, number);
 }
 
-/* Run the script in a child process, so that a crash counts as a failure. */
+/* Run the script in a child process, so that a crash or an endless loop counts as a failure. */
 static bool run_in_child(const char *path, const struct script_file_options *options)
 {
     int status = 0;
@@ -194,7 +195,7 @@ static bool run_in_child(const char *path, const struct script_file_options *opt
     if (pid == 0) {
         bool ok;
 
-        alarm(SECONDS_MAX);
+        setrlimit(RLIMIT_CPU, &(struct rlimit){CPU_SECONDS_MAX, CPU_SECONDS_MAX});
         ok = run_script_file(path, options);
         fflush(stdout);
         _exit(ok ? 0 : 1);

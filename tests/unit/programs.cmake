@@ -114,7 +114,7 @@ foreach(file ${units})
         add_dependencies(threads ${target})
     endif()
     cais_test(unit.${module} LABELS ${labels} TARGETS ${target} COMMAND ${target} ${module}
-        PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
+        PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 
 set_source_files_properties(unit/test_requests.c PROPERTIES # By request_model.h.
