@@ -68,7 +68,7 @@ def end_processes_left(owner, below):
 
 
 @contextlib.contextmanager
-def checked_environment(file_name, below):
+def checked_environment(file_name, below, worker_lost_ms):
     """The environment of a file's processes. The file fails if one of them outlives it, or has written a sanitizer's report."""
     with tempfile.TemporaryDirectory(prefix="cais-reports-") as reports, pytest.MonkeyPatch.context() as patch:
         os.chmod(reports, 0o1733)  # Some labs belong to another user.
@@ -77,7 +77,7 @@ def checked_environment(file_name, below):
         patch.setenv(harness.REPORTS, reports)
         for name, ours in (("ASAN_OPTIONS", ASAN_OPTIONS), ("UBSAN_OPTIONS", UBSAN_OPTIONS)):
             patch.setenv(name, f"{ours}:{os.environ.get(name, '')}:log_path={reports}/report")
-        for name, ours in (("CAIS_ELECTION_TIMEOUT_MS", harness.ELECTION_TIMEOUT_MS), ("CAIS_WORKER_LOST_MS", harness.WORKER_LOST_MS)):
+        for name, ours in (("CAIS_ELECTION_TIMEOUT_MS", harness.ELECTION_TIMEOUT_MS), ("CAIS_WORKER_LOST_MS", worker_lost_ms)):
             patch.setenv(name, os.environ.get(name, str(ours)))
         yield
         problems = [f"left running: {line}" for line in end_processes_left(owner, below)]
@@ -92,7 +92,9 @@ def environment(request, tmp_path_factory):
     """The module's first finalizer runs last. A fixture's own teardown can run before the lab's, if the last test has no lab."""
     stack = contextlib.ExitStack()
     request.node.addfinalizer(stack.close)
-    stack.enter_context(checked_environment(request.node.path.name, f"{tmp_path_factory.getbasetemp()}/"))  # Each lane has its own.
+    below = f"{tmp_path_factory.getbasetemp()}/"  # Each lane has its own.
+    worker_lost_ms = getattr(request.module, "WORKER_LOST_MS", harness.WORKER_LOST_MS)
+    stack.enter_context(checked_environment(request.node.path.name, below, worker_lost_ms))
 
 
 def last_troubles(item):

@@ -39,6 +39,7 @@ HANG_S = int(120 * SLOWDOWN)  # The only upper bound on wall time: what takes lo
 # Tests run managers with these, so that a busy machine causes no election and loses no worker. Benchmarks keep the defaults.
 ELECTION_TIMEOUT_MS = int(1000 * max(1, SLOWDOWN))
 WORKER_LOST_MS = int(6000 * max(1, SLOWDOWN))
+NEVER_LOST_MS = 1000 * max(HANG_S, 30)  # For tests whose tasks must survive an agent's restart or pause, however slow.
 COMMIT_DELAY = "CAIS_TEST_COMMIT_DELAY_MS"
 OWNER = "E2E_OWNER"  # Marks the processes of one test file. cais refuses variables that begin with CAIS_ and that it does not know.
 REPORTS = "E2E_SANITIZER_REPORTS"  # The directory for them, while a test file runs.
