@@ -208,8 +208,8 @@ static void stop_unneeded(struct shim_task *task)
 }
 
 /* Once all containers have started, the task counts as having run, even if one has already
- * exited. After an essential container has run and exited, it is enough that all were launched: the
- * result must not depend on which call of the OCI runtime returns first. */
+ * exited. After an essential container has run and exited, it is enough that all were launched,
+ * because the OCI runtime may report that exit before a sidecar's start. */
 static void record_start(struct shim_task *task)
 {
     Command__TaskReport *report = task->state->report;
