@@ -87,14 +87,16 @@ static void write_task(void)
 
 static void open_server(void)
 {
-    const struct metadata_config config = {.dir = dir, .address = "10.0.0.7", .seed = 1};
+    /* The seed selects the ports, which concurrent runs must not compete for. */
+    const struct metadata_config config = {
+        .dir = dir, .address = "10.0.0.7", .seed = (uint64_t)getpid()};
 
     ck_assert_int_eq(metadata_open(&loop, &config, &metadata), 0);
 }
 
 static void set_up(void)
 {
-    loop_set_up();
+    loop_set_up_alone();
     strcpy(dir, "/tmp/metadata-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(dir));
     ck_assert_int_eq(task_dir_init(dir), 0);
