@@ -94,7 +94,8 @@ static int write_keys(const char *dir)
     if (r < 0)
         return err_up(r);
     hex_put(bytes, sizeof bytes, secret);
-    keys = mem_format("aws_access_key_id = CAISLAB\naws_secret_access_key = %s\nlifecycle = cais\n",
+    keys = mem_format("aws_access_key_id = CAISLAB\naws_secret_access_key = %s\n"
+                      "lifecycle = cais\ntags = cais\n",
                       secret);
     identities =
         mem_format("{\"identities\": [{\"name\": \"cais\", \"actions\": [\"Admin\"], "

@@ -41,6 +41,15 @@ def s3(lab):
     return lab.client(service="s3")
 
 
+@pytest.fixture
+def store(lab, s3):
+    """A client of the store itself, with which a test can make it lose a setting."""
+    s3.list_buckets()
+    keys = dict(re.findall(r"(aws_\w+) = (\w+)", (lab.directory / "s3" / "keys").read_text()))
+    port = re.search(r"s3\.port=(\d+)", (lab.directory / "s3" / "options").read_text())[1]
+    return harness.session(**keys).client("s3", endpoint_url=f"http://127.0.0.1:{port}")
+
+
 def store_pids(lab):
     started = re.findall(r"lab.store_started pid=(\d+)", (lab.directory / "lab.log").read_text())
     return [int(pid) for pid in started if os.path.exists(f"/proc/{pid}/exe")]
@@ -201,6 +210,7 @@ def test_other_settings_are_refused_by_name(s3):
             ("public-read", s3.put_bucket_acl, {"ACL": "public-read"}),
             ("MalformedPolicy", s3.put_bucket_policy, {"Policy": "{}"}),
             ("20 KiB", s3.put_bucket_policy, {"Policy": " " * 30000}),
+            ("20 KiB", s3.put_bucket_tagging, {"Tagging": {"TagSet": [{"Key": str(key), "Value": "&" * 256} for key in range(50)]}}),
             ("website", s3.put_bucket_website, {"WebsiteConfiguration": {}}),
             ("Filter/Tag", s3.put_bucket_lifecycle_configuration, {"LifecycleConfiguration": {"Rules": [cold]}}),
             ("KMSMasterKeyID", s3.put_bucket_encryption, encryption(SSEAlgorithm="aws:kms", KMSMasterKeyID="mine"))):
@@ -250,10 +260,50 @@ def test_settings_that_are_sent_at_once_are_all_kept(s3):
                     (s3.put_bucket_tagging, {"Tagging": {"TagSet": [{"Key": "a", "Value": "1"}]}}),
                     (s3.put_bucket_lifecycle_configuration, {"LifecycleConfiguration": {"Rules": [rule]}}))]:
                 done.result()
-            assert s3.get_bucket_versioning(Bucket=bucket).get("Status") == "Enabled"
+            wait_until("the store's cache is current", lambda name=bucket: s3.get_bucket_versioning(Bucket=name).get("Status") == "Enabled")
             assert s3.get_bucket_encryption(Bucket=bucket)["ServerSideEncryptionConfiguration"]
             assert s3.get_bucket_tagging(Bucket=bucket)["TagSet"]
             assert s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"][0]["ID"] == "old"
+
+
+def test_the_clusters_tags_override_those_of_the_store(s3, store):
+    old, new = ([{"Key": "a", "Value": value}] for value in ("1", "<Tag> & é"))
+    assert "NoSuchBucket" in refusal(s3.put_bucket_tagging, Bucket="labels", Tagging={"TagSet": new})
+    s3.create_bucket(Bucket="labels")
+    store.put_bucket_tagging(Bucket="labels", Tagging={"TagSet": old})
+    wait_until("the store's tags are shown", lambda: s3.get_bucket_tagging(Bucket="labels")["TagSet"] == old)
+    s3.delete_bucket_tagging(Bucket="labels")
+    store.put_bucket_tagging(Bucket="labels", Tagging={"TagSet": old})
+    assert "NoSuchTagSet" in refusal(s3.get_bucket_tagging, Bucket="labels")
+
+    s3.put_bucket_tagging(Bucket="labels", Tagging={"TagSet": new})
+    store.delete_bucket_tagging(Bucket="labels")
+    s3.put_object(Bucket="labels", Key="key")
+    s3.put_object_tagging(Bucket="labels", Key="key", Tagging={"TagSet": old})
+    assert s3.get_bucket_tagging(Bucket="labels")["TagSet"] == new
+
+
+def test_objects_are_encrypted_even_if_the_store_loses_the_setting(lab, s3, store):
+    text, setting = os.urandom(4096), encryption(SSEAlgorithm="AES256")
+    for bucket in ("source", "lost"):
+        s3.create_bucket(Bucket=bucket)
+    s3.put_object(Bucket="source", Key="plain", Body=text)
+    s3.put_bucket_encryption(Bucket="lost", **setting)
+    wait_until("the store has lost it", lambda: store.delete_bucket_encryption(Bucket="lost"))
+
+    s3.put_object(Bucket="lost", Key="small", Body=text)
+    s3.put_object(Bucket="lost", Key="empty")
+    s3.copy_object(Bucket="lost", Key="copy", CopySource="source/plain")
+    s3.upload_fileobj(io.BytesIO(text * 2100), "lost", "parts")
+    stored = b"".join(path.read_bytes() for path in (lab.directory / "s3").glob("lost_*.dat"))
+    assert len(stored) > len(text) * 2100 and stored.count(text[:64]) == 0
+    for key, count in (("small", 1), ("empty", 0), ("copy", 1), ("parts", 2100)):
+        assert s3.get_object(Bucket="lost", Key=key)["Body"].read().count(text) == count, key
+    assert setting.items() <= s3.get_bucket_encryption(Bucket="lost").items()
+
+    s3.delete_bucket_encryption(Bucket="lost")
+    assert "NotFound" in refusal(s3.get_bucket_encryption, Bucket="lost")
+    assert "ServerSideEncryption" not in s3.put_object(Bucket="lost", Key="plain", Body=text)
 
 
 def test_settings_survive_the_leader(lab, s3):

@@ -85,7 +85,7 @@ ROWS = {
         "LifecycleConfiguration", f"|<Rule><Status>Disabled</Status><Prefix>#/</Prefix>{xml('Expiration/Days', 1)}</Rule>|")),
     "DeleteBucketLifecycle": Row("DELETE /shop?lifecycle", "PutLifecycleConfiguration"),
     "GetBucketTagging": Row("GET /shop?tagging"),
-    "PutBucketTagging": Row("PUT /shop?tagging"),
+    "PutBucketTagging": Row("PUT /shop?tagging", body=xml("Tagging/TagSet", TAGS)),
     "DeleteBucketTagging": Row("DELETE /shop?tagging", "PutBucketTagging"),
     "ListObjects": Row("GET /shop", "ListBucket"),
     "ListObjectsV2": Row("GET /shop?list-type=2", "ListBucket"),
@@ -183,7 +183,7 @@ def open_site(path, name, keys_line, *options):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with open_site(tmp_path_factory.mktemp("site"), "m1", "lifecycle = cais") as made:
+    with open_site(tmp_path_factory.mktemp("site"), "m1", "lifecycle = cais\ntags = cais") as made:
         yield made
 
 
@@ -240,6 +240,12 @@ def test_the_largest_request_is_cheap(site, name):
         assert site.cpu_s() - before_s < CPU_S and len(site.store.bodies) <= STORE_REQUESTS
 
 
+@pytest.mark.parametrize("setting", ["lifecycle", "tagging"])
+def test_deleting_a_setting_of_the_cluster_only_checks_that_the_bucket_exists(site, setting):
+    assert site.send(Row(f"DELETE /shop?{setting}", body="ignored")) == 204 and site.store.bodies == [b""]
+    assert site.send(Row(f"GET /shop?{setting}")) == 404
+
+
 def test_a_buckets_policy_covers_the_files_of_a_task_without_a_role(site):
     def register(key):
         ecs.register_task_definition(family="job", containerDefinitions=[
@@ -257,6 +263,8 @@ def test_what_version_0_2_served_works_at_its_level(tmp_path):
     with open_site(tmp_path, "m2", "", "--max-level", 2) as old:
         assert [old.send(ROWS[name]) for name in ("CreateBucket", "GetBucketLocation", "PutBucketPolicy", "DeleteBucket")] == [200, 200, 400, 200]
         assert old.send(Row("PUT /shop?lifecycle", body="any rule")) == 200 and old.store.bodies == [b"any rule"]
+        assert old.send(Row("PUT /shop?tagging", body="any tag")) == 200 and old.store.bodies == [b"any tag"]
+        assert old.send(ROWS["TagResource"]) == 200 and b"<Key>k0</Key>" in old.store.bodies[-1]
         secrets = old.managers.client(old.name, service="secretsmanager")
         arn = secrets.create_secret(Name="db")["ARN"]
         assert secrets.delete_resource_policy(SecretId="db")["ARN"] == arn

@@ -26,7 +26,8 @@ enum s3_plan {
     S3_CHANGE_SETTING,
     S3_GET_ENCRYPTION,
     S3_PUT_ENCRYPTION,
-    S3_LIST_TAGS, /* S3 Control's form of the tags that the store holds. */
+    S3_DELETE_ENCRYPTION,
+    S3_LIST_TAGS, /* S3 Control's form of a bucket's tags. */
     S3_CHANGE_TAGS,
 };
 
@@ -41,6 +42,7 @@ struct s3_operation {
     const char *version_action;
     const char *parameters; /* Other allowed query parameters, separated by spaces. */
     bool copies;            /* It copies from x-amz-copy-source. */
+    bool creates_object;    /* The bucket's default encryption applies. */
     bool buffers_body;      /* Its body is read by s3_read_body() before it is forwarded. */
     enum s3_plan plan;
 };
@@ -86,7 +88,7 @@ struct s3_request {
     struct s3_name *objects;                 /* The objects of DeleteObjects, without buckets. */
     size_t object_count;
     struct buffer body;         /* The body for the store, if the operation has `buffers_body`. */
-    struct s3_tags bucket_tags; /* The changes of CreateBucket, TagResource and UntagResource. */
+    struct s3_tags bucket_tags; /* The changes to a bucket's tags. */
     char *acl;                  /* The header x-amz-acl, or NULL. */
 };
 

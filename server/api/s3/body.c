@@ -110,12 +110,12 @@ int s3_read_body(struct s3_request *request, struct bytes body, const char *regi
         return *text ? read_creation(text, region, request, out_refusal) : 0;
     if (row->plan == S3_CHANGE_TAGS && text_equals(row->method, "POST"))
         return read_tags(text, request, out_refusal);
-    if (row->plan != S3_FORWARD && text_equals(row->method, "PUT"))
-        return s3_setting_read(request, text, out_refusal);
-    if (row->plan != S3_FORWARD)
-        return 0;
     if (text_equals(row->selector, "delete"))
         return read_delete(text, request, out_refusal);
+    if (!text_equals(row->method, "PUT"))
+        return 0;
+    if (row->plan != S3_FORWARD)
+        return s3_setting_read(request, text, out_refusal);
     /* The others need no further permissions, but stores require their MD5. */
     buffer_append(&request->body, body.base, body.len);
     return 0;

@@ -157,6 +157,7 @@ static const struct kind {
     {S3_ENCRYPTION, .schema = &encryption_schema, .check = check_encryption},
     {S3_LIFECYCLE, .missing = "NoSuchLifecycleConfiguration"},
     {S3_MINIMUM_SIZE, .initial = NULL},
+    {S3_TAGGING, .initial = NULL},
     {"acl", .initial = "private"},
     {"accelerate", .initial = "<AccelerateConfiguration/>"},
     {"logging", .initial = "<BucketLoggingStatus/>"},

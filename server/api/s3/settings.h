@@ -16,6 +16,7 @@
 #define S3_LIFECYCLE     "lifecycle"
 #define S3_MINIMUM_SIZE  "minimumSize" /* A header that comes with lifecycle rules. */
 #define S3_PUBLIC_ACCESS "publicAccessBlock"
+#define S3_TAGGING       "tagging"
 
 enum { S3_SETTING_BYTES = 20 << 10 };
 

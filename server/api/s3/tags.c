@@ -49,6 +49,16 @@ int s3_tags_read(const struct s3_document *document, const char *path, struct s3
     return r;
 }
 
+int s3_tags_parse(const char *tagging, struct s3_tags *tags, struct s3_refusal *out_refusal)
+{
+    const struct s3_schema schema =
+        S3_SCHEMA("Tagging", "TagSet", "TagSet/Tag", "TagSet/Tag/Key", "TagSet/Tag/Value");
+    scope(s3_document_fini) struct s3_document document = {0};
+    int r = s3_document_read(tagging, &schema, &document, out_refusal);
+
+    return r != 0 ? r : s3_tags_read(&document, "TagSet/Tag", tags, out_refusal);
+}
+
 static void print_tag(const Secrets__Tag *tag, struct buffer *out)
 {
     buffer_append_text(out, "<Tag>");
@@ -60,14 +70,9 @@ static void print_tag(const Secrets__Tag *tag, struct buffer *out)
 int s3_tags_merge(const char *tagging, const struct s3_tags *changes, struct buffer *out,
                   struct s3_refusal *out_refusal)
 {
-    const struct s3_schema schema =
-        S3_SCHEMA("Tagging", "TagSet", "TagSet/Tag", "TagSet/Tag/Key", "TagSet/Tag/Value");
-    scope(s3_document_fini) struct s3_document document = {0};
     struct s3_tags tags = {0};
-    int r = tagging ? s3_document_read(tagging, &schema, &document, out_refusal) : 0;
+    int r = tagging ? s3_tags_parse(tagging, &tags, out_refusal) : 0;
 
-    if (r == 0)
-        r = s3_tags_read(&document, "TagSet/Tag", &tags, out_refusal);
     for (size_t i = 0; i < changes->count && r == 0; i++)
         if (changes->items[i]->value)
             r = s3_tags_put(&tags, changes->items[i]->key, changes->items[i]->value, out_refusal);

@@ -229,6 +229,8 @@ static bool collect_headers(struct http_exchange *exchange, struct proxied *prox
     if (proxied->request.copy_source)
         add_header(proxied, mem_format("x-amz-copy-source: %s", proxied->request.copy_source));
     MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, collect_header, &collector);
+    if (s3_needs_encryption(exchange, &proxied->request))
+        add_header(proxied, mem_string(S3_ENCRYPTION_HEADER ": AES256"));
     if (collector.refusal.text)
         *out_result = answer_refused(exchange, &collector.refusal);
     return !collector.refusal.code;

@@ -21,9 +21,11 @@ typedef int step(struct s3_steps *s);
 
 /* ---- calls to the store */
 
-static int refuse_size(struct s3_steps *s)
+static int refuse_size(struct s3_steps *s, int max_bytes)
 {
-    return s3_refuse(&s->refusal, "MaxMessageLengthExceeded", 400, "Your request was too large.");
+    return s3_refuse(&s->refusal, "MaxMessageLengthExceeded", 400,
+                     "Your request was too large: the limit for this setting is %d KiB.",
+                     max_bytes >> 10);
 }
 
 static int call_store(struct s3_steps *s, const char *method, const char *query, const char *text)
@@ -39,7 +41,7 @@ static int call_store(struct s3_steps *s, const char *method, const char *query,
                                                     text_equals(method, "DELETE")};
 
     if (body.len > RELAY_FLOW_BYTES)
-        return refuse_size(s);
+        return refuse_size(s, RELAY_FLOW_BYTES);
     canonical_hash(&payload, body);
     request.payload = buffer_text(&payload);
     buffer_append_text(&md5, "content-md5: ");
@@ -171,15 +173,47 @@ static int check_setting(struct s3_steps *s)
     return render_up(r < 0 ? r : s3_setting_check(txn, s->request, &s->refusal));
 }
 
-static int store_setting(struct s3_steps *s)
+static int store_document(struct s3_steps *s, const char *name, const char *document)
 {
     Bucket__Setting setting = BUCKET__SETTING__INIT;
 
+    if (strlen(document) > S3_SETTING_BYTES)
+        return refuse_size(s, S3_SETTING_BYTES);
     setting.bucket = s->request->name.bucket;
-    setting.name = (char *)s->request->row->selector;
-    setting.document = (char *)buffer_text(&s->request->body);
-    s->status = *setting.document ? MHD_HTTP_OK : MHD_HTTP_NO_CONTENT;
+    setting.name = (char *)name;
+    setting.document = (char *)document;
+    s->status = text_equals(s->request->row->method, "DELETE") ? MHD_HTTP_NO_CONTENT : MHD_HTTP_OK;
+    buffer_clear(&s->body);
     return call_core(s, &setting);
+}
+
+static int store_setting(struct s3_steps *s)
+{
+    return store_document(s, s->request->row->selector, buffer_text(&s->request->body));
+}
+
+/* See s3_setting_get(). */
+static int read_document(const struct http_exchange *exchange, const struct s3_request *request,
+                         const char *name, char **out)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(exchange->api->config.env, &txn);
+
+    return err_up(r < 0 ? r : s3_setting_get(txn, request->name.bucket, name, out));
+}
+
+/* Replace the store's response with the cluster's setting, if there is one. */
+static int override_response(struct s3_steps *s, const char *name)
+{
+    scope(text_free) char *document = NULL;
+    int r = read_document(s->exchange, s->request, name, &document);
+
+    if (document) {
+        s->status = MHD_HTTP_OK;
+        buffer_clear(&s->body);
+        buffer_append_text(&s->body, document);
+    }
+    return err_up(r);
 }
 
 /* A bucket without settings needs no command, so this also works below their level. */
@@ -249,32 +283,53 @@ static int enable_encryption(struct s3_steps *s)
                       "</Rule></ServerSideEncryptionConfiguration>");
 }
 
+static int disable_encryption(struct s3_steps *s)
+{
+    return call_store(s, "DELETE", "?encryption=", "");
+}
+
 static int fetch_encryption(struct s3_steps *s)
 {
     return call_store(s, "GET", "?encryption=", "");
 }
 
-/* The client's own document is returned only while the store says that it encrypts. */
-static int answer_encryption(struct s3_steps *s)
+static int override_encryption(struct s3_steps *s)
 {
-    scope(txn_abort) struct txn *txn = NULL;
-    scope(text_free) char *document = NULL;
-    int r = read_stale(s->exchange->api->config.env, &txn);
+    return override_response(s, S3_ENCRYPTION);
+}
 
-    if (r == 0)
-        r = s3_setting_get(txn, s->request->name.bucket, S3_ENCRYPTION, &document);
-    if (document && s->status == MHD_HTTP_OK && strstr(buffer_text(&s->body), "AES256")) {
-        buffer_clear(&s->body);
-        buffer_append_text(&s->body, document);
-    }
-    return err_up(r);
+bool s3_needs_encryption(const struct http_exchange *exchange, const struct s3_request *request)
+{
+    scope(text_free) char *document = NULL;
+
+    if (!request->row->creates_object || exchange_header(exchange, S3_ENCRYPTION_HEADER) ||
+        exchange_header(exchange, S3_ENCRYPTION_HEADER "-customer-algorithm"))
+        return false;
+    return read_document(exchange, request, S3_ENCRYPTION, &document) < 0 || document;
 }
 
 /* ---- tags */
 
+static bool cluster_has_tags(const struct http_exchange *exchange)
+{
+    return s3_store_loses_tags(exchange->settings->gateway.s3);
+}
+
 static int fetch_tags(struct s3_steps *s)
 {
     return call_store(s, "GET", "?tagging=", "");
+}
+
+static int override_tags(struct s3_steps *s)
+{
+    return cluster_has_tags(s->exchange) ? override_response(s, S3_TAGGING) : 0;
+}
+
+static int require_tags(struct s3_steps *s)
+{
+    if (strstr(buffer_text(&s->body), "<Tag>"))
+        return 0;
+    return s3_refuse(&s->refusal, "NoSuchTagSet", 404, "The TagSet does not exist");
 }
 
 static const char *fetched_tags(struct s3_steps *s)
@@ -302,12 +357,25 @@ static int store_tags(struct s3_steps *s, const char *before)
 
     if (s3_tags_merge(before, &s->request->bucket_tags, &tags, &s->refusal) != 0)
         return S3_REFUSED;
-    if (tags.len == 0)
-        return call_store(s, "DELETE", "?tagging=", "");
     tagging = mem_format("<Tagging xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
                          "<TagSet>%s</TagSet></Tagging>",
                          buffer_text(&tags));
+    /* An empty set is stored too: it hides any tags that the store has. */
+    if (cluster_has_tags(s->exchange))
+        return store_document(s, S3_TAGGING, tagging);
+    if (tags.len == 0)
+        return call_store(s, "DELETE", "?tagging=", "");
     return call_store(s, "PUT", "?tagging=", tagging);
+}
+
+static int parse_tags(struct s3_steps *s)
+{
+    return s3_tags_parse(buffer_text(&s->request->body), &s->request->bucket_tags, &s->refusal);
+}
+
+static int replace_tags(struct s3_steps *s)
+{
+    return store_tags(s, NULL);
 }
 
 static int change_tags(struct s3_steps *s)
@@ -317,7 +385,7 @@ static int change_tags(struct s3_steps *s)
 
 static int tag_new_bucket(struct s3_steps *s)
 {
-    return s->request->bucket_tags.count > 0 ? store_tags(s, NULL) : 0;
+    return s->request->bucket_tags.count > 0 ? replace_tags(s) : 0;
 }
 
 /* ---- lifecycle rules that the managers carry out (s3_expiry.h) */
@@ -333,7 +401,7 @@ static int check_lifecycle(struct s3_steps *s)
     scope(s3_document_fini) struct s3_document rules = {0};
 
     if (s->request->body.len > S3_SETTING_BYTES)
-        return refuse_size(s);
+        return refuse_size(s, S3_SETTING_BYTES);
     if (!text_in_list(minimum_size_of(s),
                       CHOICES("all_storage_classes_128K", "varies_by_storage_class")))
         return s3_refuse(&s->refusal, "InvalidArgument", 400,
@@ -343,22 +411,13 @@ static int check_lifecycle(struct s3_steps *s)
 
 static int store_minimum_size(struct s3_steps *s)
 {
-    Bucket__Setting setting = BUCKET__SETTING__INIT;
-
-    setting.bucket = s->request->name.bucket;
-    setting.name = S3_MINIMUM_SIZE;
-    setting.document = s->minimum_size = mem_string(minimum_size_of(s));
-    return call_core(s, &setting);
+    s->minimum_size = mem_string(minimum_size_of(s));
+    return store_document(s, S3_MINIMUM_SIZE, s->minimum_size);
 }
 
 static int read_minimum_size(struct s3_steps *s)
 {
-    scope(txn_abort) struct txn *txn = NULL;
-    int r = read_stale(s->exchange->api->config.env, &txn);
-
-    return err_up(
-        r < 0 ? r
-              : s3_setting_get(txn, s->request->name.bucket, S3_MINIMUM_SIZE, &s->minimum_size));
+    return err_up(read_document(s->exchange, s->request, S3_MINIMUM_SIZE, &s->minimum_size));
 }
 
 /* ---- plans */
@@ -372,26 +431,50 @@ static step *const *const plans[] = {
     [S3_GET_SETTING] = STEPS(find_bucket, require_bucket, catch_up, answer_setting),
     [S3_CHANGE_SETTING] =
         STEPS(find_bucket, require_bucket, catch_up, check_setting, store_setting),
-    [S3_GET_ENCRYPTION] = STEPS(catch_up, fetch_encryption, answer_encryption),
+    [S3_GET_ENCRYPTION] =
+        STEPS(find_bucket, require_bucket, catch_up, fetch_encryption, override_encryption),
     [S3_PUT_ENCRYPTION] =
         STEPS(find_bucket, require_bucket, enable_encryption, require_bucket, store_setting),
-    [S3_LIST_TAGS] = STEPS(find_bucket, require_bucket, fetch_tags, answer_tags),
-    [S3_CHANGE_TAGS] = STEPS(find_bucket, require_bucket, fetch_tags, change_tags),
+    [S3_DELETE_ENCRYPTION] = STEPS(find_bucket, require_bucket, disable_encryption, store_setting),
+    [S3_LIST_TAGS] =
+        STEPS(find_bucket, require_bucket, catch_up, fetch_tags, override_tags, answer_tags),
+    [S3_CHANGE_TAGS] =
+        STEPS(find_bucket, require_bucket, catch_up, fetch_tags, override_tags, change_tags),
 };
 
-static step *const *const put_lifecycle =
-    STEPS(check_lifecycle, find_bucket, require_bucket, store_minimum_size, store_setting);
-static step *const *const get_lifecycle =
-    STEPS(find_bucket, require_bucket, catch_up, read_minimum_size, answer_setting);
+/* For a setting whose requests are forwarded, unless an option gives it to the cluster. */
+struct setting_plans {
+    step *const *get, *const *put, *const *remove;
+};
+
+static const struct setting_plans lifecycle_plans = {
+    .get = STEPS(find_bucket, require_bucket, catch_up, read_minimum_size, answer_setting),
+    .put = STEPS(check_lifecycle, find_bucket, require_bucket, store_minimum_size, store_setting),
+    .remove = STEPS(find_bucket, require_bucket, store_setting),
+};
+
+static const struct setting_plans tagging_plans = {
+    .get = STEPS(find_bucket, require_bucket, catch_up, fetch_tags, override_tags, require_tags),
+    .put = STEPS(parse_tags, find_bucket, require_bucket, replace_tags),
+    .remove = STEPS(find_bucket, require_bucket, replace_tags),
+};
+
+static step *const *plan_for_method(const struct setting_plans *setting, const char *method)
+{
+    if (text_equals(method, "GET"))
+        return setting->get;
+    return text_equals(method, "PUT") ? setting->put : setting->remove;
+}
 
 static step *const *plan_of(const struct http_exchange *exchange, const struct s3_operation *row)
 {
-    if (!text_equals(row->selector, S3_LIFECYCLE) ||
-        !s3_store_lacks_lifecycle(exchange->settings->gateway.s3))
-        return plans[row->plan];
-    if (text_equals(row->method, "DELETE"))
-        return plans[S3_CHANGE_SETTING];
-    return text_equals(row->method, "PUT") ? put_lifecycle : get_lifecycle;
+    if (text_equals(row->selector, S3_LIFECYCLE) &&
+        s3_store_lacks_lifecycle(exchange->settings->gateway.s3))
+        return plan_for_method(&lifecycle_plans, row->method);
+    if (row->level == S3_BUCKET && text_equals(row->selector, S3_TAGGING) &&
+        cluster_has_tags(exchange))
+        return plan_for_method(&tagging_plans, row->method);
+    return plans[row->plan];
 }
 
 bool s3_steps_needed(const struct http_exchange *exchange, const struct s3_request *request)

@@ -5,6 +5,10 @@
  * Only the store knows which buckets exist. Settings outlive their bucket if a manager fails in
  * DeleteBucket or the bucket is deleted in the store itself, so CreateBucket removes such settings
  * first.
+ *
+ * SeaweedFS 4.18 applies a change to a cached copy of all of a bucket's settings, and a late event
+ * can reset that copy. So a change may undo the one before it, even if that was acknowledged. For
+ * encryption and tags, a setting in the cluster's state therefore overrides the store's.
  */
 #pragma once
 
@@ -13,6 +17,12 @@
 
 /* Terraform sets this with lifecycle rules, and waits until it reads the same value. */
 #define S3_MINIMUM_SIZE_HEADER "x-amz-transition-default-minimum-object-size"
+
+#define S3_ENCRYPTION_HEADER "x-amz-server-side-encryption"
+
+/* Return whether the gateway must add that header, because the bucket's default encryption applies
+ * to the request. If the setting cannot be read, it does. */
+bool s3_needs_encryption(const struct http_exchange *exchange, const struct s3_request *request);
 
 /* The progress of one request. It starts as all zeroes. */
 struct s3_steps {

@@ -19,7 +19,7 @@ enum { DATE_CHARS = 16, DAY_CHARS = 8, OWN_HEADERS = 3 };
 
 struct s3_store {
     char *url, *host, *authority;
-    char *key, *secret, *region, *lifecycle;
+    char *key, *secret, *region, *lifecycle, *tags;
     struct upstream *upstream;
 };
 
@@ -49,7 +49,8 @@ static void parse_line(struct s3_store *store, const char *line, size_t len)
     } known[] = {{"aws_access_key_id", &store->key},
                  {"aws_secret_access_key", &store->secret},
                  {"region", &store->region},
-                 {"lifecycle", &store->lifecycle}};
+                 {"lifecycle", &store->lifecycle},
+                 {"tags", &store->tags}};
     const char *equals = memchr(line, '=', len);
     struct bytes name = trimmed(line, equals ? equals : line);
 
@@ -156,12 +157,18 @@ void s3_store_free(struct s3_store *store)
     free(store->secret);
     free(store->region);
     free(store->lifecycle);
+    free(store->tags);
     free(store);
 }
 
 bool s3_store_lacks_lifecycle(const struct s3_store *store)
 {
     return text_equals(store->lifecycle, "cais");
+}
+
+bool s3_store_loses_tags(const struct s3_store *store)
+{
+    return text_equals(store->tags, "cais");
 }
 
 /* ---- requests */

@@ -12,7 +12,7 @@ struct s3_store;
 struct s3_store_config {
     const char *url; /* "http://10.0.0.7:8333", without a path. */
     /* A file in the format of ~/.aws/credentials with aws_access_key_id, aws_secret_access_key and,
-     * unless it is us-east-1, region. See also s3_store_lacks_lifecycle(). */
+     * unless it is us-east-1, region. It may also have the two options below. */
     const char *keys;
     const char *authority; /* See upstream_config.authority. */
 };
@@ -25,6 +25,8 @@ void s3_store_free(struct s3_store *store);
 
 /* Return whether the keys file has "lifecycle = cais": the managers carry out the rules. */
 bool s3_store_lacks_lifecycle(const struct s3_store *store);
+/* Return whether it has "tags = cais": buckets' tags are part of the cluster's state. */
+bool s3_store_loses_tags(const struct s3_store *store);
 
 struct s3_store_request {
     const char *method;
