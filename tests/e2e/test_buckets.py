@@ -298,12 +298,55 @@ def test_objects_are_encrypted_even_if_the_store_loses_the_setting(lab, s3, stor
     stored = b"".join(path.read_bytes() for path in (lab.directory / "s3").glob("lost_*.dat"))
     assert len(stored) > len(text) * 2100 and stored.count(text[:64]) == 0
     for key, count in (("small", 1), ("empty", 0), ("copy", 1), ("parts", 2100)):
-        assert s3.get_object(Bucket="lost", Key=key)["Body"].read().count(text) == count, key
+        got = s3.get_object(Bucket="lost", Key=key)
+        assert (got["Body"].read().count(text), got["ServerSideEncryption"]) == (count, "AES256"), key
     assert setting.items() <= s3.get_bucket_encryption(Bucket="lost").items()
+
+    own_key = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
+    s3.put_object(Bucket="lost", Key="own", Body=text, **own_key)
+    assert s3.get_object(Bucket="lost", Key="own", **own_key)["Body"].read() == text
 
     s3.delete_bucket_encryption(Bucket="lost")
     assert "NotFound" in refusal(s3.get_bucket_encryption, Bucket="lost")
     assert "ServerSideEncryption" not in s3.put_object(Bucket="lost", Key="plain", Body=text)
+
+
+def test_a_copy_in_parts_is_intact_and_encrypted_as_requested(lab, s3):
+    text, source_key = os.urandom(9 << 20), {}
+    own_key = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
+    for number in range(5):
+        s3.create_bucket(Bucket=f"hop-{number}")
+        s3.put_object(Bucket=f"hop-{number}", Key="first", Body=b"This waits until a new store accepts uploads.")
+    s3.put_bucket_encryption(Bucket="hop-1", **encryption(SSEAlgorithm="AES256"))
+    s3.put_object(Bucket="hop-0", Key="a b+é", Body=text)
+    for number, options in enumerate(({}, {"ServerSideEncryption": "AES256"}, own_key, {}), 1):
+        bucket, key = f"hop-{number}", own_key if options is own_key else {}
+        s3.copy({"Bucket": f"hop-{number - 1}", "Key": "a b+é"}, bucket, "a b+é", options | source_key)
+        assert s3.get_object(Bucket=bucket, Key="a b+é", **key)["Body"].read().count(text) == 1, bucket
+        assert any(text[:64] in path.read_bytes() for path in (lab.directory / "s3").glob(f"{bucket}_*.dat")) == (number == 4)
+        source_key = {f"CopySource{name}": value for name, value in key.items()}
+
+
+def test_a_part_is_copied_from_the_given_version_and_range(s3):
+    s3.create_bucket(Bucket="ranges")
+    s3.put_bucket_versioning(Bucket="ranges", VersioningConfiguration={"Status": "Enabled"})
+    wait_until("versioning acts", lambda: s3.put_object(Bucket="ranges", Key="from").get("VersionId"))
+    old, new = (s3.put_object(Bucket="ranges", Key="from", Body=body) for body in (b"0123456789", b"new"))
+    upload = {"Bucket": "ranges", "Key": "to"}
+    upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
+    request = upload | {"PartNumber": 1, "CopySource": f"ranges/from?versionId={old['VersionId']}"}
+    for code, change in (("NoSuchKey", {"CopySource": "ranges/absent"}),
+                         ("NoSuchUpload", {"UploadId": "absent"}),
+                         ("InvalidArgument", {"CopySourceRange": "bytes=5-10"}),
+                         ("InvalidArgument", {"CopySourceRange": "2-4"}),
+                         ("PreconditionFailed", {"CopySource": "ranges/from", "CopySourceIfMatch": old["ETag"]}),
+                         ("PreconditionFailed", {"CopySource": "ranges/from", "CopySourceIfNoneMatch": new["ETag"]})):
+        assert code in refusal(s3.upload_part_copy, **request | change), change
+    for options in ({}, {"CopySourceRange": "bytes=0-9"}, {"CopySourceRange": "bytes=2-4"}):
+        part = s3.upload_part_copy(**request, **options)
+        assert part["CopySourceVersionId"] == old["VersionId"]
+    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": part["CopyPartResult"]["ETag"]}]})
+    assert s3.get_object(Bucket="ranges", Key="to")["Body"].read() == b"234"
 
 
 def test_settings_survive_the_leader(lab, s3):

@@ -119,7 +119,7 @@ class Store(http.server.BaseHTTPRequestHandler):
     def answer(self):
         self.server.bodies.append(self.rfile.read(int(self.headers.get("Content-Length", 0))))
         self.send_response(404 if self.command == "GET" and "tagging" in self.path else 200)
-        self.send_header("Content-Length", "0")
+        self.send_header("Content-Length", "9" if self.path == "/other/truncated" else "0")
         self.end_headers()
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = answer
@@ -244,6 +244,11 @@ def test_the_largest_request_is_cheap(site, name):
 def test_deleting_a_setting_of_the_cluster_only_checks_that_the_bucket_exists(site, setting):
     assert site.send(Row(f"DELETE /shop?{setting}", body="ignored")) == 204 and site.store.bodies == [b""]
     assert site.send(Row(f"GET /shop?{setting}")) == 404
+
+
+def test_a_copy_fails_if_its_source_ends_early(tmp_path):
+    with open_site(tmp_path, "m3", "") as own:  # The aborted upload may reach the store after the response.
+        assert own.send(ROWS["UploadPartCopy"]._replace(headers={"x-amz-copy-source": "other/truncated"})) == 503
 
 
 def test_a_buckets_policy_covers_the_files_of_a_task_without_a_role(site):

@@ -124,7 +124,7 @@ const struct s3_operation s3_operations[] = {
      .action = "s3:PutObjectTagging", .version_action = "s3:PutObjectVersionTagging",
      .parameters = "versionId"},
     {CHANGES_OBJECT(UploadPartCopy), ON(OBJECT, "PUT"), .selector = "uploadId",
-     .action = "s3:PutObject", .parameters = "partNumber", .copies = true},
+     .action = "s3:PutObject", .parameters = "partNumber", .copies = true, .buffers_body = true},
     {CHANGES_OBJECT(UploadPart), ON(OBJECT, "PUT"), .selector = "uploadId",
      .action = "s3:PutObject", .parameters = "partNumber"},
     {CHANGES_OBJECT(CopyObject), ON(OBJECT, "PUT"), .action = "s3:PutObject", .copies = true,

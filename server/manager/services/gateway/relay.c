@@ -7,7 +7,11 @@
 #include "proto/base/must.h"
 #include "server/manager/services/gateway/upstream_internal.h"
 
-enum { RESUME_BYTES = RELAY_FLOW_BYTES / 2, RESPONSE_BLOCK_BYTES = 64 << 10 };
+enum {
+    RESUME_BYTES = RELAY_FLOW_BYTES / 2,
+    RESPONSE_BLOCK_BYTES = 64 << 10,
+    PIPE_BLOCK_BYTES = 16 << 10
+};
 
 /* ---- lifecycle */
 
@@ -237,6 +241,11 @@ unsigned relay_status(const struct relay *relay)
     return relay->status;
 }
 
+int64_t relay_response_length(const struct relay *relay)
+{
+    return relay->response_length;
+}
+
 const char *relay_failure(const struct relay *relay)
 {
     return relay->failure ? relay->failure : "the server has not answered";
@@ -327,6 +336,26 @@ enum relay_state relay_await_body(struct relay *relay, struct buffer *out)
     if (len == 0)
         return RELAY_WAITING;
     return len == MHD_CONTENT_READER_END_OF_STREAM ? relay_await(relay) : RELAY_FAILED;
+}
+
+enum relay_state relay_pipe(struct relay *from, struct relay *to)
+{
+    char block[PIPE_BLOCK_BYTES];
+    size_t room;
+
+    while (relay_space(to, &room)) {
+        ssize_t len;
+
+        if (room == 0)
+            return RELAY_WAITING;
+        len = read_response(from, 0, block, room < sizeof block ? room : sizeof block);
+        if (len == 0)
+            return RELAY_WAITING;
+        if (len < 0)
+            return len == MHD_CONTENT_READER_END_OF_STREAM ? RELAY_ANSWERED : RELAY_FAILED;
+        relay_put(to, block, (size_t)len);
+    }
+    return RELAY_ANSWERED;
 }
 
 static void release(void *context)

@@ -23,6 +23,7 @@
 #include "server/manager/services/gateway/s3_body.h"
 #include "server/manager/services/gateway/s3_bucket.h"
 #include "server/manager/services/gateway/s3_checksum.h"
+#include "server/manager/services/gateway/s3_part_copy.h"
 #include "server/manager/services/gateway/s3_store.h"
 #include "server/manager/services/gateway/s3_web.h"
 
@@ -41,6 +42,7 @@ struct proxied {
     bool is_checked;        /* The body is complete and has been verified. */
     struct bytes last;      /* The body's last byte, until it is forwarded. */
     struct s3_steps steps;  /* For an operation that is not simply forwarded. */
+    struct s3_part_copy copy;
 };
 
 /* ---- responses */
@@ -439,6 +441,11 @@ static bool md5_matches(const struct http_exchange *exchange, struct bytes body)
     return !expected || strcmp(expected, buffer_text(&md5)) == 0;
 }
 
+static bool is_part_copy(const struct s3_request *request)
+{
+    return request->row->copies && !request->row->creates_object;
+}
+
 /* Parse the buffered body and authorize the request. */
 static bool authorize_buffered(struct http_exchange *exchange, struct proxied *proxied,
                                enum MHD_Result *out_result)
@@ -456,8 +463,9 @@ static bool authorize_buffered(struct http_exchange *exchange, struct proxied *p
         *out_result = answer_refused(exchange, &refusal);
         return false;
     }
-    return is_allowed(exchange, out_result) && (s3_steps_needed(exchange, &proxied->request) ||
-                                                forward_buffered(exchange, proxied, out_result));
+    return is_allowed(exchange, out_result) &&
+           (is_part_copy(&proxied->request) || s3_steps_needed(exchange, &proxied->request) ||
+            forward_buffered(exchange, proxied, out_result));
 }
 
 /* Verify the complete body. Return false if the request was refused and a response was sent. */
@@ -497,6 +505,18 @@ static void record_outcome(struct http_exchange *exchange, unsigned status)
     record_answer(exchange, code, code ? "The store has refused it." : NULL);
 }
 
+static enum MHD_Result answer_result(struct http_exchange *exchange, struct s3_refusal *refusal,
+                                     unsigned status, struct buffer *body)
+{
+    if (refusal->code)
+        return answer_refused(exchange, refusal);
+    if (status == MHD_HTTP_UNAUTHORIZED || status == MHD_HTTP_FORBIDDEN)
+        return answer_store_refusal(exchange, status);
+    record_outcome(exchange, status);
+    return answer_text(exchange, status,
+                       *buffer_text(body) == '{' ? "application/json" : "text/xml", body);
+}
+
 static enum MHD_Result continue_steps(struct http_exchange *exchange, struct proxied *proxied)
 {
     struct s3_steps *steps = &proxied->steps;
@@ -509,14 +529,17 @@ static enum MHD_Result continue_steps(struct http_exchange *exchange, struct pro
     case S3_STEPS_DONE:
         break;
     }
-    if (steps->refusal.code)
-        return answer_refused(exchange, &steps->refusal);
-    if (steps->status == MHD_HTTP_UNAUTHORIZED || steps->status == MHD_HTTP_FORBIDDEN)
-        return answer_store_refusal(exchange, steps->status);
-    record_outcome(exchange, steps->status);
-    return answer_text(exchange, steps->status,
-                       *buffer_text(&steps->body) == '{' ? "application/json" : "text/xml",
-                       &steps->body);
+    return answer_result(exchange, &steps->refusal, steps->status, &steps->body);
+}
+
+static enum MHD_Result continue_copy(struct http_exchange *exchange, struct proxied *proxied)
+{
+    struct s3_part_copy *copy = &proxied->copy;
+
+    if (!s3_part_copy_continue(copy, exchange->settings->gateway.s3, exchange->connection,
+                               &proxied->request))
+        return MHD_YES;
+    return answer_result(exchange, &copy->refusal, copy->status, &copy->body);
 }
 
 static enum MHD_Result answer_store_lacks(struct http_exchange *exchange, struct proxied *proxied)
@@ -544,6 +567,8 @@ static void add_response_headers(const struct http_exchange *exchange,
         MHD_add_response_header(response, MHD_HTTP_HEADER_LOCATION, request->uri);
     if (proxied && proxied->steps.minimum_size)
         MHD_add_response_header(response, S3_MINIMUM_SIZE_HEADER, proxied->steps.minimum_size);
+    if (proxied)
+        s3_part_copy_add_headers(&proxied->copy, response);
     s3_web_add_headers(exchange, response);
 }
 
@@ -587,6 +612,8 @@ static enum MHD_Result finish(struct http_exchange *exchange)
         return result;
     if (s3_steps_needed(exchange, &proxied->request))
         return continue_steps(exchange, proxied);
+    if (is_part_copy(&proxied->request))
+        return continue_copy(exchange, proxied);
     while (proxied->last.len > 0) {
         if (!relay_space(proxied->relay, &room))
             return MHD_NO;
@@ -609,6 +636,7 @@ static void end(struct http_exchange *exchange)
         return;
     relay_free(proxied->relay);
     s3_steps_fini(&proxied->steps);
+    s3_part_copy_fini(&proxied->copy);
     s3_body_free(proxied->body);
     for (size_t i = 0; i < proxied->header_count; i++)
         free((char *)(uintptr_t)proxied->headers[i].base);

@@ -202,11 +202,14 @@ static const char *value_of(const void *context, const char *name, size_t index)
     return NULL;
 }
 
+/* The colon must not count: "a" comes before "a-b". */
 static int by_name(const void *one, const void *other)
 {
     const struct bytes *a = one, *b = other;
+    size_t a_len = strcspn(a->base, ":"), b_len = strcspn(b->base, ":");
+    int order = memcmp(a->base, b->base, a_len < b_len ? a_len : b_len);
 
-    return strcmp(a->base, b->base);
+    return order != 0 ? order : (a_len > b_len) - (a_len < b_len);
 }
 
 /* Append the names of the signed headers, separated by semicolons. */

@@ -103,7 +103,13 @@ enum relay_state relay_await(struct relay *relay);
 /* Like relay_await(), but also wait for the response's body, and append it to `out`. It fails if
  * that grows beyond RELAY_FLOW_BYTES. */
 enum relay_state relay_await_body(struct relay *relay, struct buffer *out);
+/* Stream the body of one relay's response into the request of another on the same connection.
+ * RELAY_ANSWERED means that all of it was passed on, or that `to` accepts no more. RELAY_FAILED
+ * refers to `from`. */
+enum relay_state relay_pipe(struct relay *from, struct relay *to);
 unsigned relay_status(const struct relay *relay);
+/* Return the length of the response's body, or RELAY_LENGTH_UNKNOWN. */
+int64_t relay_response_length(const struct relay *relay);
 const char *relay_failure(const struct relay *relay);
 
 /* Return a response header (borrowed), or NULL. */
