@@ -3,6 +3,7 @@
 S3 has no messages, so the tests that are generated from the other APIs' do not reach it.
 """
 import collections
+import concurrent.futures
 import contextlib
 import http.client
 import http.server
@@ -244,6 +245,23 @@ def test_the_largest_request_is_cheap(site, name):
 def test_deleting_a_setting_of_the_cluster_only_checks_that_the_bucket_exists(site, setting):
     assert site.send(Row(f"DELETE /shop?{setting}", body="ignored")) == 204 and site.store.bodies == [b""]
     assert site.send(Row(f"GET /shop?{setting}")) == 404
+
+
+@pytest.mark.parametrize("name", ["GetBucketVersioning", "PutBucketCors", "PutBucketEncryption"])
+def test_requests_about_settings_reach_the_store_one_at_a_time(site, monkeypatch, name):
+    overlap, overlapping = threading.Barrier(2, timeout=0.5), []
+
+    def answer(handler):
+        with contextlib.suppress(threading.BrokenBarrierError):
+            overlap.wait()
+            overlapping.append(handler.requestline)
+        handler.answer()
+
+    for method in ("GET", "HEAD", "PUT"):
+        monkeypatch.setattr(Store, f"do_{method}", answer)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        assert list(pool.map(site.send, (ROWS["PutBucketVersioning"], ROWS[name]))) == [200, 200]
+    assert overlapping == []
 
 
 def test_a_copy_fails_if_its_source_ends_early(tmp_path):

@@ -88,7 +88,7 @@ const struct s3_operation s3_operations[] = {
      .action = "s3:ListBucketMultipartUploads",
      .parameters = PAGE "max-uploads key-marker upload-id-marker"},
     {READS(GetBucketVersioning), ON(BUCKET, "GET"), .selector = "versioning",
-     .action = "s3:GetBucketVersioning"},
+     .action = "s3:GetBucketVersioning", .buffers_body = true},
     {READS(GetBucketLifecycleConfiguration), ON(BUCKET, "GET"), .selector = "lifecycle",
      .action = "s3:GetLifecycleConfiguration", .buffers_body = true},
     {READS(GetBucketTagging), ON(BUCKET, "GET"), .selector = "tagging",

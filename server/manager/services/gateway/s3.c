@@ -307,20 +307,23 @@ static enum MHD_Result begin(struct http_exchange *exchange)
 
 /* ---- request body */
 
+/* Their bodies are buffered, so a slow client cannot hold up the serial requests of others. */
+static bool is_bucket_setting(const struct s3_operation *row)
+{
+    return row->level == S3_BUCKET && row->buffers_body && !text_equals(row->selector, "delete");
+}
+
 /* Start the request to the store. Return false if an error response was sent. */
 static bool forward_to_store(struct http_exchange *exchange, struct proxied *proxied,
                              const char *payload, int64_t length, enum MHD_Result *out_result)
 {
-    const struct s3_operation *row = proxied->request.row;
     const struct s3_store_request request = {.method = exchange->method,
                                              .uri = proxied->request.uri,
                                              .headers = proxied->headers,
                                              .header_count = proxied->header_count,
                                              .payload = payload,
                                              .length = length,
-                                             .is_serial = row->level == S3_BUCKET &&
-                                                          operation_is_recorded(&row->operation) &&
-                                                          (row->buffers_body || length == 0)};
+                                             .is_serial = is_bucket_setting(proxied->request.row)};
 
     proxied->relay =
         s3_store_forward(exchange->settings->gateway.s3, exchange->connection, &request);

@@ -37,8 +37,7 @@ static int call_store(struct s3_steps *s, const char *method, const char *query,
                                        .uri = uri,
                                        .headers = headers,
                                        .length = (int64_t)body.len,
-                                       .is_serial = text_equals(method, "PUT") ||
-                                                    text_equals(method, "DELETE")};
+                                       .is_serial = true};
 
     if (body.len > RELAY_FLOW_BYTES)
         return refuse_size(s, RELAY_FLOW_BYTES);

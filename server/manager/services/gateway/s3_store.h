@@ -37,8 +37,9 @@ struct s3_store_request {
     size_t header_count;
     const char *payload; /* The body's SHA-256 in hex, or UNSIGNED-PAYLOAD. */
     int64_t length;      /* Body length. */
-    /* It changes a bucket's configuration. Terraform sends several of these at once, and SeaweedFS
-     * would acknowledge all but keep only one. */
+    /* It reads or changes a bucket's settings. Terraform sends several of these at once. SeaweedFS
+     * keeps only one of two concurrent changes, and a read during a change can leave the old
+     * settings in its cache for an hour. */
     bool is_serial;
 };
 
