@@ -305,6 +305,7 @@ def test_objects_are_encrypted_even_if_the_store_loses_the_setting(lab, s3, stor
     own_key = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
     s3.put_object(Bucket="lost", Key="own", Body=text, **own_key)
     assert s3.get_object(Bucket="lost", Key="own", **own_key)["Body"].read() == text
+    assert "AccessDenied" in refusal(s3.get_object, Bucket="lost", Key="own", **own_key | {"SSECustomerKey": "x" * 32})
 
     s3.delete_bucket_encryption(Bucket="lost")
     assert "NotFound" in refusal(s3.get_bucket_encryption, Bucket="lost")

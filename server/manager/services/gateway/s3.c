@@ -491,9 +491,14 @@ static bool check_body(struct http_exchange *exchange, struct proxied *proxied,
                                               s3_body_length(proxied->body), out_result);
 }
 
-/* The caller was already authorized here, so a refusal by the store concerns this manager's key. */
+/* The caller was already authorized here, so a refusal by the store concerns this manager's key,
+ * unless the request has a key for decryption. */
 static enum MHD_Result answer_store_refusal(struct http_exchange *exchange, unsigned status)
 {
+    if (exchange_header(exchange, S3_ENCRYPTION_HEADER "-customer-key") ||
+        exchange_header(exchange, "x-amz-copy-source-server-side-encryption-customer-key"))
+        return answer_error(exchange, MHD_HTTP_FORBIDDEN, "AccessDenied",
+                            "The store denied this request. Check the customer-provided key.");
     log_warning("store.refused status=%u", status);
     return answer_error(
         exchange, MHD_HTTP_BAD_GATEWAY, "ServiceUnavailable",
