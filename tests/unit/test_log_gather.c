@@ -307,6 +307,48 @@ TEST(lines_that_went_with_full_files_are_counted_and_told)
     ck_assert_uint_eq(log_gather_dropped(gather), 2);
 }
 
+static void refuse_for_now(uint64_t now_ms)
+{
+    Worker__RefusedLines refusal = WORKER__REFUSED_LINES__INIT, *refused[] = {&refusal};
+    uint64_t lost;
+
+    refusal.later = true;
+    log_gather_commit(gather, now_ms, refused, 1, &lost);
+}
+
+/* One manager may have stored what another refused, so it must not be counted as dropped. */
+TEST(refused_lines_are_resent_after_their_file_is_removed, .rows = 2)
+{
+    open_marked(64);
+    write_at(10, LONG(0) "\n");
+    ck_assert_gathered(20, "10:0 " LONG(0) ",");
+    refuse_for_now(20);
+    write_six();
+    if (_i == 1)
+        ck_assert_int_eq(task_dir_retire(scratch, TASK), 0);
+    ck_assert_gathered(1000, "10:0 " LONG(0) ",");
+    ck_assert_uint_eq(sent_ms, 20);
+    acknowledge(1000);
+    ck_assert_gathered(1001, "200:127 [cais: 3 lines were dropped before they could be sent],"
+                             "200:128 " LONG(4) ",300:160 " LONG(5) ",300:192 " LONG(6) ",");
+}
+
+TEST(a_refused_report_of_dropped_lines_is_resent_unchanged_and_counted_once)
+{
+    scope(text_free) char *first = NULL;
+
+    open_marked(64);
+    write_six();
+    first = gathered(1000);
+    for (uint64_t ms = 1000; ms < 3000; ms += 1000) {
+        refuse_for_now(ms);
+        write_six();
+        ck_assert_gathered(ms + 1000, first);
+    }
+    acknowledge(3000);
+    ck_assert_uint_eq(log_gather_dropped(gather), 2);
+}
+
 static void (*before_marks)(void); /* Called once, between opening a file and opening its marks. */
 
 __typeof__(log_marks_path) __real_log_marks_path, __wrap_log_marks_path;
@@ -470,6 +512,37 @@ TEST(the_outputs_of_a_busy_task_take_turns_in_calls_of_a_bounded_size)
     }
     for (int i = 0; i < BUSY_CONTAINERS; i++)
         ck_assert_uint_eq(counts[i], 2 * (size_t)BUSY_LINES);
+}
+
+/* Each access log has 1 MiB. Only lines in memory survive the truncation of the files. */
+TEST(refused_lines_take_a_bounded_amount_of_memory)
+{
+    enum { LOGS = 12, LINES = 1024 };
+    scope(text_free) char *line = mem_format("%1023d\n", 0);
+    scope(text_free) char *pattern = access_log_path(scratch, "*/*.log");
+    struct access_log *log;
+    Worker__Lines *lines;
+    size_t resent = 0;
+    glob_t files;
+
+    for (int i = 0; i < LOGS; i++) {
+        ck_assert_int_eq(access_log_open(scratch, "app/web/1", &log), 0);
+        for (int j = 0; j < LINES; j++)
+            access_log_write(log, (struct bytes){line, strlen(line)});
+        access_log_close(log);
+        free(gathered(10));
+        refuse_for_now(10);
+    }
+    ck_assert_int_eq(glob(pattern, 0, NULL, &files), 0);
+    for (size_t i = 0; i < files.gl_pathc; i++)
+        ck_assert_int_eq(truncate(files.gl_pathv[i], 0), 0);
+    globfree(&files);
+    while ((lines = next_call(1000))) {
+        resent += lines->n_containers;
+        worker__lines__free_unpacked(lines, NULL);
+        acknowledge(1000);
+    }
+    ck_assert_uint_eq(resent, 8);
 }
 
 TEST(a_task_that_is_over_is_sent_to_its_end)

@@ -17,6 +17,7 @@ enum {
     CALL_BYTES = 1 << 20,     /* Approximate text bytes per call. */
     OUTPUT_BYTES = 128 << 10, /* Bytes per output in a call. */
     HOLD_MS = 500,            /* Delay after lines were refused. */
+    REFUSED_BYTES = 8 << 20,  /* Refused lines beyond this are read from their files again. */
 };
 
 struct shipped_task {
@@ -125,21 +126,32 @@ static Worker__ContainerLines *container_new(const struct shipped_task *task,
     return container;
 }
 
-static void gather_output(struct log_gather *gather, const struct shipped_task *task,
-                          struct log_output *output, uint64_t now_ms)
+/* Return NULL if the call need not include this output. The caller frees the result. */
+static Worker__ContainerLines *read_lines(const struct shipped_task *task,
+                                          struct log_output *output, uint64_t now_ms)
 {
     const struct log_output_files files = {.path = task->path,
                                            .has_ended = task->has_ended,
                                            .share =
                                                is_access_log(task) ? CALL_BYTES : OUTPUT_BYTES};
     Worker__ContainerLines *container = container_new(task, output);
-    bool is_wanted = log_output_gather(output, &files, now_ms, container);
 
+    if (log_output_gather(output, &files, now_ms, container))
+        return container;
+    worker__container_lines__free_unpacked(container, NULL);
+    return NULL;
+}
+
+static void gather_output(struct log_gather *gather, const struct shipped_task *task,
+                          struct log_output *output, uint64_t now_ms)
+{
+    Worker__ContainerLines *container = log_output_resend(output);
+
+    if (!container)
+        container = read_lines(task, output, now_ms);
     gather->is_behind |= !output->is_at_end;
-    if (!is_wanted) {
-        worker__container_lines__free_unpacked(container, NULL);
+    if (!container)
         return;
-    }
     output->index = gather->lines->n_containers;
     gather->lines->containers =
         mem_resize(gather->lines->containers, output->index + 1, sizeof *gather->lines->containers);
@@ -287,10 +299,22 @@ static const Worker__RefusedLines *refusal_of(const struct log_output *output,
     return found;
 }
 
+static size_t refused_bytes(const struct log_gather *gather)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < gather->count; i++)
+        for (size_t j = 0; j < gather->tasks[i]->shipping->n_outputs; j++)
+            bytes += gather->tasks[i]->outputs[j].refused.len;
+    return bytes;
+}
+
 static void commit_output(struct log_gather *gather, struct log_output *output, uint64_t now_ms,
-                          const Worker__RefusedLines *refusal, uint64_t *out_lost)
+                          const Worker__RefusedLines *refusal, bool may_keep, uint64_t *out_lost)
 {
     if (refusal && refusal->later) {
+        if (may_keep)
+            log_output_keep_refused(output, gather->lines->containers[output->index]);
         log_output_rewind(output);
         output->held_until_ms = now_ms + HOLD_MS;
         return;
@@ -305,6 +329,8 @@ void log_gather_commit(struct log_gather *gather, uint64_t now_ms,
                        Worker__RefusedLines *const *refused, size_t refused_count,
                        uint64_t *out_lost)
 {
+    bool may_keep = refused_bytes(gather) < REFUSED_BYTES;
+
     *out_lost = 0;
     for (size_t i = 0; i < gather->count; i++)
         for (size_t j = 0; j < gather->tasks[i]->shipping->n_outputs; j++) {
@@ -312,7 +338,7 @@ void log_gather_commit(struct log_gather *gather, uint64_t now_ms,
 
             if (log_output_is_in_call(output))
                 commit_output(gather, output, now_ms, refusal_of(output, refused, refused_count),
-                              out_lost);
+                              may_keep, out_lost);
         }
 }
 

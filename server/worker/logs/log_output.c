@@ -5,6 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/utf8.h"
+#include "proto/codec/unpacking.h"
 #include "proto/logs/log_events.h"
 #include "server/worker/logs/log_marks.h"
 
@@ -26,6 +27,7 @@ void log_output_fini(struct log_output *output)
 {
     log_reader_free(output->reader);
     pattern_free(output->begins);
+    buffer_fini(&output->refused);
 }
 
 /* ---- events */
@@ -170,8 +172,10 @@ bool log_output_gather(struct log_output *output, const struct log_output_files 
     size_t len = log_reader_len(output->reader);
     uint64_t newest_ms = len > 0 ? time_of(output, len - 1, call_ms) : call_ms;
 
+    output->dropped = 0;
     split_events(output, is_resend || is_quiet || (files->has_ended && output->is_at_end), call_ms,
                  container);
+    output->end = log_reader_cursor(output->reader);
     output->complete_ms = complete_ms(output, newest_ms, now_ms);
     output->events = container->n_lines;
     output->sent->sending_ms = container->sent_ms = call_ms;
@@ -187,21 +191,41 @@ bool log_output_is_in_call(const struct log_output *output)
 void log_output_commit(struct log_output *output)
 {
     Supervise__ShippedOutput *sent = output->sent;
-    const struct log_cursor spot = log_reader_cursor(output->reader);
 
-    sent->file = spot.offset.file;
-    sent->at = spot.offset.at;
-    sent->position = spot.position;
-    sent->lines = spot.lines;
+    sent->file = output->end.offset.file;
+    sent->at = output->end.offset.at;
+    sent->position = output->end.position;
+    sent->lines = output->end.lines;
     sent->sending_ms = sent->sending_bytes = 0;
-    output->bytes = output->events = output->dropped = 0;
+    output->bytes = output->events = 0;
 }
 
 void log_output_rewind(struct log_output *output)
 {
     log_reader_free(steal(output->reader));
-    output->bytes = output->events = output->dropped = 0;
+    output->bytes = output->events = 0;
     output->is_at_end = false;
+}
+
+void log_output_keep_refused(struct log_output *output, const Worker__ContainerLines *container)
+{
+    size_t len = worker__container_lines__get_packed_size(container);
+
+    worker__container_lines__pack(container, buffer_extend(&output->refused, len));
+}
+
+Worker__ContainerLines *log_output_resend(struct log_output *output)
+{
+    Worker__ContainerLines *container;
+
+    if (output->refused.len == 0)
+        return NULL;
+    container =
+        worker__container_lines__unpack(&unpacking, output->refused.len, output->refused.base);
+    buffer_fini(&output->refused);
+    output->bytes = output->sent->sending_bytes;
+    output->events = container->n_lines;
+    return container;
 }
 
 bool log_output_is_sent(const struct log_output *output)

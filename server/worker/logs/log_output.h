@@ -16,6 +16,8 @@ struct log_output {
     uint64_t grown_ms;         /* When the reader last found more text. */
     uint64_t bytes, events;    /* Totals of the current call. */
     uint64_t dropped;          /* Lines missing in the gaps of the current call. */
+    struct log_cursor end;     /* Position after the events of the current call. */
+    struct buffer refused;     /* Packed events to resend. `dropped` and `end` still apply. */
     uint64_t complete_ms;      /* No text that is still to be sent is older than this. */
     bool is_at_end;            /* The last read reached the end of the files. */
 
@@ -46,6 +48,14 @@ void log_output_commit(struct log_output *output);
 
 /* Discard what was read, and start again after what was sent. */
 void log_output_rewind(struct log_output *output);
+
+/* Keep the events of the current call for log_output_resend(). Another manager may have stored
+ * them, so they must not count as dropped if their files are rotated away. */
+void log_output_keep_refused(struct log_output *output, const Worker__ContainerLines *container);
+
+/* Put the kept events into a call and return them, or return NULL if there are none. Call it before
+ * log_output_gather(). The caller frees the result. */
+Worker__ContainerLines *log_output_resend(struct log_output *output);
 
 /* Return whether everything that the files had at the last read has been sent. */
 bool log_output_is_sent(const struct log_output *output);
