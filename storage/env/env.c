@@ -193,13 +193,25 @@ static MDB_dbi dbi(struct txn *txn, size_t db)
     return txn->env->dbs[db];
 }
 
+/* Load a database's root, and return LMDB's code. LMDB does that on the first use in a transaction.
+ * If it meets a damaged page, that call still succeeds, with old statistics, and the next fails. */
+static int load_root(struct txn *txn, MDB_dbi handle, MDB_stat *out)
+{
+    int rc = mdb_stat(txn->mdb, handle, out);
+
+    return rc == 0 && mdb_stat(txn->mdb, handle, out) != 0 ? MDB_CORRUPTED : rc;
+}
+
 /* Get the cursor through which single records are read and written. It stays at the last key, and
  * LMDB searches from the root only if the next one is on another page. Returns LMDB's code. */
 static int position_in(struct txn *txn, size_t db, MDB_cursor **out)
 {
     MDB_dbi handle = dbi(txn, db);
-    int rc = txn->positions[db] ? 0 : mdb_cursor_open(txn->mdb, handle, &txn->positions[db]);
+    MDB_stat stat;
+    int rc = txn->positions[db] ? 0 : load_root(txn, handle, &stat);
 
+    if (rc == 0 && !txn->positions[db])
+        rc = mdb_cursor_open(txn->mdb, handle, &txn->positions[db]);
     *out = txn->positions[db];
     return rc;
 }
@@ -329,7 +341,7 @@ int txn_del(struct txn *txn, size_t db, struct bytes key)
 int txn_count(struct txn *txn, size_t db, size_t *out)
 {
     MDB_stat stat;
-    int r = env_errno(mdb_stat(txn->mdb, dbi(txn, db), &stat));
+    int r = env_errno(load_root(txn, dbi(txn, db), &stat));
 
     if (r < 0)
         return err_new(r);
@@ -341,14 +353,12 @@ int txn_bounds(struct txn *txn, size_t db, struct bytes *out_first, struct bytes
 {
     MDB_val first = {0}, last = {0}, value;
     MDB_cursor *cursor;
-    int rc = mdb_cursor_open(txn->mdb, dbi(txn, db), &cursor);
+    int rc = position_in(txn, db, &cursor);
 
-    if (rc != 0)
-        return err_new(env_errno(rc));
-    rc = mdb_cursor_get(cursor, &first, &value, MDB_FIRST);
+    if (rc == 0)
+        rc = mdb_cursor_get(cursor, &first, &value, MDB_FIRST);
     if (rc == 0)
         rc = mdb_cursor_get(cursor, &last, &value, MDB_LAST);
-    mdb_cursor_close(cursor);
     if (rc == MDB_NOTFOUND)
         return ENV_ABSENT;
     *out_first = from_val(first);

@@ -265,6 +265,43 @@ TEST(records_that_cannot_be_reached_are_told)
     open_env();
 }
 
+/* Zero all but the two meta pages of the open environment, and begin a read. */
+static struct txn *read_zeroed_pages(void)
+{
+    char *path = mem_format("%s/data.mdb", dir);
+    struct txn *txn;
+
+    ck_assert_int_eq(truncate(path, (off_t)2 * PAGE), 0);
+    ck_assert_int_eq(truncate(path, MAP), 0);
+    free(path);
+    ck_assert_int_eq(env_read(env, &txn), 0);
+    return txn;
+}
+
+TEST(a_lookup_reports_zeroed_pages_as_corruption)
+{
+    scope(txn_abort) struct txn *txn = read_zeroed_pages();
+    struct bytes value;
+
+    ck_assert_int_eq(txn_get(txn, TABLE_CLUSTER, text("record-00"), &value), -EUCLEAN);
+}
+
+TEST(a_count_reports_zeroed_pages_as_corruption)
+{
+    scope(txn_abort) struct txn *txn = read_zeroed_pages();
+    size_t count;
+
+    ck_assert_int_eq(txn_count(txn, TABLE_CLUSTER, &count), -EUCLEAN);
+}
+
+TEST(bounds_report_zeroed_pages_as_corruption)
+{
+    scope(txn_abort) struct txn *txn = read_zeroed_pages();
+    struct bytes first, last;
+
+    ck_assert_int_eq(txn_bounds(txn, TABLE_CLUSTER, &first, &last), -EUCLEAN);
+}
+
 TEST(a_record_under_another_key_or_in_another_database_is_none)
 {
     uint8_t stored[16];
