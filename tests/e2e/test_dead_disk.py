@@ -12,6 +12,7 @@ import shutil
 import signal
 import struct
 import subprocess
+import sys
 import threading
 
 import pytest
@@ -20,6 +21,7 @@ import harness
 from managers import Managers
 
 INJECT = pathlib.Path(os.environ.get("CAIS", harness.CAIS)).parent / "tests" / "libcrash_inject.so"
+TRUNCATE = pathlib.Path(__file__).with_name("truncate_state.py")
 EXT4_IOC_SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = 2  # Unsynced writes are lost, as in a power cut.
 DISK_MB = 48
@@ -211,7 +213,7 @@ def test_pages_that_cannot_be_read(managers, tmp_path, role):
     put_on(managers, victim, role)
     with Writes(managers) as writes:
         writes.wait_for(60)
-        os.truncate(tmp_path / victim / "state" / "data.mdb", 8192)
+        subprocess.run([sys.executable, TRUNCATE, tmp_path / victim / "state"], check=True, timeout=harness.HANG_S)
         status = managers.children.pop(victim).wait(harness.HANG_S)
         said = managers.log(victim)
         writes.wait_for(60)
