@@ -6,6 +6,7 @@ set(CMAKE_C_EXTENSIONS ON) # Linux, GNU C: cleanup, pidfd, signalfd.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 include(cmake/options.cmake)
 include(cmake/precompiled.cmake)
+include(cmake/unity.cmake)
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
@@ -116,6 +117,8 @@ endforeach()
 set_source_files_properties(proto/level/version.c server/manager/services/prometheus/receiver.c server/net/grpc/grpc_client.c
     PROPERTIES COMPILE_DEFINITIONS CAIS_VERSION="${PROJECT_VERSION}")
 
+set(layers proto scheduler files env storage policy api base disk net inspect manager worker cli lab setup)
+
 if(EXISTS ${PROJECT_SOURCE_DIR}/server/main.c)
     set(version ${PROJECT_BINARY_DIR}/generated/version.c)
     add_custom_target(version BYPRODUCTS ${version} COMMENT "Reading the version"
@@ -128,3 +131,11 @@ endif()
 
 enable_testing()
 add_subdirectory(tests)
+
+option(CAIS_UNITY "compile source files in groups (gcc and Ninja only)" OFF)
+if(CAIS_UNITY AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_GENERATOR STREQUAL "Ninja")
+    # Programs of the tests replace these files.
+    set_source_files_properties(proto/level/level_known.c server/worker/supervisor/footprint.c PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    get_directory_property(unit_programs DIRECTORY tests DEFINITION unit_programs)
+    unity(${layers} sim ${unit_programs})
+endif()

@@ -75,10 +75,10 @@ const char *unit_needs_root(void);
     }                                                                                              \
     static void test##_fn(int _i __attribute__((unused)))
 
-#define SUITE(...)      UNIT_CASE(unit_suite, .name = NULL, __VA_ARGS__)
-#define CASE(text, ...) UNIT_CASE(UNIT_CASE_AT(__LINE__), .name = text, __VA_ARGS__)
+#define SUITE(...)      UNIT_CASE(UNIT_CASE_NAME(__COUNTER__), .name = NULL, __VA_ARGS__)
+#define CASE(text, ...) UNIT_CASE(UNIT_CASE_NAME(__COUNTER__), .name = text, __VA_ARGS__)
 
-#define UNIT_CASE_AT(line)     UNIT_JOIN(unit_case_, line)
+#define UNIT_CASE_NAME(number) UNIT_JOIN(unit_case_, number)
 #define UNIT_JOIN(left, right) left##right
 #define UNIT_CASE(function, ...)                                                                   \
     __attribute__((constructor)) static void function(void)                                        \

@@ -99,6 +99,7 @@ foreach(file ${units})
     endif()
     if(NOT TARGET ${target})
         add_executable(${target})
+        list(APPEND unit_programs ${target})
         target_link_libraries(${target} PRIVATE ${${program}_LINKS} checkers house PkgConfig::CHECK idle_clock unit_main
             unit_precompiled)
         target_link_options(${target} PRIVATE ${wraps})
