@@ -27,6 +27,16 @@ def pytest_configure(config):
         pytest.exit(f"there is no {harness.CAIS}: build it first, or set CAIS", returncode=3)
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish(session, exitstatus):
+    """Stop the labs of an interrupted run. They get no signal, and their lane may not have run its fixtures to the end."""
+    if exitstatus != pytest.ExitCode.INTERRUPTED or hasattr(session.config, "workerinput"):
+        return
+    below = session.config._tmp_path_factory.getbasetemp()
+    for path in {path.resolve() for depth in range(1, 5) for path in below.glob("*/" * depth + "lab.json")}:
+        harness.Lab.run_cais("lab", "down", "--force", "--dir", path.parent)
+
+
 def is_ours(pid, variables, owner, below):
     """Whether the process inherited our mark. DNS servers, HAProxy and tasks inherit nothing, but use our temporary
     directory."""
