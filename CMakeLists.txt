@@ -65,7 +65,12 @@ add_custom_command(
     DEPENDS ${SCHEMA_FILES} ${PROJECT_SOURCE_DIR}/cmake/schema.py
     COMMENT "Generating the schema"
     VERBATIM)
-add_library(schema STATIC ${SCHEMA_SOURCES})
+# As one file, because most of them include the same large headers.
+list(TRANSFORM SCHEMA_NAMES REPLACE "(.+)\\.proto" "#include \"proto/\\1.pb-c.c\"\n" OUTPUT_VARIABLE includes)
+string(CONCAT includes ${includes})
+file(CONFIGURE OUTPUT generated/schema.c CONTENT "${includes}")
+set_source_files_properties(${SCHEMA_SOURCES} PROPERTIES HEADER_FILE_ONLY ON)
+add_library(schema STATIC ${PROJECT_BINARY_DIR}/generated/schema.c ${SCHEMA_SOURCES})
 target_include_directories(schema PRIVATE ${PROJECT_SOURCE_DIR})
 target_include_directories(schema SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated ${PROJECT_BINARY_DIR}/generated/proto)
 target_link_libraries(schema PUBLIC PkgConfig::PROTOBUF_C)
