@@ -55,11 +55,12 @@ def test_an_interrupted_suite_is_summarized_as_failed(tmp_path):
     assert "FAILED: cut short\n" in done.stdout and done.stdout.endswith("1 passed, 1 failed\n")
 
 
-def test_an_interrupted_run_leaves_no_lab(tmp_path):
+def test_an_interrupted_run_leaves_no_lab(tmp_path, tmp_path_factory):
+    inner = tmp_path_factory.mktemp("in")  # A lab's path must be short.
     (tmp_path / "test_lane.py").write_text(KILLED_LANE)
-    done = subprocess.run([sys.executable, "-B", "-m", "pytest", "-p", "no:cacheprovider", "-p", "conftest", "-n1", "--basetemp=inner"],
+    done = subprocess.run([sys.executable, "-B", "-m", "pytest", "-p", "no:cacheprovider", "-p", "conftest", "-n1", "--basetemp", inner],
                           cwd=tmp_path, env={**os.environ, "PYTHONPATH": os.path.dirname(__file__), "TMPDIR": str(tmp_path)},
                           capture_output=True, text=True, timeout=3 * harness.HANG_S)
     assert done.returncode == pytest.ExitCode.INTERRUPTED, done.stdout + done.stderr
-    assert list(tmp_path.glob("inner/*/*/lab/lab.json"))
-    assert harness.processes_naming(f"{tmp_path}/inner/") == []
+    assert list(inner.glob("*/*/lab/lab.json"))
+    assert harness.processes_naming(f"{inner}/") == []
