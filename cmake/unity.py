@@ -8,7 +8,8 @@ unity_group() for each group, and the groups' files and a list of dependencies a
 keeps its time.
 
 Two files stay apart if they, or the headers that they include, declare the same name. Declarations are recognized by
-the layout that clang-format gives them. If one is missed, the compiler reports a redefinition: rename one of the two.
+the layout that clang-format gives them. If one is missed, the compiler reports a redefinition, but it silently
+merges two uninitialized statics.
 """
 import collections
 import dataclasses

@@ -34,7 +34,9 @@ def pytest_sessionfinish(session, exitstatus):
         return
     below = session.config._tmp_path_factory.getbasetemp()
     for path in {path.resolve() for depth in range(1, 5) for path in below.glob("*/" * depth + "lab.json")}:
-        harness.Lab.run_cais("lab", "down", "--force", "--dir", path.parent)
+        done = harness.Lab.run_cais("lab", "down", "--force", "--dir", path.parent)
+        if done.returncode != 0:
+            print(f"\nthe lab in {path.parent} may still be running: {done.stderr}")
 
 
 def is_ours(pid, variables, owner, below):
