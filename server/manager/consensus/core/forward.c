@@ -16,8 +16,8 @@
 
 enum {
     PAUSE_MS = 20, /* Delay before retrying after a "not leader" response. */
-    FORMER_LEADER_WAIT_MS =
-        500, /* How long a former leader may take to report a write's outcome. */
+    /* How long a deposed leader may take to report a write's outcome. */
+    DEPOSED_LEADER_WAIT_MS = 500,
 };
 
 /* ---- our calls, forwarded to the leader */
@@ -77,6 +77,9 @@ static void receive_forwarded(struct core *core, uint64_t from, Peer__Forwarded 
 
 void forward_leader_changed(struct core *core, uint64_t to)
 {
+    bool is_deposed = core->forwarding.transferring_leader != to;
+
+    core->forwarding.transferring_leader = 0;
     /* Only a timeout that follows the leader's delays shows that it is more than slow. */
     if (core->config.election_max_ms != 0 &&
         core->turn.now_ms >=
@@ -89,8 +92,8 @@ void forward_leader_changed(struct core *core, uint64_t to)
             continue;
         if (!call->write) {
             call_requeue(core, call);
-        } else if (call->deadline_ms > core->turn.now_ms + FORMER_LEADER_WAIT_MS) {
-            call->deadline_ms = core->turn.now_ms + FORMER_LEADER_WAIT_MS;
+        } else if (is_deposed && call->deadline_ms > core->turn.now_ms + DEPOSED_LEADER_WAIT_MS) {
+            call->deadline_ms = core->turn.now_ms + DEPOSED_LEADER_WAIT_MS;
         }
     }
 }
@@ -243,10 +246,19 @@ void forward_notify_commit(struct core *core, const struct call *call, uint64_t 
                                 index);
 }
 
+/* The successor is told to campaign, and tells the other voters that the leader wants it to. */
+static bool is_part_of_transfer(const Peer__PeerFrame *frame)
+{
+    return frame->body_case == PEER__PEER_FRAME__BODY_TIMEOUT_NOW ||
+           (frame->body_case == PEER__PEER_FRAME__BODY_VOTE && frame->vote->disrupt_leader);
+}
+
 void forward_receive(struct core *core, const Peer__PeerFrame *frame)
 {
     if (frame->body_case == PEER__PEER_FRAME__BODY_FORWARD)
         receive_forward(core, frame->from, frame->forward);
     else if (frame->body_case == PEER__PEER_FRAME__BODY_FORWARDED)
         receive_forwarded(core, frame->from, frame->forwarded);
+    else if (is_part_of_transfer(frame))
+        core->forwarding.transferring_leader = core->calls.known_leader;
 }

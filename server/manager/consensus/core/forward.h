@@ -22,17 +22,19 @@ struct forwarding {
     /* Forward nothing before this time, because the known leader replied that it does not lead. */
     uint64_t after_ms;
     uint64_t silent_leader; /* The last leader, if it timed out and has no successor yet; or 0. */
+    uint64_t transferring_leader; /* The last leader, if it has chosen a successor; or 0. */
 };
 
 /* Follower only: forward this call to the leader. */
 void forward_call(struct core *core, struct call *call, uint64_t leader);
 
-/* Handle a forwarded call, or the response to one of ours. Other frames are ignored. */
+/* Handle a forwarded call, the response to one of ours, or a frame that shows a leadership
+ * transfer. Other frames are ignored. */
 void forward_receive(struct core *core, const Peer__PeerFrame *frame);
 
-/* Handle manager `to` losing leadership. Reads forwarded to it are retried. It still responds to
- * writes, even after transferring leadership, so those wait briefly and then finish as
- * CALL_UNKNOWN. */
+/* Handle manager `to` losing leadership. Reads forwarded to it are retried. After a transfer
+ * it passes writes on to its successor, so they keep their deadline. Otherwise it may be gone, so
+ * they wait briefly and then finish as CALL_UNKNOWN. */
 void forward_leader_changed(struct core *core, uint64_t to);
 
 /* Handle a known leader. Calls to a predecessor that went silent end as after a broken connection.
