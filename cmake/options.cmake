@@ -32,7 +32,16 @@ set(CAIS_SANITIZE "" CACHE STRING "address (with undefined), thread, or empty")
 if(CAIS_SANITIZE STREQUAL "address")
     add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=undefined)
     add_link_options(-fsanitize=address,undefined)
-    # The sanitizers' tables have almost a million pointers, which would be relocated at each start.
+    option(UB_MESSAGES "say which undefined behaviour occurred, and not only where" OFF)
+    if(NOT UB_MESSAGES) # The tables for these messages make compiling and each start much slower.
+        add_compile_options(-fsanitize-undefined-trap-on-error)
+        add_link_options(-fsanitize-undefined-trap-on-error)
+    endif()
+    add_library(traps OBJECT tests/sanitizer/traps.c)
+    set(is_program "$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>")
+    target_sources(house INTERFACE "$<${is_program}:$<TARGET_OBJECTS:traps>>")
+    target_link_options(house INTERFACE "$<${is_program}:-Wl,--wrap=sigfillset>")
+    # The sanitizers' tables have many pointers, which would be relocated at each start.
     string(APPEND CMAKE_EXE_LINKER_FLAGS " -no-pie")
 elseif(CAIS_SANITIZE STREQUAL "thread")
     add_compile_options(-fsanitize=thread)

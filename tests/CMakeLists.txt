@@ -151,6 +151,8 @@ if(NOT CAIS_FUZZ)
     target_link_libraries(crash_inject PRIVATE house ${CMAKE_DL_LIBS})
     add_library(crash_clock MODULE crash/clock.c)
     target_link_libraries(crash_clock PRIVATE house)
+    target_compile_options(crash_clock PRIVATE -fno-sanitize=all) # It is also loaded into programs that have none.
+    target_link_options(crash_clock PRIVATE -fno-sanitize=all)
     add_executable(crash_workload crash/workload.c crash/adoption.c crash/durable.c)
     target_link_libraries(crash_workload PRIVATE api house)
     target_link_options(crash_workload PRIVATE -rdynamic)

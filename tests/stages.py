@@ -31,7 +31,6 @@ FUZZ_SECONDS = 20
 GATE_E2E_TARGETS = ["cais", "crash_clock"]
 E2E_TARGETS = ["cais", "cais_next", "cais_faulty", "crash_inject", "crash_clock", "delivery_check"]
 CRASH_TARGETS = ["crash_record", "crash_workload", "crash_images"]
-SANITIZED = {"ASAN_OPTIONS": "verify_asan_link_order=0"}  # Some tests preload a library.
 SHORT_STACKS = {"ASAN_OPTIONS": "malloc_context_size=5"}  # Of allocations, in reports. Storing whole ones is slow.
 WAITING_BENCHMARK = "stateful"  # It waits a minute for leases to expire.
 
@@ -115,7 +114,7 @@ def gate(run):
     if not build(run, "asan", ["gate", *CRASH_TARGETS, *GATE_E2E_TARGETS]):
         return
     ctest(run, "unit tests", "asan", ["-LE", "^lint$"], SHORT_STACKS)
-    run.check("power cuts, sanitized", [ROOT / "tests/crash/run", "--build", asan, "--images", GATE_POWER_CUTS], env=SANITIZED)
+    run.check("power cuts, sanitized", [ROOT / "tests/crash/run", "--build", asan, "--images", GATE_POWER_CUTS])
     with run.in_background("simulator, sanitized", [ROOT / "tests/sim/run", "--seeds", GATE_SEEDS, "--jobs", JOBS],
                            env={"CAIS_SIM_BUILD": str(asan)}):
         ctest(run, "lint", "asan", ["-L", "^lint$"], meanwhile=lambda: gate_e2e(run, list(filter(is_in_gate, e2e_files())), SHORT_STACKS))

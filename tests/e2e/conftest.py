@@ -15,8 +15,8 @@ KEPT = pathlib.Path(os.environ.get("CAIS_LOGS", harness.ROOT / "build" / "test-l
 KEPT_BYTES_MAX = 4 << 20
 TROUBLE = re.compile(r'^\S+Z \S+ (?:warning|error|info task\.stopped .*reason="[^"]).*', re.M)
 TROUBLES_TOLD = 10
-# Tests preload libraries before ASan's. Its usual quarantine is 256 MB for each process, and a lab has twenty.
-ASAN_OPTIONS = "verify_asan_link_order=0:quarantine_size_mb=16"
+# ASan's usual quarantine is 256 MB for each process, and a lab has twenty.
+ASAN_OPTIONS = "quarantine_size_mb=16"
 # Together with gcc's ASan, UBSan writes its report to standard error, and only the summary to log_path.
 UBSAN_OPTIONS = "print_summary=1:print_stacktrace=1"
 

@@ -52,8 +52,7 @@ class State(managers.Managers):
         self.signing = []
         self.more = ["--worker-lost-ms", 3600000]  # Its workers are gone, but their tasks must stay.
         self.ahead_s = told["recorded"] - int(time.time())
-        self.clock = {"LD_PRELOAD": str(harness.CAIS.parent / "tests" / "libcrash_clock.so"), "CAIS_CLOCK_AHEAD_S": str(self.ahead_s),
-                      "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        self.clock = {"LD_PRELOAD": str(harness.CAIS.parent / "tests" / "libcrash_clock.so"), "CAIS_CLOCK_AHEAD_S": str(self.ahead_s)}
         self.requests = release / "expected.json"
         self.differences = [release / "differences.txt"]
         self.environment = {"m1": self.clock, "m2": self.clock}

@@ -80,7 +80,7 @@ def firewall(where, **chains):
 
 def clock_ahead(seconds):
     """The prefix for a command."""
-    return ["sh", "-c", f'ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 LD_PRELOAD=$0 CAIS_CLOCK_AHEAD_S={seconds} exec "$@"', str(CLOCK)]
+    return ["sh", "-c", f'LD_PRELOAD=$0 CAIS_CLOCK_AHEAD_S={seconds} exec "$@"', str(CLOCK)]
 
 
 def start_worker(machine, *more):

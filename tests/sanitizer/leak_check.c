@@ -1,8 +1,8 @@
 /*
  * A faster leak check at the exit of each process, under AddressSanitizer.
  *
- * LeakSanitizer searches all global data for pointers. Here that is over 40 MB, nearly all of it
- * the sanitizers' own tables, and the search takes longer than most tests. A page that was never
+ * LeakSanitizer searches all global data for pointers. Here that is over 10 MB, most of it the
+ * sanitizers' own tables, and the search takes longer than most tests. A page that was never
  * written cannot point to the heap, so it is given only what the written pages hold.
  */
 #include <fcntl.h>
@@ -91,15 +91,29 @@ static void add_written_pages(struct roots *roots, uintptr_t from, uintptr_t to)
     }
 }
 
+/* The start of a writable segment may be read-only after relocation, and then has no pointers to
+ * the heap. */
+static uintptr_t end_of_relro(const struct dl_phdr_info *module, const ElfW(Phdr) * segment)
+{
+    for (int i = 0; i < module->dlpi_phnum; i++) {
+        const ElfW(Phdr) *relro = &module->dlpi_phdr[i];
+
+        if (relro->p_type == PT_GNU_RELRO && relro->p_vaddr == segment->p_vaddr)
+            return relro->p_vaddr + relro->p_memsz;
+    }
+    return segment->p_vaddr;
+}
+
 static int add_module(struct dl_phdr_info *module, size_t size, void *roots)
 {
     (void)size;
     for (int i = 0; i < module->dlpi_phnum; i++) {
         const ElfW(Phdr) *segment = &module->dlpi_phdr[i];
-        uintptr_t start = module->dlpi_addr + segment->p_vaddr;
+        uintptr_t start = module->dlpi_addr + end_of_relro(module, segment);
+        uintptr_t end = module->dlpi_addr + segment->p_vaddr + segment->p_memsz;
 
-        if (segment->p_type == PT_LOAD && (segment->p_flags & PF_W))
-            add_written_pages(roots, start & ~(sizeof start - 1), start + segment->p_memsz);
+        if (segment->p_type == PT_LOAD && (segment->p_flags & PF_W) && start < end)
+            add_written_pages(roots, start & ~(sizeof start - 1), end);
     }
     return 0;
 }
