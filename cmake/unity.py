@@ -5,7 +5,7 @@ Usage: cmake/unity.py COMPILER ROOT SOURCES OUTPUT
 
 Each line of the file SOURCES has a target and the path of one of its sources below ROOT. OUTPUT gets a call of
 unity_group() for each group, and the groups' files and a list of dependencies are written beside it. An unchanged file
-keeps its time.
+keeps its time. Headers must be in the same top-level folders as the sources.
 
 Two files stay apart if they, or the headers that they include, declare the same name. Declarations are recognized by
 the layout that clang-format gives them. If one is missed, the compiler reports a redefinition, but it silently
@@ -13,6 +13,7 @@ merges two uninitialized statics.
 """
 import collections
 import dataclasses
+import hashlib
 import json
 import os
 import pathlib
@@ -64,6 +65,10 @@ class File:
     exported: set[str]
     macros: list[str]
     includes: list[str]
+
+
+def c_files(folder: pathlib.Path) -> list[pathlib.Path]:
+    return sorted(folder.glob("**/[!.]*.[ch]"))
 
 
 def enumerators(bodies: re.Pattern[str], text: str) -> list[str]:
@@ -130,9 +135,7 @@ class Tree:
         counts = collections.Counter(name for name, _ in {pair for file in self.files.values() for pair in file.meanings.items()})
         self.system = system_names(compiler, self.files.values())
         self.ambiguous = {name for name, count in counts.items() if count > 1}
-        tests = list(root.glob("tests/**/[!.]*.[ch]"))
-        self.inputs = {*tests, *(root / path for path in self.files)}
-        self.wrapped = {name for test in tests for name in WRAPPER.findall(test.read_text())}
+        self.wrapped = {name for test in c_files(root / "tests") for name in WRAPPER.findall(test.read_text())}
         self.cache: dict[str, Meanings] = {}
 
     def meanings(self, path: str) -> Meanings:
@@ -201,13 +204,7 @@ def write_if_changed(path: pathlib.Path, text: str) -> None:
         path.write_text(text)
 
 
-def main(compiler: str, root: pathlib.Path, sources: pathlib.Path, output: pathlib.Path) -> None:
-    targets = collections.defaultdict(list)
-    for line in sorted(sources.read_text().splitlines()):
-        target, path = line.split(" ", 1)
-        if (root / path).exists():  # If not, CMake runs next and updates the list.
-            targets[target].append(path)
-    tree = Tree(compiler, root, (path for paths in targets.values() for path in paths))
+def write_groups(tree: Tree, targets: dict[str, list[str]], output: pathlib.Path) -> None:
     calls = []
     for target, paths in targets.items():
         for part, members in enumerate(split(paths)):
@@ -216,8 +213,26 @@ def main(compiler: str, root: pathlib.Path, sources: pathlib.Path, output: pathl
                 write_if_changed(output.parent / name, "".join(tree.lines(group)))
                 calls.append(f"unity_group({target} {name} {' '.join(group)})\n")
     write_if_changed(output, "".join(calls))
-    rule = (f"{output}:", *map(str, sorted(tree.inputs)))
-    output.with_suffix(".d").write_text(" ".join(word.replace(" ", "\\ ") for word in rule) + "\n")
+
+
+def main(compiler: str, root: pathlib.Path, sources: pathlib.Path, output: pathlib.Path) -> None:
+    targets = collections.defaultdict(list)
+    for line in sorted(sources.read_text().splitlines()):
+        target, path = line.split(" ", 1)
+        if (root / path).exists():  # If not, CMake runs next and updates the list.
+            targets[target].append(path)
+    paths = [path for paths in targets.values() for path in paths]
+    inputs = [file for folder in sorted({"tests", *(path.split("/")[0] for path in paths)}) for file in c_files(root / folder)]
+    output.with_suffix(".d").write_text(" ".join(word.replace(" ", "\\ ") for word in (f"{output}:", *map(str, inputs))) + "\n")
+
+    # CMake and Ninja run this one after the other, and parsing takes seconds.
+    digest = hashlib.sha256(b"\0".join(file.read_bytes() for file in (pathlib.Path(__file__), sources, *inputs))).hexdigest()
+    stamp = output.with_suffix(".sha256")
+    if output.exists() and stamp.exists() and stamp.read_text() == digest:
+        return
+    stamp.unlink(missing_ok=True)
+    write_groups(Tree(compiler, root, paths), targets, output)
+    stamp.write_text(digest)
 
 
 if __name__ == "__main__":
