@@ -106,6 +106,7 @@ layer(inspect server/inspect net base proto)
 layer(manager server/manager inspect net disk base scheduler api policy storage proto PkgConfig::UV raft PkgConfig::MICROHTTPD PkgConfig::GNUTLS PkgConfig::LDNS PkgConfig::ZLIB)
 layer(worker server/worker inspect net disk base env proto PkgConfig::UV PkgConfig::MICROHTTPD PkgConfig::JANSSON PkgConfig::LDNS PkgConfig::ARCHIVE PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::MNL)
 layer(cli server/cli net base api storage proto PkgConfig::UV PkgConfig::ARCHIVE)
+target_compile_options(cli PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>) # It waits for managers; -O2 takes twice as long to compile.
 layer(lab server/lab worker cli net base proto PkgConfig::UV PkgConfig::MICROHTTPD)
 include(cmake/console.cmake)
 include(cmake/preload.cmake)
