@@ -10,8 +10,7 @@ int sigfillset_without_traps(sigset_t *set) __asm__("__wrap_sigfillset");
 
 /* The value 2 keeps the sanitizer's handler when the program installs its own. Tests preload
  * libraries before the sanitizer's. */
-__attribute__((weak)) const char *
-__asan_default_options(void) /* NOLINT(bugprone-reserved-identifier) */
+const char *__asan_default_options(void)
 {
     return "handle_sigill=2:handle_sigtrap=2:verify_asan_link_order=0";
 }

@@ -27,10 +27,10 @@ enum {
 };
 
 /* These tests leak memory on purpose. */
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
+int __lsan_is_turned_off(void);
+int __lsan_is_turned_off(void)
 {
-    return "detect_leaks=0";
+    return 1;
 }
 
 /* ---- injected bugs, which a sanitizer would otherwise catch first */
