@@ -577,9 +577,9 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
     open_shipper(worker, loop);
     if (worker->metadata)
         metadata_use(worker->metadata, worker->link, worker_core_managers(worker->core), identity);
-    open_balancer(worker, loop);
     open_names(worker, loop, config);
     open_map(worker, loop, config);
+    open_balancer(worker, loop); /* After the filter, which its listeners need. */
     if (config->open_runtime != runtime_hollow_open)
         open_volumes(worker, loop, config);
     if (config->accepts_faults)

@@ -1,5 +1,11 @@
 """Load balancers, public addresses and IPv6 work in a VPC whose machines are on both sides of a router that is a firewall."""
+import contextlib
+import errno
+import fcntl
+import os
+import signal
 import socket
+import struct
 import types
 
 import pytest
@@ -25,6 +31,10 @@ def admit(ec2, group, port, *callers):
         "IpProtocol": "tcp", "FromPort": port, "ToPort": port,
         "UserIdGroupPairs": [{"GroupId": each} for each in callers if each.startswith("sg-")],
         "IpRanges": [{"CidrIp": each} for each in callers if not each.startswith("sg-")]}])
+
+
+def respond(text):
+    return [{"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200", "MessageBody": text}}]
 
 
 @pytest.fixture(scope="module")
@@ -103,11 +113,60 @@ def test_a_listener_does_not_open_the_port_of_another_program(world):
     admit(world.ec2, world.front, machines.RPC_PORT, "0.0.0.0/0")
     admit(world.ec2, world.front, 8002, "0.0.0.0/0")
     for port in (machines.RPC_PORT, 8002):
-        elbv2.create_listener(LoadBalancerArn=world.balancer, Protocol="HTTP", Port=port, DefaultActions=[
-            {"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200", "MessageBody": "here"}}])
+        elbv2.create_listener(LoadBalancerArn=world.balancer, Protocol="HTTP", Port=port, DefaultActions=respond("here"))
     wait_until("the later one answers", lambda: world.site.fetch(world.on_a, world.a.address, 8002))
     with machines.inside(world.site.network(world.on_a)), pytest.raises(ConnectionRefusedError):
         socket.create_connection((world.a.address, machines.RPC_PORT), harness.HANG_S)
+
+
+@contextlib.contextmanager
+def stalled_filter(node):
+    lock = os.open(node.agent.directory / "filter", os.O_RDONLY)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(lock)
+
+
+@contextlib.contextmanager
+def stalled_reloads(node):
+    """Stop HAProxy's master process. Its worker keeps serving."""
+    with socket.socket(socket.AF_UNIX) as master:
+        master.connect(str(node.agent.directory / "balancer" / "master.sock"))
+        pid, _, _ = struct.unpack("3i", master.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+def test_a_listener_is_never_open_without_its_security_groups(world):
+    elbv2, at = world.site.client("elbv2"), (world.b.address, 8003)
+
+    def stranger_is_refused():
+        with machines.inside(world.c.network()), socket.socket() as stranger:
+            stranger.settimeout(0.5)
+            return stranger.connect_ex(at) == errno.ECONNREFUSED
+
+    admit(world.ec2, world.front, 8003, "192.168.1.1/32")
+    await_answer(world.on_a, lambda: harness.fetch((world.b.address, 8000)))
+    older = next(each for each in elbv2.describe_listeners(LoadBalancerArn=world.balancer)["Listeners"] if each["Port"] == 8000)
+    with stalled_filter(world.b):
+        (new,) = elbv2.create_listener(LoadBalancerArn=world.balancer, Protocol="HTTP", Port=8003, DefaultActions=respond("new"))["Listeners"]
+        elbv2.create_rule(ListenerArn=older["ListenerArn"], Priority=1, Actions=respond("later"),
+                          Conditions=[{"Field": "path-pattern", "Values": ["/later"]}])
+        wait_until("b serves a later change", lambda: harness.fetch((world.b.address, 8000), path="/later") == "later")
+        assert world.site.fetch(world.c, *at, timeout=0.5) is None
+    wait_until("the new listener answers", lambda: harness.fetch(at) == "new")
+    assert world.site.fetch(world.c, *at, timeout=0.5) is None
+
+    with stalled_reloads(world.b):
+        elbv2.delete_listener(ListenerArn=new["ListenerArn"])
+        wait_until("b has the map without it", lambda: "dport 8003 goto groups" not in world.b.run("nft", "list", "ruleset").stdout)
+        assert world.site.fetch(world.c, *at, timeout=0.5) is None
+    wait_until("the port is closed, and no longer filtered", stranger_is_refused)
 
 
 def test_a_load_balancer_reaches_a_published_port(world):

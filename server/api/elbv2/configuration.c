@@ -7,6 +7,7 @@
 #include "proto/balancing/node_addresses.h"
 #include "proto/base/hex.h"
 #include "proto/codec/message.h"
+#include "server/api/ec2/attach/vpc_choice.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/configuration_floating.h"
 #include "server/api/elbv2/configuration_group.h"
@@ -103,7 +104,7 @@ static void fill_protocol(struct reading *reading, Balancer__Listener *listener,
 }
 
 static void add_listener(struct reading *reading, const State__LoadBalancer *balancer,
-                         const State__Listener *record)
+                         const State__Listener *record, bool is_guarded)
 {
     const Elbv2__CreateListenerRequest *spec = record->spec;
     Balancer__Listener *listener;
@@ -120,6 +121,7 @@ static void add_listener(struct reading *reading, const State__LoadBalancer *bal
         listener->ipv6_address = mem_string(ipv6);
     listener->port = (uint32_t)spec->port;
     listener->load_balancer = balancer_path(balancer);
+    listener->is_guarded = is_guarded;
     fill_protocol(reading, listener, spec);
     COPY_LIST(listener, default_actions, spec->n_default_actions, spec->default_actions);
     collect_groups(reading, spec->n_default_actions, spec->default_actions);
@@ -139,13 +141,17 @@ static void add_listener(struct reading *reading, const State__LoadBalancer *bal
         balancer__listener__free_unpacked(listener, NULL);
 }
 
+/* Only user-created groups restrict listeners. */
 static int add_balancer(struct reading *reading, const State__LoadBalancer *balancer)
 {
     scope(scan_fini) struct scan scan = scan_listeners(reading->txn, balancer->seq);
     const State__Listener *record;
+    struct vpc_choice network;
 
+    scan.error = vpc_choice_read(reading->txn, balancer_vpc_names(balancer), &network);
     while (scan_next(&scan, &record))
-        add_listener(reading, balancer, record);
+        add_listener(reading, balancer, record, network.has_custom_group);
+    vpc_choice_fini(&network);
     return err_up(scan.error);
 }
 

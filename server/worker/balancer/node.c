@@ -199,7 +199,8 @@ void node_use(struct node *node, uint64_t version, Balancer__Configuration *conf
     if (node->hold_start_ms)
         node_wake(node);
     node->hold_start_ms = 0;
-    /* The leader resends it until it has been applied. */
+    /* The leader resends it until it has been applied in full. */
+    version += node_withhold(node, configuration, false);
     if (node->configuration && version == node->version) {
         balancer__configuration__free_unpacked(configuration, NULL);
         return;
@@ -220,8 +221,10 @@ static void load_saved_configuration(struct node *node)
     saved =
         packed.len ? balancer__balance_response__unpack(&unpacking, packed.len, packed.base) : NULL;
     node->hold_start_ms = clock_steady_ms() + NODE_START_DELAY_MS;
-    if (saved && saved->configuration)
+    if (saved && saved->configuration) {
+        saved->version += node_withhold(node, saved->configuration, true);
         switch_configuration(node, saved->version, steal(saved->configuration));
+    }
     if (saved)
         balancer__balance_response__free_unpacked(saved, NULL);
 }
@@ -265,6 +268,8 @@ void node_report(struct node *node, Balancer__BalanceRequest *request)
         node_report_problem(request, all->listeners[i]->seq, node->problems[i].whole);
         node_report_problem(request, all->listeners[i]->seq, node->problems[i].ipv6);
     }
+    if (node->guards.is_overdue)
+        node_report_problem(request, node->guards.listener_seq, node->guards.withheld);
     node_udp_report(node, request);
 }
 
@@ -275,6 +280,8 @@ static const char *missing_listener(const struct node *node)
     for (size_t i = 0; i < all->n_listeners; i++)
         if (all->listeners[i]->n_floating_addresses > 0 && node->problems[i].whole)
             return node->problems[i].whole;
+    if (node->guards.is_overdue)
+        return node->guards.withheld;
     if (node_udp_has_errors(node))
         return "the port of a UDP listener cannot be opened";
     return *all->missing_listener ? all->missing_listener : NULL;
@@ -289,7 +296,7 @@ const char *node_problem(const struct node *node)
     for (size_t i = 0; i < fitness.configuration->n_listeners; i++)
         if (node->problems[i].whole)
             return node->problems[i].whole;
-    return NULL;
+    return node->guards.withheld;
 }
 
 bool node_fitness(const struct node *node, struct node_fitness *out)
@@ -301,7 +308,7 @@ bool node_fitness(const struct node *node, struct node_fitness *out)
         return false;
     *out = (struct node_fitness){
         .configuration = node->configuration,
-        .is_applied = node->applied_version == node->version,
+        .is_applied = node->applied_version == node->version && !node->guards.withheld,
         .is_down = node->configuration->n_listeners > 0 && !is_serving && !is_first_start,
         .missing_listener = missing_listener(node),
     };
@@ -363,6 +370,7 @@ int node_open(uv_loop_t *loop, const struct node_config *config, struct node **o
     node->proxy = proxy_new(loop, &proxy);
     must_succeed(uv_timer_init(loop, &node->timer));
     node->timer.data = node;
+    node_guards_init(&node->guards, config->worker_dir);
     node_file_read(node->dir, PROXY_FILE, &node->file);
     node_file_read(node->dir, WEIGHTS_FILE, &node->weights);
     load_saved_configuration(node);
@@ -399,6 +407,7 @@ void node_close(struct node *node)
     node_refusals_fini(node);
     node_old_fini(node);
     node_udp_fini(node);
+    node_guards_fini(&node->guards);
     node_clear_pending(node);
     free(node->certificates);
     free(node->wanted_shape);

@@ -23,7 +23,7 @@ struct node;
 
 struct node_config {
     const char *dir;                /* The node's own directory; created if missing. Copied. */
-    const char *worker_dir;         /* Where access logs are queued for upload. Copied. */
+    const char *worker_dir;         /* Has the access log queue and the packet filter. Copied. */
     const char *source;             /* As in source.h; may be NULL. Copied. */
     bool keys_in_memory;            /* Keep certificates' private keys off the disk. */
     void (*changed)(void *context); /* Called when the node's report may have changed. */
@@ -37,7 +37,8 @@ enum { NODE_START_DELAY_MS = 2000 };
  * NODE_START_DELAY_MS for node_use() before starting it. Close *out with node_close(). */
 int node_open(uv_loop_t *loop, const struct node_config *config, struct node **out);
 
-/* Serve `configuration`, and take ownership of it. Equal versions imply equal configurations. */
+/* Serve `configuration`, and take ownership of it. Equal versions imply equal configurations.
+ * Listeners whose security groups are not in force yet stay closed until a later call. */
 void node_use(struct node *node, uint64_t version, Balancer__Configuration *configuration);
 
 /* Return the version of the last configuration that was fully applied. */

@@ -1,14 +1,15 @@
 /*
  * A node's state, shared by the files that implement it: node.c (lifecycle, configuration,
  * reports), node_turn.c (choosing the next step), node_command.c (runtime changes to HAProxy),
- * node_load.c (files, starts and reloads), node_old.c (replaced processes) and node_udp.c (the UDP
- * relay).
+ * node_load.c (files, starts and reloads), node_old.c (replaced processes), node_guards.c (security
+ * groups) and node_udp.c (the UDP relay).
  */
 #pragma once
 
 #include <uv.h>
 
 #include "proto/base/bytes.h"
+#include "proto/network.pb-c.h"
 #include "server/base/log.h"
 #include "server/worker/balancer/haproxy/master_request.h"
 #include "server/worker/balancer/haproxy/proxy.h"
@@ -92,6 +93,16 @@ struct node_udp {
     struct log_quota evicted_quota, failed_quota;
 };
 
+/* The state of listeners that have security groups. */
+struct node_guards {
+    char *worker_dir;
+    Network__Node *sockets; /* Those that the filter was told are open. */
+    char *withheld;         /* Why a listener or one of its addresses is closed, or NULL. */
+    uint64_t listener_seq;  /* That listener. */
+    uint64_t since_ms;
+    bool is_overdue; /* It has waited long enough to be reported as a problem. */
+};
+
 struct node {
     uv_loop_t *loop;
     char *dir;
@@ -143,6 +154,7 @@ struct node {
     struct loading loading;
     struct old_processes old;
     struct node_udp udp;
+    struct node_guards guards;
     struct refusal *refusals;
     size_t refusal_count;
     char *refused;        /* The shape that HAProxy has refused, or NULL. */
@@ -186,6 +198,18 @@ void node_udp_list(const struct node *node, struct buffer *out);
 
 /* The relay keeps running. */
 void node_udp_fini(struct node *node);
+
+/* ---- node_guards.c */
+
+void node_guards_init(struct node_guards *guards, const char *worker_dir);
+void node_guards_fini(struct node_guards *guards);
+
+/* Remove from `next` the new addresses of listeners whose groups are not in force there. Return for
+ * how many addresses they are not. With `waits`, block while the filter is being changed. */
+size_t node_withhold(struct node *node, Balancer__Configuration *next, bool waits);
+
+/* Call when only the sockets of the current configuration are open. */
+void node_release_sockets(struct node *node);
 
 /* ---- node_command.c */
 

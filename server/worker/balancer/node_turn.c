@@ -104,12 +104,15 @@ static bool has_problem(const struct node *node)
     return false;
 }
 
-/* An HAProxy that has refused the configuration still uses the files of an older one. */
-static void remove_unused_files(const struct node *node)
+/* An HAProxy that has refused the configuration still has the files and sockets of an older one. */
+static void release_unused(struct node *node)
 {
-    bool is_outdated = node->processes.worker && !text_equals(node->wanted_shape, node->shape);
-    int r = is_outdated ? 0 : node_files_remove_unused(node->dir, node->configuration);
+    int r;
 
+    if (node->processes.worker && !text_equals(node->wanted_shape, node->shape))
+        return;
+    node_release_sockets(node);
+    r = node_files_remove_unused(node->dir, node->configuration);
     if (r < 0)
         log_warning("balancer.cleanup_failed dir=\"%s\" error=\"%s\"", node->dir, strerror(-r));
 }
@@ -119,7 +122,7 @@ static void mark_applied(struct node *node)
 {
     if (node->applied_version == node->version)
         return;
-    remove_unused_files(node);
+    release_unused(node);
     node->applied_version = node->version;
     node->changed(node->context);
 }

@@ -65,13 +65,12 @@ static void add_listener(Network__Node *node, const char *address, uint32_t port
     ADD(node, listeners, listener);
 }
 
-/* Only user-created groups restrict listeners (listener_is_guarded()). */
 static void add_listeners(Network__Node *node, const struct balancer *balancer,
                           Balancer__Listener *const *served, size_t count, bool udp)
 {
     for (size_t i = 0; i < count; i++) {
         const Balancer__Listener *listener = served[i];
-        uint32_t port = balancer->network.has_custom_group ? listener->port : 0;
+        uint32_t port = listener->is_guarded ? listener->port : 0; /* listener_is_guarded() */
 
         if (strcmp(listener->load_balancer, balancer->path) != 0)
             continue;

@@ -13,6 +13,7 @@
 #include "server/base/clock.h"
 #include "server/worker/network/filter/filter_files.h"
 #include "server/worker/network/filter/filter_kernel.h"
+#include "server/worker/network/filter/filter_listeners.h"
 #include "server/worker/network/filter/filter_rules.h"
 #include "server/worker/network/map/map_watch.h"
 #include "storage/files/file.h"
@@ -104,10 +105,12 @@ static int find_networks(const char *dir, struct facts *facts, struct filter_inp
 static int compute_rules(const char *dir, const Network__Map *map, struct facts *facts,
                          Supervise__Ruleset **out)
 {
-    struct filter_input input = {.map = map};
+    scope(filter_sockets_free) Network__Node *open = filter_read_sockets(dir);
+    struct filter_input input = {
+        .map = map, .sockets = open->listeners, .socket_count = open->n_listeners};
     int r;
 
-    if (layout_is_open(map->layout)) {
+    if (!filter_is_needed(&input)) {
         *out = ruleset_new();
         return 0;
     }

@@ -5,7 +5,7 @@
  *
  *   DIR/filter/      locked during a change. A worker without this directory does not filter
  *     worker           its id, and the groups that it was started with
- *     node             exists while it may have load balancer listeners
+ *     node             exists while it may have load balancer listeners (filter_listeners.h)
  *     hosts/ID         the ports of a task in host mode
  *     applied          the kernel's rules. If absent, there are none; if empty, they are unknown
  *

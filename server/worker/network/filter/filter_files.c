@@ -14,6 +14,7 @@
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_draft.h"
 #include "server/worker/network/filter/filter_kernel.h"
+#include "server/worker/network/filter/filter_listeners.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/message_file.h"
@@ -82,7 +83,7 @@ int filter_enable(const char *dir, const Network__Peer *worker, bool serves_bala
         r = create_directory(dir, hosts_name);
     if (r == 0 && exists(dir, applied_name))
         r = filter_invalidate_applied(dir);
-    if (r == 0 && serves_balancers)
+    if (r == 0 && serves_balancers && !exists(dir, node_name))
         r = create_empty(dir, node_name);
     if (r == 0 && !serves_balancers)
         remove_file(dir, node_name);
@@ -119,9 +120,46 @@ int filter_read_worker(const char *dir, Network__Peer **out)
     return 0;
 }
 
+/* ---- listeners */
+
 bool filter_has_listeners(const char *dir)
 {
     return exists(dir, node_name);
+}
+
+void filter_read_listener_rules(const char *dir, bool waits, struct buffer *out)
+{
+    scope(text_free) char *directory = filter_path(dir, "");
+    scope(ruleset_free) Supervise__Ruleset *applied = NULL;
+    scope(file_close) int lock_fd = -1;
+
+    if (waits && network_lock_directory(directory, &lock_fd) < 0)
+        return;
+    applied = filter_read_applied(dir);
+    for (size_t i = 0; applied && i < applied->n_chains; i++)
+        if (!strcmp(applied->chains[i]->name, FILTER_TO_MACHINE))
+            buffer_append_text(out, applied->chains[i]->rules);
+}
+
+Network__Node *filter_read_sockets(const char *dir)
+{
+    scope(text_free) char *directory = filter_path(dir, "");
+    ProtobufCMessage *message;
+    int r = message_file_read(directory, node_name, &network__node__descriptor, &message);
+
+    return (Network__Node *)(r == 0 ? message : message_new(&network__node__descriptor));
+}
+
+int filter_write_sockets(const char *dir, const Network__Node *sockets)
+{
+    scope(text_free) char *directory = filter_path(dir, "");
+
+    return err_up(message_file_write(directory, node_name, &sockets->base));
+}
+
+void filter_sockets_free(Network__Node *sockets)
+{
+    message_free((ProtobufCMessage *)sockets);
 }
 
 int filter_end_listeners(const char *dir, char **out_problem)

@@ -17,8 +17,6 @@ char *filter_table_name(const char *dir);
 /* The caller frees *out. Return -ENOENT if the worker does not filter. */
 int filter_read_worker(const char *dir, Network__Peer **out);
 
-bool filter_has_listeners(const char *dir);
-
 /* Read the networks of the tasks in host mode. Call records_free() on *out even after a failure. */
 int filter_read_hosts(const char *dir, struct records *out);
 

@@ -7,6 +7,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
 #include "proto/network/map_needs.h"
 #include "proto/network/worker_groups.h"
@@ -16,6 +17,7 @@
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_files.h"
 #include "server/worker/network/filter/filter_kernel.h"
+#include "server/worker/network/filter/filter_listeners.h"
 #include "server/worker/network/nft.h"
 #include "storage/files/file.h"
 
@@ -24,7 +26,8 @@ struct reconciler {
     struct worker_groups groups;
     bool runs_containers, serves_balancers;
     bool is_prepared;
-    bool had_table; /* As of the last round. */
+    bool had_table;         /* As of the last round. */
+    Network__Node *sockets; /* The node's, before the last update; NULL if there was none. */
     bool has_warned_of_listeners, has_warned_of_groups;
     uint32_t generation; /* The kernel's generation when its tables were last verified. */
 };
@@ -91,8 +94,12 @@ static int update(struct reconciler *reconciler, const struct map_round *round, 
 {
     uint32_t generation = round->is_check ? kernel_generation() : 0;
     bool verifies = round->is_check && (generation == 0 || generation != reconciler->generation);
-    int r = filter_update(reconciler->dir, round->map, verifies, out_problem);
+    int r;
 
+    filter_sockets_free(reconciler->sockets);
+    reconciler->sockets =
+        reconciler->serves_balancers ? filter_read_sockets(reconciler->dir) : NULL;
+    r = filter_update(reconciler->dir, round->map, verifies, out_problem);
     reconciler->had_table = nft_has_table(NFPROTO_INET, reconciler->table);
     if (r == 0 && verifies)
         reconciler->generation = generation;
@@ -129,13 +136,21 @@ static char *reconcile(void *context, const struct map_round *round)
     return r < 0 ? mem_format("%s (%s)", strerror(-r), err_trace()) : problem;
 }
 
+static bool have_sockets_changed(const struct reconciler *reconciler)
+{
+    scope(filter_sockets_free) Network__Node *now =
+        reconciler->sockets ? filter_read_sockets(reconciler->dir) : NULL;
+
+    return now && !message_equals(&now->base, &reconciler->sockets->base);
+}
+
 static bool has_drifted(void *context)
 {
     struct reconciler *reconciler = context;
     bool had_table = reconciler->had_table;
 
     reconciler->had_table = had_table && nft_has_table(NFPROTO_INET, reconciler->table);
-    return had_table && !reconciler->had_table;
+    return (had_table && !reconciler->had_table) || have_sockets_changed(reconciler);
 }
 
 /* ---- lifecycle */
@@ -159,6 +174,7 @@ static void close_reconciler(void *context)
 
     if (r != 0)
         log_error("filter.left_behind error=\"%s\"", r < 0 ? strerror(-r) : problem);
+    filter_sockets_free(reconciler->sockets);
     free(reconciler->impairment);
     free(reconciler->worker_id);
     free(reconciler->table);
@@ -180,6 +196,7 @@ static void read_groups(const Worker__RegisterRequest *identity, struct worker_g
 struct map_reconciler filter_reconciler_open(const struct filter_reconciler_config *config)
 {
     struct reconciler *reconciler = mem_new(struct reconciler);
+    scope(text_free) char *problem = NULL;
 
     reconciler->dir = mem_string(config->dir);
     reconciler->table = filter_table_name(config->dir);
@@ -190,7 +207,10 @@ struct map_reconciler filter_reconciler_open(const struct filter_reconciler_conf
     read_groups(config->identity, &reconciler->groups);
     if (reconciler->runs_containers && reconciler->impairment)
         warn("tasks", reconciler->impairment);
-    (void)prepare(reconciler); /* The first round retries, and reports any error. */
+    /* A node needs its rules before it serves its saved configuration. The first round retries both
+     * steps, and reports any error. */
+    if (prepare(reconciler) == 0 && reconciler->serves_balancers)
+        (void)filter_update(reconciler->dir, NULL, false, &problem);
     return (struct map_reconciler){.name = "filter",
                                    .reconcile = reconcile,
                                    .close = close_reconciler,

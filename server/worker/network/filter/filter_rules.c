@@ -8,11 +8,14 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/network/map_merge.h"
 #include "proto/task/task_network.h"
 #include "server/worker/network/filter/filter_draft.h"
+#include "server/worker/network/filter/filter_listeners.h"
 
 #define IS_DISCOVERY "icmpv6 type 135-136 ip6 hoplimit 255"
+#define CLOSING      "closing"
 
 /* ---- the layout */
 
@@ -334,8 +337,8 @@ static void write_host_ports(struct draft *draft, struct buffer *out)
     buffer_append(out, rules.base, rules.len);
 }
 
-/* Writes nothing for 0.0.0.0, which stands for all addresses. */
-static void write_listener_address(const Network__Listener *listener, struct buffer *out)
+/* Write a rule up to the name of its chain. 0.0.0.0 stands for all addresses. */
+static void write_listener_match(const Network__Listener *listener, struct buffer *out)
 {
     char text[CIDR_TEXT_BYTES];
     struct cidr block;
@@ -345,6 +348,18 @@ static void write_listener_address(const Network__Listener *listener, struct buf
         buffer_append_format(out, "ip daddr %s ", ipv4_print(address, text));
     else if (cidr_of_address(listener->address, &block) && block.is_ipv6)
         buffer_append_format(out, "ip6 daddr %s ", cidr_print(&block, text));
+    buffer_append_format(out, "%s dport %u goto ", listener->udp ? "udp" : "tcp",
+                         (uint16_t)listener->port);
+}
+
+bool listener_rules_guard(const char *rules, const Network__Listener *socket)
+{
+    scope(buffer_fini) struct buffer rule = {0};
+
+    buffer_append_text(&rule, "\n");
+    write_listener_match(socket, &rule);
+    rules = strstr(rules, buffer_text(&rule));
+    return rules && !text_starts_with(rules + rule.len, CLOSING "\n");
 }
 
 static void write_listeners(struct draft *draft, const Network__Node *node, struct buffer *out)
@@ -354,11 +369,24 @@ static void write_listeners(struct draft *draft, const Network__Node *node, stru
     for (size_t i = 0; i < node->n_listeners; i++) {
         if (!listener_is_guarded(node->listeners[i]))
             continue;
-        write_listener_address(node->listeners[i], out);
+        write_listener_match(node->listeners[i], out);
         buffer_append_format(
-            out, "%s dport %u goto %s\n", node->listeners[i]->udp ? "udp" : "tcp",
-            (uint16_t)node->listeners[i]->port,
+            out, "%s\n",
             groups_chain(draft, attachment->group_ids, attachment->n_group_ids, INGRESS).text);
+    }
+}
+
+/* The map may drop a listener before its node has closed it. Its connections continue. */
+static void write_closing_sockets(struct draft *draft, struct buffer *rules)
+{
+    for (size_t i = 0; i < draft->input->socket_count; i++) {
+        if (listener_rules_guard(buffer_text(rules), draft->input->sockets[i]))
+            continue;
+        write_listener_match(draft->input->sockets[i], rules);
+        buffer_append_text(rules, CLOSING "\n");
+        if (!ruleset_has_chain(draft->ruleset, CLOSING))
+            ruleset_add_chain(draft->ruleset, FAMILY_INET, CLOSING, "",
+                              "jump " FILTER_ONGOING "\ndrop\n");
     }
 }
 
@@ -373,10 +401,11 @@ static void guard_listening_ports(struct draft *draft)
     for (size_t i = 0; input->serves_balancers && input->own && i < draft->layout->n_nodes; i++)
         if (draft->layout->nodes[i]->worker_seq == input->own->seq)
             write_listeners(draft, draft->layout->nodes[i], &rules);
+    write_closing_sockets(draft, &rules);
     if (worker_has_groups(draft))
         write_host_ports(draft, &rules);
     if (rules.len > unguarded_len)
-        add_chain(draft, "to-machine", "input priority 0", &rules);
+        add_chain(draft, FILTER_TO_MACHINE, "input priority 0", &rules);
 }
 
 /* ---- the whole ruleset */
@@ -405,7 +434,7 @@ Supervise__Ruleset *filter_rules(const struct filter_input *input)
 {
     struct draft draft = {.input = input, .layout = input->map->layout, .ruleset = ruleset_new()};
 
-    if (layout_is_open(draft.layout))
+    if (!filter_is_needed(input))
         return draft.ruleset;
     find_local_peers(&draft);
     for (size_t i = 0; input->bridge && i < input->network_count; i++)

@@ -17,7 +17,9 @@
 #include "proto/supervise.pb-c.h"
 
 /* The chain that every inet table has. */
-#define FILTER_ONGOING "ongoing"
+#define FILTER_ONGOING    "ongoing"
+/* The chain for listeners and for the ports of tasks in host mode. */
+#define FILTER_TO_MACHINE "to-machine"
 
 struct filter_bridge {
     const char *name;
@@ -39,7 +41,16 @@ struct filter_input {
     const uint32_t *addresses;
     size_t address_count;
     bool serves_balancers; /* The worker has load balancer listeners. */
+    /* The guarded sockets that its node has open (filter_listeners.h). */
+    Network__Listener *const *sockets;
+    size_t socket_count;
 };
+
+/* Return false if filter_rules() would be empty. Only `map` and `socket_count` must be set. */
+static inline bool filter_is_needed(const struct filter_input *input)
+{
+    return !layout_is_open(input->map->layout) || input->socket_count > 0;
+}
 
 /* Return the id of a subnet or group of the attachment that is missing from the layout, or NULL.
  * The id is borrowed from `attachment`. */
