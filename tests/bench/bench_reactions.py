@@ -1,10 +1,11 @@
-"""How long three reactions take for which the manual or the design gives a time. Each is polled every 10 ms."""
+"""How long reactions take for which the manual or the design gives a time. Each is polled every 10 ms."""
 import contextlib
 import json
 import os
 import signal
 import statistics
 import time
+import unittest.mock
 
 import boto3
 import botocore.exceptions
@@ -12,6 +13,9 @@ import botocore.exceptions
 import common
 import harness
 import test_blue_green
+import test_cut_manager
+import test_remote
+import test_slow_runtime
 from test_balancing import haproxies
 from test_shifted_traffic import Shop
 
@@ -78,11 +82,62 @@ def weights_ms(lab, shop, rounds):
         test_blue_green.wait_status(lab, "SUCCESSFUL")
 
 
+def exec_ms(lab, rounds):
+    """From SIGKILL of `cais exec` until its command has ended. A lost connection would keep the command for 30 s."""
+    ecs = lab.client()
+    ecs.register_task_definition(family="idle", containerDefinitions=[{"name": "main", "image": "none", "memory": 16, "command": ["sleep", "600"]}])
+    ecs.create_service(serviceName="idle", taskDefinition="idle", desiredCount=1, enableExecuteCommand=True)
+    harness.wait_until("it runs", lambda: any(task.status == "RUNNING" for task in lab.tasks(service="idle")))
+    laptop = test_remote.Laptop(lab.directory, test_remote.urls(lab, lab.followers()[0]), AWS_CA_BUNDLE=str(lab.directory / "m1/identity/ca.pem"))
+    admin = laptop.having(test_remote.key_of_user(lab, "admin", managed="AdministratorAccess"))
+    for _ in range(rounds):
+        with admin.start("exec", "idle", "sh", "-c", "echo $$; exec sleep 600") as client:
+            pid = int(client.stdout.readline())
+            client.kill()
+            yield milliseconds_until("the command has ended", lambda pid=pid: not os.path.exists(f"/proc/{pid}"))
+
+
+def refusal_ms(lab, rounds):
+    """How long a write takes to fail at a manager that has just been cut off, alternately the leader and a follower."""
+    for number in range(rounds):
+        name = lab.followers()[0] if number % 2 else lab.leader()
+        api = lab.managers()[name]["api"]
+        test_cut_manager.cut_off(lab, name)
+        yield milliseconds_until("it refuses", lambda api=api: test_cut_manager.refused(lab, api, "lost"))
+        lab.cais("heal")
+        common.wait_all_up(lab)
+
+
+def hanging_start_ms(rounds):
+    """From StopTask with a stopTimeout of 2 s until a task whose OCI runtime hangs has stopped. The start itself times out after 60 s."""
+    try:
+        common.need_containers()
+    except common.Unavailable as reason:
+        common.leave_out(f"no hanging start: {reason}")
+        return
+    with (common.scratch("runtime") as path,
+          unittest.mock.patch.dict(os.environ, CAIS_OCI_RUNTIME=test_slow_runtime.write_runtime(path)),
+          common.running_lab("hanging", *test_slow_runtime.ONE_WORKER) as lab):
+        slow = test_slow_runtime.Slow(lab, path)
+        slow.hang("run")
+        for _ in range(rounds):
+            (path / "hangs").write_text("")
+            arn = slow.run("exec sleep 600", stopTimeout=2)
+            slow.hanging()
+            slow.ecs.stop_task(task=arn)
+            yield milliseconds_until("it has stopped", lambda arn=arn: slow.ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "STOPPED")
+
+
 def run(rounds):
     common.need("/usr/sbin/haproxy")
+    rounds = rounds or ROUNDS
     with common.running_lab("reactions", "--workers", "3") as lab:
         shop = Shop(lab)
-        times = {"policy": list(policy_ms(lab, rounds or ROUNDS)), "haproxy": list(haproxy_ms(lab, shop, rounds or ROUNDS)),
-                 "weights": list(weights_ms(lab, shop, DEPLOYMENTS))}
+        times = {"policy": list(policy_ms(lab, rounds)), "haproxy": list(haproxy_ms(lab, shop, rounds)),
+                 "weights": list(weights_ms(lab, shop, DEPLOYMENTS)), "exec": list(exec_ms(lab, rounds))}
+    common.detect_loss_of(common.LEADER)
+    with common.running_lab("refusal", "--workers", "0") as lab:
+        times["refusal"] = list(refusal_ms(lab, rounds))
+    times["hanging_start"] = list(hanging_start_ms(rounds))
     return {f"reactions_{name}_ms_{kind}": round(summarize(each)) for name, each in times.items() if each
             for kind, summarize in (("median", statistics.median), ("max", max))}

@@ -11,6 +11,7 @@ from harness import wait_until
 
 pytestmark = pytest.mark.skipif(harness.no_containers() is not None, reason=str(harness.no_containers()))
 
+ONE_WORKER = ("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "runc")
 # Wraps the real runtime. It hangs at a command while a file of that name exists, and outlives what it has started.
 RUNTIME = """#!/bin/sh
 for command in run exec; do
@@ -28,6 +29,7 @@ class Slow:
 
     def __init__(self, lab, directory):
         self.lab, self.directory = lab, directory
+        wait_until("it was tried", lambda: "worker.runtime_works" in (lab.directory / "w1" / "log").read_text())
         self.image = container_images.make_image(directory / "image")
         self.ecs = lab.client()
         self.ecs.create_cluster()
@@ -52,15 +54,17 @@ class Slow:
         return wait_until("it hangs", lambda: int((self.directory / "hangs").read_text() or 0))
 
 
+def write_runtime(directory):
+    runtime = directory / "runtime"
+    runtime.write_text(RUNTIME.format(dir=directory, real=shutil.which("crun") or shutil.which("runc")))
+    runtime.chmod(0o755)
+    return str(runtime)
+
+
 @pytest.fixture
 def slow(fresh_lab, tmp_path, monkeypatch):
-    runtime = tmp_path / "runtime"
-    runtime.write_text(RUNTIME.format(dir=tmp_path, real=shutil.which("crun") or shutil.which("runc")))
-    runtime.chmod(0o755)
-    monkeypatch.setenv("CAIS_OCI_RUNTIME", str(runtime))
-    fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "runc")
-    log = fresh_lab.directory / "w1" / "log"
-    wait_until("it was tried", lambda: "worker.runtime_works" in log.read_text())
+    monkeypatch.setenv("CAIS_OCI_RUNTIME", write_runtime(tmp_path))
+    fresh_lab.up(*ONE_WORKER)
     return Slow(fresh_lab, tmp_path)
 
 
