@@ -209,3 +209,16 @@ def test_flushed_rules_come_back(world):
     machines.without_periodic_check(flush)
     await_answer(world.bridged, lambda: harness.fetch((world.b.address, 8001)))
     assert world.site.fetch(world.c, world.d.address, PUBLISHED, timeout=0.5) is None
+
+
+def test_a_node_that_reboots_without_managers_serves_behind_its_security_groups(world):
+    node = world.site.machine("e")
+    at = (node.address, 8000)
+    node.worker("--balancer", node.address)
+    wait_until("it serves", lambda: harness.fetch(at))
+    world.a.run("nft", "-f", "-", input=f"""table inet cut {{
+      chain in {{ type filter hook input priority 0; ip saddr {node.address} tcp dport {machines.RPC_PORT} drop; }}
+    }}""")
+    node.reboot()
+    wait_until("it serves again", lambda: harness.fetch(at))
+    assert world.site.fetch(world.c, *at, timeout=0.5) is None

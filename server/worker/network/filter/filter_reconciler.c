@@ -193,10 +193,19 @@ static void read_groups(const Worker__RegisterRequest *identity, struct worker_g
     }
 }
 
+/* A node serves its saved configuration before the first round, and needs the rules for that. */
+static void restore_listener_rules(const char *dir)
+{
+    scope(filter_sockets_free) Network__Node *sockets = filter_read_sockets(dir);
+    scope(text_free) char *problem = NULL;
+
+    if (sockets->n_listeners > 0)
+        (void)filter_update(dir, NULL, false, &problem);
+}
+
 struct map_reconciler filter_reconciler_open(const struct filter_reconciler_config *config)
 {
     struct reconciler *reconciler = mem_new(struct reconciler);
-    scope(text_free) char *problem = NULL;
 
     reconciler->dir = mem_string(config->dir);
     reconciler->table = filter_table_name(config->dir);
@@ -207,10 +216,8 @@ struct map_reconciler filter_reconciler_open(const struct filter_reconciler_conf
     read_groups(config->identity, &reconciler->groups);
     if (reconciler->runs_containers && reconciler->impairment)
         warn("tasks", reconciler->impairment);
-    /* A node needs its rules before it serves its saved configuration. The first round retries both
-     * steps, and reports any error. */
-    if (prepare(reconciler) == 0 && reconciler->serves_balancers)
-        (void)filter_update(reconciler->dir, NULL, false, &problem);
+    if (prepare(reconciler) == 0) /* The first round retries both steps, and reports any error. */
+        restore_listener_rules(reconciler->dir);
     return (struct map_reconciler){.name = "filter",
                                    .reconcile = reconcile,
                                    .close = close_reconciler,
