@@ -247,7 +247,7 @@ def test_planned_moves_fail_no_request(cluster, report):
     began = time.monotonic()
     with cluster.load() as load:
         cluster.site.run_cais("workers", "drain", "a")
-        assert cluster.moved_from(a) is b
+        cluster.settled(b)  # If b is a few milliseconds late, c gets the address first.
         a.reboot()
         cluster.site.run_cais("workers", "activate", "a")
         cluster.settled(a)

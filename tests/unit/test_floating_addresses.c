@@ -3,6 +3,7 @@
 #include "server/manager/services/balancing/address_reports.h"
 #include "server/worker/balancer/floating/handover_backoff.h"
 #include "server/worker/balancer/floating/priority.h"
+#include "server/worker/balancer/floating/rival.h"
 #include "tests/unit/volume_job_world.h"
 
 #define ADDRESS "192.168.1.100"
@@ -85,14 +86,22 @@ static void put_report(struct address_reports *reports, uint64_t node, uint32_t 
     address_reports_put(reports, node, &request, now_ms);
 }
 
-static uint32_t rival_of(struct address_reports *reports, uint64_t node, uint64_t now_ms)
+/* Send a response to the node. Returns the priority that it knows afterwards. */
+static uint32_t respond(struct address_reports *reports, uint64_t node, uint64_t now_ms,
+                        struct rival *rival)
 {
     scope(message_free) ProtobufCMessage *message =
         message_new(&balancer__balance_response__descriptor);
     Balancer__BalanceResponse *response = (Balancer__BalanceResponse *)message;
 
     address_reports_add_rivals(reports, node, now_ms, response);
-    return response->n_rivals ? response->rivals[0]->priority : 0;
+    rival_update(rival, response, ADDRESS, true);
+    return rival->priority;
+}
+
+static uint32_t rival_of(struct address_reports *reports, uint64_t node, uint64_t now_ms)
+{
+    return respond(reports, node, now_ms, &(struct rival){0});
 }
 
 TEST(a_rival_is_the_best_settled_standby_that_still_reports)
@@ -110,6 +119,21 @@ TEST(a_rival_is_the_best_settled_standby_that_still_reports)
     put_report(reports, 2, 220, false, RIVAL_SETTLE_MS);
     ck_assert_uint_eq(rival_of(reports, 1, RIVAL_SETTLE_MS), 50);
     ck_assert_uint_eq(rival_of(reports, 1, RIVAL_SETTLE_MS + REPORT_FRESH_MS), 0);
+    address_reports_free(reports);
+}
+
+TEST(a_holder_keeps_its_rival_until_a_new_leader_has_had_time_for_all_reports)
+{
+    enum { ELECTED_MS = 60000 };
+    struct address_reports *reports = address_reports_new();
+    struct rival rival = {.priority = 100, .is_used = true};
+
+    for (uint64_t now_ms = ELECTED_MS; now_ms < ELECTED_MS + REPORT_FRESH_MS; now_ms += 500) {
+        ck_assert_uint_eq(respond(reports, 1, now_ms, &rival), 100);
+        put_report(reports, 1, 200, true, now_ms);
+    }
+    ck_assert(rival.is_used && !rival.is_fresh);
+    ck_assert_uint_eq(respond(reports, 1, ELECTED_MS + REPORT_FRESH_MS, &rival), 0);
     address_reports_free(reports);
 }
 

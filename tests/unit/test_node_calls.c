@@ -3,6 +3,7 @@
 
 #include "server/api/elbv2/configuration.h"
 #include "server/manager/core_loop.h"
+#include "server/manager/services/balancing/address_reports.h"
 #include "server/manager/services/balancing/node_calls.h"
 #include "server/manager/services/balancing/node_scan.h"
 #include "tests/unit/apply_world.h"
@@ -15,6 +16,7 @@ struct node_call {
 };
 
 static struct node_calls *calls;
+static struct address_reports *addresses;
 static uint64_t clock_ms, applied_index;
 static unsigned polls;
 static bool is_deposed, is_scanning;
@@ -112,6 +114,7 @@ static void set_up(void)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
+    struct node_calls_config config;
 
     world_open();
     settings.region = "us-east-1";
@@ -121,10 +124,13 @@ static void set_up(void)
     APPLY(BOOTSTRAP, bootstrap, &body);
     create_cluster("default");
     register_worker(1, "default", 1, 1, 1);
+    register_worker(2, "default", 1, 1, 1);
     ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
     loop_set_up();
     ck_assert_int_eq(uv_sem_init(&resume_scan, 0), 0);
-    ck_assert_int_eq(node_calls_open(&loop, &(struct node_calls_config){.env = w.env}, &calls), 0);
+    addresses = address_reports_new();
+    config = (struct node_calls_config){.env = w.env, .addresses = addresses};
+    ck_assert_int_eq(node_calls_open(&loop, &config, &calls), 0);
     loop_until(polls > 0);
 }
 
@@ -132,22 +138,29 @@ static void tear_down(void)
 {
     node_calls_close(calls);
     loop_tear_down();
+    address_reports_free(addresses);
     world_close();
+}
+
+static void send_call(struct node_call *sent, unsigned worker, Balancer__BalanceRequest *request)
+{
+    uint8_t packed[128];
+    size_t len;
+
+    *sent = (struct node_call){0};
+    request->worker_id = id_of(worker);
+    request->session = 1;
+    len = balancer__balance_request__pack(request, packed);
+    ck_assert(node_calls_handle(calls, (struct grpc_call *)sent, "/worker.Dispatcher/Balance",
+                                (struct bytes){packed, len}));
 }
 
 static void balance(struct node_call *sent, uint64_t version)
 {
     Balancer__BalanceRequest request = BALANCER__BALANCE_REQUEST__INIT;
-    uint8_t packed[128];
-    size_t len;
 
-    *sent = (struct node_call){0};
-    request.worker_id = id_of(1);
-    request.session = 1;
     request.version = version;
-    len = balancer__balance_request__pack(&request, packed);
-    ck_assert(node_calls_handle(calls, (struct grpc_call *)sent, "/worker.Dispatcher/Balance",
-                                (struct bytes){packed, len}));
+    send_call(sent, 1, &request);
 }
 
 /* Returns the version of the node, whose call has just timed out. */
@@ -244,6 +257,45 @@ TEST(a_call_supersedes_the_last_one_and_ends_when_the_manager_stops)
     ck_assert(!second.has_ended);
     node_calls_close(steal(calls));
     ck_assert_int_eq(second.status, GRPC_UNAVAILABLE);
+}
+
+static void report_address(struct node_call *sent, unsigned worker, bool is_held)
+{
+    Balancer__BalanceRequest request = BALANCER__BALANCE_REQUEST__INIT;
+    Balancer__AddressReport report = BALANCER__ADDRESS_REPORT__INIT, *reports = &report;
+
+    report.address = "192.168.1.100";
+    report.priority = 200;
+    report.is_held = is_held;
+    request.addresses = &reports;
+    request.n_addresses = 1;
+    send_call(sent, worker, &request);
+}
+
+TEST(the_release_of_an_address_ends_one_call_of_each_other_node)
+{
+    struct node_call held, released, waiting, later;
+
+    report_address(&held, 1, true);
+    report_address(&waiting, 2, false);
+    ck_assert(!waiting.has_ended);
+    report_address(&released, 1, false);
+    ck_assert(waiting.has_ended && waiting.status == GRPC_OK);
+    report_address(&later, 2, true);
+    ck_assert(!released.has_ended && !later.has_ended);
+    node_calls_close(steal(calls));
+}
+
+TEST(a_release_between_two_calls_ends_the_second)
+{
+    struct node_call held, released, sent;
+
+    catch_up_and_time_out();
+    report_address(&held, 2, true);
+    report_address(&released, 2, false);
+    report_address(&sent, 1, true);
+    ck_assert(sent.has_ended && sent.status == GRPC_OK);
+    node_calls_close(steal(calls));
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -26,6 +26,7 @@ struct report {
 struct address_reports {
     pthread_mutex_t lock;
     struct list list;
+    uint64_t first_ms; /* When a report last arrived at an empty list. */
 };
 
 /* Drop the reports that are not fresh at `now_ms`. */
@@ -73,18 +74,27 @@ static void update(struct report *report, const Balancer__AddressReport *fresh, 
 }
 
 /* A node also reports the addresses that it is still releasing. */
-void address_reports_put(struct address_reports *reports, uint64_t worker_seq,
+bool address_reports_put(struct address_reports *reports, uint64_t worker_seq,
                          const Balancer__BalanceRequest *request, uint64_t now_ms)
 {
+    bool has_released = false;
+
     pthread_mutex_lock(&reports->lock);
     expire(reports, now_ms);
+    if (list_is_empty(&reports->list))
+        reports->first_ms = now_ms;
     for (size_t i = 0; i < request->n_addresses && i < 2 * LIMIT_FLOATING_ADDRESSES; i++) {
         const Balancer__AddressReport *fresh = request->addresses[i];
+        struct report *report;
 
-        if (floating_address_is_valid(fresh->address))
-            update(report_of(reports, worker_seq, fresh->address), fresh, now_ms);
+        if (!floating_address_is_valid(fresh->address))
+            continue;
+        report = report_of(reports, worker_seq, fresh->address);
+        has_released |= report->is_held && !fresh->is_held;
+        update(report, fresh, now_ms);
     }
     pthread_mutex_unlock(&reports->lock);
+    return has_released;
 }
 
 static Balancer__AddressReport *rival_of(Balancer__BalanceResponse *response, const char *address)
@@ -105,6 +115,8 @@ void address_reports_add_rivals(struct address_reports *reports, uint64_t worker
 {
     pthread_mutex_lock(&reports->lock);
     expire(reports, now_ms);
+    response->may_lack_rivals =
+        list_is_empty(&reports->list) || now_ms < reports->first_ms + REPORT_FRESH_MS;
     list_each (link, &reports->list) {
         const struct report *report = list_entry(link, struct report, link);
         Balancer__AddressReport *rival;

@@ -18,12 +18,13 @@ enum {
 struct address_reports *address_reports_new(void);
 void address_reports_free(struct address_reports *reports);
 
-/* Record a node's reports. Borrows `request`. */
-void address_reports_put(struct address_reports *reports, uint64_t worker_seq,
+/* Record a node's reports. Borrows `request`. Returns whether the node has released an address. */
+bool address_reports_put(struct address_reports *reports, uint64_t worker_seq,
                          const Balancer__BalanceRequest *request, uint64_t now_ms);
 
 /* Fill in the rivals of a node: the standbys that have had their priority for RIVAL_SETTLE_MS. A
- * holder is no rival, because the node that replaces a dead one must not hand the address back. */
+ * holder is no rival, because the node that replaces a dead one must not hand the address back.
+ * For REPORT_FRESH_MS after the first report, the response says that rivals may be missing. */
 void address_reports_add_rivals(struct address_reports *reports, uint64_t worker_seq,
                                 uint64_t now_ms, Balancer__BalanceResponse *response);
 

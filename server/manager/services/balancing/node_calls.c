@@ -39,6 +39,7 @@ struct node {
     /* A scan found a new configuration for it. The response may have been lost, or no call was
      * waiting, so its next call always triggers a scan. */
     bool is_behind;
+    bool has_new_rivals; /* Since its last response. */
     uint64_t since_ms;
     Balancer__BalanceRequest *request; /* Its last one, until a scan takes it; or NULL. */
     struct parked_call parked;
@@ -96,6 +97,7 @@ static void respond(const struct node_calls *calls, struct node *node, uint64_t 
     if (calls->config.addresses)
         address_reports_add_rivals(calls->config.addresses, node->worker_seq, clock_steady_ms(),
                                    response);
+    node->has_new_rivals = false;
     response->version = version;
     protobuf_c_message_pack(message,
                             buffer_extend(packed, protobuf_c_message_get_packed_size(message)));
@@ -234,6 +236,13 @@ static void on_scan_done(void *context, struct node_scan *scan)
 
 /* ---- polling */
 
+static void respond_unchanged(const struct node_calls *calls, struct node *node)
+{
+    scope(buffer_fini) struct buffer packed = {0};
+
+    respond(calls, node, node->applied_version, &packed);
+}
+
 static void expire_calls(struct node_calls *calls, uint64_t now_ms)
 {
     struct parked_call *parked;
@@ -244,12 +253,8 @@ static void expire_calls(struct node_calls *calls, uint64_t now_ms)
         if (!node->parked.call && now_ms >= node->since_ms + NODE_SILENT_MS)
             node_free(node);
     }
-    while ((parked = watch_server_expired(calls->server, now_ms))) {
-        struct node *node = list_entry(parked, struct node, parked);
-        scope(buffer_fini) struct buffer packed = {0};
-
-        respond(calls, node, node->applied_version, &packed);
-    }
+    while ((parked = watch_server_expired(calls->server, now_ms)))
+        respond_unchanged(calls, list_entry(parked, struct node, parked));
 }
 
 /* Check whether the last report has been applied or refused. Its changes are visible once the
@@ -355,7 +360,24 @@ static void log_problems(const struct node *node, const Balancer__BalanceRequest
                     request->problems[i]->text);
 }
 
-/* Return the node for which the call is now parked, or NULL if the call has failed. */
+/* A node that releases an address becomes a rival. The next holder must know that at once, because
+ * it hands the address back if it is stopped. */
+static void record_addresses(struct node_calls *calls, const struct node *caller,
+                             const Balancer__BalanceRequest *request)
+{
+    bool has_released = address_reports_put(calls->config.addresses, caller->worker_seq, request,
+                                            clock_steady_ms());
+
+    list_each (link, &calls->nodes) {
+        struct node *node = list_entry(link, struct node, link);
+
+        node->has_new_rivals |= has_released && node != caller;
+        if (node->has_new_rivals && node->parked.call)
+            respond_unchanged(calls, node);
+    }
+}
+
+/* Return the calling node, or NULL if the call has failed. */
 static struct node *park_call(struct node_calls *calls, struct grpc_call *call,
                               Balancer__BalanceRequest *request)
 {
@@ -384,7 +406,7 @@ static struct node *park_call(struct node_calls *calls, struct grpc_call *call,
     if (calls->config.traffic)
         group_traffic_put(calls->config.traffic, request, node->since_ms);
     if (calls->config.addresses)
-        address_reports_put(calls->config.addresses, node->worker_seq, request, clock_steady_ms());
+        record_addresses(calls, node, request);
     return node;
 }
 

@@ -16,6 +16,7 @@
 #include "server/worker/balancer/floating/handover_backoff.h"
 #include "server/worker/balancer/floating/keepalived.h"
 #include "server/worker/balancer/floating/priority.h"
+#include "server/worker/balancer/floating/rival.h"
 #include "server/worker/network/nft.h"
 
 enum {
@@ -36,11 +37,7 @@ struct address {
     uint64_t offer_due_ms; /* When `is_offered` is checked again. */
     struct blocked blocked;
 
-    uint32_t rival_priority; /* As the leader last reported it; 0: there is no rival. */
-    /* That report came while this node held the address. So the address does not go round while no
-     * manager responds. */
-    bool is_rival_fresh;
-    bool is_rival_used; /* The report has caused a handover. */
+    struct rival rival;
     enum handover handover;
     uint64_t handover_ms; /* When that step ends. */
     struct handover_backoff backoff;
@@ -120,11 +117,11 @@ static void drop_new_connections(const struct address *address, bool drops)
 
 static bool should_hand_over(const struct addresses *addresses, const struct address *address)
 {
-    if (!address->is_held || address->priority == 0 || address->is_rival_used)
+    if (!address->is_held || address->priority == 0 || address->rival.is_used)
         return false;
     if (addresses->is_closing || addresses->is_refused)
-        return address->rival_priority > 0;
-    return address->is_rival_fresh && address->rival_priority > address->priority &&
+        return address->rival.priority > 0;
+    return address->rival.is_fresh && address->rival.priority > address->priority &&
            clock_steady_ms() >= address->backoff.until_ms;
 }
 
@@ -141,11 +138,11 @@ static void advance_handover(const struct addresses *addresses, struct address *
 
     if (address->handover == HANDOVER_NONE && should_hand_over(addresses, address)) {
         log_info("address.handing_over address=%s priority=%u rival_priority=%u", address->text,
-                 address->priority, address->rival_priority);
+                 address->priority, address->rival.priority);
         drop_new_connections(address, true);
-        handover_backoff_extend(&address->backoff, address->priority, address->rival_priority,
+        handover_backoff_extend(&address->backoff, address->priority, address->rival.priority,
                                 clock_steady_ms());
-        address->is_rival_used = true;
+        address->rival.is_used = true;
         address->handover = HANDOVER_GRACE;
         address->handover_ms = clock_steady_ms() + HANDOVER_GRACE_MS;
     } else if (address->handover == HANDOVER_GRACE && is_due) {
@@ -223,7 +220,7 @@ static void set_held(const struct addresses *addresses, struct address *address,
     else
         log_info("address.released address=%s", address->text);
     address->is_held = is_held;
-    address->is_rival_fresh = false;
+    address->rival.is_fresh = false;
     addresses->config.changed(addresses->config.context);
 }
 
@@ -269,7 +266,7 @@ static void poll_address(const struct addresses *addresses, const struct node_fi
         return;
     address->is_loaded |= fitness->is_applied;
     priority = assess(addresses, fitness, address, wanted, &problem);
-    handover_backoff_update(&address->backoff, address->priority, address->rival_priority,
+    handover_backoff_update(&address->backoff, address->priority, address->rival.priority,
                             fitness->configuration->is_leaving);
     advance_handover(addresses, address);
     settings.priority = address->handover == HANDOVER_RELEASE ? 0 : priority;
@@ -327,12 +324,7 @@ void addresses_use(struct addresses *addresses, const Balancer__BalanceResponse 
     list_each (link, &addresses->list) {
         struct address *address = list_entry(link, struct address, link);
 
-        address->rival_priority = 0;
-        address->is_rival_used = false;
-        address->is_rival_fresh = address->is_held;
-        for (size_t i = 0; i < response->n_rivals; i++)
-            if (strcmp(response->rivals[i]->address, address->text) == 0)
-                address->rival_priority = response->rivals[i]->priority;
+        rival_update(&address->rival, response, address->text, address->is_held);
     }
 }
 
