@@ -339,6 +339,14 @@ def supervisors(lab):
     return [int(pid) for pid in found]
 
 
+def print_supervisors(lab):
+    """Show where the supervisors and their children wait. The next test may kill them."""
+    for pid in map(str, supervisors(lab)):
+        subprocess.run(["ps", "-ww", "-o", "pid,ppid,pgid,stat,pending,wchan:24,args", "--pid", pid, "--ppid", pid], check=False)
+    for log in (lab.directory / "w1" / "tasks").glob("*/shim.log"):
+        subprocess.run(["tail", "--verbose", log], check=False)
+
+
 def kill_one(lab, rng):
     """The agent, or one of the processes below it."""
     pids = supervisors(lab)
@@ -368,7 +376,11 @@ def test_nothing_is_left_whoever_is_killed(lab, image, shared):
         for arn in arns:
             tasks.ecs.stop_task(task=arn)
         kill_one(lab, rng)
-        tasks.wait(arns, "STOPPED")
+        try:
+            tasks.wait(arns, "STOPPED")
+        except AssertionError:
+            print_supervisors(lab)
+            raise
         return False
 
     for _ in range(int(os.environ.get("CAIS_KILL_ROUNDS", "4"))):
