@@ -37,6 +37,7 @@ enum {
     CGROUP_STALE_S = 60, /* Starting a task takes far less time. */
     /* The loop blocks on this, and managers drop a worker that is silent for 3 s. */
     FORK_TIMEOUT_S = 1,
+    CLEANUP_TIMEOUT_MS = 30000, /* Killing a task's processes alone may take 10 s. */
 };
 
 static struct process_runtime *self(struct runtime *runtime)
@@ -411,6 +412,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
     process->owner = (struct supervised_owner){
         .loop = loop,
         .fork_server = fork_server_new(config->dir, FORK_TIMEOUT_S),
+        .cleanup_timeout_ms = CLEANUP_TIMEOUT_MS,
         .changed = task_changed,
         .wants_tick = task_wants_tick,
         .context = process,

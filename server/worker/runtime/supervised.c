@@ -411,6 +411,18 @@ static void schedule_cleanup_retry(struct supervised *task)
     task->cleanup_retry_at_ms = clock_steady_ms() + task->cleanup_backoff_ms;
 }
 
+/* The retry continues where the killed process stopped, so slow work still finishes. */
+static void kill_overdue_cleanup(struct supervised *task)
+{
+    uint64_t now_ms = clock_steady_ms();
+
+    if (now_ms - task->cleanup_started_ms < task->owner->cleanup_timeout_ms)
+        return;
+    log_error("task.clear_timed_out task=%s pid=%d", task->id, (int)task->cleanup_pid);
+    kill(task->cleanup_pid, SIGKILL);
+    task->cleanup_started_ms = now_ms;
+}
+
 /* Run `cais task down`, which kills and removes OCI containers. Returns true once it has
  * succeeded. */
 static bool clean_up_containers(struct supervised *task)
@@ -419,10 +431,15 @@ static bool clean_up_containers(struct supervised *task)
 
     if (clock_steady_ms() < task->cleanup_retry_at_ms)
         return false;
-    if (!task->cleanup_pid && task_down_spawn(task->path, &task->cleanup_pid) < 0)
-        task->cleanup_pid = 0;
-    if (task->cleanup_pid && waitpid(task->cleanup_pid, &status, WNOHANG) == 0)
+    if (!task->cleanup_pid) {
+        task->cleanup_started_ms = clock_steady_ms();
+        if (task_down_spawn(task->path, &task->cleanup_pid) < 0)
+            task->cleanup_pid = 0;
+    }
+    if (task->cleanup_pid && waitpid(task->cleanup_pid, &status, WNOHANG) == 0) {
+        kill_overdue_cleanup(task);
         return false;
+    }
     task->cleanup_pid = 0;
     if (status != 0)
         schedule_cleanup_retry(task);

@@ -32,6 +32,7 @@ struct supervised;
 struct supervised_owner {
     uv_loop_t *loop;
     struct fork_server *fork_server; /* Borrowed. */
+    uint64_t cleanup_timeout_ms; /* A `cais task down` that takes longer is killed and retried. */
 
     /* Report the task's current state. The callee takes ownership of `report`. */
     void (*changed)(void *context, struct supervised *task, Command__TaskReport *report);
@@ -60,6 +61,7 @@ struct supervised {
     char *public_notice;   /* The last notice that was logged, or NULL. */
     bool is_cleaning_up;
     pid_t cleanup_pid;            /* Pid of `cais task down`; 0: none. */
+    uint64_t cleanup_started_ms;  /* When it was started or last killed. */
     uint64_t cleanup_retry_at_ms; /* When to retry a failed cleanup, in clock_steady_ms() time. */
     uint32_t cleanup_backoff_ms;
     pid_t container_pids[LIMIT_CONTAINERS]; /* One pid in each container, until `is_ready`. */
