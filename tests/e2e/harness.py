@@ -251,6 +251,12 @@ def kill_tasks(ids):
             os.kill(pid, signal.SIGKILL)
 
 
+def is_leak_checker(directory):
+    """Whether /proc/PID is the helper that LeakSanitizer clones at a program's exit, which has the program's command line
+    but no exit signal. If a test kills it, the program waits for it forever."""
+    return (directory / "stat").read_text(errors="replace").rpartition(")")[2].split()[38 - 3] == "0"
+
+
 def processes_naming(text):
     """Command lines of live processes that mention a text."""
     found = []
@@ -258,7 +264,7 @@ def processes_naming(text):
         if entry.name.isdigit() and int(entry.name) != os.getpid():
             with contextlib.suppress(OSError):
                 line = (entry / "cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace")
-                if text in line:
+                if text in line and not is_leak_checker(entry):
                     found.append(f"{entry.name} {line}")
     return found
 

@@ -1,4 +1,5 @@
 """Real containers: their restrictions, how they stop, and that nothing leaks whichever process is killed."""
+import contextlib
 import io
 import json
 import os
@@ -386,3 +387,26 @@ def test_nothing_is_left_whoever_is_killed(lab, image, shared):
     for _ in range(int(os.environ.get("CAIS_KILL_ROUNDS", "4"))):
         round_of_kills()
     wait_until("nothing is left", lambda: not leftovers(lab, ids))
+
+
+def test_the_leak_checker_is_not_among_the_processes_to_kill(tmp_path):
+    if "__asan_init" not in subprocess.run(["nm", "-D", harness.CAIS], capture_output=True, text=True, check=True).stdout:
+        pytest.skip("the build is not sanitized")
+
+    def list_during_leak_check():
+        """Return None if the check was over too soon."""
+        with subprocess.Popen([harness.CAIS, "task", "down", tmp_path]) as program:
+            children = pathlib.Path(f"/proc/{program.pid}/task/{program.pid}/children")
+            while program.poll() is None:
+                for checker in children.read_text().split():
+                    with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+                        os.kill(int(checker), signal.SIGSTOP)
+                        listed = [int(line.split()[0]) for line in harness.processes_naming(str(tmp_path))]
+                        was_running = pathlib.Path(f"/proc/{checker}/cmdline").read_bytes()
+                        os.kill(int(checker), signal.SIGCONT)
+                        if was_running:
+                            return program.pid, listed
+        return None
+
+    pid, listed = wait_until("a leak check is under way", list_during_leak_check)
+    assert listed == [pid]
