@@ -129,6 +129,7 @@ target_compile_options(cli PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>) # It waits f
 layer(lab server/lab worker cli net system proto PkgConfig::UV PkgConfig::MICROHTTPD)
 include(cmake/console.cmake)
 include(cmake/preload.cmake)
+include(cmake/scripts.cmake)
 layer(setup server/setup manager worker lab cli)
 
 precompiled(schema_precompiled)

@@ -15,5 +15,9 @@
 #define DB_SHARED_PATH "/rds/shared"            /* Where a Multi-AZ instance's file system is. */
 #define DB_DONE_PATH   "/tmp/done"              /* Exists once create or erase has finished. */
 
+/* The .sh files of this folder, without empty lines and lines of comment
+ * (cmake/embed_scripts.cmake). They repeat the paths above. */
+extern const char db_common_sh[], db_postgres_sh[], db_mysql_sh[];
+
 /* The caller frees the result. */
 char *db_script(const struct db_engine *engine);
