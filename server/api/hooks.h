@@ -30,6 +30,9 @@ struct hooks {
     /* A worker has sent a valid report of its volumes. */
     int (*volumes_reported)(struct apply *a, const State__Worker *worker,
                             const Volume__Report *report);
+    /* A service has been created, and has no tasks yet. The hook may open its channel (channel.h).
+     */
+    int (*service_creating)(struct apply *a, State__Service *service);
     /* A cluster without services and tasks is to be deleted, which fails if workers remain. */
     int (*cluster_deleting)(struct apply *a, const State__Cluster *cluster, size_t worker_count);
 

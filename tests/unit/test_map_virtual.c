@@ -35,7 +35,7 @@ TEST(addresses_stay_unique_when_the_numbers_wrap)
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         uint32_t address;
 
-        ck_assert_int_eq(map_add_virtual(&command, rows[i].seq, &address), 0);
+        ck_assert_int_eq(map_add_virtual(&command, rows[i].seq, false, &address), 0);
         ck_assert_uint_eq(address, VIRTUAL_FIRST + rows[i].offset);
     }
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
@@ -73,7 +73,7 @@ TEST(a_task_is_in_the_list_that_its_status_implies)
         {"it has stopped", {STATE(STOPPED)}, 0, 0, 0},
     };
 
-    ck_assert_int_eq(map_add_virtual(&command, 1, &(uint32_t){0}), 0);
+    ck_assert_int_eq(map_add_virtual(&command, 1, false, &(uint32_t){0}), 0);
     for (size_t i = 1; i < sizeof rows / sizeof *rows; i++) {
         Network__VirtualService *service;
 

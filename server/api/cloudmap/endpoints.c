@@ -13,6 +13,7 @@
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/deployment/traffic.h"
 #include "server/api/ecs/instance/flapping.h"
+#include "server/api/ecs/service/channel.h"
 #include "server/api/render.h"
 
 /* State of a scan over an ECS service's tasks. */
@@ -167,9 +168,19 @@ static bool is_task_healthy(const State__TaskStatus *status, const State__Worker
            status->health == STATE__HEALTH_STATE__HEALTH_HEALTHY;
 }
 
+/* The routed member of a channel is named until it has stopped, as at its virtual address. */
+static bool may_be_named(const State__Channel *channel, const State__TaskStatus *status)
+{
+    if (channel)
+        return status->state >= STATE__TASK_STATE__TASK_RUNNING &&
+               status->state != STATE__TASK_STATE__TASK_STOPPED;
+    return status->state == STATE__TASK_STATE__TASK_RUNNING && !status->desired_stopped;
+}
+
 static int each_task(void *context, struct txn *txn, uint64_t seq)
 {
     struct task_scan *task_scan = context;
+    const State__Channel *channel = task_scan->service->channel;
     scope(task_record_free) State__Task *task = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     struct endpoint *endpoint;
@@ -177,9 +188,11 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
 
     if (r != 0)
         return r < 0 ? err_up(r) : WALK_CONTINUE;
-    if (status->state != STATE__TASK_STATE__TASK_RUNNING || status->desired_stopped)
+    if (!may_be_named(channel, status))
         return WALK_CONTINUE;
     r = table_task(txn, seq, &task);
+    if (r == 0 && channel && !channel_routes_to(channel, task))
+        return WALK_CONTINUE;
     if (r == 0)
         r = load_worker(task_scan, txn, task->worker_seq);
     if (r == 0)
@@ -189,7 +202,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     if (task_scan->endpoint_seq && !endpoint_of(task_scan))
         return WALK_CONTINUE;
     add_endpoint(task_scan->out, instance_of(task_scan, task, status),
-                 is_task_healthy(status, task_scan->worker));
+                 channel || is_task_healthy(status, task_scan->worker));
     endpoint = &task_scan->out->items[task_scan->out->count - 1];
     endpoint->is_on_flapping_worker = worker_is_flapping(task_scan->worker);
     set_traffic(endpoint, task_scan->shifting, task->deployment_seq);

@@ -431,6 +431,17 @@ static int read_virtual(struct assembly *all, const State__Task *task, uint32_t 
     return 0;
 }
 
+static int add_channel(struct assembly *all, const State__Task *task,
+                       Worker__Assignment *assignment)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    int r = table_service(all->dispatch->turn->txn, task->service_seq, &service);
+
+    if (r == 0)
+        assignment->channel = steal(service->channel);
+    return r < 0 ? err_up(r) : 0;
+}
+
 /* Delay stopping a task that is registered in Cloud Map or behind a virtual address, because
  * clients may still call it. The longer drain would only prolong an outage if no other task serves.
  */
@@ -540,6 +551,9 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     assignment->stop = stop;
     append_pointer((void ***)&all->response->assignments, &all->response->n_assignments,
                    assignment);
+    r = task->member ? add_channel(all, task, assignment) : 0;
+    if (r < 0)
+        return err_up(r);
     if (stop)
         return err_up(delay_stop(all, task, status, assignment));
     r = add_cluster(all, task->cluster_seq, assignment);
@@ -568,7 +582,8 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
         r = add_connect(all, task, assignment);
     if (r == 0 && starts)
         r = add_disk(all, task, assignment);
-    if (r == 0 && starts && assignment->attachment)
+    /* With a channel, the address depends on the route alone, also for the members themselves. */
+    if (r == 0 && starts && assignment->attachment && !assignment->channel)
         r = read_virtual(all, task, &assignment->virtual_address,
                          &assignment->virtual_address_served);
     if (r == 0)

@@ -111,6 +111,7 @@ static int place_run_task(struct planning *planning, const Ecs__RunTaskRequest *
                                    request->n_placement_strategy,
                                    request->placement_strategy,
                                    &network,
+                                   false,
                                    false};
     char *group = request->group && *request->group ? mem_string(request->group)
                                                     : mem_format("family:%s", definition->family);

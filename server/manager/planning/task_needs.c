@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
+#include "proto/task/channel.h"
 #include "proto/task/host_access.h"
 #include "proto/task/quantity.h"
 #include "proto/task/service_connect.h"
@@ -124,6 +125,8 @@ static char *platform_of(const Ecs__RegisterTaskDefinitionRequest *spec,
         add_vpc_network(&text, placement->network);
     if (placement->uses_service_connect)
         add_need(&text, &(struct task_requirement){.name = CONNECT_ATTRIBUTE});
+    if (placement->uses_channel)
+        add_need(&text, &(struct task_requirement){.name = CHANNEL_ATTRIBUTE});
     add_host_access(&text, spec);
     return text.len ? mem_string(buffer_text(&text)) : NULL;
 }

@@ -51,7 +51,8 @@ static int init_needs(const struct deployments *all, const State__Deployment *de
                                     spec->n_placement_strategy,
                                     spec->placement_strategy,
                                     NULL,
-                                    false};
+                                    false,
+                                    all->service->channel != NULL};
     if (has_address || (spec && spec->service_connect_configuration))
         r = table_service_revision(all->txn, deployment->service_seq, deployment->seq, &revision);
     if (revision) {

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/level/agent_version.h"
+#include "proto/task/channel.h"
 #include "proto/task/service_connect.h"
 #include "proto/task/task_network.h"
 #include "server/scheduler/placement/capacity_split.h"
@@ -100,6 +101,7 @@ static char *flags_hint(const char *missing)
         {"ecs.capability.container-port-range", runc},
         {"ecs.capability.firelens.", runc},
         {CONNECT_ATTRIBUTE, runc},
+        {CHANNEL_ATTRIBUTE, runc},
         {"cais.privileged", "--privileged"},
         {"ecs.capability.env-files.s3", "--environment-files (or the managers' --s3)"},
         {"cais.allow-host-paths", "--allow-host-paths"},

@@ -9,6 +9,7 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/instance/flapping.h"
+#include "server/api/ecs/service/channel.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/record_cache.h"
 
@@ -48,11 +49,12 @@ static int choose_address(struct txn *txn, uint64_t service_seq, uint32_t *out)
     return err_up(scan.error);
 }
 
-int map_add_virtual(struct apply *a, uint64_t service_seq, uint32_t *out_address)
+int map_add_virtual(struct apply *a, uint64_t service_seq, bool is_routed, uint32_t *out_address)
 {
     Network__VirtualService service = NETWORK__VIRTUAL_SERVICE__INIT;
     int r = choose_address(a->txn, service_seq, &service.address);
 
+    service.is_routed = is_routed;
     if (r == 0)
         r = store(a, service_seq, &service);
     if (r == 0)
@@ -185,6 +187,43 @@ static void offer_flapping(Network__VirtualService *service)
              (struct entry){are_spare ? STANDBY : READY, service->flapping[i]});
 }
 
+/* Only the service's owner knows whether another member may serve. So the routed member's task
+ * stays ready until it is STOPPED, whatever its health, and also on a silent or flapping worker. */
+static int route(struct apply *a, uint64_t service_seq, Network__VirtualService *service,
+                 struct entry to)
+{
+    if ((service->n_ready > 0 ? service->ready[0] : 0) == to.address)
+        return 0;
+    service->n_ready = 0;
+    if (to.list != UNLISTED)
+        add_address(&service->ready, &service->n_ready, to.address);
+    return err_up(store(a, service_seq, service));
+}
+
+int map_route_virtual(struct apply *a, uint64_t service_seq, const State__TaskStatus *status)
+{
+    scope(virtual_free) Network__VirtualService *service = NULL;
+    int r = table_get(a->txn, &map_virtual_table, key_number(service_seq), &service);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    return err_up(
+        route(a, service_seq, service, status ? entry_of(status) : (struct entry){UNLISTED, 0}));
+}
+
+static int update_routed(struct apply *a, const State__Task *task, Network__VirtualService *service,
+                         struct entry to)
+{
+    struct loaded *loaded;
+    int r = load_service(a, task->service_seq, &loaded);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    return channel_routes_to(loaded->service->channel, task)
+               ? err_up(route(a, task->service_seq, service, to))
+               : 0;
+}
+
 static int update(struct apply *a, const State__Task *task, struct entry from, struct entry to)
 {
     scope(virtual_free) Network__VirtualService *service = NULL;
@@ -193,6 +232,8 @@ static int update(struct apply *a, const State__Task *task, struct entry from, s
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
+    if (service->is_routed)
+        return err_up(update_routed(a, task, service, to));
     r = to.list == READY ? load_worker(a, task->worker_seq, &worker) : 0;
     if (r < 0)
         return err_up(r);

@@ -20,6 +20,7 @@
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/tag_rules.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/hooks.h"
 #include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 
@@ -180,7 +181,7 @@ static int add_virtual_address(struct apply *a, struct loaded *service)
     scope(text_free) char *event = NULL;
     char text[CIDR_TEXT_BYTES];
     uint32_t address;
-    int r = map_add_virtual(a, service->seq, &address);
+    int r = map_add_virtual(a, service->seq, service->service->channel != NULL, &address);
 
     if (r < 0)
         return err_up(r);
@@ -195,6 +196,10 @@ static int create_service(struct apply *a, uint64_t cluster_seq, const Command__
     struct loaded *service;
     int r = add_service(a, cluster_seq, body, &service);
 
+    if (r == 0)
+        r = HOOKS_CALL(service_creating, a, service->service);
+    if (r == 0 && service->service->channel)
+        service->changed = true;
     if (r == 0 && service_tags_of(service->service->spec).virtual_address)
         r = add_virtual_address(a, service);
     if (r == 0 && definition)

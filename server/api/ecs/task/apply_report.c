@@ -10,8 +10,10 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
+#include "proto/task/channel.h"
 #include "proto/task/interruption.h"
 #include "proto/task/task_state.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
@@ -20,6 +22,7 @@
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/task/lost.h"
 #include "server/api/elbv2/task_targets.h"
+#include "server/api/state/tables_write.h"
 
 enum {
     LEVEL_EARLY_ADDRESS = 3, /* A PENDING task's address is stored. */
@@ -345,9 +348,18 @@ static bool changes_status(const State__TaskStatus *status, Command__TaskReport 
            (health_of(report) != status->health || containers_differ(status, report));
 }
 
+static bool has_new_member_report(const State__TaskStatus *status,
+                                  const Command__TaskReport *report)
+{
+    return status->state != STATE__TASK_STATE__TASK_STOPPED &&
+           !text_equals(status->member_report, report->member_report) &&
+           channel_line_is_valid(text_bytes(report->member_report));
+}
+
 bool report_changes_task(const State__TaskStatus *status, Command__TaskReport *report)
 {
-    return has_early_address(status, report) || changes_status(status, report);
+    return has_early_address(status, report) || changes_status(status, report) ||
+           has_new_member_report(status, report);
 }
 
 /* Ignore failed health checks during the grace period of a task with load balancers. */
@@ -412,6 +424,18 @@ static int is_outdated(struct apply *a, const struct task_pair *pair,
     return r < 0 ? err_up(r) : r > 0 || !usage->usage->connected;
 }
 
+/* Store the line from a member's channel, and update pair->status. ECS does not show it, so the
+ * task keeps its version and there is no event. */
+static int store_member_report(struct apply *a, const struct task_pair *pair,
+                               const Command__TaskReport *report)
+{
+    if (!pair->task->member || !has_new_member_report(pair->status, report))
+        return 0;
+    pair->status->member_report = report->member_report;
+    pair->status->member_report_ms = a->now_ms;
+    return err_up(table_put_task_status(a->txn, pair->task, pair->status, pair->status));
+}
+
 static int apply_one(struct apply *a, uint64_t worker_seq, Command__TaskReport *report)
 {
     struct task_pair pair = {0};
@@ -428,6 +452,9 @@ static int apply_one(struct apply *a, uint64_t worker_seq, Command__TaskReport *
         return r > 0 ? 0 : err_up(r);
     if (pair.task->worker_seq != worker_seq)
         return 0;
+    r = store_member_report(a, &pair, report);
+    if (r < 0)
+        return err_up(r);
     if (!task_state_may_move(pair.status->state, report->state))
         return err_up(update_in_same_state(a, &pair, report));
     after = *pair.status;
