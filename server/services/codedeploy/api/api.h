@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "proto/codedeploy_state.pb-c.h"
 #include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 

@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/codedeploy_state.pb-c.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
 #include "server/api/state/record_cache.h"

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "proto/codedeploy_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 struct code_progress {

@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/codedeploy_state.pb-c.h"
 #include "server/api/kit/resource.h"
 
 RECORD(CodeApplication, code_application);

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "proto/ecr.pb-c.h"
+#include "proto/ecr_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 /* Error messages shared by several operations. */

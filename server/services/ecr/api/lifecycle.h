@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "base/scope.h"
+#include "proto/ecr_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 /* A younger image without a tag is ignored, because it may belong to an index that is still being

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "proto/ecr_state.pb-c.h"
 #include "server/api/kit/table.h"
 #include "server/api/render.h"
 

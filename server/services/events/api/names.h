@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "proto/events_state.pb-c.h"
 #include "proto/state.pb-c.h"
 #include "server/api/text.h"
 #include "server/services/events/api/quotas.h"

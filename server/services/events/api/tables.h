@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/api/kit/resource.h"
 #include "server/services/events/api/names.h"
 

@@ -11,6 +11,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/services/events/manager/job.h"
 
 struct invoker;

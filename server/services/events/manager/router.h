@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/services/events/api/tables.h"
 
 struct router;

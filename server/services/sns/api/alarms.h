@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/sns_state.pb-c.h"
 #include "server/api/cloudwatch/alarms/write.h"
 
 /* Publish to the topics of the alarm's new state. Scaling policies, its other actions, poll the

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "proto/sns_state.pb-c.h"
 #include "proto/state.pb-c.h"
 #include "server/services/sns/api/delivery_policy.h"
 

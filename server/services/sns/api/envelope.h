@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/bytes.h"
+#include "proto/sns_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 /* The envelope's members other than the message's own id, time and attributes. NULL fields are

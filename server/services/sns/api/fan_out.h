@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "proto/sns_state.pb-c.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/timers.h"
 

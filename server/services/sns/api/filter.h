@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 
+#include "proto/sns_state.pb-c.h"
 #include "proto/state.pb-c.h"
 #include "server/services/events/api/json/pattern.h"
 

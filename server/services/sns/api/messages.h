@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/sns_state.pb-c.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/apply_internal.h"
 #include "server/services/sns/api/tables.h"

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+#include "proto/sns_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 enum { TOPIC_NAME_CHARS = 256, SUBSCRIPTION_ID_CHARS = 36 };

@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/sns_state.pb-c.h"
 #include "server/api/kit/resource.h"
 
 RECORD(Topic, topic);

@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/sns_state.pb-c.h"
 #include "server/api/state/apply_internal.h"
 
 /* A message that the queue rejects is counted and dropped. */

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "proto/sns_state.pb-c.h"
 #include "server/services/sns/api/filter.h"
 #include "server/services/sns/api/tables.h"
 

@@ -11,6 +11,7 @@
  */
 #pragma once
 
+#include "proto/sns_state.pb-c.h"
 #include "server/manager/outgoing/sender.h"
 #include "server/services/sns/api/delivery_policy.h"
 #include "server/services/sns/api/names.h"

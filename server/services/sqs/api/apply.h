@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/sqs_state.pb-c.h"
 #include "server/services/sqs/api/errors.h"
 #include "server/services/sqs/api/store.h"
 

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "proto/command.pb-c.h"
+#include "proto/sqs_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 /* Create a queue record with default attributes. `name` must be valid. The caller frees the

@@ -8,6 +8,7 @@
 
 #include "proto/command.pb-c.h"
 #include "proto/sqs.pb-c.h"
+#include "proto/sqs_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 struct queue_sending;

@@ -15,6 +15,7 @@
  */
 #pragma once
 
+#include "proto/sqs_state.pb-c.h"
 #include "server/api/state/apply_internal.h"
 #include "server/services/sqs/api/tables_write.h"
 

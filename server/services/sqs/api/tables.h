@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "proto/sqs_state.pb-c.h"
 #include "server/api/kit/table.h"
 #include "server/api/render.h"
 #include "server/api/state/timers.h"

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "proto/sqs_state.pb-c.h"
 #include "server/api/kit/tables_write.h"
 #include "server/services/sqs/api/tables.h"
 

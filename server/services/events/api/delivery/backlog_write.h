@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/services/events/api/delivery/bus_write.h"
 
 /* Queue a copy of an event for each target of a rule, or for a schedule's target. An event that

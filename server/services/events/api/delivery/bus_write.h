@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/apply_internal.h"
 #include "server/services/events/api/tables.h"

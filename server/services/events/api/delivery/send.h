@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/services/events/api/delivery/bus_write.h"
 
 /* The result of an attempt. The strings are valid until the command ends. */

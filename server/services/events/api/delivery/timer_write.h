@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/services/events/api/delivery/bus_write.h"
 
 /* Restart the timer, or stop it if `runs` is false. The leader plans the first run. *timing belongs

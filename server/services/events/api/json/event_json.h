@@ -3,6 +3,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/api/render.h"
 #include "server/api/state/state_changes.h"
 

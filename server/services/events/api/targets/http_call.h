@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/bytes.h"
+#include "proto/events_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 struct http_call {

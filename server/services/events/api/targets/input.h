@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "proto/state.pb-c.h"
 
 enum input_outcome {

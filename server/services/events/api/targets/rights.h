@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "proto/events_state.pb-c.h"
 #include "server/api/iam/principal.h"
 #include "server/services/events/api/tables.h"
 
