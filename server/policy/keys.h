@@ -1,6 +1,6 @@
 /*
  * Condition keys, such as aws:SourceIp, ecs:cluster and aws:RequestTag/team. They are
- * case-insensitive.
+ * case-insensitive. catalog.h lists those of each service.
  */
 #pragma once
 
@@ -24,9 +24,6 @@ bool key_is_unsupported(const char *name);
 void key_record_unsupported(void *context, const char *key);
 /* The same for keys of served services only, which new policies must not have. */
 void key_record_refused(void *context, const char *key);
-/* Return a supported key of the served services except S3, by index from 0, or NULL at the end. A
- * key that ends with '/' is followed by a tag key. */
-const char *key_supported_at(size_t index);
 
 /* Return whether a key belongs to the service of `action`, which may also be a bare service
  * name. */

@@ -4,7 +4,7 @@
  * policy must.
  */
 #include "base/text.h"
-#include "server/policy/keys.h"
+#include "server/policy/catalog.h"
 #include "tests/unit/access_rows.h"
 
 #define DENY_IF(condition)                                                                         \
@@ -391,17 +391,22 @@ TEST(a_policy_on_domain_names_covers_the_alternative_names)
     close_with_failures();
 }
 
+static bool has_key_row(const char *key)
+{
+    size_t len = strlen(key) + (key[strlen(key) - 1] != '/');
+
+    for (size_t i = 0; i < ROWS(key_rows); i++)
+        if (strncmp(key_rows[i].key, key, len) == 0)
+            return true;
+    return false;
+}
+
+/* unit.s3 checks S3's keys, and tests/e2e/test_efs.py those that only mounts have. */
 TEST(every_supported_key_has_a_row)
 {
-    const char *key;
-
-    for (size_t i = 0; (key = key_supported_at(i)); i++) {
-        size_t len = strlen(key) + (key[strlen(key) - 1] != '/'), at = 0;
-
-        if (text_starts_with(key, "elasticfilesystem:Access"))
-            continue; /* Only mounts have these: tests/e2e/test_efs.py. */
-        while (at < ROWS(key_rows) && strncmp(key_rows[at].key, key, len) != 0)
-            at++;
-        ck_assert_msg(at < ROWS(key_rows), "%s has no row", key);
-    }
+    for (const struct served_service *service = served_services; service->prefix; service++)
+        for (const char *const *key = service->keys; *key; key++)
+            if (!text_starts_with(*key, "s3:") &&
+                !text_starts_with(*key, "elasticfilesystem:Access"))
+                ck_assert_msg(has_key_row(*key), "%s has no row", *key);
 }
