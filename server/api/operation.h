@@ -234,11 +234,12 @@ struct api_definition {
     /* A form names its operation only in its body, so all forms get the size limit of this request.
      * NULL: the default limit. */
     const ProtobufCMessageDescriptor *largest_form;
-    bool is_global;           /* SDKs sign its requests for us-east-1, whatever their region. */
-    bool sends_query_errors;  /* Errors have the header x-amzn-query-error without being asked. */
-    access_collector *access; /* Default for operations without their own. NULL: access_any(). */
-    bool operators;           /* Cais's own API for operators; tasks may not call it. */
-    bool readable;            /* Read-only access keys may call its listing operations. */
+    bool is_global;             /* SDKs sign its requests for us-east-1, whatever their region. */
+    bool has_header_parameters; /* So all x-amz- headers of its requests must be signed. */
+    bool sends_query_errors;    /* Errors have the header x-amzn-query-error without being asked. */
+    access_collector *access;   /* Default for operations without their own. NULL: access_any(). */
+    bool operators;             /* Cais's own API for operators; tasks may not call it. */
+    bool readable;              /* Read-only access keys may call its listing operations. */
 };
 
 /* In an api_definition, set the array with this name and its length. */

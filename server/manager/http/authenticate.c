@@ -157,13 +157,12 @@ static enum MHD_Result check_header_signed(void *context, enum MHD_ValueKind kin
     return unsigned_search->unsigned_header ? MHD_NO : MHD_YES;
 }
 
-/* S3 requests carry most of their parameters in headers, so all x-amz- headers must be signed. */
-static char *check_s3_signed_headers(const struct http_exchange *exchange,
+static char *check_parameter_headers(const struct http_exchange *exchange,
                                      const struct sigv4 *parts)
 {
     struct unsigned_search unsigned_search = {parts, NULL};
 
-    if (parts->service.len != 2 || memcmp(parts->service.base, "s3", 2) != 0)
+    if (!exchange->operation->api->has_header_parameters)
         return NULL;
     MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, check_header_signed,
                               &unsigned_search);
@@ -183,7 +182,7 @@ static char *check_signature(const struct http_exchange *exchange, const struct 
     char *error = check_signed_headers(exchange, parts);
 
     if (!error)
-        error = check_s3_signed_headers(exchange, parts);
+        error = check_parameter_headers(exchange, parts);
     if (!error)
         error = check_date(exchange, parts);
     if (error)
@@ -527,27 +526,16 @@ static int find_login(const struct http_exchange *exchange, const char *password
         use_role(session, "", &out->caller);
     else if (session->key)
         return render_up(find_long_term_key(txn, session->key, out));
-    else if (session->name) /* A worker's login (ecr/manager/logins.h). */
+    else if (session->name) /* A worker's login. */
         out->caller.read_only = true;
     else if (!exchange->api->config.any_key)
         return KEY_REVOKED;
     return 0;
 }
 
-static Command__Problem *refuse_login(int r)
-{
-    if (r < 0)
-        return refuse_key(NULL, (struct bytes){0}, r);
-    return r == KEY_EXPIRED
-               ? problem_new(COMMAND__ERROR_CODE__ERROR_EXPIRED_TOKEN,
-                             "Your authorization token has expired. Reauthenticate and try again.")
-               : problem_new(COMMAND__ERROR_CODE__ERROR_UNRECOGNIZED_CLIENT,
-                             "Not Authorized: get the password for the user AWS from `aws ecr "
-                             "get-login-password`.");
-}
-
 Command__Problem *login_problem(const struct http_exchange *exchange, const char *password,
-                                struct caller *out, Sts__Session **out_session)
+                                login_refusal *refuse_login, struct caller *out,
+                                Sts__Session **out_session)
 {
     struct credentials credentials = {.session = NULL};
     Command__Problem *problem = check_connection(exchange);
@@ -559,5 +547,7 @@ Command__Problem *login_problem(const struct http_exchange *exchange, const char
     explicit_bzero(credentials.secret, sizeof credentials.secret);
     *out = credentials.caller;
     *out_session = credentials.session;
-    return r == 0 ? NULL : refuse_login(r);
+    if (r < 0)
+        return refuse_key(NULL, (struct bytes){0}, r);
+    return r == 0 ? NULL : refuse_login(r == KEY_EXPIRED);
 }

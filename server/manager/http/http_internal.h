@@ -220,9 +220,11 @@ Command__Problem *caller_problem(const struct http_exchange *exchange, struct ca
 Command__Problem *operation_problem(const struct http_exchange *exchange,
                                     const Sts__Session *session);
 /* Like caller_problem(), for a client that presents a login password (sts/session.h) instead of a
- * signature. */
+ * signature. `refuse_login` creates the service's problem for an expired or invalid password. */
+typedef Command__Problem *login_refusal(bool has_expired);
 Command__Problem *login_problem(const struct http_exchange *exchange, const char *password,
-                                struct caller *out, Sts__Session **out_session);
+                                login_refusal *refuse_login, struct caller *out,
+                                Sts__Session **out_session);
 
 /* region.c: log a request that is signed for a region other than the cluster's. Rate-limited. */
 void region_log_mismatch(const struct http_exchange *exchange);

@@ -1,6 +1,6 @@
 /*
  * Refuses an operation that Cais does not implement, by name and in the format that its service's
- * clients read: JSON, or one of three XML formats.
+ * clients read: JSON, or one of the XML formats.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -90,8 +90,7 @@ static char *error_message(const struct http_exchange *exchange, const struct un
 {
     const char *uri = exchange_uri(exchange);
 
-    if (protocol_is_rest(exchange->protocol) && is_other(unserved) &&
-        strcmp(unserved->service, "s3") != 0)
+    if (protocol_is_rest(exchange->protocol) && is_other(unserved))
         return mem_format("Cais does not serve %s: %s %.*s", unserved->service, exchange->method,
                           (int)strcspn(uri, "?"), uri);
     if (!unserved->operation[0] && is_other(unserved))
@@ -101,18 +100,6 @@ static char *error_message(const struct http_exchange *exchange, const struct un
     return mem_format("Cais does not serve %s%s%s.%s", unserved->service,
                       unserved->service[0] ? ":" : "", unserved->operation,
                       alternative_for(unserved));
-}
-
-/* S3 has its own XML error format. */
-static enum MHD_Result answer_s3(struct http_exchange *exchange, const char *text)
-{
-    struct buffer body = {0};
-
-    buffer_append_format(&body,
-                         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>NotImplemented"
-                         "</Code><Message>%s</Message><RequestId>%s</RequestId></Error>\n",
-                         text, exchange->id);
-    return answer_text(exchange, MHD_HTTP_BAD_REQUEST, "text/xml", &body);
 }
 
 bool is_for_other_service(const struct http_exchange *exchange)
@@ -134,8 +121,6 @@ enum MHD_Result answer_unserved(struct http_exchange *exchange)
     find_service(exchange, exchange_header(exchange, "X-Amz-Target"), &unserved);
     find_operation(exchange, &unserved);
     text = error_message(exchange, &unserved);
-    if (strcmp(unserved.service, "s3") == 0)
-        return answer_s3(exchange, text);
     /* EC2's error in regions without these features. Terraform's older providers read it as
      * "disabled". */
     if (strstr(unserved.operation, "ClassicLink") ||

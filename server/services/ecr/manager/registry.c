@@ -138,11 +138,21 @@ struct login_check {
     Command__Problem *problem;
 };
 
+static Command__Problem *refuse_login(bool has_expired)
+{
+    return has_expired
+               ? problem_new(COMMAND__ERROR_CODE__ERROR_EXPIRED_TOKEN,
+                             "Your authorization token has expired. Reauthenticate and try again.")
+               : problem_new(COMMAND__ERROR_CODE__ERROR_UNRECOGNIZED_CLIENT,
+                             "Not Authorized: get the password for the user AWS from `aws ecr "
+                             "get-login-password`.");
+}
+
 static void check_login(void *context)
 {
     struct login_check *login_check = context;
 
-    login_check->problem = login_problem(login_check->exchange, login_check->password,
+    login_check->problem = login_problem(login_check->exchange, login_check->password, refuse_login,
                                          &login_check->caller, &login_check->session);
 }
 

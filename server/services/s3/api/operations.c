@@ -37,7 +37,12 @@
     "response-content-encoding response-content-language response-content-type response-expires"
 
 static const struct api_definition s3_api = {
-    .service = "s3", .prefix = "s3.", .tls_version_key = "s3:TlsVersion", .readable = true};
+    .service = "s3",
+    .prefix = "s3.",
+    .tls_version_key = "s3:TlsVersion",
+    .has_header_parameters = true,
+    .readable = true,
+};
 
 const struct s3_operation s3_operations[] = {
     {READS(ListBuckets), ON(SERVICE, "GET"), .action = "s3:ListAllMyBuckets",
