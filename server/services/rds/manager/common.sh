@@ -49,6 +49,13 @@ create() {
   touch /tmp/done; idle
 }
 
+create_certificate() {
+  has openssl || return 0
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 \
+    -subj /CN=rds.internal -keyout /tmp/tls.key -out /tmp/tls.crt 2>/dev/null
+  chmod 600 /tmp/tls.key; chown $owner /tmp/tls.key
+}
+
 # After `cais volumes restore`, the volume has only the backup.
 serve() {
   lock
@@ -56,11 +63,7 @@ serve() {
   [ -d $live/db ] || fail 'the data of this DB instance is missing: restore a snapshot'
   [ $RDS_HOME = $volume ] || { touch $live/served; sync $live; rm -rf $volume/live; }
   update_password $live "$@"; unset RDS_PASSWORD
-  if has openssl; then
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 \
-      -subj /CN=rds.internal -keyout /tmp/tls.key -out /tmp/tls.crt 2>/dev/null
-    chmod 600 /tmp/tls.key; chown $owner /tmp/tls.key
-  fi
+  create_certificate
   run_engine $live/db "$@" &
   trap 'kill -$stop_signal $!; wait $!; exit' TERM INT
   wait $!

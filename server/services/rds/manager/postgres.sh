@@ -34,10 +34,12 @@ initialize() {
 }
 
 # The method md5 uses SCRAM for passwords that are stored for it.
+client_access() { echo "$1 all all all md5"; }
+
 run_engine() {
   host=host
   case " $* " in *' --rds.force_ssl=1 '*) host=hostssl ;; esac
-  printf '%s\n' 'local all,replication rdsadmin trust' "$host all all all md5" >/tmp/hba
+  { echo 'local all,replication rdsadmin trust'; client_access $host; } >/tmp/hba
   [ $host = host ] && [ ! -e /tmp/tls.key ] ||
     set -- "$@" --ssl=on --ssl_cert_file=/tmp/tls.crt --ssl_key_file=/tmp/tls.key
   rm -f $1/postmaster.pid

@@ -18,6 +18,11 @@
 /* The .sh files of this folder, without empty lines and lines of comment
  * (cmake/embed_scripts.cmake). They repeat the paths above. */
 extern const char db_common_sh[], db_postgres_sh[], db_mysql_sh[];
+extern const char db_member_sh[], db_member_engine_sh[], db_member_jobs_sh[], db_member_log_sh[];
 
 /* The caller frees the result. */
 char *db_script(const struct db_engine *engine);
+
+/* Return the script of a replicated instance's member: PostgreSQL's, with the functions member,
+ * which takes the engine's options, and is_in_service. The caller frees the result. */
+char *db_member_script(void);

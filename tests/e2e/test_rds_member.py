@@ -1,0 +1,285 @@
+"""The script of a replicated DB instance's members, with real PostgreSQL servers and without Cais (rds_members.py).
+
+The tests share three members. Each starts and ends with a primary and two standbys.
+"""
+import concurrent.futures
+import itertools
+import shutil
+import signal
+import subprocess
+
+import psycopg2
+import pytest
+
+import rds_members
+from harness import wait_until
+from rds_members import PASSWORD, position
+
+pytestmark = pytest.mark.skipif(bool(rds_members.missing()), reason=str(rds_members.missing()))
+
+BUSYBOX = pytest.param(True, marks=[pytest.mark.slow, pytest.mark.skipif(not shutil.which("busybox"), reason="no busybox")], id="busybox")
+LOCAL = "set synchronous_commit = local"
+NUMBERS = itertools.count()
+POSTMASTER, SERVER = "--cluster_name", "member-"
+
+
+@pytest.fixture(scope="module", params=[pytest.param(False, id="dash"), BUSYBOX])
+def started(request):
+    group = rds_members.Group(busybox=request.param)
+    try:
+        group.start()
+        group.primary.sql("create table numbers (n int)")
+        group.written = set()
+        yield group
+    finally:
+        group.close()
+
+
+def write(group):
+    number = next(NUMBERS)
+    group.primary.sql(f"insert into numbers values ({number})")
+    group.written.add(number)
+
+
+@pytest.fixture
+def group(started):
+    write(started)
+    yield started
+    started.wait_serving()
+    write(started)
+    assert set(started.primary.sql("select n from numbers")) == started.written
+
+
+def switch_to(group, member):
+    group.fence(planned=True)
+    group.appoint(member)
+    group.wait_serving()
+
+
+def assert_commits_wait(primary):
+    """Start a commit, and return its future once it waits for a standby."""
+    commit = concurrent.futures.ThreadPoolExecutor(1).submit(primary.sql, "insert into numbers values (-1)")
+    wait_until("the commit waits", lambda: commit.done() or primary.sql("select 1 from pg_stat_activity where wait_event = 'SyncRep'"))
+    assert not commit.done()
+    return commit
+
+
+def test_a_switchover_leaves_equal_logs_and_needs_no_repair(group):
+    old, new = group.primary, group.standbys()[0]
+    server = new.processes(POSTMASTER)
+    with old.logging() as logged:
+        group.term += 3
+        assert len({position(member.report()) for member in group.fence(planned=True)}) == 1
+        group.appoint(new)
+        group.wait_serving()
+        assert "rewinding" not in logged() and "copying" not in logged()
+    assert new.processes(POSTMASTER) == server, "a standby is promoted without a restart"
+    with pytest.raises(psycopg2.OperationalError, match="the database system is"):
+        old.sql("select 1")
+
+
+def test_a_deposed_primary_acknowledges_nothing_and_is_rewound(group):
+    old, others = group.primary, group.standbys()
+    identity = old.report()["id"]
+    group.appoint(group.fence(others)[0], others)
+    commit = assert_commits_wait(old)
+    write(group)
+    with old.logging() as logged:
+        old.send(group.order)
+        old.wait("standby", id=identity)
+        assert "rewinding from member" in logged() and "copying" not in logged()
+    assert isinstance(commit.exception(), psycopg2.Error)
+    switch_to(group, old)
+
+
+def test_a_frozen_or_restarted_standby_reports_its_whole_log(group):
+    ahead, behind = group.standbys()
+    behind.stop()
+    ahead.kill(": startup", signal.SIGSTOP)
+    write(group)
+    flushed = group.primary.sql("select pg_current_wal_flush_lsn()")[0]
+    old = group.primary
+    old.stop()
+    ahead.kill(SERVER, signal.SIGSTOP)
+    ahead.wait("waiting")
+    behind.start()
+    assert group.fence() == [ahead, behind]
+    voted = position(ahead.report())
+    assert position({"timeline": group.term - 1, "lsn": flushed})[1] - voted[1] < 200
+    ahead.stop()
+    ahead.start(order="")
+    assert position(ahead.wait("fenced")) == voted
+    group.appoint(ahead)
+    old.start()
+
+
+def test_a_crashed_primary_restarts_without_an_order_and_ignores_a_stale_one(group):
+    primary, term = group.primary, group.term
+    with primary.logging() as logged:
+        primary.kill(POSTMASTER, signal.SIGKILL)
+        wait_until("it has restarted", lambda: "state=primary" in logged().partition("state=starting")[2])
+    write(group)
+    assert primary.stop(signal.SIGTERM) == 0
+    assert "database system is shut down" in primary.log.read_text()[-200:]
+    primary.start(order=f"term={term} primary=none voters={group.voters}")
+    primary.wait("primary", timeline=str(term))
+
+
+def test_settings_that_would_undo_the_replication_are_refused(group):
+    with pytest.raises(psycopg2.Error, match="ALTER SYSTEM is not allowed|postgresql.auto.conf.tmp"):
+        group.primary.sql("alter system set synchronous_standby_names = ''")
+    member = group.standbys()[0]
+    done = subprocess.run(**member.command("member", "--Synchronous_Commit=off"), capture_output=True, text=True)
+    assert done.returncode == 1 and "sets Synchronous_Commit itself: reset it in the parameter group" in done.stderr
+    command = member.command("member")
+    done = subprocess.run(**command | {"args": [shutil.which("unshare"), *command["args"][1:]], "env": command["env"] | {"PATH": "/nonexistent"}},
+                          capture_output=True, text=True)
+    assert done.returncode == 1 and "the image has no postgres" in done.stderr and "rds-image-postgres" in done.stderr
+
+
+@pytest.mark.slow
+def test_a_rolling_change_lowers_a_limit_and_sets_the_password_once(group):
+    first, second = group.standbys()
+    old = group.primary
+    first.stop(signal.SIGTERM)
+    first.options.append("--max_connections=7")
+    first.variables |= {"RDS_PASSWORD": "the second", "RDS_PASSWORD_VERSION": "second", "RDS_GENERATION": "2"}
+    first.start()
+    group.wait_serving()
+    switch_to(group, first)
+    assert first.sql("show max_connections", password="the second") == ["7"]
+    switch_to(group, old)
+    old.sql("alter role postgres password '%s'" % PASSWORD.replace("'", "''"), password="the second")
+    switch_to(group, first)
+    assert "the second" not in "".join(member.log.read_text() for member in (old, first, second))
+
+
+@pytest.mark.slow
+def test_a_new_disk_is_copied_and_counts_only_as_a_voter(group):
+    replaced, other = group.standbys()
+    identity = replaced.report()["id"]
+    replaced.stop()
+    shutil.rmtree(replaced.volume)
+    replaced.volume.mkdir()
+    replaced.start()
+    assert replaced.wait("standby")["id"] != identity
+    other.stop()
+    group.primary.wait("primary", acks="")
+    commit = assert_commits_wait(group.primary)
+    other.start()
+    commit.result()
+    group.primary.sql("delete from numbers where n = -1")
+    other.wait("standby")
+    group.admit()
+    switch_to(group, replaced)
+
+
+@pytest.mark.slow
+def test_an_absent_member_costs_bounded_space_and_is_copied_again(group):
+    primary, absent = group.primary, group.standbys()[0]
+    primary.stop(signal.SIGTERM)
+    primary.options += ["--wal_keep_size=16MB"]
+    primary.start()
+    group.wait_serving()
+    identity = absent.report()["id"]
+    absent.stop()
+    (needed,) = primary.sql("select pg_walfile_name(pg_current_wal_lsn())")
+    for _ in range(4):
+        write(group)
+        primary.sql("select pg_switch_wal()", "checkpoint")
+    assert not (primary.data / "pg_wal" / needed).exists()
+    primary.options.pop()
+    with absent.logging() as logged:
+        absent.start()
+        absent.wait("standby", id=identity)
+        assert "copying from member" in logged()
+    switch_to(group, absent)
+
+
+@pytest.mark.slow
+def test_a_promotion_that_no_one_saw_is_undone(group):
+    """The elected member promotes and fails. Its timeline is higher than the others', and is not the next primary's parent."""
+    lost, others = group.standbys()[0], [group.primary, group.standbys()[1]]
+    group.fence(planned=True)
+    group.appoint(lost, [lost])
+    lost.sql(LOCAL, "insert into numbers values (-1)")
+    lost.stop()
+    group.elect()
+    write(group)
+    lost.start()
+    group.wait_serving()
+    assert group.primary in others
+    switch_to(group, lost)
+
+
+@pytest.mark.slow
+def test_a_partly_received_timeline_does_not_hide_the_end_of_its_parent(group):
+    """A standby gets a new timeline's first segment from its start, which repeats records that the standby has."""
+    member, old = group.standbys()[0], group.term
+    group.fence(planned=True)
+    voted = member.report()
+    member.stop()
+    segment = f"{position(voted)[1] >> 32:08X}{position(voted)[1] >> 24 & 255:08X}"
+    half = (position(voted)[1] & 0xffffff) // 2
+    wal = member.data / "pg_wal"
+    (wal / f"{group.term:08X}{segment}").write_bytes((wal / f"{old:08X}{segment}").read_bytes()[:half].ljust(1 << 24, b"\0"))
+    (wal / f"{group.term:08X}.history").write_text(f"{old}\t{voted['lsn']}\tno reason\n")
+    member.start()
+    assert position(member.wait("fenced")) == position(voted)
+    switch_to(group, member)
+
+
+@pytest.mark.slow
+def test_a_hanging_repair_delays_no_fence_and_does_not_vote(group):
+    old, others = group.primary, group.standbys()
+    group.appoint(group.fence(others)[0], others)
+    old.sql(LOCAL, "insert into numbers values (-1)")
+    old.stop()
+    hanging = old.root / "bin"
+    hanging.mkdir(exist_ok=True)
+    for program in rds_members.PROGRAMS.iterdir():
+        (hanging / program.name).write_text("#!/bin/sh\nexec " + ("sleep 1000" if program.name == "pg_rewind" else f'{program} "$@"'))
+        (hanging / program.name).chmod(0o755)
+    old.variables["PATH"] = f"{hanging}:{group.path}"
+    old.start()
+    wait_until("the rewind hangs", lambda: old.processes("sleep\0001000"), bound=60)
+    group.fence(others)
+    old.send(group.order)
+    old.wait("rewinding")
+    assert not old.processes("sleep\0001000")
+    old.stop()
+    old.variables["PATH"] = group.path
+    old.start()
+    old.wait("rewinding")
+    group.appoint(group.fence(others)[0])
+    group.wait_serving()
+    switch_to(group, old)
+
+
+@pytest.mark.slow
+def test_a_frozen_primary_is_noticed_and_fenced(group):
+    group.primary.kill(SERVER, signal.SIGSTOP)
+    for member in group.standbys():
+        member.wait("waiting")
+    group.elect()
+
+
+@pytest.mark.slow
+def test_a_snapshot_starts_another_group_that_requires_tls(group):
+    """The snapshot has a later timeline, and other passwords."""
+    restored = rds_members.Group()
+    try:
+        subprocess.run(**group.primary.command("back_up"), check=True)
+        first = restored.members[0]
+        shutil.move(group.primary.volume / "backup", first.volume)
+        subprocess.run(**first.command("populate", "snapshot"), check=True)
+        for member in restored.members:
+            member.options.append("--rds.force_ssl=1")
+            member.variables |= {"RDS_ORIGIN": "snapshot", "RDS_REPLICATION_PASSWORD": "other", "RDS_PASSWORD": "restored"}
+        restored.start()
+        assert restored.term == group.term + 1
+        assert set(restored.primary.sql("select n from numbers", password="restored")) == group.written
+        with pytest.raises(psycopg2.OperationalError, match="no pg_hba.conf entry"):
+            restored.primary.sql("select 1", password="restored", sslmode="disable")
+    finally:
+        restored.close()
