@@ -44,6 +44,14 @@ static void test_link_pull(const Worker__PullRequest *request)
         buffer_append_format(&link_log, "(%s), ", request->impairment);
 }
 
+static void test_link_report(const Worker__ReportRequest *request)
+{
+    buffer_append_format(&link_log, "report %zu, ", request->n_reports);
+    for (size_t i = 0; i < request->n_reports; i++)
+        if (*request->reports[i]->member_report)
+            buffer_append_format(&link_log, "(%s), ", request->reports[i]->member_report);
+}
+
 static void test_link_call(struct manager_link *link, enum manager_call call,
                            const ProtobufCMessage *request, uint64_t timeout_ms)
 {
@@ -55,8 +63,7 @@ static void test_link_call(struct manager_link *link, enum manager_call call,
     if (call == LINK_REGISTER)
         buffer_append_text(&link_log, "register, ");
     else if (call == LINK_REPORT)
-        buffer_append_format(&link_log, "report %zu, ",
-                             ((const Worker__ReportRequest *)request)->n_reports);
+        test_link_report((const Worker__ReportRequest *)request);
     else if (call == LINK_AWAIT_LEADER)
         buffer_append_format(&link_log, "await %lu, ",
                              ((const Worker__AwaitLeaderRequest *)request)->term);

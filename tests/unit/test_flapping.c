@@ -131,7 +131,7 @@ static void create_web(void)
     add_group(WEB_SEQ, "web", NULL, NULL, 1);
     define("web", NULL);
     service = create_balanced("web", "web", 9, WEB_ARN, -1);
-    ck_assert_int_eq(map_add_virtual(&command, service, &(uint32_t){0}), 0);
+    ck_assert_int_eq(map_add_virtual(&command, service, false, &(uint32_t){0}), 0);
 }
 
 static void start_task(unsigned number, uint64_t worker)

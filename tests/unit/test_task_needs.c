@@ -35,6 +35,18 @@ static const struct {
      "attribute:ecs.capability.env-files.s3 exists"},
 };
 
+TEST(a_member_with_a_channel_needs_a_worker_that_provides_it)
+{
+    State__TaskDefinition definition = STATE__TASK_DEFINITION__INIT;
+    struct task_needs needs;
+
+    definition.spec = bench_definition("{'family':'f'}");
+    task_needs_init(&needs, &definition, &(struct task_rules){.uses_channel = true});
+    ck_assert_str_eq(needs.rules.platform, "attribute:cais.channel exists");
+    task_needs_fini(&needs);
+    message_free(&definition.spec->base);
+}
+
 TEST(a_task_goes_where_it_can_be_run, .rows = ROWS(cases))
 {
     char *text = mem_format("{'family':'f'%s}", cases[_i].rest);

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/codec/message.h"
 #include "server/worker/session/report.h"
 #include "server/worker/session/session.h"
 #include "server/worker/session/worker_core.h"
@@ -30,6 +31,8 @@ static bool knows_tasks; /* The runtime still has the tasks that an earlier agen
 /* Extra JSON for the definition, referring to a value that the managers send with the task; NULL:
  * none. */
 static const char *extra_members;
+static const char *member_order;  /* NULL: the task has no channel. */
+static const char *member_report; /* NULL: it has not changed. */
 
 static void runtime_start(struct runtime *runtime, const Worker__Assignment *assignment,
                           const Ecs__RegisterTaskDefinitionRequest *definition,
@@ -73,6 +76,22 @@ static Command__TaskReport *runtime_next(struct runtime *runtime)
     return report_pop(&events);
 }
 
+static void runtime_set_order(struct runtime *runtime, const char *task_id, const char *order)
+{
+    (void)runtime;
+    buffer_append_format(&runtime_calls, "order %lu %s, ", bench_number(task_id), order);
+}
+
+static bool runtime_next_member_report(struct runtime *runtime, struct member_report *out)
+{
+    (void)runtime;
+    if (!member_report)
+        return false;
+    snprintf(out->task_id, sizeof out->task_id, "%s", id);
+    snprintf(out->line, sizeof out->line, "%s", steal(member_report));
+    return true;
+}
+
 static const struct runtime_ops runtime_ops = {
     .name = "test",
     .start = runtime_start,
@@ -80,6 +99,8 @@ static const struct runtime_ops runtime_ops = {
     .adopt = runtime_adopt,
     .sweep = runtime_sweep,
     .forget = runtime_forget,
+    .set_order = runtime_set_order,
+    .next_member_report = runtime_next_member_report,
     .next = runtime_next,
 };
 
@@ -172,6 +193,10 @@ static void reply_pull(uint64_t term, enum desired_state desired_state)
     response.secrets = secrets;
     response.n_secrets = extra_members != NULL;
     assignment->stop = desired_state == STOP;
+    if (member_order) {
+        assignment->channel = (State__Channel *)message_new(&state__channel__descriptor);
+        assignment->channel->order = mem_string(member_order);
+    }
     definition.family = "web";
     definition.revision = 1;
     definition.spec = bench_definition(text);
@@ -258,6 +283,52 @@ TEST(a_task_is_started_reported_stopped_and_forgotten)
     assert_runtime_calls("");
     reply_pull(1, NOTHING); /* The first Pull sent after the acknowledgement. */
     assert_runtime_calls("forget 1, ");
+}
+
+TEST(a_member_gets_the_orders_of_the_current_leader_until_it_has_stopped)
+{
+    register_and_pull(2);
+    member_order = "a";
+    reply_pull(2, RUN);
+    member_order = "b";
+    reply_pull(2, STOP);
+    assert_runtime_calls("start 1 web, order 1 a, stop 1, order 1 b, ");
+    becomes(STATE__TASK_STATE__TASK_STOPPED);
+    reply_pull(2, STOP);
+    assert_runtime_calls("");
+}
+
+TEST(a_member_gets_no_order_from_a_former_leader)
+{
+    register_and_pull(2);
+    reply_pull(2, RUN);
+    member_order = "old";
+    reply_pull(1, RUN);
+    assert_runtime_calls("start 1 web, ");
+}
+
+TEST(the_last_report_of_a_member_is_sent_with_those_of_its_task)
+{
+    register_and_pull(1);
+    reply_pull(1, RUN);
+    member_report = "a";
+    turn();
+    expect_link_log("pull 7, ");
+    becomes(STATE__TASK_STATE__TASK_RUNNING);
+    expect_link_log("report 1, (a), ");
+    member_report = "b";
+    turn();
+    member_report = "c";
+    turn();
+    reply_report(1);
+    expect_link_log("report 1, (c), ");
+    reply_report(1);
+
+    restart_agent("boot 1");
+    member_report = "d";
+    turn();
+    reply_register(1);
+    expect_link_log("dial m1, register, report 1, (d), ");
 }
 
 TEST(the_next_agent_adopts_reports_and_then_pulls)

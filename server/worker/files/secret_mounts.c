@@ -15,8 +15,7 @@
 #include "server/worker/volumes/host_volumes.h"
 #include "storage/files/file.h"
 
-#define STORED_PATH  "private/%s.%zu.file"
-#define UNPACKED_DIR "volumes/@files"
+#define STORED_PATH "private/%s.%zu.file"
 
 /* Takes ownership of `problem`, which may be NULL. */
 static char *name_file(const struct secret_file *file, char *problem)
@@ -68,17 +67,16 @@ char *secret_mounts_store(const char *task_path, const Supervise__Spec *spec,
 
 /* ---- unpacking */
 
-/* Mount the task's tmpfs, unless that was done for another container. */
-static char *mount_tmpfs(void)
+char *secret_mounts_prepare(void)
 {
     scope(text_free) char *options =
         mem_format("mode=700,size=%dm,nr_inodes=%d", SECRET_FILES_MAX_MIB, SECRET_FILES_MAX_INODES);
     struct stat parent, own;
 
     mkdir("volumes", 0700);
-    mkdir(UNPACKED_DIR, 0700);
-    if (stat("volumes", &parent) < 0 || stat(UNPACKED_DIR, &own) < 0 ||
-        (own.st_dev == parent.st_dev && mount("cais", UNPACKED_DIR, "tmpfs", 0, options) < 0))
+    mkdir(SECRET_MOUNTS_DIR, 0700);
+    if (stat("volumes", &parent) < 0 || stat(SECRET_MOUNTS_DIR, &own) < 0 ||
+        (own.st_dev == parent.st_dev && mount("cais", SECRET_MOUNTS_DIR, "tmpfs", 0, options) < 0))
         return mem_format("mount a tmpfs for files: %s", strerror(errno));
     return NULL;
 }
@@ -98,12 +96,12 @@ static char *unpack_stored(const struct secret_file *file, const char *path, uin
 char *secret_mounts_add(const Supervise__Container *container, const struct secret_files *files,
                         uint32_t first_id, struct volumes *volumes)
 {
-    char *problem = files->count ? mount_tmpfs() : NULL;
+    char *problem = files->count ? secret_mounts_prepare() : NULL;
 
     for (size_t i = 0; i < files->count && !problem; i++) {
         const struct secret_file *file = &files->items[i];
         scope(text_free) char *path = mem_format(STORED_PATH, container->name, i);
-        scope(text_free) char *target = mem_format(UNPACKED_DIR "/%s.%zu", container->name, i);
+        scope(text_free) char *target = mem_format(SECRET_MOUNTS_DIR "/%s.%zu", container->name, i);
 
         problem = name_file(file, unpack_stored(file, path, first_id, target));
         if (!problem)
@@ -117,12 +115,13 @@ bool secret_mounts_contain(const char *task_path, const char *source)
     scope(text_free) char *task = realpath(task_path, NULL);
 
     return task && text_starts_with(source, task) &&
-           text_starts_with(source + strlen(task), "/" UNPACKED_DIR "/");
+           text_starts_with(source + strlen(task), "/" SECRET_MOUNTS_DIR "/");
 }
 
 int secret_mounts_remove(void)
 {
-    if (access(UNPACKED_DIR, F_OK) < 0 || umount2(UNPACKED_DIR, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
+    if (access(SECRET_MOUNTS_DIR, F_OK) < 0 ||
+        umount2(SECRET_MOUNTS_DIR, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
         return 0;
     return errno == EINVAL ? 0 : err_new(-errno);
 }

@@ -16,9 +16,14 @@
 #include "server/worker/spec/secrets.h"
 #include "server/worker/volumes/volumes.h"
 
+#define SECRET_MOUNTS_DIR "volumes/@files"
+
 /* Write the stored bytes of all files of a task. */
 char *secret_mounts_store(const char *task_path, const Supervise__Spec *spec,
                           const struct secret_sources *sources);
+
+/* Mount the task's tmpfs, unless that was done already. */
+char *secret_mounts_prepare(void);
 
 /* Unpack a container's files and add them to `volumes`, which then borrows from `files`. `first_id`
  * is the host id of the container's root. */

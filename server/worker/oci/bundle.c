@@ -27,6 +27,7 @@
 #include "server/worker/oci/oci_json.h"
 #include "server/worker/oci/pause_process.h"
 #include "server/worker/runtime/cgroup.h"
+#include "server/worker/runtime/channel_files.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/users/oci_user.h"
@@ -189,6 +190,21 @@ static char *mount_router(const Supervise__Container *container, struct resolved
     return problem;
 }
 
+static char *mount_channel(const State__Channel *channel, struct volumes *volumes)
+{
+    scope(text_free) char *path = channel_files_path(".");
+    char *problem = secret_mounts_prepare();
+    int r;
+
+    if (problem)
+        return problem;
+    r = channel_files_create(path, channel->order);
+    if (r < 0)
+        return mem_format("create %s: %s", path, strerror(-r));
+    volumes_replace(volumes, path, CHANNEL_DIR, false);
+    return NULL;
+}
+
 /* Build the id mapping of a container with a user namespace. Moves the volumes' source paths into
  * the result, and replaces them with the mount points that only the runtime sees
  * (bundle_files.h). */
@@ -307,6 +323,8 @@ char *bundle_create(const Supervise__Spec *spec, Supervise__Container *container
         problem = mount_name_files(spec, container, network, hostname, &resolved.volumes);
     if (!problem && container->router)
         problem = mount_router(container, &resolved);
+    if (!problem && spec->assignment && spec->assignment->channel)
+        problem = mount_channel(spec->assignment->channel, &resolved.volumes);
     if (!problem)
         secret_mounts_nest(spec, container, &resolved.volumes);
     if (!problem && users->namespace_fd)

@@ -14,6 +14,8 @@
 #include <uv.h>
 
 #include "base/rng.h"
+#include "proto/arn/arn.h"
+#include "proto/task/channel.h"
 #include "proto/worker.pb-c.h"
 #include "server/worker/spec/secrets.h"
 #include "server/worker/volumes/locations.h"
@@ -29,6 +31,12 @@ enum runtime_outcome {
 typedef void runtime_found_fn(void *context, const char *task_id,
                               const Ecs__RegisterTaskDefinitionRequest *definition,
                               const char *member_name);
+
+/* The line that a member has written to its channel. */
+struct member_report {
+    char task_id[ARN_ID_CHARS + 1];
+    char line[CHANNEL_LINE_BYTES + 1];
+};
 
 struct runtime_ops {
     const char *name;
@@ -67,6 +75,12 @@ struct runtime_ops {
     uint64_t (*lease_clock_ms)(struct runtime *runtime);
     void (*extend_lease)(struct runtime *runtime, const char *task_id, uint64_t end_ms);
     bool (*holds_lease)(struct runtime *runtime, const char *task_id);
+
+    /* Channels (docs/dev/channel.md); both are NULL if the runtime has none. set_order() may come
+     * before start(), and copies the order. next_member_report() returns false if no report has
+     * changed; that of an adopted task is available at once. */
+    void (*set_order)(struct runtime *runtime, const char *task_id, const char *order);
+    bool (*next_member_report)(struct runtime *runtime, struct member_report *out);
 
     /* Return the next event, which is a task's current state, or NULL. The caller frees the
      * result. */

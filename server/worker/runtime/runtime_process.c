@@ -19,6 +19,7 @@
 #include "server/worker/lease/lease_file.h"
 #include "server/worker/lease/watchdog.h"
 #include "server/worker/network/network.h"
+#include "server/worker/runtime/channels.h"
 #include "server/worker/runtime/cleanup.h"
 #include "server/worker/runtime/held_starts.h"
 #include "server/worker/runtime/private_files.h"
@@ -58,10 +59,23 @@ struct supervised *process_find(struct process_runtime *process, const char *tas
 
 /* ---- events */
 
+/* A task has the files of its channel from when it has an address, or runs. */
+static void update_channel(struct process_runtime *process, const struct supervised *task,
+                           const Command__TaskReport *report)
+{
+    if (!task->spec || !task->spec->assignment || !task->spec->assignment->channel)
+        return;
+    if (task->is_stopped)
+        channels_remove(process->channels, task->id);
+    else if (report->interface || report->state == STATE__TASK_STATE__TASK_RUNNING)
+        channels_attach(process->channels, task->id);
+}
+
 static void task_changed(void *context, struct supervised *task, Command__TaskReport *report)
 {
     struct process_runtime *process = context;
 
+    update_channel(process, task, report);
     report_push(&process->events, report);
     if (task->orphan && task->is_stopped)
         task_cleanup_add(process->cleanup, task->id);
@@ -70,6 +84,11 @@ static void task_changed(void *context, struct supervised *task, Command__TaskRe
 static Command__TaskReport *process_next(struct runtime *runtime)
 {
     return report_pop(&self(runtime)->events);
+}
+
+static bool process_next_member_report(struct runtime *runtime, struct member_report *out)
+{
+    return channels_next_report(self(runtime)->channels, out);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -134,6 +153,11 @@ static void process_stop(struct runtime *runtime, const char *task_id)
     else if (held_starts_drop(process->held, task_id))
         report_push(&process->events,
                     report_stopped(task_id, STATE__STOP_CODE__STOP_NONE, "", clock_wall_ms()));
+}
+
+static void process_set_order(struct runtime *runtime, const char *task_id, const char *order)
+{
+    channels_set_order(self(runtime)->channels, task_id, order);
 }
 
 static struct supervised *adopt_task(struct process_runtime *process, const char *task_id,
@@ -224,6 +248,7 @@ static void process_forget(struct runtime *runtime, const char *task_id)
 
     if (task)
         supervised_close(task);
+    channels_remove(process->channels, task_id);
     task_cleanup_add(process->cleanup, task_id);
 }
 
@@ -286,6 +311,7 @@ static void process_close(struct runtime *runtime)
         supervised_close(list_entry(link, struct supervised, link));
     pull_status_close(process->pull_status);
     held_starts_close(process->held);
+    channels_close(process->channels);
     uv_close((uv_handle_t *)&process->timer, on_handle_closed);
     uv_close((uv_handle_t *)&process->notify_poll, on_handle_closed);
 }
@@ -338,6 +364,8 @@ static const struct runtime_ops process_ops = {
     .lease_clock_ms = process_lease_clock_ms,
     .extend_lease = process_extend_lease,
     .holds_lease = process_holds_lease,
+    .set_order = process_set_order,
+    .next_member_report = process_next_member_report,
     .next = process_next,
     .close = process_close,
 };
@@ -449,6 +477,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
         process_free(process);
         return err_up(r);
     }
+    process->channels = channels_open(loop, process->dir);
     process->pull_status = pull_status_open(loop, process->dir, &process->tasks);
     process->held =
         held_starts_open(loop, &(struct held_starts_config){.api = process->api,

@@ -10,6 +10,7 @@
 #include "base/must.h"
 #include "base/text.h"
 #include "proto/arn/arn.h"
+#include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/worker/session/report.h"
 
@@ -20,6 +21,7 @@ struct agent_task {
     char id[ARN_ID_CHARS + 1]; /* Must be first, because tasks are compared as strings. */
     State__TaskState state;
     struct buffer report; /* Empty: none yet. */
+    char *member_report;  /* NULL: none. */
     bool stop_ordered;
     bool was_rebooted;
     bool is_ending;           /* See agent_mark_ending(). */
@@ -74,6 +76,7 @@ static void drop(struct agent *agent, struct agent_task *task)
     list_remove(&task->report_link);
     list_remove(&task->forgettable);
     buffer_fini(&task->report);
+    free(task->member_report);
     free(task);
     agent->count--;
 }
@@ -162,6 +165,18 @@ bool agent_observe(struct agent *agent, const Command__TaskReport *report)
     return true;
 }
 
+void agent_observe_member(struct agent *agent, const char *task_id, const char *line)
+{
+    struct agent_task *task = find(agent, task_id);
+
+    if (!task || is_stopped(task))
+        return;
+    free(task->member_report);
+    task->member_report = mem_string(line);
+    if (task->report.len && !is_stale(task, task->state))
+        queue_report(agent, task);
+}
+
 void agent_adopt(struct agent *agent, const char *task_id, const Command__TaskReport *report)
 {
     struct agent_task *task = find(agent, task_id);
@@ -241,6 +256,8 @@ size_t agent_take_reports(struct agent *agent, Command__TaskReport **out, size_t
         list_append(&agent->sent, &task->report_link);
         out[count] = command__task_report__unpack(&unpacking, task->report.len, task->report.base);
         must(out[count]);
+        if (task->member_report)
+            message_set_text(&out[count]->member_report, mem_string(task->member_report));
         count++;
     }
     return count;

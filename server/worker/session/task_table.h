@@ -112,6 +112,10 @@ void agent_apply_plan(struct agent *agent, const struct agent_plan *plan, uint64
  * task, or an earlier state. */
 bool agent_observe(struct agent *agent, const Command__TaskReport *report);
 
+/* Record a copy of the line from a member's channel. It is added to each report of the task when
+ * that is sent. Unlike the report it need not be stored, because the runtime keeps it. */
+void agent_observe_member(struct agent *agent, const char *task_id, const char *line);
+
 /* Report all tasks again, because a new manager does not know of earlier acknowledgements. */
 void agent_report_all(struct agent *agent);
 

@@ -78,6 +78,15 @@ static void record_report(struct worker_core *core, const Command__TaskReport *r
         log_waiting(report);
 }
 
+static void record_member_reports(struct worker_core *core)
+{
+    const struct runtime_ops *ops = core->runtime->ops;
+    struct member_report report;
+
+    while (ops->next_member_report && ops->next_member_report(core->runtime, &report))
+        agent_observe_member(core->agent, report.task_id, report.line);
+}
+
 /* ---- turns */
 
 void worker_core_turn(struct worker_core *core, uint64_t steady_ms, uint64_t wall_ms)
@@ -98,6 +107,7 @@ void worker_core_turn(struct worker_core *core, uint64_t steady_ms, uint64_t wal
         record_report(core, report);
         report_free(report);
     }
+    record_member_reports(core);
     if (commit(core)) {
         core->retry_at_ms = UINT64_MAX;
         session_report(core->session);
@@ -273,6 +283,18 @@ static void execute_plan(struct worker_core *core, const struct agent_plan *plan
     }
 }
 
+/* Orders for members are not stored, so they also arrive while the disk is full. */
+static void pass_member_orders(struct worker_core *core, const Worker__PullResponse *response)
+{
+    for (size_t i = 0; i < response->n_assignments && core->runtime->ops->set_order; i++) {
+        const Worker__Assignment *assignment = response->assignments[i];
+
+        if (assignment->channel && agent_is_task_active(core->agent, assignment->task_id))
+            core->runtime->ops->set_order(core->runtime, assignment->task_id,
+                                          assignment->channel->order);
+    }
+}
+
 static int on_pull_response(void *context, uint64_t pull, const Worker__PullResponse *response)
 {
     struct worker_core *core = context;
@@ -295,6 +317,7 @@ static int on_pull_response(void *context, uint64_t pull, const Worker__PullResp
         sequencer_confirm_adopted(core->succession);
     agent_apply_plan(core->agent, &plan, core->wall_ms);
     agent_plan_fini(&plan);
+    pass_member_orders(core, response);
     return r;
 }
 

@@ -27,14 +27,6 @@ struct sweep {
     size_t reset_count;
 };
 
-/* Return 0 unless the address is IPv4, which an IPv6 socket may have too. */
-static uint32_t ipv4_of(uint8_t family, const uint32_t address[4])
-{
-    if (family == AF_INET)
-        return ntohl(address[0]);
-    return IN6_IS_ADDR_V4MAPPED(address) ? ntohl(address[3]) : 0;
-}
-
 static bool is_dead(struct silent_machines silent, uint32_t address)
 {
     const struct silent_machine *machine = address ? silent_machines_find(silent, address) : NULL;
@@ -47,20 +39,14 @@ static bool is_dead(struct silent_machines silent, uint32_t address)
 static bool must_reset(const struct sweep *sweep, struct netlink *conntrack, bool has_proxy,
                        const struct tcp_socket *socket)
 {
-    const struct inet_diag_msg *diag = &socket->diag;
-    const struct virtual_connection connection = {
-        .source = ipv4_of(diag->idiag_family, diag->id.idiag_src),
-        .called = ipv4_of(diag->idiag_family, diag->id.idiag_dst),
-        .source_port = ntohs(diag->id.idiag_sport),
-        .called_port = ntohs(diag->id.idiag_dport),
-    };
+    const struct virtual_connection connection = virtual_connection_of(socket);
     uint32_t reached;
     int r;
 
     if (socket->silent_ms < SILENCE_DEAD_MS)
         return false;
     if (!address_is_virtual(connection.called))
-        return has_proxy && diag->idiag_uid == CONNECT_USER &&
+        return has_proxy && socket->diag.idiag_uid == CONNECT_USER &&
                is_dead(sweep->silent, connection.called);
     r = virtual_flow_find(conntrack, &connection, &reached);
     return r == -ENOENT || (r == 0 && is_dead(sweep->silent, reached));

@@ -11,6 +11,7 @@
 struct search {
     const struct virtual_client *client;
     struct buffer *tuples; /* The CTA_TUPLE_ORIG attributes of the stale flows. */
+    bool has_routed;       /* One of them is to a routed service. */
 };
 
 static struct nlmsghdr *begin_request(struct netlink *netlink, uint8_t type, uint16_t flags)
@@ -38,6 +39,26 @@ static void read_reached(void *out, const struct nlmsghdr *message)
     *(uint32_t *)out = reached_of(message);
 }
 
+/* Return 0 unless the address is IPv4, which an IPv6 socket may have too. */
+static uint32_t ipv4_of(uint8_t family, const uint32_t address[4])
+{
+    if (family == AF_INET)
+        return ntohl(address[0]);
+    return IN6_IS_ADDR_V4MAPPED(address) ? ntohl(address[3]) : 0;
+}
+
+struct virtual_connection virtual_connection_of(const struct tcp_socket *socket)
+{
+    const struct inet_diag_msg *diag = &socket->diag;
+
+    return (struct virtual_connection){
+        .source = ipv4_of(diag->idiag_family, diag->id.idiag_src),
+        .called = ipv4_of(diag->idiag_family, diag->id.idiag_dst),
+        .source_port = ntohs(diag->id.idiag_sport),
+        .called_port = ntohs(diag->id.idiag_dport),
+    };
+}
+
 int virtual_flow_find(struct netlink *netlink, const struct virtual_connection *connection,
                       uint32_t *out_reached)
 {
@@ -57,9 +78,17 @@ int virtual_flow_find(struct netlink *netlink, const struct virtual_connection *
     return err_up(netlink_request(netlink, read_reached, out_reached));
 }
 
+static bool is_routed(const Network__Layout *layout, uint32_t address)
+{
+    for (size_t i = 0; i < layout->n_virtual_services; i++)
+        if (layout->virtual_services[i]->address == address)
+            return layout->virtual_services[i]->is_routed;
+    return false;
+}
+
 static void collect_if_stale(void *context, const struct nlmsghdr *message)
 {
-    const struct search *search = context;
+    struct search *search = context;
     const struct nlattr *original = netlink_find(message, sizeof(struct nfgenmsg), CTA_TUPLE_ORIG);
     const struct nlattr *status = netlink_find(message, sizeof(struct nfgenmsg), CTA_STATUS);
     const struct nlattr *protocol =
@@ -72,8 +101,10 @@ static void collect_if_stale(void *context, const struct nlmsghdr *message)
         .has_reply = number_of(status) & IPS_SEEN_REPLY,
     };
 
-    if (original && virtual_flow_is_stale(search->client, &flow))
-        buffer_append(search->tuples, original, original->nla_len);
+    if (!original || !virtual_flow_is_stale(search->client, &flow))
+        return;
+    buffer_append(search->tuples, original, original->nla_len);
+    search->has_routed |= is_routed(search->client->layout, flow.called);
 }
 
 static int delete_flow(struct netlink *netlink, const struct nlattr *tuple)
@@ -86,21 +117,44 @@ static int delete_flow(struct netlink *netlink, const struct nlattr *tuple)
     return r == -ENOENT ? 0 : err_up(r);
 }
 
+/* Reset the connections to routed services that have lost their flows. A client that waits for a
+ * response sends nothing, and one that is connecting waits longer after each attempt. */
+static int reset_routed(struct netlink *conntrack, const Network__Layout *layout)
+{
+    scope(netlink_close) struct netlink *diag = NULL;
+    scope(buffer_fini) struct buffer found = {0};
+    const struct tcp_socket *sockets;
+    int r = netlink_open(NETLINK_SOCK_DIAG, &diag);
+
+    if (r == 0)
+        r = sockets_list(diag, SOCKETS_LIVE | 1 << TCP_SYN_SENT, &found);
+    sockets = (const void *)found.base;
+    for (size_t i = 0; i < found.len / sizeof *sockets && r == 0; i++) {
+        const struct virtual_connection connection = virtual_connection_of(&sockets[i]);
+
+        if (is_routed(layout, connection.called) &&
+            virtual_flow_find(conntrack, &connection, &(uint32_t){0}) == -ENOENT)
+            r = socket_abort(diag, &sockets[i], &(size_t){0});
+    }
+    return r == -EOPNOTSUPP ? 0 : err_up(r); /* The connection's next segment resets it then. */
+}
+
 int virtual_flows_prune(const struct virtual_client *client)
 {
     scope(netlink_close) struct netlink *netlink = NULL;
     scope(buffer_fini) struct buffer tuples = {0};
+    struct search search = {.client = client, .tuples = &tuples};
     int r = netlink_open(NETLINK_NETFILTER, &netlink);
 
     if (r < 0)
         return err_up(r);
     begin_request(netlink, IPCTNL_MSG_CT_GET, NLM_F_DUMP);
-    r = netlink_request(netlink, collect_if_stale, &(struct search){client, &tuples});
+    r = netlink_request(netlink, collect_if_stale, &search);
     for (size_t at = 0; r == 0 && at < tuples.len;) {
         const struct nlattr *tuple = (const void *)(tuples.base + at);
 
         r = delete_flow(netlink, tuple);
         at += tuple->nla_len;
     }
-    return err_up(r);
+    return err_up(r == 0 && search.has_routed ? reset_routed(netlink, client->layout) : r);
 }
