@@ -236,6 +236,17 @@ def test_a_restore_replaces_the_volume_in_place_or_elsewhere(saved):
     volume.run("remove", "--worker", first, "--yes")
 
 
+def test_a_restore_shows_the_age_of_any_snapshot(lab, image, saved, tmp_path):
+    _, _, flags = saved
+    (tmp_path / "old").mkdir()
+    taken = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(time.time() - 3.5 * 24 * 3600))
+    with contextlib.chdir(tmp_path):
+        restic(flags[1], "backup", "--host", "cais:default:old", "--time", taken, "old")
+    old = Volume(lab, "old", image)
+    assert "That backup started 3d ago" in old.run("restore", "w1", *flags)
+    old.run("remove", "--yes")
+
+
 def test_jobs_with_the_stored_settings_need_no_administrator(lab, saved, tmp_path):
     volume, expected, _ = saved
     job = Laptop(tmp_path, lab.endpoint).having(key_of_user(lab, "job", *rights_in_the_manual()["volumes"]))

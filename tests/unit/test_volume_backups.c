@@ -35,6 +35,38 @@ TEST(a_backup_has_the_time_of_its_start_and_never_locks)
     ck_assert_str_eq(data()->backup_plan->repository, "/backups");
 }
 
+TEST(a_backup_has_a_time_limit_that_grows_with_its_volume, .rows = 2)
+{
+    Volume__Directory directory = VOLUME__DIRECTORY__INIT, *directories = &directory;
+    Volume__Inventory inventory = VOLUME__INVENTORY__INIT;
+    uint64_t gib = 100 * (uint64_t)_i;
+
+    directory.name = "data";
+    directory.measured = true;
+    directory.size_bytes = gib << 30;
+    inventory.directories = &directories;
+    inventory.n_directories = 1;
+    inventory.index = w.index;
+    send_inventory(W1, &inventory);
+    call("BackupVolume", "{'name':'data'," PLAN "}");
+    ck_assert_uint_eq(control_after((BACKUP_TIMEOUT_HOURS + gib) * HOUR_MS - MINUTE_MS), 0);
+    ck_assert_uint_eq(control_after(MINUTE_MS), 1);
+    ck_assert_ptr_null(data()->job);
+    ck_assert_contains(data()->backup_problem, gib ? "within 112 hours" : "within 12 hours");
+}
+
+/* Below level 4, a report with that time would be refused, and the restore would never end. */
+TEST(workers_are_asked_for_a_snapshots_time_only_from_level_4_on)
+{
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+
+    call("RestoreVolume", "{'name':'data','worker':'w1','replace':true," PLAN "}");
+    ck_assert(!order_of(W1)->wants_snapshot_time);
+    raise.level = 4;
+    APPLY(RAISE_LEVEL, raise_level, &raise);
+    ck_assert(order_of(W1)->wants_snapshot_time);
+}
+
 TEST(a_failed_backup_changes_neither_the_plan_nor_the_newest_backup)
 {
     call("BackupVolume", "{'name':'data'," PLAN "}");

@@ -68,6 +68,8 @@ static int complete_step(struct apply *a, Volume__Volume *volume, const struct s
         job->port = result->port;
     if (job->kind != VOLUME__JOB_KIND__JOB_MOVE && *result->snapshot)
         text_set(&job->snapshot, result->snapshot);
+    if (job->kind == VOLUME__JOB_KIND__JOB_RESTORE && result->snapshot_ms <= INT64_MAX)
+        job->snapshot_ms = result->snapshot_ms;
     if (job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         return err_up(job_finish_backup(a, volume));
     return err_up(advance(a, volume, sites));

@@ -65,6 +65,7 @@ int volume_job_render(struct txn *txn, const Volume__Job *job, Operator__VolumeJ
     SET_TIME(shown, ended_at, job->ended_ms);
     shown->problem = *job->problem ? mem_string(job->problem) : NULL;
     shown->snapshot = *job->snapshot ? mem_string(job->snapshot) : NULL;
+    SET_TIME(shown, snapshot_at, job->snapshot_ms);
     *out = shown;
     return 0;
 }

@@ -59,14 +59,16 @@ static void print_success(const struct follower *follower, const json_t *job)
                snapshot ? snapshot : "");
 }
 
-/* The managers know only the time of the volume's newest backup. */
+/* With an older agent or level, only the time of the volume's newest backup is known. */
 static void print_snapshot_age(const json_t *job, const json_t *described)
 {
     const char *snapshot = reply_text(job, "snapshot");
-    scope(text_free) char *age =
-        age_text(json_number_value(json_object_get(described, "backedUpAt")));
+    bool is_newest = snapshot && reply_has_text(described, "backupSnapshot", snapshot);
+    const json_t *time =
+        is_newest ? json_object_get(described, "backedUpAt") : json_object_get(job, "snapshotAt");
+    scope(text_free) char *age = age_text(json_number_value(time));
 
-    if (snapshot && reply_has_text(described, "backupSnapshot", snapshot))
+    if (time)
         printf("That backup started %s. What was written since is not in it.\n", age);
     else
         puts("The cluster does not know how old that snapshot is: `restic snapshots` shows its "

@@ -1,5 +1,7 @@
 #include "server/manager/features/volumes/volume_scan.h"
 
+#include <inttypes.h>
+
 #include "server/api/render.h"
 #include "server/api/volumes/backup_plan.h"
 #include "server/api/volumes/job.h"
@@ -46,6 +48,22 @@ static int read_lease(struct txn *txn, const struct volume_user *user, uint64_t 
     return r < 0 ? err_up(r) : 0;
 }
 
+/* Return NULL while the backup has time left. Its worker detects a restic that makes no progress,
+ * but neither one that crawls nor a disk that hangs. */
+static char *find_backup_timeout(const struct survey *survey, const struct sites *sites)
+{
+    enum { HOUR_MS = 60 * 60 * 1000 };
+    const Volume__Job *job = sites->volume->job;
+    const struct site *source = sites_find(sites, job->source_seq);
+    uint64_t hours = BACKUP_TIMEOUT_HOURS + (source ? source->copy->size_bytes >> 30 : 0);
+
+    if (survey->wall_ms < job->started_ms + hours * HOUR_MS)
+        return NULL;
+    return mem_format("the backup did not end within %" PRIu64 " hours: check the worker's disk "
+                      "and its connection to the repository",
+                      hours);
+}
+
 /* *out stays NULL while the step has time left. COPY locks no running task out, and takes as long
  * as the volume is large. */
 static int find_timeout(const struct survey *survey, const struct sites *sites, char **out)
@@ -55,6 +73,8 @@ static int find_timeout(const struct survey *survey, const struct sites *sites, 
     uint64_t limit_ms;
     int r;
 
+    if (job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
+        *out = find_backup_timeout(survey, sites);
     if (job->step == VOLUME__STEP__STEP_COPY || job_awaits_outcome(sites))
         return 0;
     r = read_lease(survey->txn, user, &limit_ms);

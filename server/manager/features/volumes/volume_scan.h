@@ -10,6 +10,8 @@ enum {
     /* A step other than COPY fails after this time, plus the time that the job took to reach it.
      * STOP also allows for the leases of the volume's tasks. */
     JOB_STEP_TIMEOUT_MS = 10 * 60 * 1000,
+    /* A backup fails after this many hours, plus one for each GiB of the volume. */
+    BACKUP_TIMEOUT_HOURS = 12,
     /* No scheduled backup starts while this many backups run in all, or on its worker. */
     BACKUPS_AT_ONCE = 16,
     BACKUPS_AT_ONCE_ON_WORKER = 2,

@@ -55,6 +55,7 @@ void step_report(const Volume__StepResult *result)
     sent.job_id = 1; /* The agent replaces it. An empty message would read as the end. */
     sent.problem = problem;
     sent.snapshot = snapshot;
+    sent.snapshot_ms = result->snapshot_ms;
     sent.port = result->port;
     sent.size_bytes = result->size_bytes;
     (void)send(AGENT_FD, message, volume__step_result__pack(&sent, message), MSG_NOSIGNAL);

@@ -27,7 +27,7 @@ static char *perform(const struct step *step, Volume__StepResult *result)
         return order->is_source ? move_send(step) : move_receive(step);
     if (order->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         return volume_backup_save(step, &result->snapshot);
-    return volume_backup_restore(step, &result->snapshot);
+    return volume_backup_restore(step, &result->snapshot, &result->snapshot_ms);
 }
 
 static void run(const struct step *step)

@@ -11,5 +11,6 @@
 /* COPY of a backup. The caller frees *out_snapshot, which is restic's id. */
 char *volume_backup_save(const struct step *step, char **out_snapshot);
 
-/* COPY of a restore, into the incoming copy (incoming.h). The caller frees *out_snapshot. */
-char *volume_backup_restore(const struct step *step, char **out_snapshot);
+/* COPY of a restore, into the incoming copy (incoming.h). The caller frees *out_snapshot.
+ * *out_time_ms is when that was started, or 0 if the order does not ask for it. */
+char *volume_backup_restore(const struct step *step, char **out_snapshot, uint64_t *out_time_ms);

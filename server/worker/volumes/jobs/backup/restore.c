@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/backup/restic.h"
@@ -17,18 +18,18 @@
 #include "storage/files/directory.h"
 
 /* restic lists the oldest first. The caller frees *out_snapshot. */
-static char *find_snapshot(struct restic *restic, char **out_snapshot)
+static char *find_snapshot(struct restic *restic, char **out_snapshot, int64_t *out_time_ms)
 {
     const Volume__Order *order = restic->step->order;
     json_auto_t *list = NULL;
-    const char *id = NULL, *host = NULL;
+    const char *id = NULL, *host = NULL, *time = NULL;
 
     if (RESTIC_RUN(restic, "snapshots", "--no-lock", "--json", "--latest=1",
                    *order->snapshot ? order->snapshot : restic->host_option) != 0)
         return steal(restic->problem);
     list = json_loads(buffer_text(&restic->output), 0, NULL);
-    if (json_unpack(json_array_get(list, json_array_size(list) - 1), "{s:s, s:s}", "short_id", &id,
-                    "hostname", &host) < 0)
+    if (json_unpack(json_array_get(list, json_array_size(list) - 1), "{s:s, s:s, s:s}", "short_id",
+                    &id, "hostname", &host, "time", &time) < 0)
         return *order->snapshot
                    ? mem_format("the repository has no snapshot %s, or several", order->snapshot)
                    : mem_format("the repository has no snapshot of volume \"%s\" in cluster \"%s\"",
@@ -36,6 +37,8 @@ static char *find_snapshot(struct restic *restic, char **out_snapshot)
     if (!text_starts_with(host, RESTIC_HOST_PREFIX))
         return mem_format("snapshot %s is not a backup of a volume", id);
     *out_snapshot = mem_string(id);
+    if (!order->wants_snapshot_time || !timestamp_read(time, out_time_ms))
+        *out_time_ms = 0;
     return NULL;
 }
 
@@ -69,21 +72,24 @@ static char *extract(struct restic *restic, const char *snapshot)
     return adopt_directory(restic->step, tree);
 }
 
-char *volume_backup_restore(const struct step *step, char **out_snapshot)
+char *volume_backup_restore(const struct step *step, char **out_snapshot, uint64_t *out_time_ms)
 {
     scope(restic_fini) struct restic restic;
     scope(text_free) char *snapshot = NULL;
+    int64_t time_ms = 0;
     char *problem = restic_init(&restic, step);
 
     if (!problem)
         problem = incoming_start(step);
     if (!problem)
-        problem = find_snapshot(&restic, &snapshot);
+        problem = find_snapshot(&restic, &snapshot, &time_ms);
     if (!problem)
         problem = extract(&restic, snapshot);
     if (!problem)
         problem = incoming_flush(step);
-    if (!problem)
-        *out_snapshot = steal(snapshot);
-    return problem;
+    if (problem)
+        return problem;
+    *out_snapshot = steal(snapshot);
+    *out_time_ms = (uint64_t)time_ms;
+    return NULL;
 }
