@@ -33,6 +33,10 @@ struct hooks {
     /* A service has been created, and has no tasks yet. The hook may open its channel (channel.h).
      */
     int (*service_creating)(struct apply *a, State__Service *service);
+    /* A service has a new revision, which is not written yet and has no images. The hook may add
+     * some, on the heap, and so choose the digests that the revision's tasks run. */
+    int (*revision_creating)(struct apply *a, const State__Service *service,
+                             State__ServiceRevision *revision);
     /* A cluster without services and tasks is to be deleted, which fails if workers remain. */
     int (*cluster_deleting)(struct apply *a, const State__Cluster *cluster, size_t worker_count);
 

@@ -12,8 +12,9 @@
 #include "tests/unit/apply_world.h"
 #include "tests/unit/leading.h"
 
-#define DB    "'DBInstanceIdentifier':'db'"
-#define GROUP "'DBParameterGroupName':'pg'"
+#define DB     "'DBInstanceIdentifier':'db'"
+#define NEW_DB "'DBInstanceIdentifier':'new'"
+#define GROUP  "'DBParameterGroupName':'pg'"
 #define NEW                                                                                        \
     "'DBInstanceIdentifier':'new','Engine':'postgres','DBInstanceClass':'db.t3.micro',"            \
     "'MasterUsername':'app','ManageMasterUserPassword':true,'CopyTagsToSnapshot':true"
@@ -22,6 +23,8 @@ static State__Settings settings = STATE__SETTINGS__INIT;
 static struct rng rng;
 static struct buffer printed;
 static unsigned task_count;
+static const char *subject; /* The instance whose tasks are run. */
+static char *tag_digest;    /* What workers resolve an image's name to. */
 
 static void submit(const ProtobufCMessage *request)
 {
@@ -111,7 +114,7 @@ static Database__Instance *read_instance(void)
 {
     Database__Instance *instance = NULL;
 
-    ck_assert_int_eq(db_get(w.txn, &db_instances, "db", &instance), 0);
+    ck_assert_int_eq(db_get(w.txn, &db_instances, subject, &instance), 0);
     return instance;
 }
 
@@ -119,7 +122,12 @@ static void report_task(State__TaskState state, State__HealthState health)
 {
     Command__TaskReport line = COMMAND__TASK_REPORT__INIT, *lines = &line;
     Command__ReportTasks body = COMMAND__REPORT_TASKS__INIT;
+    State__Container container = STATE__CONTAINER__INIT, *containers = &container;
 
+    container.name = DB_CONTAINER;
+    container.image_digest = tag_digest;
+    line.containers = &containers;
+    line.n_containers = tag_digest ? 1 : 0;
     line.task_id = id_of(task_count);
     line.state = state;
     line.health = health;
@@ -205,6 +213,8 @@ static void set_up(void)
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
 
     world_open();
+    subject = "db";
+    tag_digest = NULL;
     rng_seed(&rng, 1);
     settings.region = "us-east-1";
     settings.account = "000000000000";
@@ -374,6 +384,162 @@ TEST(changes_reach_the_task_definition)
               "'CloudwatchLogsExportConfiguration':{'DisableLogTypes':['postgresql']}");
     free(print_definition());
     ck_assert_ptr_null(strstr(buffer_text(&printed), "/aws/rds/instance/db/postgresql"));
+}
+
+static void raise_level(void)
+{
+    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+
+    raise.level = 4;
+    APPLY(RAISE_LEVEL, raise_level, &raise);
+}
+
+static void create_at_level_4(void)
+{
+    raise_level();
+    subject = "new";
+    change("CreateDBInstance", NEW);
+    run_task();
+    run_task();
+}
+
+/* `digest` is what the next task is told to run, or "". */
+static void assert_pinned(const char *digest)
+{
+    scope(db_instance_free) Database__Instance *instance = read_instance();
+    scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
+    scope(db_parts_fini) struct db_parts parts = {0};
+
+    reconcile();
+    ck_assert_int_eq(db_parts_read(w.txn, instance, &parts), 0);
+    ck_assert_int_eq(
+        table_service_revision(w.txn, parts.service->seq, parts.deployment->seq, &revision), 0);
+    ck_assert_str_eq(revision->n_images ? revision->images[0]->digest : "", digest);
+}
+
+TEST(an_older_instance_gets_no_new_defaults)
+{
+    raise_level();
+    tag_digest = "sha256:1";
+    change("RebootDBInstance", DB);
+    run_task();
+    change("RebootDBInstance", DB);
+    assert_pinned("");
+    free(print_definition());
+    assert_has(buffer_text(&printed), "[\"serve\"]");
+    ck_assert_ptr_null(strstr(buffer_text(&printed), "\"cpu\":256"));
+}
+
+TEST(the_cpu_weight_follows_the_class)
+{
+    static const char *const rows[][2] = {
+        {"t3.small", "256"}, {"r6g.large", "256"}, {"m5.xlarge", "512"}, {"r5.24xlarge", "1024"}};
+
+    create_at_level_4();
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        scope(text_free) char *weight = mem_format("\"cpu\":%s,", rows[i][1]);
+        scope(text_free) char *members =
+            mem_format(NEW_DB ",'ApplyImmediately':true,'DBInstanceClass':'db.%s'", rows[i][0]);
+
+        change("ModifyDBInstance", members);
+        free(print_definition());
+        assert_has(buffer_text(&printed), weight);
+    }
+}
+
+TEST(the_digest_changes_only_with_the_name_of_the_image)
+{
+    tag_digest = "sha256:1";
+    create_at_level_4();
+    change("ModifyDBInstance", NEW_DB ",'RotateMasterUserPassword':true");
+    assert_pinned("sha256:1");
+    change("ModifyDBInstance", NEW_DB ",'EngineVersion':'17.2','ApplyImmediately':true");
+    assert_pinned("");
+    tag_digest = "sha256:2";
+    run_task();
+    assert_has(call("DescribeDBInstances", NEW_DB), "keeps the digest sha256:2");
+    change("RebootDBInstance", NEW_DB);
+    assert_pinned("sha256:2");
+    change("UpdateSettings", "'set':[{'name':'rds-image-postgres','value':'mine'}]");
+    change("RebootDBInstance", NEW_DB);
+    assert_pinned("");
+}
+
+TEST(a_restore_has_its_snapshots_digest_and_shows_its_age)
+{
+    tag_digest = "sha256:1";
+    create_at_level_4();
+    allow_snapshots();
+    change("CreateDBSnapshot", NEW_DB ",'DBSnapshotIdentifier':'s'");
+    ck_assert(end_snapshot("abcd", ""));
+    subject = "copy";
+    w.now_ms += DB_DAY_MS + UINT64_C(5) * 60000;
+    change("RestoreDBInstanceFromDBSnapshot",
+           "'DBInstanceIdentifier':'copy','DBSnapshotIdentifier':'s'");
+    assert_pinned("sha256:1");
+    assert_has(call("DescribeDBInstances", ""), "which was 24 h 5 min old");
+}
+
+TEST(a_snapshot_that_cannot_start_fails_after_a_day)
+{
+    allow_snapshots();
+    change("DeleteDBInstance", DB ",'FinalDBSnapshotIdentifier':'s'");
+    end_task();
+    w.now_ms += DB_DAY_MS - 60000;
+    reconcile();
+    assert_status("deleting");
+    w.now_ms += 60000;
+    reconcile();
+    run_task();
+    assert_status("available");
+    assert_has(call("DescribeDBInstances", DB), "s failed: it was not saved within a day");
+}
+
+static const struct {
+    const char *engine, *memory_mib, *machine_gib, *version, *options, *expected;
+} class_defaults[] = {
+    {"postgres", "1024", "64", "14.9", "",
+     "--max_connections=84 --shared_buffers=192MB --effective_cache_size=384MB"},
+    {"postgres", "8192", "64", "15.1", "--max_connections=7",
+     "--max_connections=844 --shared_buffers=1920MB --effective_cache_size=3840MB "
+     "--rds.force_ssl=1 --max_connections=7"},
+    {"postgres", "786432", "8", "18.0", "--rds.force_ssl=0",
+     "--max_connections=5000 --shared_buffers=896MB --effective_cache_size=1792MB "
+     "--rds.force_ssl=0"},
+    {"mysql", "1024", "1", "", "", "--innodb_buffer_pool_size=128M --max_connections=64"},
+    {"mysql", "2048", "64", "", "", "--innodb_buffer_pool_size=1024M --max_connections=128"},
+    {"mariadb", "1024", "64", "", "", "--innodb_buffer_pool_size=256M --max_connections=32"},
+    {"mariadb", "8192", "64", "", "", "--innodb_buffer_pool_size=5120M --max_connections=320"},
+};
+
+TEST(connections_buffers_and_tls_have_defaults_by_class,
+     .rows = sizeof class_defaults / sizeof *class_defaults)
+{
+    static const char steps[] =
+        "set -e; dir=$(mktemp -d); trap 'rm -rf $dir' EXIT; cd $dir\n"
+        "RDS_HOME=. RDS_PORT=1 RDS_MEMORY_MIB=$3 version=$5\n"
+        "echo MemTotal: $(($4 << 20)) kB >meminfo\n"
+        "eval \"$(printf %s \"$1\" | sed 's," DB_VOLUME_PATH ",.,g; s,/proc/,,')\"\n"
+        "has() { :; }; postgres() { echo \"postgres (PostgreSQL) $version\"; }; server=${2}d\n"
+        "printf %s \"$(with_class echo $6)\"\n";
+    __auto_type row = &class_defaults[_i];
+    scope(text_free) char *script = db_script(db_engine_named(row->engine)), *problem = NULL;
+    const char *const argv[] = {"sh",
+                                "-c",
+                                steps,
+                                "sh",
+                                script,
+                                row->engine,
+                                row->memory_mib,
+                                row->machine_gib,
+                                row->version,
+                                row->options,
+                                NULL};
+    scope(buffer_fini) struct buffer options = {0};
+    int r = program_run(&(struct program){.argv = argv, .timeout_ms = 10000}, &options, &problem);
+
+    ck_assert_msg(r == 0, "%s", problem);
+    ck_assert_str_eq(buffer_text(&options), row->expected);
 }
 
 TEST(an_instance_serves_again_without_its_final_snapshot, .rows = 2)

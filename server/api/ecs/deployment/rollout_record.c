@@ -8,6 +8,7 @@
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/hooks.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 
@@ -190,7 +191,14 @@ int record_revision(struct apply *a, const State__Service *service,
     revision.task_set = task_set;
     r = connect_of_revision(a, &revision, &connect);
     revision.connect = connect;
-    return err_up(r < 0 ? r : table_put(a->txn, &service_revision_table, &revision));
+    if (r >= 0)
+        r = HOOKS_CALL(revision_creating, a, service, &revision);
+    if (r >= 0)
+        r = table_put(a->txn, &service_revision_table, &revision);
+    for (size_t i = 0; i < revision.n_images; i++)
+        message_free(&revision.images[i]->base);
+    free(revision.images);
+    return err_up(r);
 }
 
 static int prune_revisions(struct apply *a, const State__Service *service)

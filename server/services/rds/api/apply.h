@@ -41,6 +41,15 @@ int db_restart(struct apply *a, Database__Instance *instance, const char *transi
 int db_put_password(struct apply *a, Database__Instance *instance, const char *password);
 int db_delete_password(struct apply *a, const Database__Instance *instance);
 
+/* ---- apply_image.c */
+
+/* Store the digest that the tasks of the current generation run, once that is known. */
+int db_record_digest(struct apply *a, Database__Instance *instance);
+/* Set the image of the next generation. It keeps its digest unless its name changes. */
+int db_choose_image(struct apply *a, Database__Instance *instance);
+/* The hook revision_creating (server/api/hooks.h). */
+int db_pin_image(struct apply *a, const State__Service *service, State__ServiceRevision *revision);
+
 /* ---- apply_instance.c, apply_modify.c */
 
 command_applier db_create_instance, db_restore_instance, db_modify_instance, db_reboot_instance,

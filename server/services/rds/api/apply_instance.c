@@ -8,7 +8,7 @@
 
 #define refuse_state(a, ...) db_refuse((a), db_instances.wrong_state, __VA_ARGS__)
 
-enum { ID_CHARS = 26 };
+enum { ID_CHARS = 26, LEVEL_CLASSES = 4 };
 
 int db_enter_phase(struct apply *a, Database__Instance *instance, Database__Phase phase)
 {
@@ -55,10 +55,14 @@ static int new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *def
 {
     int r = db_new(a, &db_instances, field_text(request, db_instances.field), out);
     Database__Instance *instance = *out;
+    uint32_t level;
 
+    if (r == 0)
+        r = apply_level(a, &level);
     if (r != 0)
         return out_up(r);
     set_ids(a, instance);
+    instance->follows_class = level >= LEVEL_CLASSES;
     instance->created_ms = a->now_ms;
     instance->spec = (Rds__CreateDBInstanceRequest *)message_copy(&defaults->base);
     db_merge_settings(instance, request);
@@ -102,6 +106,12 @@ int db_restore_instance(struct apply *a, const void *message)
         return out_up(r);
     instance->origin = DB_ORIGIN(SNAPSHOT);
     instance->restored = steal(snapshot->backup);
+    if (instance->follows_class) {
+        text_set(&instance->source_snapshot, snapshot->name);
+        instance->source_snapshot_ms = snapshot->created_ms;
+    }
+    if (text_equals(instance->image, snapshot->image))
+        text_set(&instance->image_digest, snapshot->image_digest);
     return err_up(db_save(a, &db_instances, instance));
 }
 
@@ -240,7 +250,7 @@ static int handle_ready(struct apply *a, Database__Instance *instance)
     text_set(&instance->transition, "");
     text_set(&instance->problem, "");
     instance->problem_count = 0;
-    return 0;
+    return err_up(db_record_digest(a, instance));
 }
 
 int db_advance_instance(struct apply *a, const void *message)

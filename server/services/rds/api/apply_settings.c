@@ -257,15 +257,12 @@ int db_restart(struct apply *a, Database__Instance *instance, const char *transi
 {
     const Rds__CreateDBInstanceRequest *spec = instance->spec;
     scope(db_group_free) Database__Group *group = NULL;
-    scope(text_free) char *image = NULL;
     int r = db_get(a->txn, &db_parameter_groups, spec->db_parameter_group_name, &group);
 
     if (r == 0)
-        r = db_setting(a, apply_text(a, "rds-image-%s", spec->engine), &image);
+        r = db_choose_image(a, instance);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    message_set_text(&instance->image,
-                     placeholder_fill(image, "{version}", "%s", spec->engine_version));
     for (size_t i = 0; i < instance->n_parameters; i++)
         message_free(&instance->parameters[i]->base);
     free(instance->parameters);

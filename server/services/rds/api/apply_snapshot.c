@@ -112,13 +112,17 @@ int db_create_snapshot(struct apply *a, const void *message)
 
 /* Record the end of a snapshot in its instance. `problem` is empty if it was saved. An instance is
  * deleted only once its final snapshot is saved, and otherwise serves again. */
-static int update_instance(struct apply *a, const Database__Snapshot *snapshot, const char *problem)
+static int update_instance(struct apply *a, Database__Snapshot *snapshot, const char *problem)
 {
     scope(db_instance_free) Database__Instance *instance = NULL;
     int r = db_snapshot_instance(a->txn, snapshot, &instance);
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
+    if (!*problem && *instance->image_digest) {
+        text_set(&snapshot->image, instance->image);
+        text_set(&snapshot->image_digest, instance->image_digest);
+    }
     message_set_text(&instance->backup_problem,
                      *problem ? mem_format("%s failed: %s", snapshot->name, problem)
                               : mem_string(""));

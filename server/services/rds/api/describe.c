@@ -1,5 +1,9 @@
 /* Converts records to the structures of RDS's responses. */
+#include <inttypes.h>
+#include <sys/param.h>
+
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "server/api/ec2/lookup.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/engines.h"
@@ -119,6 +123,21 @@ static void add_ignored(Rds__DBInstance *out, bool is_requested, const char *mes
         add_info(out, "ignored", true, mem_string(message));
 }
 
+static void add_source(const Database__Instance *instance, Rds__DBInstance *out)
+{
+    scope(buffer_fini) struct buffer time = {0};
+    uint64_t taken_ms = instance->source_snapshot_ms;
+    uint64_t minutes = (MAX(instance->created_ms, taken_ms) - taken_ms) / 60000;
+
+    if (!*instance->source_snapshot)
+        return;
+    timestamp_print((int64_t)taken_ms, &time);
+    add_info(out, "restore", true,
+             mem_format("It is restored from the snapshot %s of %.19sZ, which was %" PRIu64
+                        " h %" PRIu64 " min old. What was written since is not in it.",
+                        instance->source_snapshot, buffer_text(&time), minutes / 60, minutes % 60));
+}
+
 static bool exports(const Rds__CreateDBInstanceRequest *spec, const char *type)
 {
     return text_in_array(type, spec->enable_cloudwatch_logs_exports,
@@ -136,6 +155,12 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
     add_info(out, "engine", true,
              mem_format("The image is %s (setting rds-image-%s). Its log: cais logs %s%s",
                         instance->image, spec->engine, cluster_flag, instance->part_name));
+    if (*instance->image_digest)
+        add_info(out, "image", true,
+                 mem_format("It keeps the digest %s until EngineVersion or that setting names "
+                            "another image.",
+                            instance->image_digest));
+    add_source(instance, out);
     add_ignored(out, spec->publicly_accessible,
                 "PubliclyAccessible: it has only a private address.");
     add_ignored(out, spec->monitoring_interval > 0 || spec->enable_performance_insights,

@@ -2,6 +2,7 @@
 
 #include <fnmatch.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "base/text.h"
 
@@ -128,6 +129,13 @@ int32_t db_class_memory_mib(const char *instance_class)
         if (text_ends_with(instance_class, sizes[i].size))
             return sizes[i].gib * (text_starts_with(instance_class, "db.r") ? 2048 : 1024);
     return 0;
+}
+
+int32_t db_class_vcpus(const char *instance_class)
+{
+    int32_t mib_per_vcpu = text_starts_with(instance_class, "db.r") ? 8192 : 4096;
+
+    return MAX(db_class_memory_mib(instance_class) / mib_per_vcpu, 2);
 }
 
 static uint64_t two_digits(const char *text)

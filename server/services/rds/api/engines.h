@@ -33,6 +33,8 @@ bool db_mysql_option_is_fixed(const char *name);
 
 /* Return the memory of a class such as "db.t3.micro", or 0 if it is invalid. */
 int32_t db_class_memory_mib(const char *instance_class);
+/* The class must be valid. */
+int32_t db_class_vcpus(const char *instance_class);
 
 /* Return when a window such as "03:00-04:00" next starts, or 0 if it is invalid. */
 uint64_t db_window_next_ms(const char *window, uint64_t now_ms);

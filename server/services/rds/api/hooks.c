@@ -6,7 +6,7 @@
 #include "server/api/iam/service_role.h"
 #include "server/api/operator/doctor/api.h"
 #include "server/api/operator/doctor/upgrade.h"
-#include "server/services/rds/api/api.h"
+#include "server/services/rds/api/apply.h"
 
 /* ---- networks */
 
@@ -75,20 +75,6 @@ static int visit_deployment(void *context, const State__Deployment *deployment)
     return WALK_STOP;
 }
 
-static int is_engine(struct txn *txn, const State__Service *service, bool *out)
-{
-    scope(scan_fini) struct scan scan = scan_all(txn, &db_instances.table);
-    scope(cluster_record_free) State__Cluster *cluster = NULL;
-    const Database__Instance *instance;
-    int r = table_cluster(txn, service->cluster_seq, &cluster);
-
-    *out = false;
-    while (r == 0 && !*out && scan_next(&scan, &instance))
-        *out = text_equals(instance->part_name, service->name) &&
-               text_equals(instance->cluster, cluster->name);
-    return err_up(r < 0 ? r : scan.error);
-}
-
 static int inspect_service(const struct render *render, const State__Service *service,
                            Operator__Inspection *inspection)
 {
@@ -99,11 +85,11 @@ static int inspect_service(const struct render *render, const State__Service *se
     struct deployment_search search = {.render = render};
     int r = table_deployments(render->txn, service->seq, visit_deployment, &search);
     scope(text_free) char *definition = search.found, *subject = NULL;
-    bool is_of_rds = false;
+    scope(db_instance_free) Database__Instance *owner = NULL;
 
     if (r >= 0 && definition)
-        r = is_engine(render->txn, service, &is_of_rds);
-    if (r >= 0 && definition && !is_of_rds)
+        r = db_service_instance(render->txn, service, &owner);
+    if (r >= 0 && definition && !owner)
         r = service_subject(render->txn, service->seq, &subject);
     if (subject)
         inspection_add(inspection, &kind, subject,
@@ -151,6 +137,7 @@ static const struct upgrade_change upgrade_changes[] = {
 };
 
 const struct hooks rds_hooks = {
+    .revision_creating = db_pin_image,
     .access_implied = access_db_parts,
     .network_users = &network_users,
     .inspect_exposure = inspect_parts_in_use,

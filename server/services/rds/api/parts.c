@@ -122,6 +122,20 @@ void db_parts_fini(struct db_parts *parts)
     free(parts->stop_reason);
 }
 
+int db_service_instance(struct txn *txn, const State__Service *service, Database__Instance **out)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &db_instances.table);
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    const Database__Instance *instance;
+    int r = table_cluster(txn, service->cluster_seq, &cluster);
+
+    while (r == 0 && !*out && scan_next(&scan, &instance))
+        if (text_equals(instance->part_name, service->name) &&
+            text_equals(instance->cluster, cluster->name))
+            *out = scan_take(&scan);
+    return err_up(r < 0 ? r : scan.error);
+}
+
 const char *db_status(const Database__Instance *instance, const struct db_parts *parts)
 {
     if (instance->phase > DB_PHASE(SERVE))

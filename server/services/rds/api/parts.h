@@ -7,6 +7,7 @@
 #include "server/services/rds/api/tables.h"
 
 #define DB_GENERATION "RDS_GENERATION" /* The variable that ties a definition to a generation. */
+#define DB_CONTAINER  "engine"         /* The only one of a task. */
 
 /* Parts that do not exist are NULL. */
 struct db_parts {
@@ -30,6 +31,9 @@ static inline void db_parts_fini_scoped(struct db_parts *parts)
 {
     db_parts_fini(parts);
 }
+
+/* Get the instance that a service is part of. *out stays NULL if there is none. */
+int db_service_instance(struct txn *txn, const State__Service *service, Database__Instance **out);
 
 /* `definition` may be NULL. */
 bool db_definition_is_current(const Database__Instance *instance,

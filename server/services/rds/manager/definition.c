@@ -1,12 +1,17 @@
 /* The task definition of one generation of a DB instance. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/text.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/services/rds/manager/scripts.h"
 
 enum {
+    LEVEL_COPIED_FILES = 4, /* An older leader could restore only dumps of MySQL and MariaDB. */
     RESERVED_MIB = 512,
+    /* A container's weight is also reserved, and every class must fit on a small machine. */
+    CPU_PER_VCPU = 128,
+    CPU_MAX = 1024,
     STOP_TIMEOUT_S = 60,
     /* The bounds of a health check. */
     INTERVAL_MIN_S = 5,
@@ -25,6 +30,8 @@ static json_t *command_of(const Database__Instance *instance)
     const char *chore = instance->phase == DB_PHASE(CREATE) ? "create" : "erase";
     json_t *command = json_pack("[s]", runs_engine(instance) ? "serve" : chore);
 
+    if (instance->follows_class)
+        json_array_insert_new(command, 0, json_string("with_class"));
     for (size_t i = 0; i < instance->n_parameters; i++)
         json_array_append_new(command,
                               json_sprintf("--%s=%s", instance->parameters[i]->parameter_name,
@@ -45,7 +52,7 @@ static void add_variable(json_t *list, const char *name, json_t *value)
     json_array_append_new(list, json_pack("{ss so}", "name", name, "value", value));
 }
 
-static json_t *environment_of(const Database__Instance *instance)
+static json_t *environment_of(const State__Settings *settings, const Database__Instance *instance)
 {
     static const char *const origins[] = {"new", "snapshot", "volume"};
     const Rds__CreateDBInstanceRequest *spec = instance->spec;
@@ -59,6 +66,10 @@ static json_t *environment_of(const Database__Instance *instance)
     add_variable(list, "RDS_PASSWORD_VERSION", json_string(instance->password_version));
     add_variable(list, "RDS_DATABASE", json_string(spec->db_name ? spec->db_name : ""));
     add_variable(list, "RDS_PORT", json_sprintf("%d", spec->port));
+    add_variable(list, "RDS_MEMORY_MIB",
+                 json_sprintf("%d", db_class_memory_mib(spec->db_instance_class)));
+    add_variable(list, "RDS_COPIES_FILES",
+                 json_string(settings->level >= LEVEL_COPIED_FILES ? "yes" : ""));
     add_variable(list, "RDS_LISTEN",
                  json_string(instance->phase == DB_PHASE(SERVE) ? "0.0.0.0" : "127.0.0.1"));
     add_variable(list, "RDS_SCRIPT", json_string(script));
@@ -108,19 +119,22 @@ static void add_log_export(json_t *container, const State__Settings *settings,
 static json_t *container_of(const State__Settings *settings, const Database__Instance *instance)
 {
     int32_t memory = db_class_memory_mib(instance->spec->db_instance_class);
-    json_t *container = json_pack("{ss ss ss si si si}", "name", "engine", "image", instance->image,
-                                  "user", "0", "memory", memory, "memoryReservation", RESERVED_MIB,
-                                  "stopTimeout", STOP_TIMEOUT_S);
+    int32_t vcpus = db_class_vcpus(instance->spec->db_instance_class);
+    json_t *container = json_pack("{ss ss ss si si si}", "name", DB_CONTAINER, "image",
+                                  instance->image, "user", "0", "memory", memory,
+                                  "memoryReservation", RESERVED_MIB, "stopTimeout", STOP_TIMEOUT_S);
 
     json_object_set_new(container, "entryPoint",
                         json_pack("[ssss]", "/bin/sh", "-c", DB_SCRIPT_RUN "\"$@\"", "rds"));
     json_object_set_new(container, "command", command_of(instance));
-    json_object_set_new(container, "environment", environment_of(instance));
+    json_object_set_new(container, "environment", environment_of(settings, instance));
     json_object_set_new(container, "healthCheck", health_check_of(instance));
     json_object_set_new(container, "portMappings",
                         json_pack("[{si}]", "containerPort", instance->spec->port));
     json_object_set_new(container, "linuxParameters",
                         json_pack("{si}", "sharedMemorySize", memory / 2));
+    if (instance->follows_class)
+        json_object_set_new(container, "cpu", json_integer(MIN(vcpus * CPU_PER_VCPU, CPU_MAX)));
     add_password(container, settings, instance);
     add_log_export(container, settings, instance);
     return container;

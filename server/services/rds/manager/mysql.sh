@@ -8,9 +8,33 @@ server=mysqld client=mysql tool=mysql login='--no-defaults --user=root'
 admin="$login --socket=/tmp/mysql.sock"
 answers() { ${tool}admin $admin ping; }
 
-# Without --flush-privileges, a restore fails at a view whose definer is not loaded yet.
+# MySQL's clone plugin would leave the tables of other storage engines empty.
+can_copy_files() {
+  [ "$RDS_COPIES_FILES" ] || return
+  [ $server = mysqld ] || { has mariadb-backup; return; }
+  [ "$($client $admin -Ne "SELECT COUNT(*) AND NOT EXISTS (SELECT 1 FROM information_schema.tables
+    WHERE engine NOT IN ('InnoDB', 'MEMORY', 'PERFORMANCE_SCHEMA')
+      AND (table_schema, table_name) NOT IN (('mysql', 'general_log'), ('mysql', 'slow_log')))
+    FROM information_schema.plugins WHERE plugin_name = 'clone' AND plugin_status = 'ACTIVE'")" = 1 ]
+}
+
+# The errors of mariadb-backup come after a line for each file.
+run_backup() {
+  mariadb-backup "$@" 2>/tmp/backup.log || fail "$(tail -n 5 /tmp/backup.log)"
+}
+
+copy_files() {
+  chown mysql $1
+  [ $server = mariadbd ] || { $client $admin -e "CLONE LOCAL DATA DIRECTORY '$1/db'"; return; }
+  run_backup $admin --backup --target-dir=$1/db
+  run_backup --no-defaults --prepare --target-dir=$1/db
+}
+
+# A snapshot has either the data directory db, or all.sql. Without --flush-privileges, loading the
+# latter fails at a view whose definer is not loaded yet.
 dump() {
   mkdir $1
+  if can_copy_files; then copy_files $1; return; fi
   ${tool}dump $admin --all-databases --single-transaction --routines --events --hex-blob \
     --flush-privileges --max-allowed-packet=1G >$1/all.sql
 }
@@ -60,7 +84,12 @@ master_sql() {
 }
 
 set_password() { master_sql | run_sql "$@"; }
-restore() { install_tables "$@"; run_sql "$@" <$backup/all.sql; }
+
+# The first start on copied files finishes their recovery, which may outlast a start for clients.
+restore() {
+  if [ -d $backup/db ]; then cp -a $backup/db "$1"; chown -R mysql "$1"; run_sql "$@" </dev/null
+  else install_tables "$@"; run_sql "$@" <$backup/all.sql; fi
+}
 
 initialize() {
   install_tables "$@"
@@ -73,7 +102,9 @@ initialize() {
 run_engine() {
   [ $server = mysqld ] || [ ! -e /tmp/tls.key ] ||
     set -- "$@" --ssl-cert=/tmp/tls.crt --ssl-key=/tmp/tls.key
-  [ $server = mariadbd ] || set -- "$@" --loose-mysqlx=OFF
+  [ $server = mariadbd ] || set -- "$@" --loose-mysqlx=OFF --plugin-load-add=mysql_clone.so
+  [ $server = mysqld ] || has mariadb-backup ||
+    echo 'warning: the image has no mariadb-backup, so snapshots are text dumps' >&2
   exec_server "$@" --socket=/tmp/mysql.sock --port=$RDS_PORT --bind-address=$RDS_LISTEN \
     --init-file=/tmp/init.sql
 }

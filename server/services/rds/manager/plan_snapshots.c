@@ -91,9 +91,9 @@ static bool can_back_up(const struct source *source)
 }
 
 /* Return the command with the snapshot's result, or NULL. A job that failed because its task was
- * replaced is repeated. */
+ * replaced is repeated, for up to a day. */
 static ProtobufCMessage *find_result(const struct source *source,
-                                     const Database__Snapshot *snapshot)
+                                     const Database__Snapshot *snapshot, uint64_t now_ms)
 {
     const Volume__Volume *volume = source ? source->volume : NULL;
     const Volume__Job *job =
@@ -104,7 +104,13 @@ static ProtobufCMessage *find_result(const struct source *source,
     if (job && (!*job->problem ||
                 (can_back_up(source) && text_equals(job->task_id, source->parts.task->id))))
         return advance_new(snapshot, job->snapshot, job->problem);
-    return !source || snapshot->is_deleted ? advance_new(snapshot, "", "it was deleted") : NULL;
+    if (!source || snapshot->is_deleted)
+        return advance_new(snapshot, "", "it was deleted");
+    if (now_ms < snapshot->created_ms + DB_DAY_MS)
+        return NULL;
+    return advance_new(snapshot, "",
+                       "it was not saved within a day, because the instance did not stay "
+                       "available or other snapshots took that long");
 }
 
 /* ---- snapshots that were saved */
@@ -216,7 +222,7 @@ static void visit(struct pass *pass, const Database__Snapshot *snapshot)
         return;
     }
     pass->plan->is_busy = true;
-    result = find_result(source, snapshot);
+    result = find_result(source, snapshot, pass->plan->now_ms);
     if (result) {
         db_plan_add(pass->plan, result);
     } else if (can_back_up(source) &&

@@ -4,11 +4,12 @@
 
 char *db_script(const struct db_engine *engine)
 {
-    return mem_format("%s%s", db_common_sh, engine->is_postgres ? db_postgres_sh : db_mysql_sh);
+    return mem_format("%s%s%s", db_common_sh, db_class_sh,
+                      engine->is_postgres ? db_postgres_sh : db_mysql_sh);
 }
 
 char *db_member_script(void)
 {
-    return mem_format("%s%s%s%s%s%s", db_common_sh, db_postgres_sh, db_member_engine_sh,
-                      db_member_log_sh, db_member_jobs_sh, db_member_sh);
+    return mem_format("%s%s%s%s%s%s%s", db_common_sh, db_class_sh, db_postgres_sh,
+                      db_member_engine_sh, db_member_log_sh, db_member_jobs_sh, db_member_sh);
 }

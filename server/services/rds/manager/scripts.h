@@ -17,7 +17,7 @@
 
 /* The .sh files of this folder, without empty lines and lines of comment
  * (cmake/embed_scripts.cmake). They repeat the paths above. */
-extern const char db_common_sh[], db_postgres_sh[], db_mysql_sh[];
+extern const char db_common_sh[], db_class_sh[], db_postgres_sh[], db_mysql_sh[];
 extern const char db_member_sh[], db_member_engine_sh[], db_member_jobs_sh[], db_member_log_sh[];
 
 /* The caller frees the result. */
