@@ -20,7 +20,7 @@ from harness import wait_until
 SOURCES = harness.ROOT / "server/services/rds/manager"
 FILES = ("common", "postgres", "member_engine", "member_log", "member_jobs", "member")
 PROGRAMS = pathlib.Path(os.environ.get("E2E_POSTGRES") or max(pathlib.Path("/usr/lib/postgresql").glob("*/bin"), default="/nonexistent"))
-ISOLATED = ("unshare", "--pid", "--ipc", "--fork", "--mount-proc", "--kill-child")
+ISOLATED = ("/usr/bin/unshare", "--pid", "--ipc", "--fork", "--mount-proc", "--kill-child")
 PASSWORD = "it's $(a) `b` \\n%s;--'"
 HOSTS = "127.0.78.1"  # Followed by the member's number.
 

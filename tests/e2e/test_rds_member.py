@@ -132,8 +132,7 @@ def test_settings_that_would_undo_the_replication_are_refused(group):
     done = subprocess.run(**member.command("member", "--Synchronous_Commit=off"), capture_output=True, text=True)
     assert done.returncode == 1 and "sets Synchronous_Commit itself: reset it in the parameter group" in done.stderr
     command = member.command("member")
-    done = subprocess.run(**command | {"args": [shutil.which("unshare"), *command["args"][1:]], "env": command["env"] | {"PATH": "/nonexistent"}},
-                          capture_output=True, text=True)
+    done = subprocess.run(**command | {"env": command["env"] | {"PATH": "/nonexistent"}}, capture_output=True, text=True)
     assert done.returncode == 1 and "the image has no postgres" in done.stderr and "rds-image-postgres" in done.stderr
 
 
@@ -262,6 +261,23 @@ def test_a_frozen_primary_is_noticed_and_fenced(group):
     for member in group.standbys():
         member.wait("waiting")
     group.elect()
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("strace"), reason="no strace")
+def test_a_primary_whose_log_cannot_be_synced_reports_that(group):
+    primary = group.primary
+    with primary.connect() as connection, concurrent.futures.ThreadPoolExecutor(1) as thread:
+        (backend,) = primary.processes(" postgres postgres 127.")
+        with subprocess.Popen(["strace", "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_enter=600s", "-p", str(backend)],
+                              stderr=subprocess.PIPE, text=True) as tracer:
+            assert "attached" in tracer.stderr.readline()
+            commit = thread.submit(connection.cursor().execute, "select pg_logical_emit_message(true, '', '')")
+            try:
+                primary.wait("starting", problem="unresponsive")
+            finally:
+                tracer.kill()
+        commit.result()
 
 
 @pytest.mark.slow

@@ -91,10 +91,12 @@ create_data() {
   (populate new "$@")
 }
 
+# A server whose disk hangs still responds. It is writing its log, but its position stays.
 primary_seen() {
+  [ $3 != t ] || [ $2 != "$lsn" ] || return 0
   [ $term = 0 ] || [ $((0x$1)) = $term ] || { problem=wrong-timeline; return; }
-  phase=leading timeline=$((0x$1)) lsn=$2 acks=${3#=} lag=${4#=} seen_at=$now
-  problem=${5-} has_run=yes crashes=0
+  phase=leading timeline=$((0x$1)) lsn=$2 acks=${4#=} lag=${5#=} seen_at=$now
+  problem=${6-} has_run=yes crashes=0
 }
 
 # ---- a standby. Its phases: inspecting, then copying or rewinding, or joining and streaming.

@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2015,SC2016,SC2034,SC2086,SC2154,SC3043
 # The processes of a member (member.sh): PostgreSQL with its settings, and jobs.
 
-reserved='synchronous_(standby_names|commit)|primary_(conninfo|slot_name)|recovery_target\w*'
+reserved='synchronous_(standby_names|commit)|primary_(conninfo|slot_name)|recovery_target[a-z_]*'
 reserved="$reserved|recovery_min_apply_delay|hot_standby|cluster_name|restart_after_crash"
 reserved="$reserved|wal_log_hints|wal_retrieve_retry_interval|fsync|full_page_writes"
 
@@ -15,7 +15,7 @@ check_image() {
  rds-image-postgres to the official image postgres, or to one that is built on it"
   done
   program=$(postgres --version); program=${program#*) }; major=${program%%[!0-9]*}
-  [ $major -ge 13 ] || fail 'a Multi-AZ instance needs PostgreSQL 13 or later: choose such a version'
+  [ $major -ge 13 ] || fail "the image has PostgreSQL $major: Multi-AZ needs version 13 or later"
 }
 
 check_options() {
@@ -143,7 +143,7 @@ stop_engine() {
 start_receiver() {
   local file=$work/password-$term
   standby_name $CAIS_MEMBER:$id
-  (umask 077; printf '*:*:*:*:%s\n' "$RDS_REPLICATION_PASSWORD" | sed 's/\\/&&/g; s/:/\\:/5g' >$file)
+  printf '%s\n' "$RDS_REPLICATION_PASSWORD" | (umask 077; sed 's/[\\:]/\\&/g; s/^/*:*:*:*:/' >$file)
   chown $owner $file
   configure "$(peer) application_name=$name passfile=$file options=--wal_sender_timeout=5s"
 }

@@ -92,6 +92,7 @@ END
 primary_sql() {
   password_sql
   watch_query "'primary', $current_timeline, pg_current_wal_flush_lsn(),
+    EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event ~* '^wal(write|sync)\$'),
     concat('=', string_agg(member, ',' ORDER BY member) FILTER (WHERE acknowledges)),
     concat('=', string_agg(member || ':' || lag, ',' ORDER BY member)), :'problem'" "FROM (
     SELECT DISTINCT ON (1) substr(application_name, 2, 1) AS member,
@@ -151,7 +152,7 @@ watch_as_standby() {
 
 # ---- repairs. The file `repair` keeps the member from voting, and incomplete data is never `live`.
 
-discard() { [ ! -e $1 ] || mv $1 "$(mktemp -d $kept/trash/XXXXXX)"; }
+discard() { [ ! -e $1 ] || mv $1 "$(mktemp -u $kept/trash/XXXXXX)"; }
 empty_trash() { rm -rf $kept/trash/* 2>/dev/null || :; }
 
 withdraw_data() {
@@ -162,7 +163,7 @@ withdraw_data() {
 
 publish_data() { touch $new/.cais-no-backup; sync $new; mv $new $live; sync $RDS_HOME; }
 
-discard_data() { withdraw_data copying "$(mktemp -d $kept/trash/XXXXXX)"; }
+discard_data() { withdraw_data copying "$(mktemp -u $kept/trash/XXXXXX)"; }
 
 # If the disk has space for both, the old data can still vote until the copy is complete.
 copy_primary() {

@@ -24,7 +24,8 @@ read_control() {
     'Database system identifier') system=$value ;;
     'Latest checkpoint location') checkpoint=$value ;;
     *'REDO location') redo=$value ;;
-    *"'s TimeLineID" | *"'s timeline") [ $value -le $control_timeline ] || control_timeline=$value ;;
+    *"'s TimeLineID" | *"'s timeline")
+      [ $value -le $control_timeline ] || control_timeline=$value ;;
     'Bytes per WAL segment') segment_bytes=$value ;;
     esac
   done <<END
