@@ -214,7 +214,13 @@ TEST(a_repository_passes_no_options, .rows = ROWS(repositories))
 #define INCOMPLETE(error)                                                                          \
     "backup) " SAVED "; fail 3 'error: " error                                                     \
     "' 'Warning: at least one source file could not be read';;"
-#define LISTED(host) "snapshots) echo '[{\"short_id\":\"ab12\",\"hostname\":\"" host "\"}]';;"
+#define LISTED(host)                                                                               \
+    "snapshots) echo '[{\"short_id\":\"ab12\",\"time\":\"\",\"hostname\":\"" host "\"}]';;"
+
+static char *restore(const struct step *own, char **out_snapshot)
+{
+    return volume_backup_restore(own, out_snapshot, &(uint64_t){0});
+}
 
 static const struct {
     char *(*run)(const struct step *step, char **out_snapshot);
@@ -232,10 +238,10 @@ static const struct {
     {volume_backup_save, "backup) " SAVED ";; forget) fail 1 'Fatal: denied';;",
      "backup forget --host=cais:c:pg ",
      "snapshot ab12 was saved, but older ones cannot be removed"},
-    {volume_backup_restore, "snapshots) echo '[]';;", "snapshots ", "no snapshot of volume \"pg\""},
-    {volume_backup_restore, LISTED("laptop"), "snapshots ", "ab12 is not a backup of a volume"},
-    {volume_backup_restore, LISTED("cais:c:pg") "restore) /bin/mkdir -p $4/a $4/b;;",
-     "snapshots restore ", "does not consist of one directory"},
+    {restore, "snapshots) echo '[]';;", "snapshots ", "no snapshot of volume \"pg\""},
+    {restore, LISTED("laptop"), "snapshots ", "ab12 is not a backup of a volume"},
+    {restore, LISTED("cais:c:pg") "restore) /bin/mkdir -p $4/a $4/b;;", "snapshots restore ",
+     "does not consist of one directory"},
 };
 
 TEST(a_failure_of_restic_leaves_no_partial_backup_or_restore, .rows = ROWS(runs))
