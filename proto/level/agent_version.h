@@ -12,3 +12,7 @@
 /* Return whether the agent supports members, leases and volume jobs. False for NULL, and for a
  * string that does not start with MAJOR.MINOR. */
 bool agent_is_stateful(const char *version);
+
+/* The same for writing and restoring the archives of volumes. */
+#define AGENT_ARCHIVE_RELEASE "0.4.0"
+bool agent_archives(const char *version);

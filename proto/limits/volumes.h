@@ -15,3 +15,8 @@
 #define LIMIT_BACKUP_FORGET           5u        /* Snapshots that one backup deletes by id. */
 #define LIMIT_BACKUP_KEEP             100000u
 #define LIMIT_SNAPSHOT_CHARS          64u /* restic's id, in hex. */
+
+#define LIMIT_ARCHIVE_ROUND_MS    30000u /* Between uploads. */
+#define LIMIT_ARCHIVE_NAME_CHARS  64u
+#define LIMIT_ARCHIVE_MARK_CHARS  160u
+#define LIMIT_ARCHIVE_LABEL_CHARS 255u

@@ -10,6 +10,7 @@
 #include "proto/command.pb-c.h"
 #include "proto/network.pb-c.h"
 #include "proto/operator_doctor.pb-c.h"
+#include "proto/volume.pb-c.h"
 #include "server/api/access.h"
 
 struct alarm_change;
@@ -54,6 +55,12 @@ struct hooks {
     const struct network_users *network_users;
     /* Add to the layout that workers receive, which is on the heap. */
     int (*extend_layout)(struct txn *txn, Network__Layout *layout);
+
+    /* ---- Volumes */
+
+    /* Add standing orders for a volume of which the worker has a copy. */
+    int (*order_volume)(struct txn *txn, const Volume__Volume *volume, uint64_t worker_seq,
+                        Volume__SyncResponse *response);
 
     /* ---- `cais doctor` */
 

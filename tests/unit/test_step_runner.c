@@ -18,7 +18,7 @@
 #define SEND_PORT    "printf '\\050\\007' >&0; "
 #define AWAIT_HANGUP "cat >/dev/null; "
 
-enum { JOB = 5, PORT = 7 };
+enum { JOB = 5, PORT = 7, ROUND_MS = 5 };
 
 static const char *argv[] = {"sh", "-c", NULL, NULL};
 static struct step_runner *runner;
@@ -49,8 +49,8 @@ static void set_up(void)
 {
     scratch_make();
     argv[2] = RECEIVE SEND_PORT;
-    runner = step_runner_new(&(struct step_runner_config){scratch, "127.0.0.1", "/bin/sh", argv,
-                                                          count_start, is_in_use, discard, NULL});
+    runner = step_runner_new(&(struct step_runner_config){
+        scratch, "127.0.0.1", "/bin/sh", argv, count_start, is_in_use, discard, NULL, ROUND_MS});
 }
 
 static void tear_down(void)
@@ -186,6 +186,36 @@ TEST(a_process_of_an_earlier_agent_is_waited_for)
     run_until_idle();
     ck_assert(step_runner_is_settled(runner));
     ck_assert_uint_eq(discard_count, 1);
+}
+
+/* Run an archive's next round while the managers are away. It has ended once another starts. */
+static void run_round(void)
+{
+    for (unsigned last = start_count + 2; start_count < last; poll(NULL, 0, 1))
+        step_runner_poll(runner, false);
+}
+
+TEST(an_archive_is_repeated_without_managers_and_reports_only_changes)
+{
+    Volume__Order order = VOLUME__ORDER__INIT;
+
+    order.job_id = JOB;
+    order.volume = "data";
+    order.kind = VOLUME__JOB_KIND__JOB_ARCHIVE;
+    order.step = STEP(COPY);
+    order.is_source = true;
+    step_runner_set_orders(runner, (Volume__Order *[]){&order}, 1);
+    run_round();
+    ck_assert_uint_eq(reported()->port, PORT);
+    step_runner_acknowledge(runner);
+    run_round();
+    ck_assert_ptr_null(reported());
+    argv[2] = "exit 0";
+    run_round();
+    ck_assert_ptr_nonnull(strstr(reported()->problem, "was killed, or crashed"));
+    step_runner_set_orders(runner, NULL, 0);
+    run_until_idle();
+    ck_assert_uint_eq(step_runner_next_round_ms(runner), UINT64_MAX);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -70,6 +70,7 @@ static int complete_step(struct apply *a, Volume__Volume *volume, const struct s
         text_set(&job->snapshot, result->snapshot);
     if (job->kind == VOLUME__JOB_KIND__JOB_RESTORE && result->snapshot_ms <= INT64_MAX)
         job->snapshot_ms = result->snapshot_ms;
+    text_set(&job->label, result->label);
     if (job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         return err_up(job_finish_backup(a, volume));
     return err_up(advance(a, volume, sites));
@@ -105,6 +106,7 @@ int job_apply_result(struct apply *a, uint64_t worker_seq, Volume__StepResult *r
         return r < 0 ? err_up(r) : 0;
     text_cut(result->problem, TEXT_REASON_BYTES);
     text_cut(result->snapshot, LIMIT_SNAPSHOT_CHARS);
+    text_cut(result->label, LIMIT_ARCHIVE_LABEL_CHARS);
     return err_up(apply_result(a, volume, worker_seq, result));
 }
 

@@ -32,6 +32,11 @@ Operator__VolumeBackupPlan *backup_plan_merge(const Operator__VolumeBackupPlan *
     plan->has_keep = plan->keep > 0;
     for (size_t i = 0; i < changes->n_forget; i++)
         ADD(plan, forget, mem_string(changes->forget[i]));
+    plan->archive = merge_text(NULL, changes->archive);
+    plan->label = merge_text(NULL, changes->label);
+    plan->restore_time = changes->restore_time;
+    plan->has_restore_time = changes->has_restore_time;
+    plan->has_use_latest = plan->use_latest = changes->use_latest;
     return plan;
 }
 

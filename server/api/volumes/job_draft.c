@@ -1,5 +1,6 @@
 #include "server/api/volumes/job_draft.h"
 
+#include "proto/level/agent_version.h"
 #include "proto/limits/volumes.h"
 #include "proto/task/volume_name.h"
 #include "server/api/render.h"
@@ -115,6 +116,21 @@ static void add_task(struct job_draft *draft, const struct sites *sites)
                                  user->task_id));
 }
 
+/* An older agent would ignore the plan's archive. */
+static int check_archiver(struct txn *txn, struct job_draft *draft)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    int r = draft->problem || !draft->job->plan->archive
+                ? 0
+                : table_worker(txn, job_actor(draft->job), &worker);
+
+    if (worker && !agent_archives(worker->version))
+        refuse(draft, mem_format("the agent of worker \"%s\" does not know archives: upgrade it to "
+                                 "release " AGENT_ARCHIVE_RELEASE " or later",
+                                 worker->name));
+    return r < 0 ? err_up(r) : 0;
+}
+
 /* ---- requests */
 
 int job_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request,
@@ -141,7 +157,7 @@ static int draft_backup(struct txn *txn, const Operator__VolumeBackupPlan *chang
         r = add_sites(txn, draft, &sites);
     if (r == 0 && !draft->problem)
         add_task(draft, &sites);
-    return err_up(r);
+    return err_up(r < 0 ? r : check_archiver(txn, draft));
 }
 
 int job_draft_backup(struct txn *txn, const Operator__BackupVolumeRequest *request,
@@ -199,7 +215,9 @@ int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *req
     out->job->sets_plan = !out->volume->backup_plan;
     out->job->snapshot = mem_string(request->snapshot ? request->snapshot : "");
     r = add_plan(txn, out, request->plan);
-    return err_up(r < 0 ? r : add_target(txn, out, request->worker, fit));
+    if (r == 0)
+        r = add_target(txn, out, request->worker, fit);
+    return err_up(r < 0 ? r : check_archiver(txn, out));
 }
 
 void job_draft_fini(struct job_draft *draft)

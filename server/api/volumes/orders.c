@@ -1,5 +1,6 @@
 #include "server/api/volumes/orders.h"
 
+#include "server/api/hooks.h"
 #include "server/api/render.h"
 #include "server/api/secretsmanager/value_from.h"
 #include "server/api/volumes/job.h"
@@ -24,8 +25,7 @@ static int add_peer(struct txn *txn, const Volume__Job *job, Volume__Order *orde
     return 0;
 }
 
-/* A secret that was deleted after the job started leaves the value empty, and the step fails. */
-static int add_secret(struct txn *txn, const char *secret, Volume__Order *order)
+int volume_order_add_secret(struct txn *txn, const char *secret, Volume__Order *order)
 {
     scope(text_free) char *problem = NULL;
     char *value = NULL;
@@ -55,7 +55,7 @@ static int add_repository(struct txn *txn, const Volume__Volume *volume, Volume_
     order->task_id = mem_string(job->task_id);
     if (job->step != VOLUME__STEP__STEP_COPY)
         return 0;
-    return err_up(add_secret(txn, job->plan->secret, order));
+    return err_up(volume_order_add_secret(txn, job->plan->secret, order));
 }
 
 static int read_in_place(struct txn *txn, const Volume__Volume *volume, Volume__Order *order)
@@ -75,6 +75,8 @@ static int add_order(void *context, struct txn *txn, uint64_t volume_seq)
     Volume__Order *order;
     int r = table_get(txn, &volume_table, key_number(volume_seq), &volume);
 
+    if (r == 0)
+        r = HOOKS_CALL(order_volume, txn, volume, listing->worker_seq, listing->response);
     if (r != 0 || !job_involves(volume->job, listing->worker_seq))
         return r < 0 ? err_up(r) : WALK_CONTINUE;
     order = (Volume__Order *)message_new(&volume__order__descriptor);

@@ -4,6 +4,7 @@
 #include "proto/limits/names.h"
 #include "proto/limits/volumes.h"
 #include "proto/operator.pb-c.h"
+#include "proto/task/archive_mark.h"
 #include "proto/task/repository.h"
 #include "proto/task/volume_name.h"
 #include "server/api/volumes/read.h"
@@ -21,6 +22,12 @@ static bool is_snapshot_id(const char *text)
     size_t len = strlen(text);
 
     return len >= 4 && len <= LIMIT_SNAPSHOT_CHARS && strspn(text, "0123456789abcdef") == len;
+}
+
+/* restic separates tags with commas. */
+static bool is_label(const char *text)
+{
+    return !strchr(text, ',');
 }
 
 static void check_plan_only(struct check *check, const void *message)
@@ -44,6 +51,10 @@ static const struct field_rule plan_rules[] = {
     {"container", .name = "plan.container", .max = LIMIT_NAME_CHARS},
     {"forget", .name = "plan.forget", .max = LIMIT_BACKUP_FORGET},
     {"forget", .valid = is_snapshot_id, .error = "plan.forget must have ids of snapshots."},
+    {"archive", .valid = archive_name_is_valid,
+     .error = "plan.archive must be a short name of letters, digits and hyphens."},
+    {"label", .name = "plan.label", .max = LIMIT_ARCHIVE_LABEL_CHARS, .valid = is_label,
+     .error = "plan.label must have at most {max} characters, and no comma."},
     {0},
 };
 

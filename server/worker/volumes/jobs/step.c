@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "proto/limits/volumes.h"
 #include "proto/task/volume_name.h"
 #include "server/system/clock.h"
 #include "server/worker/supervisor/process.h"
@@ -50,12 +51,16 @@ void step_report(const Volume__StepResult *result)
     Volume__StepResult sent = VOLUME__STEP_RESULT__INIT;
     scope(text_free) char *problem = shortened(result->problem, STEP_PROBLEM_BYTES);
     scope(text_free) char *snapshot = shortened(result->snapshot, SNAPSHOT_CHARS);
+    scope(text_free) char *mark = shortened(result->mark, LIMIT_ARCHIVE_MARK_CHARS);
+    scope(text_free) char *label = shortened(result->label, LIMIT_ARCHIVE_LABEL_CHARS);
     uint8_t message[STEP_RESULT_BYTES];
 
     sent.job_id = 1; /* The agent replaces it. An empty message would read as the end. */
     sent.problem = problem;
     sent.snapshot = snapshot;
     sent.snapshot_ms = result->snapshot_ms;
+    sent.mark = mark;
+    sent.label = label;
     sent.port = result->port;
     sent.size_bytes = result->size_bytes;
     (void)send(AGENT_FD, message, volume__step_result__pack(&sent, message), MSG_NOSIGNAL);

@@ -9,6 +9,7 @@
  *   move, source      STEP_COPY, STEP_FINISH
  *   backup            STEP_COPY
  *   restore           STEP_COPY
+ *   archive           STEP_COPY, again and again
  *   move, restore     STEP_INSTALL, on the target
  *
  * FINISH and INSTALL start only when no task on this worker uses the volume. A step is repeated if

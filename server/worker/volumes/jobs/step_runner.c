@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/volume_name.h"
+#include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/system/spawn.h"
 #include "server/worker/volumes/encrypted_disk.h"
@@ -39,6 +40,8 @@ struct job {
     int socket;  /* To the process for this order, or -1. */
     Volume__StepResult *result;
     enum delivery delivery;
+    uint64_t next_round_ms; /* Of an archive; otherwise UINT64_MAX. */
+    bool is_in_later_round; /* `result` is that of an earlier round. */
 };
 
 struct step_runner {
@@ -50,6 +53,11 @@ struct step_runner {
 static struct job *job_of(struct list *link)
 {
     return list_entry(link, struct job, link);
+}
+
+static bool has_rounds(const struct job *job)
+{
+    return job->order->kind == VOLUME__JOB_KIND__JOB_ARCHIVE;
 }
 
 /* Return the step that this worker's process runs for the order. */
@@ -73,11 +81,16 @@ static void clear_result(struct job *job)
     volume__step_result__free_unpacked(steal(job->result), NULL);
 }
 
-/* Takes ownership of `result`. */
+/* Takes ownership of `result`. A round that repeats the last one's result is not reported. */
 static void set_result(struct job *job, Volume__StepResult *result)
 {
+    bool is_repeated = job->is_in_later_round && message_equals(&job->result->base, &result->base);
+
     clear_result(job);
     job->result = result;
+    job->is_in_later_round = false;
+    if (is_repeated)
+        return;
     job->delivery = UNSENT;
     if (*result->problem)
         log_warning("volume.step_failed volume=%s job=%" PRIu64 " error=\"%s\"", job->order->volume,
@@ -100,12 +113,17 @@ static bool is_complete(const struct job *job)
     return job->result && (*job->result->problem || part_of(job->order) != LISTEN);
 }
 
+static bool awaits_result(const struct job *job)
+{
+    return job->socket >= 0 && (job->is_in_later_round || !is_complete(job));
+}
+
 static void receive_results(struct job *job)
 {
     uint8_t message[STEP_RESULT_BYTES];
     ssize_t len;
 
-    while (job->socket >= 0 && !is_complete(job) &&
+    while (awaits_result(job) &&
            (len = recv(job->socket, message, sizeof message, MSG_DONTWAIT)) > 0) {
         Volume__StepResult *result = volume__step_result__unpack(NULL, (size_t)len, message);
 
@@ -228,6 +246,9 @@ static void try_to_start(const struct step_runner *runner, struct job *job)
     if (r == JOB_DIR_HELD)
         return;
     job->is_due = false;
+    job->is_in_later_round = job->result != NULL;
+    if (has_rounds(job))
+        job->next_round_ms = clock_steady_ms() + runner->config.round_ms;
     if (r == 0)
         r = spawn_step(runner, job, lock_fd);
     if (r == 0)
@@ -259,7 +280,7 @@ static void poll_process(struct job *job)
     receive_results(job);
     if (!has_ended)
         return;
-    if (job->socket >= 0 && !is_complete(job))
+    if (awaits_result(job))
         set_failure(job, mem_string("the step's process on the worker was killed, or crashed"));
     hang_up(job);
 }
@@ -287,7 +308,8 @@ static void end_part(struct job *job)
 {
     hang_up(job);
     clear_result(job);
-    job->is_due = false;
+    job->is_due = job->is_in_later_round = false;
+    job->next_round_ms = UINT64_MAX;
 }
 
 static void follow_order(struct step_runner *runner, const Volume__Order *order)
@@ -359,7 +381,8 @@ bool step_runner_poll(struct step_runner *runner, bool may_start)
 
         if (job->pid)
             poll_process(job);
-        if (!job->pid && job->is_due && may_start)
+        job->is_due |= !job->pid && clock_steady_ms() >= job->next_round_ms;
+        if (!job->pid && job->is_due && (may_start || has_rounds(job)))
             try_to_start(runner, job);
         has_result |= has_news(job) && job->delivery == UNSENT;
         if (!job->pid && job->is_withdrawn)
@@ -379,6 +402,16 @@ bool step_runner_is_busy(const struct step_runner *runner)
         if (job_of(link)->pid || job_of(link)->is_due)
             return true;
     return runner->has_strays;
+}
+
+uint64_t step_runner_next_round_ms(const struct step_runner *runner)
+{
+    uint64_t first_ms = UINT64_MAX;
+
+    list_each (link, &runner->jobs)
+        if (job_of(link)->next_round_ms < first_ms)
+            first_ms = job_of(link)->next_round_ms;
+    return first_ms;
 }
 
 bool step_runner_is_settled(const struct step_runner *runner)

@@ -29,6 +29,7 @@ struct step_runner_config {
     /* Delete the directory of a job that has ended. Called again for one that still exists. */
     void (*discard)(void *context, const char *path);
     void *context;
+    uint64_t round_ms; /* From the start of an archive's step to its next start. */
 };
 
 struct step_runner *step_runner_new(const struct step_runner_config *config);
@@ -40,11 +41,14 @@ void step_runner_free(struct step_runner *runner);
 void step_runner_set_orders(struct step_runner *runner, Volume__Order *const *orders, size_t count);
 
 /* Collect results, and with `may_start` start the steps that are due. Pass false while the orders
- * may be out of date. Returns whether there is a new result. */
+ * may be out of date; archives continue even then. Returns whether there is a new result. */
 bool step_runner_poll(struct step_runner *runner, bool may_start);
 
 /* Return whether polls are needed. */
 bool step_runner_is_busy(const struct step_runner *runner);
+
+/* Return when a poll is needed in any case, by clock_steady_ms(), or UINT64_MAX. */
+uint64_t step_runner_next_round_ms(const struct step_runner *runner);
 
 /* Return whether only jobs that the newest orders name can still change the disk. */
 bool step_runner_is_settled(const struct step_runner *runner);

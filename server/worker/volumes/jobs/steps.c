@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "server/system/log.h"
 #include "server/system/program_path.h"
+#include "server/worker/volumes/jobs/archive/archiver.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/incoming.h"
 #include "server/worker/volumes/jobs/move/move.h"
@@ -27,6 +28,8 @@ static char *perform(const struct step *step, Volume__StepResult *result)
         return order->is_source ? move_send(step) : move_receive(step);
     if (order->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         return volume_backup_save(step, &result->snapshot);
+    if (order->plan && order->plan->archive)
+        return order->is_source ? archive_save(step, &result->mark) : archive_restore(step, result);
     return volume_backup_restore(step, &result->snapshot, &result->snapshot_ms);
 }
 

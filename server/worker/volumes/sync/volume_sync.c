@@ -190,6 +190,7 @@ static void schedule_tick(struct volume_sync *sync, uint64_t now_ms)
 {
     const uint64_t dues_ms[] = {trash_due_ms(sync->trash), listing_due_ms(&sync->listing),
                                 step_runner_is_busy(sync->runner) ? 0 : UINT64_MAX,
+                                step_runner_next_round_ms(sync->runner),
                                 sync->erasure.chore.pid ? 0 : UINT64_MAX};
     uint64_t due_ms = sync->retry_at_ms;
 
@@ -274,7 +275,8 @@ struct volume_sync *volume_sync_open(uv_loop_t *loop, const struct volume_sync_c
                                               .credentials = read_credentials,
                                               .is_in_use = is_in_use,
                                               .discard = discard,
-                                              .context = sync};
+                                              .context = sync,
+                                              .round_ms = LIMIT_ARCHIVE_ROUND_MS};
 
     sync->config = *config;
     sync->watch = watch_client_open(loop, &watch);

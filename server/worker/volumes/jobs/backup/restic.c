@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/must.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "server/system/clock.h"
@@ -16,7 +15,6 @@
 #include "server/worker/volumes/jobs/steps.h"
 
 enum {
-    MAX_ARGUMENTS = 8,
     EXIT_INCOMPLETE = 3,
     LOCK_WAIT_MS = 10 * 60 * 1000,
     LOCK_RETRY_MS = 1000,
@@ -26,7 +24,7 @@ enum {
     PROGRESS_CPU_TICKS = 50,
 };
 
-char *restic_init(struct restic *restic, const struct step *step)
+char *restic_init_at(struct restic *restic, const struct step *step, const char *repository)
 {
     const Volume__Order *order = step->order;
     char *problem = steps_require("restic");
@@ -34,12 +32,17 @@ char *restic_init(struct restic *restic, const struct step *step)
     *restic = (struct restic){.step = step, .lock_wait_ms = LOCK_WAIT_MS, .stall_ms = STALL_MS};
     restic->host_option =
         mem_format("--host=" RESTIC_HOST_PREFIX "%s:%s", order->cluster, order->volume);
+    restic->cache_option = mem_format("--cache-dir=%s/restic", step->start->dir);
     if (problem)
         return problem;
-    if (!order->plan || !order->plan->repository)
+    if (!repository)
         return mem_string("the job has no repository");
-    return environment_init(&restic->environment, order->plan->repository, order->secret_value,
-                            step->job_path);
+    return environment_init(&restic->environment, repository, order->secret_value, step->job_path);
+}
+
+char *restic_init(struct restic *restic, const struct step *step)
+{
+    return restic_init_at(restic, step, step->order->plan ? step->order->plan->repository : NULL);
 }
 
 void restic_fini(struct restic *restic)
@@ -48,6 +51,7 @@ void restic_fini(struct restic *restic)
     buffer_fini(&restic->output);
     buffer_fini(&restic->errors);
     free(restic->host_option);
+    free(restic->cache_option);
     free(restic->problem);
 }
 
@@ -139,10 +143,24 @@ static bool should_continue(void *context, pid_t pid)
     return !progress->has_stalled && !step_is_cancelled();
 }
 
+/* The caller frees the result, which borrows its strings. */
+static const char **command_of(const struct restic *restic, const char *const *arguments)
+{
+    const char *const first[] = {"restic", restic->cache_option, "--cleanup-cache"};
+    size_t count = 0;
+    const char **argv;
+
+    while (arguments[count])
+        count++;
+    argv = mem_new_array(const char *, 3 + count + 1);
+    memcpy(argv, first, sizeof first);
+    memcpy(argv + 3, arguments, (count + 1) * sizeof *argv);
+    return argv;
+}
+
 static int run_once(struct restic *restic, const char *const *arguments)
 {
-    scope(text_free) char *cache = mem_format("--cache-dir=%s/restic", restic->step->start->dir);
-    const char *argv[3 + MAX_ARGUMENTS + 1] = {"restic", cache, "--cleanup-cache"};
+    const char **argv = command_of(restic, arguments);
     struct progress progress = {.at_ms = clock_steady_ms(), .stall_ms = restic->stall_ms};
     int status = -1, r;
     const struct program program = {
@@ -156,14 +174,11 @@ static int run_once(struct restic *restic, const char *const *arguments)
         .exit_status = &status,
     };
 
-    for (size_t i = 0; arguments[i]; i++) {
-        must(i < MAX_ARGUMENTS);
-        argv[3 + i] = arguments[i];
-    }
     buffer_clear(&restic->output);
     buffer_clear(&restic->errors);
     free(steal(restic->problem));
     r = program_run(&program, &restic->output, &restic->problem);
+    free(argv);
     if (r < 0)
         restic->problem = mem_format("cannot start restic: %s", strerror(-r));
     if (r == 0)

@@ -22,6 +22,7 @@ struct restic {
     const struct step *step;
     struct environment environment;
     char *host_option; /* --host=…, which selects the volume's snapshots. */
+    char *cache_option;
     uint64_t lock_wait_ms;
     uint64_t stall_ms; /* A run that neither computes nor moves data for this long is killed. */
     struct buffer output, errors; /* Of the last run. */
@@ -30,9 +31,11 @@ struct restic {
 
 /* Call restic_fini() also after a failure. */
 char *restic_init(struct restic *restic, const struct step *step);
+/* The same for another repository than the plan's. */
+char *restic_init_at(struct restic *restic, const struct step *step, const char *repository);
 void restic_fini(struct restic *restic);
 
-/* Run restic with at most 8 arguments, which end with NULL. It is killed if the step is cancelled.
+/* Run restic with arguments that end with NULL. It is killed if the step is cancelled.
  * Returns 0 or an outcome. */
 int restic_run(struct restic *restic, const char *const *arguments);
 

@@ -60,7 +60,7 @@ static char *adopt_directory(const struct step *step, const char *tree)
     return NULL;
 }
 
-static char *extract(struct restic *restic, const char *snapshot)
+char *volume_backup_extract(struct restic *restic, const char *snapshot)
 {
     scope(text_free) char *tree = mem_format("%s/snapshot", restic->step->job_path);
     int r = tree_remove(tree);
@@ -84,7 +84,7 @@ char *volume_backup_restore(const struct step *step, char **out_snapshot, uint64
     if (!problem)
         problem = find_snapshot(&restic, &snapshot, &time_ms);
     if (!problem)
-        problem = extract(&restic, snapshot);
+        problem = volume_backup_extract(&restic, snapshot);
     if (!problem)
         problem = incoming_flush(step);
     if (problem)

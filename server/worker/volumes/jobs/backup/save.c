@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "proto/limits/volumes.h"
 #include "server/system/log.h"
+#include "server/worker/volumes/jobs/archive/archiver.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/backup/restic.h"
 #include "server/worker/volumes/jobs/backup/task_command.h"
@@ -75,12 +76,13 @@ static char *enter_parent(const char *volume_path)
 static char *take_snapshot(struct restic *restic, char **out_snapshot)
 {
     scope(text_free) char *path = enter_parent(restic->step->volume_path);
+    scope(text_free) char *tags = archive_tag_option(restic->step->order->plan);
     int r;
 
     if (!path)
         return mem_format("cannot read %s: %s", restic->step->volume_path, strerror(errno));
     r = RESTIC_RUN(restic, "backup", restic->host_option, "--exclude-if-present=.cais-no-backup",
-                   path);
+                   path, tags);
     *out_snapshot = saved_id(buffer_text(&restic->output));
     if (r != 0 && !(r == RESTIC_INCOMPLETE && only_files_vanished(buffer_text(&restic->errors))))
         return steal(restic->problem);
@@ -154,6 +156,8 @@ char *volume_backup_save(const struct step *step, char **out_snapshot)
     /* A wrong password is found before a command disturbs the task. */
     if (!problem && (has_commands || order->creates_repository))
         problem = open_repository(&restic);
+    if (!problem)
+        problem = archive_expire(&restic);
     if (!problem)
         problem = forget_listed(&restic);
     if (problem)

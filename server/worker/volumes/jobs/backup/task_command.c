@@ -134,3 +134,18 @@ char *task_command_after(const struct step *step)
 {
     return step->order->plan->after ? run(step, false) : NULL;
 }
+
+char *task_command_capture(const struct step *step, const char *command, struct buffer *output)
+{
+    scope(text_free) char *container = NULL, *errors = NULL;
+    char *problem = find_container(step, &container);
+    const char *const argv[] = {SPAWN_SELF, "enter", container, "/bin/sh", "-c", command, NULL};
+    const struct program program = {
+        .argv = argv, .timeout_ms = TASK_COMMAND_TIMEOUT_MS, .is_foreign = true};
+    int r = problem ? 0 : program_run(&program, output, &errors);
+
+    if (r == 0)
+        return problem;
+    return mem_format("a command in task %s failed: %s", step->order->task_id,
+                      errors ? errors + strlen(SPAWN_SELF ": ") : strerror(-r));
+}

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+#include "base/bytes.h"
 #include "server/worker/volumes/jobs/step.h"
 
 enum { TASK_COMMAND_TIMEOUT_MS = 10 * 60 * 1000 };
@@ -18,3 +19,7 @@ char *task_command_lock(const struct step *step, int *out_fd);
  * cancelled. */
 char *task_command_before(const struct step *step);
 char *task_command_after(const struct step *step);
+
+/* Run another command there, and append its standard output to `output`. A problem quotes its
+ * errors, so the command must have no secrets. */
+char *task_command_capture(const struct step *step, const char *command, struct buffer *output);
