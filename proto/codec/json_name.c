@@ -105,6 +105,8 @@ static const struct irregular_name database_members[] = {
     {"db_subnet_groups", "DBSubnetGroups"},
     {"final_db_snapshot_identifier", "FinalDBSnapshotIdentifier"},
     {"multi_az", "MultiAZ"},
+    {"source_db_instance_identifier", "SourceDBInstanceIdentifier"},
+    {"target_db_instance_identifier", "TargetDBInstanceIdentifier"},
     {NULL, NULL},
 };
 

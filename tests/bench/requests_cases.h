@@ -364,6 +364,8 @@ static const struct request_case {
     {"logs", "DeleteMetricFilter", NULL, {{"logs:PutMetricFilter"}}},
 
     {"rds", "RestoreDBInstanceFromDBSnapshot", .members = "{'db_snapshot_identifier':'s1'}"},
+    {"rds", "RestoreDBInstanceToPointInTime",
+     .members = "{'source_db_instance_identifier':null,'source_dbi_resource_id':'db-1'}"},
     {"rds", "DeleteDBInstance", .members = "{'db_instance_identifier':'d1'}"},
     {"rds", "DescribeDBInstances DescribeDBSnapshots",
      .members = "{'db_instance_identifier':null,'db_snapshot_identifier':null}"},

@@ -515,6 +515,9 @@ static const struct access_row rds_rows[] = {
      .members = "{'db_instance_identifier':'new'}"},
     {"RestoreDBInstanceFromDBSnapshot", AWS("rds") "db:new " AWS("rds") "snapshot:db",
      .tagged = TAGGED, .members = "{'db_instance_identifier':'new'}"},
+    {"RestoreDBInstanceToPointInTime", AWS("rds") "db:new " AWS("rds") "db:db", .tagged = TAGGED,
+     .members = "{'target_db_instance_identifier':'new','source_db_instance_identifier':'db',"
+                "'use_latest_restorable_time':true}"},
     {"ModifyDBInstance RebootDBInstance DeleteDBInstance DescribeDBInstances AddTagsToResource "
      "RemoveTagsFromResource ListTagsForResource",
      AWS("rds") "db:db", .tagged = TAGGED},

@@ -796,6 +796,9 @@ static const struct {
      "{\"DBInstanceIdentifier\":\"?one|two\",\"DBSnapshotIdentifier\":\"?one|two\"}"},
     {"rds.RestoreDBInstanceFromDBSnapshot",
      "{\"DBInstanceIdentifier\":\"?one|two\",\"DBSnapshotIdentifier\":\"?one|two\"}"},
+    {"rds.RestoreDBInstanceToPointInTime",
+     "{\"TargetDBInstanceIdentifier\":\"?one|two\",\"SourceDbiResourceId\":\"db-1\","
+     "\"DBInstanceClass\":\"db.t3.micro\",\"UseLatestRestorableTime\":true}"},
     {"rds.DeleteDBSnapshot", "{\"DBSnapshotIdentifier\":\"?one|two\"}"},
     {"rds.DescribeDBSnapshotAttributes", "{\"DBSnapshotIdentifier\":\"?one|two\"}"},
     {"rds.AddTagsToResource", "{\"ResourceName\":\"arn:aws:rds:us-east-1:000000000000:db:one\"}"},

@@ -206,6 +206,23 @@ TEST(a_call_that_uses_a_part_needs_the_right_to_modify_its_instance)
     close_access();
 }
 
+TEST(a_restore_from_an_unknown_source_needs_the_right_on_all_instances)
+{
+    static const struct call_row restore = {
+        "rds:RestoreDBInstanceToPointInTime",
+        .request = "{'target_db_instance_identifier':'new','source_dbi_resource_id':'db-1',"
+                   "'db_instance_class':'db.t3.micro','use_latest_restorable_time':true}"};
+
+    open_access_at(4);
+    eve_may("{'Effect':'Allow','Action':'rds:Restore*','Resource':'*'}");
+    expect_call(&restore, MODIFY("*"));
+    eve_may(ALLOW_ALL);
+    world_force(CALL_NO_LEADER);
+    expect_call(&restore, NULL);
+    world_force(NO_OUTCOME);
+    close_access();
+}
+
 TEST(a_batch_by_filters_omits_internal_secrets)
 {
     scope(json_decref) json_t *response = NULL;

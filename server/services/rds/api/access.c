@@ -4,6 +4,7 @@
 #include "server/api/kit/tag_list.h"
 #include "server/api/text.h"
 #include "server/services/rds/api/api.h"
+#include "server/services/rds/api/archives.h"
 
 /* Add an instance's settings as keys. Those in `changes` override `spec`; either may be NULL. */
 static void put_settings(struct access *access, struct access_need *need, const void *spec,
@@ -81,6 +82,26 @@ int access_db(struct access *access, const char *action, const struct db_kind *k
     return 0;
 }
 
+/* A source that is no instance of this cluster may be anybody's, so it needs the right on all. */
+static int need_point_in_time(struct access *access, const char *action)
+{
+    const Rds__RestoreDBInstanceToPointInTimeRequest *request = (const void *)access->request;
+    const char *name = access_member(access, "source_db_instance_identifier");
+    scope(db_history_fini) struct db_history history = {0};
+    int r = db_history_read(access->txn, request, &history);
+
+    if (r < 0)
+        return err_up(r);
+    put_settings(access,
+                 need_with_tags(access, action, &db_instances,
+                                text_or(request->target_db_instance_identifier, "*"), NULL),
+                 history.snapshot ? history.snapshot->spec : NULL, request);
+    if (history.instance || (name && *name))
+        return err_up(access_db(access, action, &db_instances,
+                                history.instance ? history.instance->name : name));
+    return err_up(access_all_db_instances(access));
+}
+
 /* Fields are visited in order, so the first need is for the resource that the call creates. */
 int access_rds(struct access *access)
 {
@@ -91,6 +112,8 @@ int access_rds(struct access *access)
 
     if (arn && db_kind_of_arn(arn))
         return err_up(access_db(access, action, db_kind_of_arn(arn), arn));
+    if (type == &rds__restore_dbinstance_to_point_in_time_request__descriptor)
+        r = need_point_in_time(access, action);
     for (unsigned i = 0; i < type->n_fields && r == 0; i++) {
         const struct db_kind *kind = db_kind_of_field(type->fields[i].name);
         const char *id = kind ? access_member(access, kind->field) : NULL;

@@ -101,6 +101,7 @@ static int change_tags(struct apply *a, const void *request)
 static command_applier *const appliers[] = {
     CASE(CREATE_INSTANCE) = db_create_instance,
     CASE(RESTORE_INSTANCE) = db_restore_instance,
+    CASE(RESTORE_TO_TIME) = db_restore_to_time,
     CASE(MODIFY_INSTANCE) = db_modify_instance,
     CASE(REBOOT_INSTANCE) = db_reboot_instance,
     CASE(DELETE_INSTANCE) = db_delete_instance,

@@ -56,6 +56,9 @@ command_applier db_create_instance, db_restore_instance, db_modify_instance, db_
     db_delete_instance, db_advance_instance;
 /* Reboot within another command. A refusal only sets *out_problem, which the caller frees. */
 int db_try_reboot(struct apply *a, const char *id, bool fails_over, char **out_problem);
+/* Create a record with the request's settings. The caller frees *out, also after a failure. */
+int db_new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *defaults,
+                    const ProtobufCMessage *request, Database__Instance **out);
 int db_enter_phase(struct apply *a, Database__Instance *instance, Database__Phase phase);
 
 /* ---- apply_snapshot.c */
@@ -68,6 +71,19 @@ int db_add_final_snapshot(struct apply *a, const Database__Instance *instance, c
 int db_add_automated_snapshot(struct apply *a, Database__Instance *instance);
 /* Delete the automated snapshots of an instance that is gone, or let them expire. */
 int db_release_snapshots(struct apply *a, const Database__Instance *instance);
+
+/* ---- apply_archive.c, apply_recovery.c */
+
+command_applier db_restore_to_time;
+/* Order the archive's uploads from this target, or with NULL end them. */
+int db_set_archive(struct apply *a, Database__Instance *instance,
+                   const Database__ArchiveTarget *target);
+/* Write to the snapshots of the current run of uploads that it ends with the instance's mark. */
+int db_end_archive_run(struct apply *a, const Database__Instance *instance);
+/* The hook volumes_reported. It writes the instances. */
+int db_record_uploads(struct apply *a, const State__Worker *worker, const Volume__Report *report);
+int db_record_recovery(struct apply *a, Database__Instance *instance,
+                       const Database__AdvanceInstance *advance);
 
 /* ---- apply_groups.c */
 

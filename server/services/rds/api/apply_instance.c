@@ -49,9 +49,8 @@ static int choose_cluster(struct apply *a, Database__Instance *instance)
         instance->cluster);
 }
 
-/* The caller frees *out, also after a failure. */
-static int new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *defaults,
-                        const ProtobufCMessage *request, Database__Instance **out)
+int db_new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *defaults,
+                    const ProtobufCMessage *request, Database__Instance **out)
 {
     int r = db_new(a, &db_instances, field_text(request, db_instances.field), out);
     Database__Instance *instance = *out;
@@ -79,7 +78,7 @@ int db_create_instance(struct apply *a, const void *message)
     const Rds__CreateDBInstanceRequest *request = message,
                                        none = RDS__CREATE_DBINSTANCE_REQUEST__INIT;
     scope(db_instance_free) Database__Instance *instance = NULL;
-    int r = new_instance(a, &none, message, &instance);
+    int r = db_new_instance(a, &none, message, &instance);
 
     if (r == 0)
         r = db_put_password(a, instance, request->master_user_password);
@@ -101,7 +100,7 @@ int db_restore_instance(struct apply *a, const void *message)
     if (request->engine && !text_equals(request->engine, snapshot->spec->engine))
         return db_refuse_combination(a, "Engine must be the snapshot's, %s.",
                                      snapshot->spec->engine);
-    r = new_instance(a, snapshot->spec, message, &instance);
+    r = db_new_instance(a, snapshot->spec, message, &instance);
     if (r != 0)
         return out_up(r);
     instance->origin = DB_ORIGIN(SNAPSHOT);
@@ -237,6 +236,8 @@ static int remove_instance(struct apply *a, const Database__Instance *instance)
     int r = db_delete_password(a, instance);
 
     if (r == 0)
+        r = db_end_archive_run(a, instance);
+    if (r == 0)
         r = db_release_snapshots(a, instance);
     return out_up(r != 0 ? r : table_del(a->txn, &db_instances.table, instance));
 }
@@ -269,6 +270,10 @@ int db_advance_instance(struct apply *a, const void *message)
         r = handle_ready(a, instance);
     } else if (advance->event == DB_EVENT(BACKUP_DUE)) {
         r = db_add_automated_snapshot(a, instance);
+    } else if (advance->event == DB_EVENT(ARCHIVE)) {
+        r = db_set_archive(a, instance, advance->archive);
+    } else if (advance->event == DB_EVENT(RESTORED)) {
+        r = db_record_recovery(a, instance, advance);
     } else {
         text_cut(advance->problem, TEXT_REASON_BYTES);
         text_set(&instance->problem, advance->problem);

@@ -3,6 +3,7 @@
 #include "base/timestamp.h"
 #include "server/api/kit/tags.h"
 #include "server/services/rds/api/apply.h"
+#include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"
 
 #define refuse_state(a, ...) db_refuse((a), db_snapshots.wrong_state, __VA_ARGS__)
@@ -64,6 +65,8 @@ static int add_snapshot(struct apply *a, const Database__Instance *instance, con
     int r = new_snapshot(a, instance, name, &snapshot);
 
     snapshot->kind = kind;
+    if (kind == DB_SNAPSHOT(AUTOMATED))
+        snapshot->archive_since_ms = db_archive_mark(instance).since_ms;
     if (r == 0 && instance->spec->copy_tags_to_snapshot)
         r = tags_change(a, NULL, snapshot, instance);
     return out_up(r != 0 ? r : table_put(a->txn, &db_snapshots.table, snapshot));
@@ -122,6 +125,10 @@ static int update_instance(struct apply *a, Database__Snapshot *snapshot, const 
     if (!*problem && *instance->image_digest) {
         text_set(&snapshot->image, instance->image);
         text_set(&snapshot->image_digest, instance->image_digest);
+    }
+    if (!*problem && snapshot->archive_since_ms != 0 && instance->archive) {
+        snapshot->saved_ms = a->now_ms;
+        instance->archive->job_id = a->index; /* The snapshot counts from the next upload on. */
     }
     message_set_text(&instance->backup_problem,
                      *problem ? mem_format("%s failed: %s", snapshot->name, problem)

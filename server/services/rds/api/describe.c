@@ -6,6 +6,7 @@
 #include "base/timestamp.h"
 #include "server/api/ec2/lookup.h"
 #include "server/services/rds/api/api.h"
+#include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/parts.h"
 
@@ -138,6 +139,33 @@ static void add_source(const Database__Instance *instance, Rds__DBInstance *out)
                         instance->source_snapshot, buffer_text(&time), minutes / 60, minutes % 60));
 }
 
+static void add_recovery(const Database__Instance *instance, Rds__DBInstance *out)
+{
+    const Database__Recovery *recovery = instance->recovery;
+    uint64_t seconds;
+
+    if (!recovery || recovery->restored_ms == 0)
+        return;
+    seconds = (MAX(instance->created_ms, recovery->restored_ms) - recovery->restored_ms) / 1000;
+    add_info(out, "restore", true,
+             mem_format("It is restored from %s as of %s, which was %" PRIu64 " h %" PRIu64
+                        " min %" PRIu64 " s before the request. Later commits are not in it.",
+                        recovery->source_name, db_time_of(recovery->restored_ms).text,
+                        seconds / 3600, seconds / 60 % 60, seconds % 60));
+}
+
+static int add_archive(struct txn *txn, const Database__Instance *instance, Rds__DBInstance *out)
+{
+    uint64_t latest_ms;
+    int r = db_latest_restorable(txn, instance, &latest_ms);
+    char *problem = db_archive_problem(instance, latest_ms);
+
+    SET_TIME(out, latest_restorable_time, latest_ms);
+    if (problem)
+        add_info(out, "archive", false, problem);
+    return err_up(r);
+}
+
 static bool exports(const Rds__CreateDBInstanceRequest *spec, const char *type)
 {
     return text_in_array(type, spec->enable_cloudwatch_logs_exports,
@@ -161,6 +189,7 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
                             "another image.",
                             instance->image_digest));
     add_source(instance, out);
+    add_recovery(instance, out);
     add_ignored(out, spec->publicly_accessible,
                 "PubliclyAccessible: it has only a private address.");
     add_ignored(out, spec->monitoring_interval > 0 || spec->enable_performance_insights,
@@ -248,7 +277,9 @@ static int describe_instance(struct txn *txn, const State__Settings *settings,
         ADD(out, tag_list, (Secrets__Tag *)message_copy(&instance->tags[i]->base));
     add_memberships(instance->spec, out);
     r = add_groups(txn, settings, instance, db_is_available(instance, &parts), out);
-    return err_up(r < 0 ? r : add_infos(txn, instance, &parts, out));
+    if (r == 0)
+        r = add_infos(txn, instance, &parts, out);
+    return err_up(r < 0 ? r : add_archive(txn, instance, out));
 }
 
 int db_describe(struct txn *txn, const State__Settings *settings, const struct db_kind *kind,

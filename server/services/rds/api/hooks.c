@@ -7,6 +7,7 @@
 #include "server/api/operator/doctor/api.h"
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/services/rds/api/apply.h"
+#include "server/services/rds/api/archives.h"
 
 /* ---- networks */
 
@@ -138,6 +139,9 @@ static const struct upgrade_change upgrade_changes[] = {
 
 const struct hooks rds_hooks = {
     .revision_creating = db_pin_image,
+    .volumes_reported = db_record_uploads,
+    .order_volume = db_order_archive,
+    .inspect = db_inspect_archives,
     .access_implied = access_db_parts,
     .network_users = &network_users,
     .inspect_exposure = inspect_parts_in_use,

@@ -10,6 +10,7 @@
 static const struct operation operations[] = {
     {CHANGE(CreateDBInstance, create_dbinstance), .grows = true},
     {CHANGE(RestoreDBInstanceFromDBSnapshot, restore_dbinstance_from_dbsnapshot), .grows = true},
+    {CHANGE(RestoreDBInstanceToPointInTime, restore_dbinstance_to_point_in_time), .grows = true},
     {CHANGE(ModifyDBInstance, modify_dbinstance)},
     {CHANGE(RebootDBInstance, reboot_dbinstance)},
     {CHANGE(DeleteDBInstance, delete_dbinstance)},
@@ -49,12 +50,12 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_CHANGE_DATABASE, apply_change_database},
 };
 
+#define CREATING "CreateDBInstance RestoreDBInstanceFromDBSnapshot RestoreDBInstanceToPointInTime"
+
 static const struct member_key member_keys[] = {
-    {"rds:ManageMasterUserPassword", "CreateDBInstance RestoreDBInstanceFromDBSnapshot",
-     "manage_master_user_password", "false"},
+    {"rds:ManageMasterUserPassword", CREATING, "manage_master_user_password", "false"},
     {"rds:ManageMasterUserPassword", "ModifyDBInstance", "manage_master_user_password", NULL},
-    {"rds:PubliclyAccessible", "CreateDBInstance RestoreDBInstanceFromDBSnapshot",
-     "publicly_accessible", "false"},
+    {"rds:PubliclyAccessible", CREATING, "publicly_accessible", "false"},
     {"rds:PubliclyAccessible", "ModifyDBInstance", "publicly_accessible", NULL},
 };
 

@@ -5,6 +5,7 @@
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/rds.h"
+#include "proto/task/archive_mark.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/engines.h"
 
@@ -12,6 +13,7 @@
 #define ALNUM   LETTERS "0123456789"
 #define CREATE  "CreateDBInstance"
 #define RESTORE "RestoreDBInstanceFromDBSnapshot"
+#define TO_TIME "RestoreDBInstanceToPointInTime"
 
 #define check_combination(check, ...)                                                              \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_INVALID_REQUEST, __VA_ARGS__)
@@ -119,6 +121,28 @@ static void check_create(struct check *check, const void *message)
         check_combination(check, "Specify either MasterUserPassword or ManageMasterUserPassword.");
     if (request->multi_az && request->availability_zone)
         check_combination(check, "A Multi-AZ instance must not have an AvailabilityZone.");
+}
+
+static void check_resource_id(struct check *check, const char *text)
+{
+    if (text && *text && !(text_starts_with(text, "db-") && archive_name_is_valid(text)))
+        check_parameter(check, "SourceDbiResourceId must be like db-0123456789ABCDEF0123456789.");
+}
+
+static void check_point_in_time(struct check *check, const void *message)
+{
+    const Rds__RestoreDBInstanceToPointInTimeRequest *request = message;
+
+    if (!message_has_value(message, "source_db_instance_identifier") &&
+        !message_has_value(message, "source_dbi_resource_id"))
+        check_combination(check, "Specify SourceDBInstanceIdentifier or SourceDbiResourceId.");
+    if (!request->has_restore_time == !request->use_latest_restorable_time)
+        check_combination(check, "Specify either RestoreTime or UseLatestRestorableTime.");
+    if (request->restore_time < 0)
+        check_parameter(check, "RestoreTime must not be before 1970.");
+    if (request->engine && !text_equals(request->engine, "postgres"))
+        check_combination(check, "Engine must be postgres, since Cais archives no other engine's "
+                                 "log: use RestoreDBInstanceFromDBSnapshot.");
 }
 
 static void check_delete(struct check *check, const void *message)
@@ -241,6 +265,11 @@ const struct field_rule rds_rules[] = {
     {"monitoring_interval", .max = 60},
     {"monitoring_role_arn", .max = LIMIT_NAME_CHARS},
     {.only = CREATE, .check = check_create},
+    {"target_db_instance_identifier", .required = true, .max = LIMIT_DB_IDENTIFIER_CHARS,
+     .text = check_identifier},
+    {"source_db_instance_identifier", .max = LIMIT_NAME_CHARS},
+    {"source_dbi_resource_id", .text = check_resource_id},
+    {.only = TO_TIME, .check = check_point_in_time},
     {.only = "DeleteDBInstance", .check = check_delete},
 
     {"db_snapshot_identifier", .except = "DescribeDBSnapshots", .required = true},

@@ -2,12 +2,12 @@
 # What the scripts of all engines share (scripts.h).
 # Paths and names need no quotes, because validation limits their alphabets.
 set -eu
-volume=/rds/volume backup=/rds/volume/backup
+volume=/rds/volume backup=/rds/volume/backup archived=/rds/volume/archived
 live=$RDS_HOME/live new=$RDS_HOME/new
 fail() { echo "error: $1" >&2; exit 1; }
 has() { command -v "$1" >/dev/null; }
 idle() { trap 'exit 0' TERM INT; while :; do sleep 3600 & wait $!; done; }
-drop_backup() { rm -rf $backup $backup.partial; }
+drop_backup() { rm -rf $backup $backup.partial $archived; }
 [ -d $volume ] || fail 'a DB instance needs a worker that runs containers'
 trap 'exit 1' TERM INT
 
@@ -37,6 +37,7 @@ populate() {
   snapshot) [ -d $backup ] || idle; restore $new/db "$@" ;;
   volume) cp -a $volume/live/. $new ;;
   esac
+  [ ! -d $archived ] || replay $new/db "$@"
   touch $new/.cais-no-backup; sync -f $new; mv $new $live; sync $RDS_HOME; drop_backup
 }
 

@@ -129,7 +129,7 @@ static int build_plan(struct controller *controller, struct db_plan *plan)
     scope(txn_abort) struct txn *txn = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *secret;
+    const Operator__StoredSetting *secret, *repository;
     size_t count = 0;
     int r = count_records(controller->host.env, &count);
 
@@ -143,8 +143,11 @@ static int build_plan(struct controller *controller, struct db_plan *plan)
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     secret = stored_settings_find(stored, "rds-backup-secret");
-    *plan = (struct db_plan){txn, settings, controller->wall_ms,
-                             .backup_secret = secret ? secret->value : DB_BACKUP_SECRET};
+    repository = stored_settings_find(stored, "rds-backups");
+    *plan =
+        (struct db_plan){txn, settings, controller->wall_ms,
+                         .backup_secret = secret ? secret->value : DB_BACKUP_SECRET,
+                         .repository = repository && *repository->value ? repository->value : NULL};
     r = db_plan_instances(plan);
     return err_up(r < 0 ? r : db_plan_snapshots(plan));
 }

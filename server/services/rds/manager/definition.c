@@ -163,7 +163,8 @@ json_t *db_definition(const State__Settings *settings, const Database__Instance 
     }
     json_object_set_new(container, "mountPoints", mounts);
     /* An older agent could not back up, restore, move or delete the volume. */
-    return json_pack("{ss ss so s[o] s[{ss ss}]}", "family", name, "networkMode", "awsvpc",
-                     "volumes", volumes, "containerDefinitions", container, "placementConstraints",
-                     "type", "memberOf", "expression", "agentVersion >= 0.3");
+    return json_pack(
+        "{ss ss so s[o] s[{ss ss}]}", "family", name, "networkMode", "awsvpc", "volumes", volumes,
+        "containerDefinitions", container, "placementConstraints", "type", "memberOf", "expression",
+        instance->recovery && instance->restored ? "agentVersion >= 0.4" : "agentVersion >= 0.3");
 }

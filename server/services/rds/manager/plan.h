@@ -23,6 +23,7 @@ struct db_plan {
     const State__Settings *settings;
     uint64_t now_ms; /* Since the epoch. */
     const char *backup_secret;
+    const char *repository; /* The setting rds-backups, or NULL. */
 
     struct db_step *steps; /* The caller frees these, and their messages. */
     size_t count;
@@ -48,6 +49,9 @@ int db_plan_add_json(struct db_plan *plan, const ProtobufCMessageDescriptor *typ
 /* The caller frees *out. */
 int db_random_password(char **out);
 
+/* Create the repository's password, unless it exists. Returns 0 or DB_PLANNED. */
+int db_plan_backup_secret(struct db_plan *plan);
+
 /* Get the location of the backup's repository. The caller frees *out. */
 int db_repository_of(const struct db_plan *plan, const Database__Backup *backup, char **out);
 
@@ -57,3 +61,15 @@ int db_volume_read(struct txn *txn, const Database__Instance *instance,
 
 /* Return the RegisterTaskDefinition request of the instance's generation. The caller frees it. */
 json_t *db_definition(const State__Settings *settings, const Database__Instance *instance);
+
+/* ---- plan_archive.c. Both planners return 0 or DB_PLANNED, and `volume` may be NULL. */
+
+/* Have the log archived from the instance's current task, or from none. */
+int db_plan_archive(struct db_plan *plan, const Database__Instance *instance,
+                    const struct db_parts *parts, const Volume__Volume *volume);
+/* Record to which time the volume was restored. */
+int db_plan_recovered(struct db_plan *plan, const Database__Instance *instance,
+                      const Volume__Volume *volume);
+/* Change a request to restore a snapshot into one for the point in time. */
+void db_restore_from_archive(const Database__Recovery *recovery,
+                             Operator__RestoreVolumeRequest *request);

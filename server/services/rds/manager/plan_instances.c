@@ -278,10 +278,24 @@ static int restore_volume(struct subject *s)
     r = db_repository_of(s->plan, instance->restored, &repository);
     if (r < 0)
         return err_up(r);
-    return DB_REQUEST(s->plan, operator__restore_volume, "{ss ss ss ss sb s{ss ss}}", "cluster",
-                      instance->cluster, "name", instance->part_name, "worker", s->parts.worker->id,
-                      "snapshot", instance->restored->id, "replace", true, "plan", "repository",
-                      repository, "secret", s->plan->backup_secret);
+    r = DB_REQUEST(s->plan, operator__restore_volume, "{ss ss ss ss* sb s{ss ss}}", "cluster",
+                   instance->cluster, "name", instance->part_name, "worker", s->parts.worker->id,
+                   "snapshot", instance->recovery ? NULL : instance->restored->id, "replace", true,
+                   "plan", "repository", repository, "secret", s->plan->backup_secret);
+    if (r == DB_PLANNED && instance->recovery)
+        db_restore_from_archive(instance->recovery,
+                                (void *)s->plan->steps[s->plan->count - 1].request);
+    return r < 0 ? err_up(r) : r;
+}
+
+static int record_recovery(struct subject *s)
+{
+    return db_plan_recovered(s->plan, s->instance, s->volume);
+}
+
+static int archive_log(struct subject *s)
+{
+    return db_plan_archive(s->plan, s->instance, &s->parts, s->volume);
 }
 
 /* Remove the copies of a deleted instance, and those that failovers leave behind. */
@@ -353,9 +367,11 @@ static int plan_instance(struct db_plan *plan, const Database__Instance *instanc
                                        register_definition,
                                        run_service,
                                        restore_volume,
+                                       record_recovery,
                                        await_health,
                                        remove_unused_copies,
                                        delete_old_definitions,
+                                       archive_log,
                                        start_backup,
                                        clear_problem,
                                        NULL};

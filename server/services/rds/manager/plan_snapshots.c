@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "proto/limits/volumes.h"
 #include "server/api/secretsmanager/tables.h"
+#include "server/services/rds/api/archives.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/services/rds/manager/scripts.h"
 
@@ -115,6 +116,8 @@ static ProtobufCMessage *find_result(const struct source *source,
 
 /* ---- snapshots that were saved */
 
+/* The start of the retention period is restored from the snapshot before it, so one that the
+ * archive continues stays for another day. */
 static bool has_expired(const struct pass *pass, const Database__Snapshot *snapshot)
 {
     const struct source *source = source_of(pass, snapshot);
@@ -123,6 +126,7 @@ static bool has_expired(const struct pass *pass, const Database__Snapshot *snaps
     if (snapshot->kind != DB_SNAPSHOT(AUTOMATED) ||
         (days > 0 && source && text_equals(source->instance->newest_backup, snapshot->id)))
         return false;
+    days += days > 0 && snapshot->saved_ms != 0;
     return pass->plan->now_ms >= snapshot->created_ms + (uint64_t)days * DB_DAY_MS;
 }
 
@@ -139,12 +143,14 @@ static bool is_forgotten(const struct pass *pass, const Database__Backup *backup
     return false;
 }
 
-static bool is_being_restored(const struct pass *pass, const Database__Backup *backup)
+static bool is_being_restored(const struct pass *pass, const Database__Snapshot *snapshot)
 {
     for (size_t i = 0; i < pass->source_count; i++) {
         const Database__Backup *restored = pass->sources[i].instance->restored;
+        const Database__Recovery *recovery = pass->sources[i].instance->recovery;
 
-        if (restored && text_equals(restored->id, backup->id))
+        if (restored && (recovery ? text_equals(recovery->source_id, snapshot->instance_id)
+                                  : text_equals(restored->id, snapshot->backup->id)))
             return true;
     }
     return false;
@@ -160,12 +166,12 @@ static int list_deleted(const struct pass *pass, json_t *ids)
     while (json_array_size(ids) < LIMIT_BACKUP_FORGET && scan_next(&scan, &snapshot))
         if (snapshot->is_deleted && *snapshot->backup->id &&
             text_equals(snapshot->backup->repository, pass->next->backup->repository) &&
-            !is_being_restored(pass, snapshot->backup))
+            !is_being_restored(pass, snapshot))
             json_array_append_new(ids, json_string(snapshot->backup->id));
     return err_up(scan.error);
 }
 
-static int create_secret(struct db_plan *plan)
+int db_plan_backup_secret(struct db_plan *plan)
 {
     scope(text_free) char *password = NULL;
     int r = text_equals(plan->backup_secret, DB_BACKUP_SECRET)
@@ -174,6 +180,8 @@ static int create_secret(struct db_plan *plan)
 
     if (r != TABLE_ABSENT)
         return err_up(r);
+    if (plan->count > 0) /* Another instance's step may be the same. */
+        return DB_PLANNED;
     r = db_random_password(&password);
     if (r < 0)
         return err_up(r);
@@ -188,19 +196,22 @@ static int start_job(struct pass *pass)
     const Database__Instance *instance = source_of(pass, snapshot)->instance;
     struct db_plan *plan = pass->plan;
     json_auto_t *forget = json_array();
+    const bool is_continued = snapshot->archive_since_ms != 0;
+    scope(text_free) char *label = is_continued ? db_label_of(snapshot->spec) : NULL;
     scope(text_free) char *repository = NULL;
-    int r = create_secret(plan);
+    int r = db_plan_backup_secret(plan);
 
     if (r == 0)
         r = list_deleted(pass, forget);
     if (r == 0)
         r = db_repository_of(plan, snapshot->backup, &repository);
     if (r == 0)
-        r = DB_REQUEST(plan, operator__backup_volume, "{ss ss sb s{ss ss ss+ ss sO si}}", "cluster",
-                       instance->cluster, "name", instance->part_name, "createRepository", true,
-                       "plan", "repository", repository, "secret", plan->backup_secret, "before",
-                       DB_SCRIPT_RUN "back_up # ", snapshot->id, "after",
-                       DB_SCRIPT_RUN "drop_backup", "forget", forget, "keep", 0);
+        r = DB_REQUEST(plan, operator__backup_volume, "{ss ss sb s{ss ss ss+ ss sO si ss* ss*}}",
+                       "cluster", instance->cluster, "name", instance->part_name,
+                       "createRepository", true, "plan", "repository", repository, "secret",
+                       plan->backup_secret, "before", DB_SCRIPT_RUN "back_up # ", snapshot->id,
+                       "after", DB_SCRIPT_RUN "drop_backup", "forget", forget, "keep", 0, "archive",
+                       is_continued ? instance->id : NULL, "label", label);
     if (r < 0)
         return err_up(r);
     plan->steps[plan->count - 1].on_refusal = advance_new(snapshot, "", "");

@@ -4,8 +4,9 @@
 
 char *db_script(const struct db_engine *engine)
 {
-    return mem_format("%s%s%s", db_common_sh, db_class_sh,
-                      engine->is_postgres ? db_postgres_sh : db_mysql_sh);
+    return mem_format("%s%s%s%s", db_common_sh, db_class_sh,
+                      engine->is_postgres ? db_postgres_sh : db_mysql_sh,
+                      engine->is_postgres ? db_replay_sh : "");
 }
 
 char *db_member_script(void)

@@ -19,6 +19,7 @@
  * (cmake/embed_scripts.cmake). They repeat the paths above. */
 extern const char db_common_sh[], db_class_sh[], db_postgres_sh[], db_mysql_sh[];
 extern const char db_member_sh[], db_member_engine_sh[], db_member_jobs_sh[], db_member_log_sh[];
+extern const char db_archive_sh[], db_replay_sh[];
 
 /* The caller frees the result. */
 char *db_script(const struct db_engine *engine);
