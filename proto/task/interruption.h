@@ -19,6 +19,9 @@ enum { LEVEL_INTERRUPTIONS = 4 }; /* Below it, apply counts them as failures. */
  * starts with the reason that 0.3.0 gave. */
 #define KILLED_WITH_AGENT_REASON "The task's supervisor was killed while the worker was down"
 
+/* Part of a lost worker's reason, if its machine has stopped answering. */
+#define LOSS_UNREACHABLE "no manager has reached its machine"
+
 /* `text` starts with a task's stop reason. */
 static inline bool is_interruption(const char *text)
 {

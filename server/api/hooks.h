@@ -38,6 +38,9 @@ struct hooks {
      * some, on the heap, and so choose the digests that the revision's tasks run. */
     int (*revision_creating)(struct apply *a, const State__Service *service,
                              State__ServiceRevision *revision);
+    /* A member's task is about to be stored. The hook may add groups to its attachment. */
+    int (*member_attaching)(struct apply *a, const State__Task *task,
+                            Network__Attachment *attachment);
     /* A cluster without services and tasks is to be deleted, which fails if workers remain. */
     int (*cluster_deleting)(struct apply *a, const State__Cluster *cluster, size_t worker_count);
 

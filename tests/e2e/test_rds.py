@@ -39,11 +39,11 @@ def add_managed_passwords(rds):
 
 
 class Site:
-    def __init__(self, lab):
+    def __init__(self, lab, *settings):
         self.lab, self.ecs = lab, lab.client()
         self.rds, self.ec2, self.secrets = (lab.client(service=name) for name in ("rds", "ec2", "secretsmanager"))
         add_managed_passwords(self.rds)
-        self.cais("settings", "set", f"rds-image-postgres={IMAGE}", f"rds-image-mariadb={IMAGE}")
+        self.cais("settings", "set", f"rds-image-postgres={IMAGE}", f"rds-image-mariadb={IMAGE}", *settings)
         self.group = self.ec2.create_security_group(GroupName="db", Description="db")["GroupId"]
         self.ec2.authorize_security_group_ingress(GroupId=self.group, IpProtocol="tcp", FromPort=3306, ToPort=5440, CidrIp="0.0.0.0/0")
 
@@ -62,8 +62,11 @@ class Site:
         with contextlib.suppress(AssertionError):
             wait_until(name, lambda: self.describe(name)["DBInstanceStatus"] in (status, "failed"), bound=120, every=0.3)
         instance = self.describe(name)
-        assert instance["DBInstanceStatus"] == status, str(instance["StatusInfos"]) + self.cais("logs", self.service(name))[-2000:]
+        assert instance["DBInstanceStatus"] == status, str(instance["StatusInfos"]) + self.log(name)[-4000:]
         return instance
+
+    def log(self, name):
+        return self.lab.run_cais("logs", "--dir", self.lab.directory, self.service(name)).stdout
 
     def service(self, name):
         return self.describe(name)["StatusInfos"][0]["Message"].split()[-1]
@@ -98,7 +101,7 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site(lab):
-    made = Site(lab)
+    made = Site(lab, "rds-file-system=fs-rds")
     made.rds.create_db_subnet_group(DBSubnetGroupName="two", DBSubnetGroupDescription="two zones", SubnetIds=SUBNETS[:2])
     for group, family in (("pg", "postgres15"), ("maria", "mariadb10.11")):
         made.rds.create_db_parameter_group(DBParameterGroupName=group, DBParameterGroupFamily=family, Description=group)

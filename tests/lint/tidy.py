@@ -75,7 +75,7 @@ BANNED = {
 BUILT = re.compile(
     r"(base|proto|storage|server/(system|encryption|net|machine_checks|policy|scheduler|api|consensus|manager|worker|lab|setup|cli"
     r"|services/\w+/(api|manager)))/(\w+/)*\w+\.c|server/main\.c"
-    r"|tests/unit/(test_\w+|main|idle_clock|mark_once)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|bench|bench/queue|filter|interop|crash|history|next|sanitizer)/\w+\.c"
+    r"|tests/unit/(test_\w+|main|idle_clock|mark_once)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|sim/replication|bench|bench/queue|filter|interop|crash|history|next|sanitizer)/\w+\.c"
 )
 MANAGER = re.compile(r"server/(consensus|manager|services/\w+/manager)/")
 # Retired word, as a regular expression -> what to write (docs/dev/style.md).

@@ -16,6 +16,7 @@
 #include "server/services/events/manager/events.h"
 #include "server/services/fis/manager/experiments.h"
 #include "server/services/rds/manager/databases.h"
+#include "server/services/rds/manager/failovers.h"
 #include "server/services/sns/manager/notifications.h"
 #include "server/services/sns/manager/outbox.h"
 #include "server/system/program.h"
@@ -511,6 +512,7 @@ void sim_controllers_start(struct sim_manager *manager)
 
         sim_controllers_add(manager, NULL, unused_definitions_new());
         sim_controllers_add(manager, NULL, databases_new());
+        sim_controllers_add(manager, NULL, failovers_new());
         sim_controllers_add(manager, NULL, experiments_new(100));
         sim_controllers_add(manager, NULL, capacity_scaler_new(&no_machines));
     }

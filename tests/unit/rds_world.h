@@ -18,6 +18,7 @@
 static State__Settings settings = STATE__SETTINGS__INIT;
 static struct rng rng;
 static struct buffer printed;
+static const char *subject; /* The instance whose tasks are run. */
 
 static inline void submit(const ProtobufCMessage *request)
 {
@@ -107,7 +108,7 @@ static inline Database__Instance *read_instance(void)
 {
     Database__Instance *instance = NULL;
 
-    ck_assert_int_eq(db_get(w.txn, &db_instances, "db", &instance), 0);
+    ck_assert_int_eq(db_get(w.txn, &db_instances, subject, &instance), 0);
     return instance;
 }
 
@@ -147,6 +148,7 @@ static inline void open_cluster(uint32_t level)
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
 
     world_open();
+    subject = "db";
     rng_seed(&rng, 1);
     settings.region = "us-east-1";
     settings.account = "000000000000";

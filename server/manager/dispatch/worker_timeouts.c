@@ -1,4 +1,5 @@
 #include "server/manager/dispatch/worker_timeouts.h"
+#include "proto/task/interruption.h"
 
 #include <sys/param.h>
 
@@ -74,7 +75,7 @@ static unsigned silence_of(const struct dispatch *dispatch, const struct silent 
 
 static const char *const reasons[LIVENESS_LOSSES] = {
     [LIVENESS_TIMED_OUT] = "not heard of",
-    [LIVENESS_UNREACHABLE] = "no manager has reached its machine",
+    [LIVENESS_UNREACHABLE] = LOSS_UNREACHABLE,
     [LIVENESS_AGENT_GONE] = "its machine answers, but its agent has been silent",
 };
 

@@ -181,8 +181,13 @@ static int service_capacity(struct txn *txn, const Ecs__CreateServiceRequest *sp
         spec->has_launch_type && spec->launch_type == ECS__LAUNCH_TYPE__VALUE__FARGATE, out));
 }
 
-static uint64_t grace_ms(const Ecs__CreateServiceRequest *spec)
+/* A member with a channel may be unhealthy for as long as it copies data or waits for others. */
+static uint64_t grace_ms(const State__Service *service)
 {
+    const Ecs__CreateServiceRequest *spec = service->spec;
+
+    if (service->channel)
+        return (uint64_t)INT32_MAX * 1000;
     return spec && spec->has_health_check_grace_period_seconds
                ? (uint64_t)spec->health_check_grace_period_seconds * 1000
                : 0;
@@ -266,7 +271,7 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
             .maximum_percent = service->maximum_percent,
             .steady = service->steady,
             .has_returned = service->has_returned,
-            .grace_ms = grace_ms(service->spec),
+            .grace_ms = grace_ms(service),
             .shares = capacity.shares,
             .share_count = capacity.count,
             .independent = shift || service_is_external(service->spec),

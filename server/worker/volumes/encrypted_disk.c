@@ -123,7 +123,8 @@ char *encrypted_disk_provide(const char *lab, const char *path)
 
 bool volume_is_encrypted(const char *name)
 {
-    return fnmatch("rds-*" LAB_ENCRYPTED, name, 0) == 0;
+    return fnmatch("rds-*" LAB_ENCRYPTED, name, 0) == 0 ||
+           fnmatch("rds-data" LAB_ENCRYPTED ".*", name, 0) == 0;
 }
 
 char *volume_home(const char *dir, bool is_encrypted)

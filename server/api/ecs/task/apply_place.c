@@ -10,6 +10,7 @@
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/api/ecs/task/tied.h"
+#include "server/api/hooks.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables_write.h"
 
@@ -187,7 +188,10 @@ static int create_task(struct apply *a, const struct placing *placing,
     task.n_tags = placing->tag_count;
     attaching_assign(placing->attaching, worker, &task);
     status.state = STATE__TASK_STATE__TASK_PENDING;
-    r = task_add(a, &task, &status);
+    r = task.member && task.attachment ? HOOKS_CALL(member_attaching, a, &task, task.attachment)
+                                       : 0;
+    if (r == 0)
+        r = task_add(a, &task, &status);
     if (r == 0)
         r = tied_place(a, placing, &task, worker);
     message_free((ProtobufCMessage *)task.attachment);

@@ -45,6 +45,7 @@ const struct setting setting_catalog[] = {
     {"rds-image-mysql", .default_value = "docker.io/library/mysql:{version}"},
     {"rds-image-mariadb", .default_value = "docker.io/library/mariadb:{version}"},
     {.name = "rds-file-system"},
+    {.name = "rds-mysql-file-system"},
     {"rds-encryption", .default_value = "none"},
     {"rds-backups", .is_server = true},
     {.name = "rds-backup-secret"},

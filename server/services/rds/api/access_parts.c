@@ -47,9 +47,13 @@ int access_all_db_instances(struct access *access)
     return err_up(r < 0 ? r : need_owners(access, MODIFY, NULL, NULL));
 }
 
-/* `text` is a name, or a path or an ARN with that name as a segment. */
+/* `text` is a name, a path or an ARN with that name as a segment, or a member's volume. */
 static bool owns_name(const Database__Instance *instance, const char *text)
 {
+    const char *member = strchr(text, '.');
+
+    if (member && text_starts_with(member + 1, instance->part_name))
+        return true;
     for (size_t len; *text; text += len + (text[len] != '\0')) {
         len = strcspn(text, "/:");
         if (len == strlen(instance->part_name) && text_starts_with(text, instance->part_name))
@@ -105,17 +109,23 @@ static int guard_secrets_of(struct access *access, const Ecs__ContainerDefinitio
 
 /* ---- the shared file system */
 
+static bool is_set_to(const Operator__StoredSettings *stored, const char *name, const char *value)
+{
+    const Operator__StoredSetting *setting = stored_settings_find(stored, name);
+
+    return setting && text_equals(setting->value, value);
+}
+
 /* The top of the file system for new instances would show their directories too. */
 static int guard_file_system(struct access *access, const char *id)
 {
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *setting;
     int r = stored_settings_get(access->txn, &stored);
 
     if (r < 0)
         return err_up(r);
-    setting = stored_settings_find(stored, "rds-file-system");
-    if ((setting && text_equals(setting->value, id)) || text_equals(id, LAB_ENCRYPTED_DATABASES))
+    if (is_set_to(stored, "rds-file-system", id) ||
+        is_set_to(stored, "rds-mysql-file-system", id) || text_equals(id, LAB_ENCRYPTED_DATABASES))
         return err_up(access_all_db_instances(access));
     return err_up(need_owners(access, MODIFY, is_on_file_system, id));
 }

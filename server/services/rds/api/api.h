@@ -24,6 +24,11 @@ int db_describe(struct txn *txn, const State__Settings *settings, const struct d
 
 command_applier apply_change_database;
 
+/* Hooks for replicated instances (apply_replicas.c). */
+int db_open_channel(struct apply *a, State__Service *service);
+int db_attach_member(struct apply *a, const State__Task *task, Network__Attachment *attachment);
+int db_add_member_groups(struct txn *txn, Network__Layout *layout);
+
 access_collector access_rds;
 /* Require an action on the resource with this name or ARN. */
 int access_db(struct access *access, const char *action, const struct db_kind *kind,

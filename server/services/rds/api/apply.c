@@ -120,6 +120,7 @@ static command_applier *const appliers[] = {
     CASE(REMOVE_TAGS) = change_tags,
     CASE(ADVANCE_INSTANCE) = db_advance_instance,
     CASE(ADVANCE_SNAPSHOT) = db_advance_snapshot,
+    CASE(ADVANCE_REPLICATION) = db_advance_replication,
 };
 
 /* Requests are validated again, so that no damaged command reaches the appliers. */

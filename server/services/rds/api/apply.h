@@ -61,6 +61,22 @@ int db_new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *default
                     const ProtobufCMessage *request, Database__Instance **out);
 int db_enter_phase(struct apply *a, Database__Instance *instance, Database__Phase phase);
 
+/* ---- apply_replicas.c */
+
+#define DB_REPLICATION_RELEASE "0.4.0"
+#define DB_NAME_FILE_SYSTEM    "name it with `cais settings set rds-file-system=fs-ID`."
+
+struct db_replicas;
+
+command_applier db_advance_replication;
+/* Make a new instance, or one without MultiAZ, a replicated one. */
+int db_start_replication(struct apply *a, Database__Instance *instance);
+/* Refuse a parameter group that would break the instance's replication. */
+int db_check_parameters(struct apply *a, const Database__Instance *instance,
+                        const Database__Group *group);
+int db_request_failover(struct apply *a, Database__Instance *instance,
+                        const struct db_replicas *replicas);
+
 /* ---- apply_snapshot.c */
 
 command_applier db_create_snapshot, db_delete_snapshot, db_advance_snapshot;

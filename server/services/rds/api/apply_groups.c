@@ -146,6 +146,17 @@ static int compare_parameters(const void *one, const void *other)
                   (*(Rds__Parameter *const *)other)->parameter_name);
 }
 
+static int check_users(struct apply *a, const Database__Group *group)
+{
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &db_instances.table);
+    Database__Instance *user;
+    int r = 0;
+
+    while (r == 0 && next_user(&scan, &db_parameter_groups, group, &user))
+        r = db_check_parameters(a, user, group);
+    return out_up(r != 0 ? r : scan.error);
+}
+
 /* Write the group, and restart its instances if one of the changes is immediate. */
 static int save_parameters(struct apply *a, const Database__Group *group,
                            Rds__Parameter *const *changes, size_t count)
@@ -154,8 +165,11 @@ static int save_parameters(struct apply *a, const Database__Group *group,
     scope(scan_fini) struct scan scan = scan_all(a->txn, &db_instances.table);
     Database__Instance *user;
     bool is_immediate = false;
-    int r = table_put(a->txn, &db_parameter_groups.table, group);
+    int r = check_users(a, group);
 
+    if (r != 0)
+        return out_up(r);
+    r = table_put(a->txn, &db_parameter_groups.table, group);
     for (size_t i = 0; i < count; i++)
         is_immediate |= text_equals(changes[i]->apply_method, "immediate");
     while (r == 0 && is_immediate && next_user(&scan, &db_parameter_groups, group, &user)) {
@@ -204,7 +218,7 @@ int db_modify_parameter_group(struct apply *a, const void *message)
     if (group->n_parameters > 1)
         qsort(group->parameters, group->n_parameters, sizeof *group->parameters,
               compare_parameters);
-    return err_up(save_parameters(a, group, request->parameters, request->n_parameters));
+    return out_up(save_parameters(a, group, request->parameters, request->n_parameters));
 }
 
 int db_reset_parameter_group(struct apply *a, const void *message)
@@ -219,7 +233,7 @@ int db_reset_parameter_group(struct apply *a, const void *message)
         drop_parameter(group, NULL);
     for (size_t i = 0; i < request->n_parameters; i++)
         drop_parameter(group, request->parameters[i]->parameter_name);
-    return err_up(save_parameters(a, group, request->parameters, request->n_parameters));
+    return out_up(save_parameters(a, group, request->parameters, request->n_parameters));
 }
 
 /* ---- option groups */

@@ -13,7 +13,7 @@ enum { ID_CHARS = 26, LEVEL_CLASSES = 4 };
 int db_enter_phase(struct apply *a, Database__Instance *instance, Database__Phase phase)
 {
     instance->phase =
-        phase == DB_PHASE(ERASE) && !instance->spec->multi_az ? DB_PHASE(REMOVE) : phase;
+        phase == DB_PHASE(ERASE) && !*instance->file_system ? DB_PHASE(REMOVE) : phase;
     message_free((ProtobufCMessage *)steal(instance->restored));
     return err_up(db_restart(a, instance, "modifying"));
 }
@@ -80,6 +80,8 @@ int db_create_instance(struct apply *a, const void *message)
     scope(db_instance_free) Database__Instance *instance = NULL;
     int r = db_new_instance(a, &none, message, &instance);
 
+    if (r == 0 && db_is_replicated(instance)) /* Its members write the data in their term 0. */
+        instance->phase = DB_PHASE(SERVE);
     if (r == 0)
         r = db_put_password(a, instance, request->master_user_password);
     return out_up(r != 0 ? r : db_save(a, &db_instances, instance));
@@ -134,6 +136,8 @@ static int reboot(struct apply *a, Database__Instance *instance, bool fails_over
         return err_up(r);
     if (!db_is_available(instance, &parts))
         return refuse_state(a, "The DB instance %s is not available.", instance->name);
+    if (db_is_replicated(instance))
+        return out_up(db_request_failover(a, instance, &parts.replicas));
     r = db_find_zone(a->txn, instance, parts.worker->zone, &other_zone);
     if (r == 0 && !other_zone)
         return refuse_state(
@@ -202,6 +206,11 @@ static int start_deletion(struct apply *a, Database__Instance *instance, const c
                                          : DB_PHASE(ERASE)));
     if (!db_is_available(instance, &parts))
         return refuse_state(a, "The DB instance %s must be available for a final snapshot.",
+                            instance->name);
+    if (db_is_replicated(instance) && !parts.has_all_members)
+        return refuse_state(a,
+                            "The DB instance %s needs all its members for a final snapshot: create "
+                            "a snapshot, and then delete the instance without a final one.",
                             instance->name);
     r = db_add_final_snapshot(a, instance, final_snapshot);
     return out_up(r != 0 ? r : db_enter_phase(a, instance, DB_PHASE(FINAL)));

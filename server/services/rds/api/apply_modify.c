@@ -49,7 +49,7 @@ static bool needs_restart(const Database__Instance *old, const Database__Instanc
            !SAME_TEXTS(old->spec, instance->spec, enable_cloudwatch_logs_exports);
 }
 
-/* Until the copy on the shared file system is complete, the volume still has the data. */
+/* Until its copy is complete, the volume still has the data. */
 static bool is_converting(const Database__Instance *instance)
 {
     return instance->phase == DB_PHASE(CREATE) && instance->origin == DB_ORIGIN(VOLUME);
@@ -75,6 +75,9 @@ static int check_change(struct apply *a, const Database__Instance *old,
     if (strcasecmp(old->spec->db_subnet_group_name, spec->db_subnet_group_name) != 0)
         return db_refuse_combination(
             a, "Changing DBSubnetGroupName is not supported by Cais: restore a snapshot.");
+    if (db_is_replicated(old) && old->spec->port != spec->port)
+        return db_refuse_combination(a, "Changing the DBPortNumber of a replicated instance is not "
+                                        "supported by Cais: restore a snapshot.");
     if (is_maintenance(old->spec, spec) && !is_immediate)
         return db_refuse_combination(
             a, "Changing DBInstanceClass, EngineVersion or MultiAZ restarts the engine, and needs "
@@ -137,6 +140,7 @@ int db_modify_instance(struct apply *a, const void *message)
     } else if (!instance->spec->multi_az && old->spec->multi_az) {
         instance->phase = DB_PHASE(SERVE);
         text_set(&instance->file_system, "");
+        message_free((ProtobufCMessage *)steal(instance->replication));
     }
     if (needs_restart(old, instance))
         r = db_restart(a, instance, "modifying");

@@ -15,7 +15,7 @@
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/parts.h"
 
-enum { MYSQL_USER_CHARS = 32 };
+enum { MYSQL_USER_CHARS = 32, LEVEL_REPLICATION = 4 };
 
 /* ---- merging */
 
@@ -127,18 +127,35 @@ static int resolve_network(struct apply *a, Database__Instance *instance)
 
 /* ---- storage */
 
+/* Get the shared file system for a Multi-AZ instance, or NULL. The caller frees it. */
+static int choose_design(struct apply *a, const Database__Instance *instance,
+                         char **out_file_system, bool *out_is_replicated)
+{
+    uint32_t level = 0;
+    int r = db_setting(a, "rds-file-system", out_file_system);
+
+    if (r == 0)
+        r = apply_level(a, &level);
+    if (r < 0 || *out_file_system || level < LEVEL_REPLICATION)
+        return err_up(r);
+    *out_is_replicated = db_engine_named(instance->spec->engine)->is_postgres;
+    return *out_is_replicated ? 0 : err_up(db_setting(a, "rds-mysql-file-system", out_file_system));
+}
+
 static int resolve_multi_az(struct apply *a, Database__Instance *instance)
 {
     scope(text_free) char *file_system = NULL, *first = NULL, *second = NULL;
     scope(db_parts_fini) struct db_parts parts = {0};
-    int r = db_setting(a, "rds-file-system", &file_system);
+    bool is_replicated = false;
+    int r = choose_design(a, instance, &file_system, &is_replicated);
 
+    if (is_replicated)
+        return out_up(db_start_replication(a, instance));
     if (text_ends_with(instance->part_name, LAB_ENCRYPTED))
         text_set(&file_system, LAB_ENCRYPTED_DATABASES);
     if (r == 0 && !file_system)
-        return db_refuse_combination(
-            a, "MultiAZ needs a file system that the workers of several zones share: name it with "
-               "`cais settings set rds-file-system=fs-ID`.");
+        return db_refuse_combination(a, "MultiAZ needs a file system that the workers of several "
+                                        "zones share: " DB_NAME_FILE_SYSTEM);
     text_set(&instance->file_system, file_system);
     if (r == 0)
         r = db_parts_read(a->txn, instance, &parts);
@@ -231,6 +248,14 @@ static int check_for_engine(struct apply *a, const struct db_engine *engine,
     return 0;
 }
 
+static int check_parameters(struct apply *a, const Database__Instance *instance)
+{
+    scope(db_group_free) Database__Group *group = NULL;
+    int r = db_load(a, &db_parameter_groups, instance->spec->db_parameter_group_name, &group);
+
+    return out_up(r != 0 ? r : db_check_parameters(a, instance, group));
+}
+
 int db_resolve_settings(struct apply *a, Database__Instance *instance)
 {
     Rds__CreateDBInstanceRequest *spec = instance->spec;
@@ -248,8 +273,10 @@ int db_resolve_settings(struct apply *a, Database__Instance *instance)
         r = resolve_network(a, instance);
     if (r == 0 && spec->storage_encrypted && instance->generation == 0)
         r = resolve_encryption(a, instance);
-    if (r == 0 && spec->multi_az && !*instance->file_system)
+    if (r == 0 && spec->multi_az && !*instance->file_system && !db_is_replicated(instance))
         r = resolve_multi_az(a, instance);
+    if (r == 0)
+        r = check_parameters(a, instance);
     return out_up(r != 0 ? r : resolve_backups(a, spec));
 }
 

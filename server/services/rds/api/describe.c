@@ -172,6 +172,24 @@ static bool exports(const Rds__CreateDBInstanceRequest *spec, const char *type)
                          spec->n_enable_cloudwatch_logs_exports);
 }
 
+static void add_replication(const struct db_replicas *replicas, Rds__DBInstance *out)
+{
+    scope(text_free) char *outage = db_replicas_outage(replicas);
+    scope(text_free) char *risk = db_replicas_risk(replicas);
+
+    if (outage)
+        add_info(out, "replication", false, mem_format("It does not serve: %s.", outage));
+    else if (risk)
+        add_info(out, "replication", false,
+                 mem_format("It may not survive the next failure: %s.", risk));
+    else
+        add_info(out, "replication", true, mem_string("It survives the loss of any one zone."));
+    each_member (number)
+        add_info(out, "member",
+                 db_election_relies_on(&replicas->election, replicas->members, number),
+                 db_replicas_describe(replicas, number));
+}
+
 static int add_infos(struct txn *txn, const Database__Instance *instance,
                      const struct db_parts *parts, Rds__DBInstance *out)
 {
@@ -200,7 +218,9 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
         add_info(out, "snapshot", false, mem_string(instance->backup_problem));
     if (*instance->problem)
         add_info(out, "step", false, mem_string(instance->problem));
-    if (parts->is_healthy || !parts->service)
+    if (db_has_members(instance))
+        add_replication(&parts->replicas, out);
+    if ((db_has_members(instance) ? parts->has_all_members : parts->is_healthy) || !parts->service)
         return 0;
     if (parts->stop_reason)
         add_info(out, "task", false, mem_string(parts->stop_reason));

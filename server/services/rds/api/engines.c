@@ -4,6 +4,7 @@
 #include <strings.h>
 #include <sys/param.h>
 
+#include "base/number.h"
 #include "base/text.h"
 
 #define DIGITS "0123456789"
@@ -64,6 +65,25 @@ bool db_parameter_is_fixed(const char *name)
         if (fnmatch(*pattern, name, FNM_CASEFOLD) == 0)
             return !text_equals(name, "rds.force_ssl");
     return false;
+}
+
+/* PostgreSQL reads a hyphen in an option's name as an underscore. */
+bool db_parameter_breaks_replication(const char *name, const char *value)
+{
+    /* clang-format off */
+    static const char *const patterns[] = {
+        "synchronous?standby?names", "synchronous?commit", "primary?*", "recovery?target*",
+        "recovery?min?apply?delay", "hot?standby", "cluster?name", "restart?after?crash",
+        "wal?log?hints", "wal?retrieve?retry?interval", NULL};
+    /* clang-format on */
+    enum { WAL_SENDERS_MIN = 10 };
+
+    for (const char *const *pattern = patterns; *pattern; pattern++)
+        if (fnmatch(*pattern, name, FNM_CASEFOLD) == 0)
+            return true;
+    if (fnmatch("max?wal?senders", name, FNM_CASEFOLD) == 0)
+        return number_prefix(value) < WAL_SENDERS_MIN;
+    return fnmatch("wal?level", name, FNM_CASEFOLD) == 0 && strcasecmp(value, "minimal") == 0;
 }
 
 /* `fixed` has MariaDB's fixed options whose abbreviations would escape the patterns above. `whole`

@@ -31,6 +31,9 @@ bool db_parameter_is_fixed(const char *name);
  * that ends with a dot, and accept prefixes such as "enable_". MariaDB accepts abbreviations. */
 bool db_mysql_option_is_fixed(const char *name);
 
+/* Return whether a replicated instance could lose commits or fail to elect with this parameter. */
+bool db_parameter_breaks_replication(const char *name, const char *value);
+
 /* Return the memory of a class such as "db.t3.micro", or 0 if it is invalid. */
 int32_t db_class_memory_mib(const char *instance_class);
 /* The class must be valid. */

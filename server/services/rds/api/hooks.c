@@ -138,12 +138,15 @@ static const struct upgrade_change upgrade_changes[] = {
 };
 
 const struct hooks rds_hooks = {
+    .service_creating = db_open_channel,
+    .member_attaching = db_attach_member,
     .revision_creating = db_pin_image,
     .volumes_reported = db_record_uploads,
     .order_volume = db_order_archive,
     .inspect = db_inspect_archives,
     .access_implied = access_db_parts,
     .network_users = &network_users,
+    .extend_layout = db_add_member_groups,
     .inspect_exposure = inspect_parts_in_use,
     .upgrade_changes = upgrade_changes,
 };

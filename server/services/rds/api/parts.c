@@ -92,6 +92,47 @@ static int read_tasks(struct txn *txn, struct db_parts *parts)
     return r < 0 ? err_up(r) : 0;
 }
 
+/* Replace the task with the primary's. */
+static void select_primary(struct db_parts *parts)
+{
+    int number = db_replicas_primary(&parts->replicas);
+    const struct channel_member *primary =
+        number == DB_NO_MEMBER ? NULL : &parts->replicas.tasks[number];
+
+    task_record_free(steal(parts->task));
+    task_status_record_free(steal(parts->status));
+    worker_record_free(steal(parts->worker));
+    if (!primary || !primary->task)
+        return;
+    parts->task = (State__Task *)message_copy(&primary->task->base);
+    parts->status = (State__TaskStatus *)message_copy(&primary->status->base);
+    parts->worker = (State__Worker *)message_copy(&primary->worker->base);
+}
+
+/* A transition does not wait for a lost member that it has nothing to change on. */
+static int read_members(struct txn *txn, const Database__Instance *instance, struct db_parts *parts)
+{
+    const struct db_replicas *replicas = &parts->replicas;
+    bool is_settled = parts->deployment && !db_awaits_failover(instance);
+    int r = db_replicas_read(txn, instance, &parts->replicas);
+
+    if (r < 0)
+        return err_up(r);
+    select_primary(parts);
+    parts->is_healthy = db_election_outage(&replicas->election, replicas->members) == DB_SERVES;
+    parts->has_all_members = parts->is_healthy && parts->deployment;
+    each_member (number) {
+        const State__TaskStatus *status = replicas->tasks[number].status;
+        bool works = db_election_relies_on(&replicas->election, replicas->members, number);
+        bool is_current = status && !replicas->members[number].is_outdated;
+
+        parts->has_all_members &= is_current && works;
+        is_settled &= is_current && (works || status->silent);
+    }
+    parts->is_changing = *instance->transition && !is_settled;
+    return 0;
+}
+
 int db_parts_read(struct txn *txn, const Database__Instance *instance, struct db_parts *out)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
@@ -108,6 +149,8 @@ int db_parts_read(struct txn *txn, const Database__Instance *instance, struct db
                              &out->deployment);
     if (out->service && r >= 0)
         r = read_tasks(txn, out);
+    if (db_has_members(instance) && r >= 0)
+        r = read_members(txn, instance, out);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -120,6 +163,7 @@ void db_parts_fini(struct db_parts *parts)
     task_status_record_free(parts->status);
     worker_record_free(parts->worker);
     free(parts->stop_reason);
+    db_replicas_fini(&parts->replicas);
 }
 
 int db_service_instance(struct txn *txn, const State__Service *service, Database__Instance **out)
@@ -161,15 +205,26 @@ bool db_worker_can_take_over(const State__Worker *worker, const char *file_syste
 }
 
 struct zone_search {
+    const char *file_system; /* NULL: the worker is for a member. */
+    char *zones[DB_MEMBERS]; /* Those that were found, or that are excluded. */
+    size_t count, wanted;
     const struct vpc_choice *vpc;
-    const char *file_system;
-    const char *except;
-    char **out;
 };
+
+static bool is_suitable(const struct zone_search *search, const State__Worker *worker)
+{
+    if (worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE ||
+        provider_is_fargate(worker->capacity_provider) ||
+        text_in_array(worker->zone, search->zones, search->count) ||
+        !vpc_choice_subnet(search->vpc, worker->zone))
+        return false;
+    return search->file_system ? db_worker_can_take_over(worker, search->file_system)
+                               : attribute_find(worker, CHANNEL_ATTRIBUTE) != NULL;
+}
 
 static int visit_worker(void *context, struct txn *txn, uint64_t seq)
 {
-    const struct zone_search *search = context;
+    struct zone_search *search = context;
     scope(worker_record_free) State__Worker *worker = NULL;
     scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
     int r = table_worker(txn, seq, &worker);
@@ -178,26 +233,47 @@ static int visit_worker(void *context, struct txn *txn, uint64_t seq)
         r = table_worker_usage(txn, seq, &usage);
     if (r != 0)
         return r < 0 ? err_up(r) : WALK_CONTINUE;
-    if (!usage->connected || worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE ||
-        provider_is_fargate(worker->capacity_provider) ||
-        !db_worker_can_take_over(worker, search->file_system) ||
-        text_equals(search->except, worker->zone) || !vpc_choice_subnet(search->vpc, worker->zone))
-        return WALK_CONTINUE;
-    *search->out = mem_string(worker->zone);
-    return WALK_STOP;
+    if (usage->connected && is_suitable(search, worker))
+        search->zones[search->count++] = mem_string(worker->zone);
+    return search->count < search->wanted ? WALK_CONTINUE : WALK_STOP;
 }
 
-int db_find_zone(struct txn *txn, const Database__Instance *instance, const char *except,
-                 char **out_zone)
+/* The caller frees the zones that are added, also after a failure. */
+static int search_zones(struct txn *txn, const Database__Instance *instance,
+                        struct zone_search *search)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     scope(vpc_choice_fini) struct vpc_choice vpc = {0};
     int r = vpc_choice_read(txn, db_vpc_names(instance), &vpc);
 
+    search->vpc = &vpc;
     if (r == 0)
         r = table_cluster_by_name(txn, instance->cluster, &cluster);
     if (r == 0)
-        r = table_workers(txn, cluster->seq, 0, visit_worker,
-                          &(struct zone_search){&vpc, instance->file_system, except, out_zone});
+        r = table_workers(txn, cluster->seq, 0, visit_worker, search);
+    search->vpc = NULL;
     return r < 0 ? err_up(r) : 0;
+}
+
+int db_find_zone(struct txn *txn, const Database__Instance *instance, const char *except,
+                 char **out_zone)
+{
+    size_t first = except ? 1 : 0;
+    struct zone_search search = {
+        instance->file_system, {(char *)except}, first, .wanted = first + 1};
+    int r = search_zones(txn, instance, &search);
+
+    *out_zone = search.zones[first];
+    return err_up(r);
+}
+
+int db_count_member_zones(struct txn *txn, const Database__Instance *instance, size_t *out)
+{
+    struct zone_search search = {.wanted = DB_MEMBERS};
+    int r = search_zones(txn, instance, &search);
+
+    for (size_t i = 0; i < search.count; i++)
+        free(search.zones[i]);
+    *out = search.count;
+    return err_up(r);
 }

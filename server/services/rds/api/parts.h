@@ -4,12 +4,12 @@
  */
 #pragma once
 
-#include "server/services/rds/api/tables.h"
+#include "server/services/rds/api/replicas.h"
 
 #define DB_GENERATION "RDS_GENERATION" /* The variable that ties a definition to a generation. */
 #define DB_CONTAINER  "engine"         /* The only one of a task. */
 
-/* Parts that do not exist are NULL. */
+/* Parts that do not exist are NULL. With db_has_members(), `task` is the primary's. */
 struct db_parts {
     State__Cluster *cluster;
     State__Service *service;       /* Active or draining. */
@@ -21,6 +21,11 @@ struct db_parts {
     unsigned crash_count; /* How many of its tasks in a row have exited soon after their start. */
     bool has_run;         /* A recent task of the service has started. */
     bool is_healthy;      /* The task passes its health check, on a connected worker. */
+
+    /* With db_has_members(). The instance is then healthy if it can acknowledge commits. */
+    struct db_replicas replicas;
+    bool has_all_members; /* Each works, and has the instance's generation. */
+    bool is_changing;     /* The instance's transition has not reached every member. */
 };
 
 /* *out must be zeroed. Call db_parts_fini() also after a failure. */
@@ -41,7 +46,7 @@ bool db_definition_is_current(const Database__Instance *instance,
 
 static inline bool db_is_available(const Database__Instance *instance, const struct db_parts *parts)
 {
-    return instance->phase == DB_PHASE(SERVE) && parts->is_healthy;
+    return instance->phase == DB_PHASE(SERVE) && parts->is_healthy && !parts->is_changing;
 }
 
 /* Return DBInstanceStatus, which may point into `instance`. */
@@ -55,3 +60,6 @@ bool db_worker_can_take_over(const State__Worker *worker, const char *file_syste
  * may be NULL. */
 int db_find_zone(struct txn *txn, const Database__Instance *instance, const char *except,
                  char **out_zone);
+
+/* Count the zones of the instance's subnets that have a worker for a member, up to DB_MEMBERS. */
+int db_count_member_zones(struct txn *txn, const Database__Instance *instance, size_t *out);

@@ -6,6 +6,7 @@
 #include "proto/arn/arn.h"
 #include "proto/codec/json.h"
 #include "proto/limits/rds.h"
+#include "proto/task/lab_encryption.h"
 #include "proto/task/secret.h"
 #include "proto/task/task_network.h"
 #include "server/services/rds/api/engines.h"
@@ -191,7 +192,27 @@ bool db_has_parameters(const Database__Instance *instance, const Database__Group
     return true;
 }
 
-/* ---- the master password */
+/* ---- volumes */
+
+const char *db_member_volume(const Database__Instance *instance)
+{
+    return text_ends_with(instance->part_name, LAB_ENCRYPTED) ? DB_PART_PREFIX "data" LAB_ENCRYPTED
+                                                              : DB_PART_PREFIX "data";
+}
+
+char *db_volume_name(const Database__Instance *instance, int number)
+{
+    return number < 0
+               ? mem_string(instance->part_name)
+               : mem_format("%s.%s-%d", db_member_volume(instance), instance->part_name, number);
+}
+
+/* ---- passwords */
+
+char *db_members_secret_name(const Database__Instance *instance)
+{
+    return mem_format(SECRET_OF_RDS_GIVEN "%s-members", instance->id);
+}
 
 /* The names differ, so that the right to read a managed password does not cover a given one. */
 char *db_secret_name(const Database__Instance *instance)

@@ -64,6 +64,30 @@ static inline bool db_snapshot_is_pending(const Database__Snapshot *snapshot)
     return !*snapshot->backup->id && !snapshot->has_failed;
 }
 
+/* A Multi-AZ instance either has three members or is on a shared file system. */
+static inline bool db_is_replicated(const Database__Instance *instance)
+{
+    return instance->replication != NULL;
+}
+
+/* In PHASE_CREATE, a replicated instance has only member 0, which writes the data directory. */
+static inline bool db_has_members(const Database__Instance *instance)
+{
+    return db_is_replicated(instance) &&
+           (instance->phase == DB_PHASE(SERVE) || instance->phase == DB_PHASE(FINAL));
+}
+
+static inline bool db_awaits_failover(const Database__Instance *instance)
+{
+    return instance->failover_term != 0 && instance->failover_term == instance->replication->term;
+}
+
+/* Return the name of the members' volumes in the task definition. It is static. */
+const char *db_member_volume(const Database__Instance *instance);
+/* Return the name of a member's volume or, with -1, of the one that other instances have. The
+ * caller frees the result. */
+char *db_volume_name(const Database__Instance *instance, int number);
+
 /* The result borrows from `instance`. */
 static inline struct vpc_names db_vpc_names(const Database__Instance *instance)
 {
@@ -80,3 +104,6 @@ char *db_secret_name(const Database__Instance *instance);
 const char *db_secret_suffix(const Database__Instance *instance); /* Borrowed. */
 char *db_secret_arn(const State__Settings *settings, const Database__Instance *instance);
 char *db_secret_value(const Database__Instance *instance, const char *password);
+
+/* The secret with which a replicated instance's members log in to each other. */
+char *db_members_secret_name(const Database__Instance *instance);

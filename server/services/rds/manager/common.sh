@@ -29,13 +29,13 @@ update_password() {
 
 # The data directory gets its name only when it is complete. A restore restarts the task.
 populate() {
-  origin=$1; shift
-  [ $origin != volume ] || [ -d $volume/live/db ] || fail 'the volume has no data to copy'
+  origin=$1 source=${RDS_SOURCE:-$volume}; shift
+  [ $origin != volume ] || [ -d $source/live/db ] || fail 'the volume has no data to copy'
   rm -rf $new $live; mkdir $new; chown $owner $new; trap 'rm -rf $new' EXIT
   case $origin in
   new) initialize $new/db "$@"; touch $new/set-$RDS_PASSWORD_VERSION ;;
   snapshot) [ -d $backup ] || idle; restore $new/db "$@" ;;
-  volume) cp -a $volume/live/. $new ;;
+  volume) cp -a $source/live/. $new ;;
   esac
   [ ! -d $archived ] || replay $new/db "$@"
   touch $new/.cais-no-backup; sync -f $new; mv $new $live; sync $RDS_HOME; drop_backup

@@ -28,7 +28,8 @@ static bool runs_engine(const Database__Instance *instance)
 static json_t *command_of(const Database__Instance *instance)
 {
     const char *chore = instance->phase == DB_PHASE(CREATE) ? "create" : "erase";
-    json_t *command = json_pack("[s]", runs_engine(instance) ? "serve" : chore);
+    const char *engine = db_is_replicated(instance) ? "member" : "serve";
+    json_t *command = json_pack("[s]", runs_engine(instance) ? engine : chore);
 
     if (instance->follows_class)
         json_array_insert_new(command, 0, json_string("with_class"));
@@ -41,7 +42,7 @@ static json_t *command_of(const Database__Instance *instance)
 
 static json_t *home_of(const Database__Instance *instance)
 {
-    if (!instance->spec->multi_az)
+    if (!*instance->file_system)
         return json_string(DB_VOLUME_PATH);
     return runs_engine(instance) ? json_string(DB_SHARED_PATH)
                                  : json_sprintf(DB_SHARED_PATH "/%s", instance->part_name);
@@ -52,11 +53,19 @@ static void add_variable(json_t *list, const char *name, json_t *value)
     json_array_append_new(list, json_pack("{ss so}", "name", name, "value", value));
 }
 
+static bool copies_volume_to_member(const Database__Instance *instance)
+{
+    return db_is_replicated(instance) && instance->phase == DB_PHASE(CREATE) &&
+           instance->origin == DB_ORIGIN(VOLUME);
+}
+
 static json_t *environment_of(const State__Settings *settings, const Database__Instance *instance)
 {
     static const char *const origins[] = {"new", "snapshot", "volume"};
     const Rds__CreateDBInstanceRequest *spec = instance->spec;
-    scope(text_free) char *script = db_script(db_engine_named(spec->engine));
+    scope(text_free) char *script =
+        db_has_members(instance) ? db_member_script() : db_script(db_engine_named(spec->engine));
+    bool has_clients = instance->phase == DB_PHASE(SERVE);
     json_t *list = json_array();
 
     add_variable(list, DB_GENERATION, json_sprintf("%" PRIu64, instance->generation));
@@ -71,7 +80,13 @@ static json_t *environment_of(const State__Settings *settings, const Database__I
     add_variable(list, "RDS_COPIES_FILES",
                  json_string(settings->level >= LEVEL_COPIED_FILES ? "yes" : ""));
     add_variable(list, "RDS_LISTEN",
-                 json_string(instance->phase == DB_PHASE(SERVE) ? "0.0.0.0" : "127.0.0.1"));
+                 json_string(has_clients || db_has_members(instance) ? "0.0.0.0" : "127.0.0.1"));
+    if (db_has_members(instance)) {
+        add_variable(list, "RDS_SERVICE", json_string(instance->part_name));
+        add_variable(list, "RDS_CLIENTS", json_string(has_clients ? "on" : "off"));
+    } else if (copies_volume_to_member(instance)) {
+        add_variable(list, "RDS_SOURCE", json_string(DB_SOURCE_PATH));
+    }
     add_variable(list, "RDS_SCRIPT", json_string(script));
     return list;
 }
@@ -80,11 +95,13 @@ static json_t *environment_of(const State__Settings *settings, const Database__I
 static json_t *health_check_of(const Database__Instance *instance)
 {
     bool copies = instance->phase == DB_PHASE(CREATE) && instance->origin != DB_ORIGIN(NEW);
+    const char *answers =
+        db_is_replicated(instance) ? DB_SCRIPT_RUN "is_in_service" : DB_SCRIPT_RUN "answers";
 
     return json_pack("{s[ss] si si si}", "command", "CMD-SHELL",
-                     runs_engine(instance) ? DB_SCRIPT_RUN "answers" : "test -e " DB_DONE_PATH,
-                     "interval", copies ? INTERVAL_MAX_S : INTERVAL_MIN_S, "retries",
-                     copies ? RETRIES_MAX : 3, "startPeriod", START_PERIOD_MAX_S);
+                     runs_engine(instance) ? answers : "test -e " DB_DONE_PATH, "interval",
+                     copies ? INTERVAL_MAX_S : INTERVAL_MIN_S, "retries", copies ? RETRIES_MAX : 3,
+                     "startPeriod", START_PERIOD_MAX_S);
 }
 
 static void add_password(json_t *container, const State__Settings *settings,
@@ -96,6 +113,19 @@ static void add_password(json_t *container, const State__Settings *settings,
         json_object_set_new(container, "secrets",
                             json_pack("[{ss ss++}]", "name", "RDS_PASSWORD", "valueFrom", arn,
                                       ":password::", instance->password_version));
+}
+
+static void add_members_password(json_t *container, const State__Settings *settings,
+                                 const Database__Instance *instance)
+{
+    scope(text_free) char *name = db_members_secret_name(instance);
+    scope(text_free) char *arn = secret_arn(settings, name, "");
+
+    if (!json_object_get(container, "secrets"))
+        json_object_set_new(container, "secrets", json_array());
+    json_array_append_new(
+        json_object_get(container, "secrets"),
+        json_pack("{ss ss}", "name", "RDS_REPLICATION_PASSWORD", "valueFrom", arn));
 }
 
 static void add_log_export(json_t *container, const State__Settings *settings,
@@ -136,6 +166,8 @@ static json_t *container_of(const State__Settings *settings, const Database__Ins
     if (instance->follows_class)
         json_object_set_new(container, "cpu", json_integer(MIN(vcpus * CPU_PER_VCPU, CPU_MAX)));
     add_password(container, settings, instance);
+    if (db_has_members(instance))
+        add_members_password(container, settings, instance);
     add_log_export(container, settings, instance);
     return container;
 }
@@ -145,16 +177,35 @@ static json_t *mount_of(const char *volume, const char *path)
     return json_pack("{ss ss}", "sourceVolume", volume, "containerPath", path);
 }
 
+static json_t *volume_of(const char *name)
+{
+    return json_pack("{ss s{ss sb}}", "name", name, "dockerVolumeConfiguration", "scope", "shared",
+                     "autoprovision", true);
+}
+
+/* An agent before 0.3 could not back up, restore, move or delete the volume. */
+static const char *worker_constraint_of(const Database__Instance *instance)
+{
+    if (db_is_replicated(instance))
+        return "attribute:" CHANNEL_ATTRIBUTE " exists";
+    return instance->recovery && instance->restored ? "agentVersion >= 0.4" : "agentVersion >= 0.3";
+}
+
 /* An engine that has clients sees only its own directory of the shared file system. */
 json_t *db_definition(const State__Settings *settings, const Database__Instance *instance)
 {
     const char *name = instance->part_name;
     json_t *container = container_of(settings, instance);
-    json_t *mounts = json_pack("[o]", mount_of(name, DB_VOLUME_PATH));
-    json_t *volumes = json_pack("[{ss s{ss sb}}]", "name", name, "dockerVolumeConfiguration",
-                                "scope", "shared", "autoprovision", true);
+    const char *volume = db_is_replicated(instance) ? db_member_volume(instance) : name;
+    json_t *mounts = json_pack("[o]", mount_of(volume, DB_VOLUME_PATH));
+    json_t *volumes = json_pack("[o]", volume_of(volume));
 
-    if (instance->spec->multi_az) {
+    /* A volume that is only read is not the member's own, and holds it on its worker. */
+    if (copies_volume_to_member(instance)) {
+        json_array_append_new(mounts, json_pack("{ss ss sb}", "sourceVolume", name, "containerPath",
+                                                DB_SOURCE_PATH, "readOnly", true));
+        json_array_append_new(volumes, volume_of(name));
+    } else if (*instance->file_system) {
         json_array_append_new(mounts, mount_of("shared", DB_SHARED_PATH));
         json_array_append_new(volumes, json_pack("{ss s{ss ss+}}", "name", "shared",
                                                  "efsVolumeConfiguration", "fileSystemId",
@@ -162,9 +213,7 @@ json_t *db_definition(const State__Settings *settings, const Database__Instance 
                                                  runs_engine(instance) ? name : ""));
     }
     json_object_set_new(container, "mountPoints", mounts);
-    /* An older agent could not back up, restore, move or delete the volume. */
-    return json_pack(
-        "{ss ss so s[o] s[{ss ss}]}", "family", name, "networkMode", "awsvpc", "volumes", volumes,
-        "containerDefinitions", container, "placementConstraints", "type", "memberOf", "expression",
-        instance->recovery && instance->restored ? "agentVersion >= 0.4" : "agentVersion >= 0.3");
+    return json_pack("{ss ss so s[o] s[{ss ss}]}", "family", name, "networkMode", "awsvpc",
+                     "volumes", volumes, "containerDefinitions", container, "placementConstraints",
+                     "type", "memberOf", "expression", worker_constraint_of(instance));
 }

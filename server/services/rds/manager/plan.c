@@ -58,12 +58,19 @@ int db_repository_of(const struct db_plan *plan, const Database__Backup *backup,
     return 0;
 }
 
+int db_member_volume_read(struct txn *txn, const Database__Instance *instance,
+                          const struct db_parts *parts, int number, Volume__Volume **out)
+{
+    scope(text_free) char *name = db_volume_name(instance, number);
+    int r = parts->cluster ? table_volume_by_name(txn, parts->cluster->seq, name, out) : 0;
+
+    return r < 0 ? err_up(r) : 0;
+}
+
 int db_volume_read(struct txn *txn, const Database__Instance *instance,
                    const struct db_parts *parts, Volume__Volume **out)
 {
-    int r = parts->cluster
-                ? table_volume_by_name(txn, parts->cluster->seq, instance->part_name, out)
-                : 0;
+    int number = db_is_replicated(instance) ? instance->replication->primary : DB_NO_MEMBER;
 
-    return r < 0 ? err_up(r) : 0;
+    return err_up(db_member_volume_read(txn, instance, parts, number, out));
 }

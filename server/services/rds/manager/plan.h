@@ -55,7 +55,10 @@ int db_plan_backup_secret(struct db_plan *plan);
 /* Get the location of the backup's repository. The caller frees *out. */
 int db_repository_of(const struct db_plan *plan, const Database__Backup *backup, char **out);
 
-/* *out stays NULL if the instance has no volume. The caller frees it. */
+/* Get the volume of a member, as db_volume_name() has it, or that of the instance's task. *out
+ * stays NULL if there is none. The caller frees it. */
+int db_member_volume_read(struct txn *txn, const Database__Instance *instance,
+                          const struct db_parts *parts, int number, Volume__Volume **out);
 int db_volume_read(struct txn *txn, const Database__Instance *instance,
                    const struct db_parts *parts, Volume__Volume **out);
 

@@ -90,6 +90,33 @@ static int generate_password(struct subject *s)
                       "SecretString", value, "ClientRequestToken", s->instance->password_version);
 }
 
+static int create_members_password(struct subject *s)
+{
+    scope(text_free) char *name = db_members_secret_name(s->instance), *password = NULL;
+    int r =
+        db_has_members(s->instance) ? table_has(s->plan->txn, &secret_table, key_text(name)) : 0;
+
+    if (r != TABLE_ABSENT)
+        return err_up(r);
+    r = db_random_password(&password);
+    if (r < 0)
+        return err_up(r);
+    return DB_REQUEST(s->plan, secrets__create_secret, "{ss ss+ ss}", "Name", name, "Description",
+                      "Replication within DB instance ", s->instance->name, "SecretString",
+                      password);
+}
+
+static int delete_members_password(struct subject *s)
+{
+    scope(text_free) char *name = db_members_secret_name(s->instance);
+    int r = table_has(s->plan->txn, &secret_table, key_text(name));
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    return DB_REQUEST(s->plan, secrets__delete_secret, "{ss sb}", "SecretId", name,
+                      "ForceDeleteWithoutRecovery", true);
+}
+
 static bool owns_name(const struct subject *s)
 {
     return s->registry && text_equals(s->registry->creator_request_id, s->instance->id);
@@ -164,10 +191,15 @@ static int delete_old_definitions(struct subject *s)
 
 /* ---- the service */
 
-/* A Multi-AZ instance needs its volume only while it copies data from there. */
+static int task_count_of(const Database__Instance *instance)
+{
+    return db_has_members(instance) ? DB_MEMBERS : 1;
+}
+
+/* An instance on a shared file system needs its volume only while it copies data from there. */
 static bool is_held(const Database__Instance *instance)
 {
-    return !instance->spec->multi_az ||
+    return !*instance->file_system ||
            (instance->phase == DB_PHASE(CREATE) && instance->origin != DB_ORIGIN(NEW));
 }
 
@@ -201,11 +233,20 @@ static json_t *service_of(const struct subject *s, const char *name_member, cons
         json_pack("{s{so so}}", "awsvpcConfiguration", "subnets",
                   list_of(instance->subnets, instance->n_subnets), "securityGroups",
                   list_of(spec->vpc_security_group_ids, spec->n_vpc_security_group_ids));
+    json_t *constraints = json_pack("[{ss ss}]", "type", "memberOf", "expression", constraint);
 
-    return json_pack("{ss ss ss si so s[{ss ss}]}", "cluster", instance->cluster, name_member,
-                     instance->part_name, "taskDefinition", instance->part_name, "desiredCount", 1,
-                     "networkConfiguration", network, "placementConstraints", "type", "memberOf",
-                     "expression", constraint);
+    if (db_has_members(instance))
+        json_array_append_new(constraints, json_pack("{ss}", "type", "distinctInstance"));
+    return json_pack("{ss ss ss si so so}", "cluster", instance->cluster, name_member,
+                     instance->part_name, "taskDefinition", instance->part_name, "desiredCount",
+                     task_count_of(instance), "networkConfiguration", network,
+                     "placementConstraints", constraints);
+}
+
+static void add_tag(json_t *tags, const char *key, bool is_on)
+{
+    if (is_on)
+        json_array_append_new(tags, json_pack("{ss ss}", "key", key, "value", "on"));
 }
 
 static int create_service(struct subject *s, const char *constraint)
@@ -216,8 +257,9 @@ static int create_service(struct subject *s, const char *constraint)
     json_t *tags = json_pack("[{ss ss}]", "key", "cais:volumes", "value",
                              is_held(s->instance) ? "hold" : "any");
 
-    if (s->instance->spec->multi_az)
-        json_array_append_new(tags, json_pack("{ss ss}", "key", "cais:exclusive", "value", "on"));
+    add_tag(tags, "cais:exclusive", *s->instance->file_system);
+    add_tag(tags, "cais:members", db_is_replicated(s->instance));
+    add_tag(tags, "cais:virtual-address", db_has_members(s->instance));
     json_object_set_new(request, "tags", tags);
     json_object_set_new(request, "launchType", json_string("EC2"));
     json_object_set_new(request, "serviceRegistries", json_pack("[{ss}]", "registryArn", registry));
@@ -247,11 +289,13 @@ static int run_service(struct subject *s)
         return create_service(s, constraint);
     tags = service_tags_of(service->spec);
     if (service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE ||
-        tags.exclusive != s->instance->spec->multi_az ||
+        tags.exclusive != (*s->instance->file_system != '\0') ||
+        tags.members != db_is_replicated(s->instance) ||
+        tags.virtual_address != db_has_members(s->instance) ||
         (tags.volumes == VOLUMES_HOLD) != is_held(s->instance))
         return delete_service(s);
-    if (s->parts.deployment && service->desired_count == 1 &&
-        service->spec->n_placement_constraints == 1 &&
+    if (s->parts.deployment && (int)service->desired_count == task_count_of(s->instance) &&
+        service->spec->n_placement_constraints == (db_has_members(s->instance) ? 2 : 1) &&
         text_equals(service->spec->placement_constraints[0]->expression, constraint))
         return 0;
     return db_plan_add_json(s->plan, &ecs__update_service_request__descriptor,
@@ -279,7 +323,7 @@ static int restore_volume(struct subject *s)
     if (r < 0)
         return err_up(r);
     r = DB_REQUEST(s->plan, operator__restore_volume, "{ss ss ss ss* sb s{ss ss}}", "cluster",
-                   instance->cluster, "name", instance->part_name, "worker", s->parts.worker->id,
+                   instance->cluster, "name", s->volume->name, "worker", s->parts.worker->id,
                    "snapshot", instance->recovery ? NULL : instance->restored->id, "replace", true,
                    "plan", "repository", repository, "secret", s->plan->backup_secret);
     if (r == DB_PLANNED && instance->recovery)
@@ -298,28 +342,77 @@ static int archive_log(struct subject *s)
     return db_plan_archive(s->plan, s->instance, &s->parts, s->volume);
 }
 
-/* Remove the copies of a deleted instance, and those that failovers leave behind. */
-static int remove_unused_copies(struct subject *s)
-{
-    scope(sites_fini) struct sites sites = {0};
-    bool is_deleted = s->instance->phase == DB_PHASE(REMOVE);
-    int r;
+typedef bool copy_test(const struct sites *sites, const struct site *site);
 
-    if (!s->volume || (!is_deleted && is_held(s->instance)))
-        return 0;
-    if (s->volume->job)
-        return is_deleted ? DB_PLANNED : 0;
-    r = sites_read(s->plan->txn, s->volume, &sites);
+/* Remove the copies of a member's volume that pass the test. */
+static int remove_copies(struct subject *s, int number, copy_test *is_dispensable)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    scope(sites_fini) struct sites sites = {0};
+    int r = db_member_volume_read(s->plan->txn, s->instance, &s->parts, number, &volume);
+
+    if (!volume)
+        return err_up(r);
+    if (volume->job)
+        return s->instance->phase == DB_PHASE(REMOVE) ? DB_PLANNED : 0;
+    r = sites_read(s->plan->txn, volume, &sites);
     for (size_t i = 0; i < sites.count && r == 0; i++) {
         const struct site *site = &sites.items[i];
 
         if (site->worker && site->copy->state != VOLUME__COPY_STATE__COPY_REMOVING &&
-            (is_deleted || !site_user(&sites, site, NULL)))
+            (!is_dispensable || is_dispensable(&sites, site)))
             return DB_REQUEST(s->plan, operator__remove_volume, "{ss ss ss}", "cluster",
-                              s->instance->cluster, "name", s->instance->part_name, "worker",
+                              s->instance->cluster, "name", volume->name, "worker",
                               site->worker->id);
     }
     return err_up(r);
+}
+
+static int remove_all_copies(struct subject *s)
+{
+    int r = 0;
+
+    for (int number = DB_NO_MEMBER; number < DB_MEMBERS && r == 0; number++)
+        r = remove_copies(s, number, NULL);
+    return r;
+}
+
+static bool is_unused(const struct sites *sites, const struct site *site)
+{
+    return !site_user(sites, site, NULL);
+}
+
+/* Remove what failovers leave behind, and conversions that were finished or undone. */
+static int remove_unused_copies(struct subject *s)
+{
+    int r = db_is_replicated(s->instance) ? 0 : remove_copies(s, 0, is_unused);
+
+    if (r != 0 || (is_held(s->instance) && !db_has_members(s->instance)))
+        return r;
+    return remove_copies(s, DB_NO_MEMBER, is_unused);
+}
+
+static bool is_gone(const struct sites *sites, const struct site *site)
+{
+    return is_unused(sites, site) &&
+           (site->copy->state == VOLUME__COPY_STATE__COPY_MISSING ||
+            (site->worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE && !site->is_connected));
+}
+
+/* A member whose volume is gone gets an empty one, but only while there is a primary to copy from:
+ * a disk that is missing may still return, with the only commits that are left. */
+static int release_lost_members(struct subject *s)
+{
+    const struct db_replicas *replicas = &s->parts.replicas;
+    int r = 0;
+
+    if (!db_has_members(s->instance) || replicas->election.stage == DB_STAGE_ELECTING ||
+        replicas->members[replicas->election.primary].presence != DB_PRESENT ||
+        replicas->members[replicas->election.primary].report.state != DB_MEMBER_PRIMARY)
+        return 0;
+    for (int number = 0; number < DB_MEMBERS && r == 0; number++)
+        r = replicas->tasks[number].task ? 0 : remove_copies(s, number, is_gone);
+    return r;
 }
 
 /* ---- progress */
@@ -328,7 +421,8 @@ static int await_health(struct subject *s)
 {
     if (!s->parts.is_healthy)
         return DB_PLANNED;
-    return *s->instance->transition ? report_ready(s) : 0;
+    s->plan->is_busy |= s->parts.is_changing;
+    return *s->instance->transition && !s->parts.is_changing ? report_ready(s) : 0;
 }
 
 static int start_backup(struct subject *s)
@@ -346,7 +440,7 @@ static int start_backup(struct subject *s)
 
 static int clear_problem(struct subject *s)
 {
-    return s->instance->problem_count > 0 ? report_ready(s) : 0;
+    return s->instance->problem_count > 0 && !s->parts.is_changing ? report_ready(s) : 0;
 }
 
 static bool is_backing_off(const Database__Instance *instance, uint64_t now_ms)
@@ -363,11 +457,13 @@ typedef int planner(struct subject *s);
 static int plan_instance(struct db_plan *plan, const Database__Instance *instance)
 {
     static planner *const running[] = {generate_password,
+                                       create_members_password,
                                        create_name,
                                        register_definition,
                                        run_service,
                                        restore_volume,
                                        record_recovery,
+                                       release_lost_members,
                                        await_health,
                                        remove_unused_copies,
                                        delete_old_definitions,
@@ -375,9 +471,13 @@ static int plan_instance(struct db_plan *plan, const Database__Instance *instanc
                                        start_backup,
                                        clear_problem,
                                        NULL};
-    static planner *const removing[] = {delete_service,         remove_unused_copies,
-                                        delete_old_definitions, delete_name,
-                                        report_ready,           NULL};
+    static planner *const removing[] = {delete_service,
+                                        remove_all_copies,
+                                        delete_old_definitions,
+                                        delete_name,
+                                        delete_members_password,
+                                        report_ready,
+                                        NULL};
     scope(subject_fini) struct subject s = {plan, .instance = instance};
     size_t first = plan->count;
     int r = subject_read(&s);

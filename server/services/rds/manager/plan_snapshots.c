@@ -86,9 +86,11 @@ static bool is_job_of(const Volume__Job *job, const Database__Snapshot *snapshot
 
 static bool can_back_up(const struct source *source)
 {
-    return source && source->parts.is_healthy &&
-           (source->instance->phase == DB_PHASE(SERVE) ||
-            source->instance->phase == DB_PHASE(FINAL));
+    if (!source || !source->parts.is_healthy || source->parts.status->silent)
+        return false;
+    if (source->instance->phase == DB_PHASE(FINAL)) /* No member may still admit clients. */
+        return !db_is_replicated(source->instance) || source->parts.has_all_members;
+    return source->instance->phase == DB_PHASE(SERVE);
 }
 
 /* Return the command with the snapshot's result, or NULL. A job that failed because its task was
@@ -193,7 +195,10 @@ int db_plan_backup_secret(struct db_plan *plan)
 static int start_job(struct pass *pass)
 {
     const Database__Snapshot *snapshot = pass->next;
-    const Database__Instance *instance = source_of(pass, snapshot)->instance;
+    const struct source *source = source_of(pass, snapshot);
+    const Database__Instance *instance = source->instance;
+    scope(text_free) char *volume = db_volume_name(
+        instance, db_is_replicated(instance) ? instance->replication->primary : DB_NO_MEMBER);
     struct db_plan *plan = pass->plan;
     json_auto_t *forget = json_array();
     const bool is_continued = snapshot->archive_since_ms != 0;
@@ -207,10 +212,10 @@ static int start_job(struct pass *pass)
         r = db_repository_of(plan, snapshot->backup, &repository);
     if (r == 0)
         r = DB_REQUEST(plan, operator__backup_volume, "{ss ss sb s{ss ss ss+ ss sO si ss* ss*}}",
-                       "cluster", instance->cluster, "name", instance->part_name,
-                       "createRepository", true, "plan", "repository", repository, "secret",
-                       plan->backup_secret, "before", DB_SCRIPT_RUN "back_up # ", snapshot->id,
-                       "after", DB_SCRIPT_RUN "drop_backup", "forget", forget, "keep", 0, "archive",
+                       "cluster", instance->cluster, "name", volume, "createRepository", true,
+                       "plan", "repository", repository, "secret", plan->backup_secret, "before",
+                       DB_SCRIPT_RUN "back_up # ", snapshot->id, "after",
+                       DB_SCRIPT_RUN "drop_backup", "forget", forget, "keep", 0, "archive",
                        is_continued ? instance->id : NULL, "label", label);
     if (r < 0)
         return err_up(r);

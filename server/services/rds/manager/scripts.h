@@ -13,7 +13,8 @@
 #define DB_SCRIPT_RUN  "eval \"$RDS_SCRIPT\"; " /* Followed by a call. */
 #define DB_VOLUME_PATH "/rds/volume"            /* Where the instance's volume is mounted. */
 #define DB_SHARED_PATH "/rds/shared"            /* Where a Multi-AZ instance's file system is. */
-#define DB_DONE_PATH   "/tmp/done"              /* Exists once create or erase has finished. */
+#define DB_SOURCE_PATH "/rds/source" /* The volume from which member 0 copies the data. */
+#define DB_DONE_PATH   "/tmp/done"   /* Exists once create or erase has finished. */
 
 /* The .sh files of this folder, without empty lines and lines of comment
  * (cmake/embed_scripts.cmake). They repeat the paths above. */

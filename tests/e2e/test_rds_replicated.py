@@ -1,0 +1,142 @@
+"""RDS's operations on a Multi-AZ PostgreSQL instance with three members. The tests share one lab, and run in order."""
+import re
+import shutil
+
+import psycopg2
+import pytest
+
+import databases
+from harness import wait_until
+from test_rds import ENCRYPTS, PASSWORD, Application, Site, refused
+
+pytestmark = pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
+
+LAB = ("--workers", "6", "--runtime", "runc")
+
+
+def infos(site, name, kind):
+    return [info for info in site.describe(name)["StatusInfos"] if info["StatusType"] == kind]
+
+
+def members(site, name):
+    """Return the worker, zone and state of each member that has a task, by number."""
+    found = (re.match(r"member (\d) on (\S+) \((\S+)\): (\w+)", info["Message"]) for info in infos(site, name, "member"))
+    return {int(each[1]): each.groups()[1:] for each in found if each}
+
+
+def primary(site, name):
+    return next((worker for worker, _, state in members(site, name).values() if state == "primary"), None)
+
+
+def wait_protected(site, name):
+    site.wait(name)
+    wait_until("it survives a failure", lambda: infos(site, name, "replication")[0]["Normal"], bound=120, every=0.3)
+
+
+@pytest.fixture(scope="module")
+def site(lab):
+    made = Site(lab)
+    made.rds.create_db_parameter_group(DBParameterGroupName="pg", DBParameterGroupFamily="postgres15", Description="pg")
+    # The members must reach each other although their group lets nothing out.
+    made.ec2.revoke_security_group_egress(GroupId=made.group, IpPermissions=[{"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}])
+    made.create("ha", Engine="postgres", MultiAZ=True, ManageMasterUserPassword=True, DBParameterGroupName="pg", StorageEncrypted=ENCRYPTS)
+    return made
+
+
+@pytest.fixture(scope="module")
+def application(site):
+    return Application(site)
+
+
+def test_three_members_serve_and_a_forced_failover_loses_nothing(site, application):
+    assert len({zone for _, zone, _ in members(site, "ha").values()}) == 3
+    assert sorted(state for _, _, state in members(site, "ha").values()) == ["primary", "standby", "standby"]
+    application.wait_writing()
+    zone = site.describe("ha")["AvailabilityZone"]
+    site.rds.reboot_db_instance(DBInstanceIdentifier="ha", ForceFailover=True)
+    assert site.wait("ha")["AvailabilityZone"] != zone
+    application.wait_writing()
+    assert not application.lost_in("ha")
+
+
+@pytest.mark.slow
+def test_a_drain_moves_the_primary(site, application):
+    wait_protected(site, "ha")
+    worker = primary(site, "ha")
+    site.cais("workers", "drain", worker)
+    wait_until("another member is the primary", lambda: primary(site, "ha") not in (worker, None), every=0.3)
+    site.cais("workers", "activate", worker)
+    application.wait_writing()
+    assert not application.lost_in("ha")
+
+
+@pytest.mark.slow
+def test_a_member_whose_machine_is_removed_is_copied_again(site, application):
+    wait_protected(site, "ha")
+    # The application runs in the third zone.
+    number, (worker, zone, _) = next(each for each in members(site, "ha").items() if not each[1][1].endswith("c"))
+    site.lab.cais("fail-power", worker)
+    wait_until("it is lost", lambda: members(site, "ha")[number][2] == "unreachable", every=0.3)
+    site.cais("workers", "remove", worker)
+    wait_protected(site, "ha")
+    assert members(site, "ha")[number][0] != worker and members(site, "ha")[number][1] == zone
+    application.wait_writing()
+    assert not application.lost_in("ha")
+
+
+@pytest.mark.slow
+def test_a_final_snapshot_has_every_commit_and_is_restored_with_members(site, application):
+    wait_protected(site, "ha")
+    site.rds.delete_db_instance(DBInstanceIdentifier="ha", FinalDBSnapshotIdentifier="final")
+    site.wait_saved(DBSnapshotIdentifier="final")
+    site.rds.restore_db_instance_from_db_snapshot(DBInstanceIdentifier="again", DBSnapshotIdentifier="final", MultiAZ=True,
+                                                  VpcSecurityGroupIds=[site.group])
+    wait_protected(site, "again")
+    assert not application.lost_in("again")
+    site.rds.delete_db_instance(DBInstanceIdentifier="again", SkipFinalSnapshot=True)
+
+
+@pytest.mark.slow
+def test_turning_multi_az_on_keeps_the_data(site):
+    site.create("pg", Engine="postgres", MasterUserPassword=PASSWORD, DBParameterGroupName="pg")
+    site.wait("pg")
+    site.sql("pg", "create table kept as select 7")
+    site.rds.modify_db_instance(DBInstanceIdentifier="pg", MultiAZ=True, ApplyImmediately=True)
+    wait_protected(site, "pg")
+    assert site.sql("pg", "select * from kept") == [7]
+    wait_until("the old volume is deleted", lambda: not list(site.lab.directory.glob(f"w*/volumes/{site.service('pg')}")))
+
+
+@pytest.mark.slow
+def test_a_password_and_parameters_reach_every_member(site):
+    with refused("manages its own replication"):
+        site.set_parameter("pg", "synchronous_commit", "off", "immediate")
+    site.set_parameter("pg", "max_connections", "42", "pending-reboot")
+    site.rds.modify_db_instance(DBInstanceIdentifier="pg", MasterUserPassword="another password")
+    site.wait("pg")
+    assert site.sql("pg", "show max_connections", "another password") == ["42"]
+    with pytest.raises(psycopg2.OperationalError, match="password authentication failed"):
+        site.sql("pg", "select 1")
+
+
+@pytest.mark.slow
+def test_a_member_whose_disk_is_replaced_is_copied_again(site):
+    wait_protected(site, "pg")
+    number, (worker, _, _) = next(each for each in members(site, "pg").items() if each[1][2] == "standby")
+    site.lab.cais("fail-power", worker)
+    wait_until("it is lost", lambda: members(site, "pg")[number][2] == "unreachable", every=0.3)
+    (volume,) = site.lab.directory.glob(f"{worker}/volumes/rds-data.rds-pg-*")
+    shutil.rmtree(volume)
+    site.lab.cais("start", worker)
+    wait_protected(site, "pg")
+    assert site.sql("pg", "select * from kept", "another password") == [7]
+
+
+@pytest.mark.slow
+def test_deletion_leaves_no_part(site):
+    site.rds.delete_db_snapshot(DBSnapshotIdentifier="final")
+    site.rds.delete_db_instance(DBInstanceIdentifier="pg", SkipFinalSnapshot=True)
+    wait_until("all are deleted", lambda: not site.rds.describe_db_instances()["DBInstances"], bound=120, every=0.3)
+    wait_until("their secrets are deleted", lambda: not site.secrets.list_secrets()["SecretList"])
+    assert not site.ecs.list_services()["serviceArns"]
+    wait_until("their volumes are deleted", lambda: "rds-" not in site.cais("volumes", "list"))

@@ -1,0 +1,262 @@
+/* Tests replicated instances without engines. tests/sim/replication tests their elections. */
+#include "proto/task/interruption.h"
+#include "server/services/rds/api/member_lines.h"
+#include "server/services/rds/manager/failovers.h"
+#include "tests/unit/rds_world.h"
+
+#define MULTI_AZ NEW "," DB "," GROUP ",'MultiAZ':true"
+
+static unsigned task_count, tasks[DB_MEMBERS];
+
+/* Apply decisions until there is none. */
+static void decide(void)
+{
+    for (;;) {
+        scope(db_instance_free) Database__Instance *instance = read_instance();
+        scope(message_free) ProtobufCMessage *decision = NULL;
+
+        ck_assert_int_eq(db_plan_election(w.txn, instance, w.now_ms, &decision), 0);
+        if (!decision)
+            break;
+        submit(decision);
+        ck_assert_done();
+    }
+    reconcile();
+}
+
+static void send_report(int number, State__TaskState state, const char *text)
+{
+    Command__TaskReport line = COMMAND__TASK_REPORT__INIT, *lines = &line;
+    Command__ReportTasks body = COMMAND__REPORT_TASKS__INIT;
+
+    line.task_id = id_of(tasks[number]);
+    line.state = state;
+    line.member_report = (char *)text;
+    body.worker_seq = (uint64_t)number + 1;
+    body.session = body.n_reports = 1;
+    body.reports = &lines;
+    APPLY(REPORT_TASKS, report_tasks, &body);
+    decide();
+}
+
+static void says(int number, const char *words)
+{
+    scope(text_free) char *text = mem_format("id=m%d %s", number, words);
+
+    send_report(number, STATE__TASK_STATE__TASK_RUNNING, text);
+}
+
+static void place_member(int number)
+{
+    scope(db_instance_free) Database__Instance *instance = read_instance();
+    scope(db_parts_fini) struct db_parts parts = {0};
+    Command__PlaceTasks body = COMMAND__PLACE_TASKS__INIT;
+    Command__Placement placement = COMMAND__PLACEMENT__INIT, *placements = &placement;
+    State__Member member = STATE__MEMBER__INIT;
+
+    ck_assert_int_eq(db_parts_read(w.txn, instance, &parts), 0);
+    member.number = (uint32_t)number;
+    placement.task_id = id_of(tasks[number] = ++task_count);
+    placement.worker_seq = (uint64_t)number + 1;
+    placement.member = &member;
+    body.service_seq = parts.service->seq;
+    body.deployment_seq = parts.deployment->seq;
+    body.placements = &placements;
+    body.n_placements = 1;
+    body.event_id = "event";
+    APPLY(PLACE_TASKS, place_tasks, &body);
+}
+
+static void assert_channel(const char *order, int routed)
+{
+    scope(db_instance_free) Database__Instance *instance = read_instance();
+    scope(db_replicas_fini) struct db_replicas replicas = {0};
+    const State__Channel *channel;
+
+    ck_assert_int_eq(db_replicas_read(w.txn, instance, &replicas), 0);
+    channel = replicas.service->channel;
+    assert_has(channel->order, order);
+    ck_assert_int_eq(channel->routed ? (int)channel->routed->number : DB_NO_MEMBER, routed);
+}
+
+static void lose_member(int number, char *reason)
+{
+    Command__LoseWorkers body = COMMAND__LOSE_WORKERS__INIT;
+    uint64_t seq = (uint64_t)number + 1;
+
+    body.worker_seqs = &seq;
+    body.n_worker_seqs = 1;
+    body.reason = reason;
+    body.grace_ms = 30000;
+    APPLY(LOSE_WORKERS, lose_workers, &body);
+    decide();
+}
+
+static void join_zones(unsigned count)
+{
+    static char *const zones[] = {"us-east-1a", "us-east-1b", "us-east-1c"};
+
+    for (unsigned i = 0; i < count; i++)
+        join_worker(i + 1, zones[i], "0.4.0", CHANNEL_ATTRIBUTE);
+}
+
+static void set_up(void)
+{
+    open_cluster(4);
+    change("CreateDBParameterGroup", GROUP ",'DBParameterGroupFamily':'postgres17'");
+}
+
+/* Member 1 is the primary of term 2. */
+static void start_instance(void)
+{
+    join_zones(DB_MEMBERS);
+    change("CreateDBInstance", MULTI_AZ);
+    reconcile();
+    each_member (number) {
+        place_member(number);
+        says(number, number == 0 ? "term=0 state=primary timeline=1" : "term=0 state=standby");
+        assert_channel(number < 2 ? "term=0 primary=0" : "term=2 primary=none", DB_NO_MEMBER);
+    }
+    says(0, "term=2 state=fenced timeline=1 lsn=0/10");
+    says(1, "term=2 state=fenced timeline=1 lsn=0/10");
+    assert_channel("term=2 primary=1 voters=0:m0,1:m1,2:m2", DB_NO_MEMBER);
+    says(1, "term=2 state=primary timeline=2 acks=0,2 lag=0:0,2:96 disk=41");
+    says(0, "term=2 state=standby timeline=2");
+    assert_status("creating");
+    says(2, "term=2 state=standby timeline=2");
+    assert_status("available");
+    assert_channel("term=2 primary=1", 1);
+}
+
+#define assert_described(text) assert_has(call("DescribeDBInstances", DB), text)
+
+TEST(the_description_has_the_primary_the_lag_and_the_risk)
+{
+    start_instance();
+    assert_described("\"AvailabilityZone\":\"us-east-1b\"");
+    assert_described("(us-east-1b): primary, disk 41% full");
+    assert_described("(us-east-1c): standby, 96 bytes behind");
+    assert_described("It survives the loss of any one zone.");
+    lose_member(0, LOSS_UNREACHABLE);
+    assert_status("available");
+    assert_described("It may not survive the next failure: member 0 is unreachable.");
+    lose_member(1, LOSS_UNREACHABLE);
+    assert_status("starting");
+    assert_described("the primary, member 1, has failed");
+    assert_channel("term=2 primary=1", 1);
+}
+
+TEST(a_dead_machine_starts_an_election_at_once)
+{
+    start_instance();
+    lose_member(1, LOSS_UNREACHABLE " for 400 ms");
+    assert_channel("term=3 primary=none", DB_NO_MEMBER);
+    says(0, "term=3 state=fenced timeline=2 lsn=0/FF");
+    assert_channel("term=3 primary=none", DB_NO_MEMBER);
+    says(2, "term=3 state=fenced timeline=2 lsn=1/0");
+    says(2, "term=3 state=primary timeline=3");
+    assert_channel("term=3 primary=2", 2);
+}
+
+TEST(a_silent_agent_starts_an_election_only_when_the_standbys_stop_streaming)
+{
+    start_instance();
+    lose_member(1, "not heard of");
+    says(0, "term=2 state=waiting timeline=2");
+    assert_status("available");
+    says(2, "term=2 state=waiting timeline=2");
+    assert_channel("term=3 primary=none", DB_NO_MEMBER);
+}
+
+TEST(a_full_disk_or_a_forced_failover_starts_a_switchover)
+{
+    start_instance();
+    says(1, "term=2 state=primary timeline=2 acks=0,2 disk=90");
+    assert_channel("from=1", DB_NO_MEMBER);
+    says(1, "term=3 state=fenced timeline=2 lsn=0/20 disk=90");
+    says(0, "term=3 state=fenced timeline=2 lsn=0/20");
+    says(0, "term=3 state=primary timeline=3 acks=1");
+    says(1, "term=3 state=standby timeline=3 disk=90");
+    assert_has(call("RebootDBInstance", DB ",'ForceFailover':true"), "no standby");
+    says(2, "term=3 state=standby timeline=3");
+    change("RebootDBInstance", DB ",'ForceFailover':true");
+    assert_status("rebooting");
+    decide();
+    assert_channel("from=0", DB_NO_MEMBER);
+}
+
+TEST(a_decision_that_is_based_on_old_state_is_refused)
+{
+    scope(db_instance_free) Database__Instance *instance = NULL;
+    scope(message_free) ProtobufCMessage *decision = NULL;
+
+    start_instance();
+    change("RebootDBInstance", DB ",'ForceFailover':true");
+    instance = read_instance();
+    ck_assert_int_eq(db_plan_election(w.txn, instance, w.now_ms, &decision), 0);
+    decide();
+    submit(decision);
+    assert_has(w.result->problem->text, "has changed");
+}
+
+TEST(members_that_are_ahead_of_restored_managers_get_a_higher_term)
+{
+    start_instance();
+    says(0, "term=9 state=standby timeline=9");
+    assert_channel("term=10 primary=none", DB_NO_MEMBER);
+    says(1, "term=10 state=fenced timeline=2 lsn=0/20");
+    w.now_ms += 60000;
+    decide();
+    assert_channel("term=10 primary=none", DB_NO_MEMBER);
+}
+
+TEST(changes_that_would_break_replication_are_refused)
+{
+    start_instance();
+    allow_snapshots();
+    assert_has(call("ModifyDBInstance", DB ",'DBPortNumber':5433"), "DBPortNumber");
+    assert_has(call("ModifyDBParameterGroup",
+                    GROUP ",'Parameters':[{'ParameterName':'Synchronous_Commit',"
+                          "'ParameterValue':'off','ApplyMethod':'pending-reboot'}]"),
+               "manages its own replication");
+    lose_member(0, LOSS_UNREACHABLE);
+    assert_has(call("DeleteDBInstance", DB ",'FinalDBSnapshotIdentifier':'last'"), "all its");
+}
+
+TEST(three_zones_need_workers_with_a_channel)
+{
+    join_zones(2);
+    join_worker(3, "us-east-1c", "0.3.0", "plain");
+    assert_has(call("CreateDBInstance", MULTI_AZ), "there are 2 such zones");
+    assert_has(call("CreateDBInstance", NEW ",'Engine':'mysql','MultiAZ':true"), "a file system");
+    join_worker(4, "us-east-1c", "0.4.0", CHANNEL_ATTRIBUTE);
+    change("CreateDBInstance",
+           MULTI_AZ ",'DBInstanceIdentifier':'a-name-that-is-as-long-as-the-limit-of-sixty-three-"
+                    "characters'");
+    reconcile(); /* The service's name must be shorter. */
+    ck_assert_uint_eq(count(TABLE_SERVICE), 1);
+}
+
+TEST(a_report_that_is_invalid_or_incomplete_counts_as_none)
+{
+    static const char *const lines[] = {
+        "",
+        "state=leader id=a",
+        "state=primary",
+        "state=primary id=a acks=3",
+        "state=primary id=a acks=0;1",
+        "state=primary id=a lag=1",
+        "state=primary id=a term=-1",
+        "state=primary id=0123456789abcdef0",
+        "state=fenced id=a timeline=2",
+        "state=fenced id=a timeline=2 lsn=0/100000000",
+        "state=fenced id=a timeline=2 lsn=0x1/1",
+    };
+
+    for (int i = 0; i < ROWS(lines); i++)
+        ck_assert_msg(db_report_parse(lines[i]).state == DB_MEMBER_UNKNOWN, "%s", lines[i]);
+    ck_assert_uint_eq(db_report_parse("new=1 state=fenced id=a timeline=2 lsn=1A/b0 acks=").lsn,
+                      0x1a000000b0);
+}
+
+SUITE(.set_up = set_up, .tear_down = tear_down);
