@@ -153,6 +153,7 @@ static const struct call_row {
      "{'mount_target_id':'$mount_target','security_groups':['$guard']}", MODIFY("*")},
     {"elasticfilesystem:CreateAccessPoint", "{'file_system_id':'$fs','client_token':'c'}", NULL},
     {"cais:RemoveVolume", "{'name':'$part'}", MODIFY("db")},
+    {"cais:BackupVolume", "{'name':'rds-data.$part-1'}", MODIFY("db")},
 
     {"secretsmanager:GetSecretValue", "{'secret_id':'$given'}", MODIFY("db")},
     {"secretsmanager:GetSecretValue", "{'secret_id':'$given_as_parameter'}", MODIFY("db")},
