@@ -33,6 +33,7 @@ static void name_parts(void)
     ck_assert_int_eq(env_read(world.env, &txn), 0);
     ck_assert_int_eq(db_get(txn, &db_instances, "db", &instance), 0);
     set_text("part", "@", instance->part_name);
+    set_text("member_volume", "rds-data.@-1", instance->part_name);
     set_text("similar", "@-monitor", instance->part_name);
     set_text("revision", ARN "task-definition/@:1", instance->part_name);
     set_text("service", ARN "service/default/@", instance->part_name);
@@ -153,7 +154,7 @@ static const struct call_row {
      "{'mount_target_id':'$mount_target','security_groups':['$guard']}", MODIFY("*")},
     {"elasticfilesystem:CreateAccessPoint", "{'file_system_id':'$fs','client_token':'c'}", NULL},
     {"cais:RemoveVolume", "{'name':'$part'}", MODIFY("db")},
-    {"cais:BackupVolume", "{'name':'rds-data.$part-1'}", MODIFY("db")},
+    {"cais:BackupVolume", "{'name':'$member_volume'}", MODIFY("db")},
 
     {"secretsmanager:GetSecretValue", "{'secret_id':'$given'}", MODIFY("db")},
     {"secretsmanager:GetSecretValue", "{'secret_id':'$given_as_parameter'}", MODIFY("db")},
