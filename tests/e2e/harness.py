@@ -202,12 +202,12 @@ def fetch(address, timeout=HANG_S, path="/"):
         connection.close()
 
 
-def resolve(name, api):
+def resolve(name, api, timeout=HANG_S):
     """The addresses of a name, as the DNS of the manager with this API has them."""
     host, port = api.split(":")
     labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
-        asked.settimeout(HANG_S)
+        asked.settimeout(timeout)
         asked.connect((host, int(port) + 3))  # A closed port is then an error, not silence.
         asked.send(b"\0\1\1\0\0\1\0\0\0\0\0\0" + labels + b"\0\0\1\0\1")
         answer = asked.recv(4096)

@@ -96,11 +96,11 @@ class Fault(collections.namedtuple("Fault", "kind role amount")):
         return f"Fault({self.kind.__name__}, {self.role!r}, {self.amount})"
 
 
-def seeded(seed, count):
+def seeded(seed, count, amounts=KINDS, roles=ROLES):
     """A series in which every kind occurs before any occurs again."""
     rng = random.Random(seed)
-    kinds = [kind for _ in range(count) for kind in rng.sample(list(KINDS), len(KINDS))][:count]
-    return [Fault(kind, rng.choice(ROLES), rng.choice(KINDS[kind])) for kind in kinds]
+    kinds = [kind for _ in range(count) for kind in rng.sample(list(amounts), len(amounts))][:count]
+    return [Fault(kind, rng.choice(roles), rng.choice(amounts[kind])) for kind in kinds]
 
 
 def originals(tasks, machine):
