@@ -64,6 +64,7 @@ static char *open_day(struct restic *restic, uint64_t day)
 /* With --force, restic does not read the day's other snapshots to find a parent. */
 static char *upload(struct restic *restic, const char *mark)
 {
+    static const char host[] = "--host=" RESTIC_HOST_PREFIX "archive";
     scope(text_free) char *tag = mem_format("--tag=" ARCHIVE_MARK_TAG "%s", mark);
     struct archive_mark parsed;
 
@@ -71,8 +72,7 @@ static char *upload(struct restic *restic, const char *mark)
         return mem_string("the archive's command has printed no valid mark");
     if (chdir(restic->step->volume_path) < 0)
         return mem_format("cannot read %s: %s", restic->step->volume_path, strerror(errno));
-    if (RESTIC_RUN(restic, "backup", "--force", "--host=" RESTIC_HOST_PREFIX "archive", tag,
-                   SPOOL) != 0)
+    if (RESTIC_RUN(restic, "backup", "--force", host, tag, SPOOL) != 0)
         return steal(restic->problem);
     write_note(restic->step, "mark", mark);
     return NULL;
