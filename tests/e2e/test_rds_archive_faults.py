@@ -174,10 +174,11 @@ def test_files_that_are_rolled_back_start_a_new_run(fresh_lab):
     assert (site.numbers("before"), site.numbers("after")) == ([1], [2])
 
 
-@pytest.mark.parametrize("file_system", ["fs-rds"])
-def test_the_archive_continues_after_a_failover(fresh_lab, file_system):
+@pytest.mark.parametrize("design", ["shared", "replicated"])
+def test_the_archive_continues_after_a_failover(fresh_lab, design):
     site = start(fresh_lab, "--workers", "3", "--runtime", "runc")
-    site.cais("settings", "set", f"rds-file-system={file_system}")
+    if design == "shared":
+        site.cais("settings", "set", "rds-file-system=fs-rds")
     site.start("shop", MultiAZ=True)
     site.wait_archived("shop")
     zone, before = site.wait("shop")["AvailabilityZone"], site.write("shop", 1)
@@ -189,8 +190,11 @@ def test_the_archive_continues_after_a_failover(fresh_lab, file_system):
     assert len(site.snapshots()) == 1 and not site.info("shop", "archive"), "there is no gap"
     site.lab.cais("restore-zone", zone)
     site.restore("shop", "before", before)
-    site.restore("shop", "after")
-    assert (site.numbers("before"), site.numbers("after")) == ([1], [1, 2, 3])
+    wait_until("all zones have workers", lambda: site.restore("shop", "after", MultiAZ=True, VpcSecurityGroupIds=[site.group]) or True, every=0.3)
+    assert site.numbers("before") == [1]
+    site.wait("after")
+    assert site.sql("after", "select n from numbers order by n") == [1, 2, 3]
+    site.wait_archived("after")
 
 
 def test_uploads_are_deleted_with_the_snapshot_that_needs_them(fresh_lab, tmp_path):

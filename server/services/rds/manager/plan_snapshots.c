@@ -192,6 +192,16 @@ int db_plan_backup_secret(struct db_plan *plan)
                       "SecretString", password);
 }
 
+/* No archive continues the copy of a deposed primary, so a standby must confirm a later commit. */
+static const char *copy_command(const Database__Instance *instance, bool is_continued)
+{
+    if (!is_continued || !db_is_replicated(instance))
+        return DB_SCRIPT_RUN "back_up # ";
+    return DB_SCRIPT_RUN
+        "back_up; timeout 60 psql $admin -Xq -c 'set default_transaction_read_only = off' "
+        "-c \"select pg_logical_emit_message(true, 'rds_archive', '')\" rdsadmin # ";
+}
+
 static int start_job(struct pass *pass)
 {
     const Database__Snapshot *snapshot = pass->next;
@@ -214,7 +224,7 @@ static int start_job(struct pass *pass)
         r = DB_REQUEST(plan, operator__backup_volume, "{ss ss sb s{ss ss ss+ ss sO si ss* ss*}}",
                        "cluster", instance->cluster, "name", volume, "createRepository", true,
                        "plan", "repository", repository, "secret", plan->backup_secret, "before",
-                       DB_SCRIPT_RUN "back_up # ", snapshot->id, "after",
+                       copy_command(instance, is_continued), snapshot->id, "after",
                        DB_SCRIPT_RUN "drop_backup", "forget", forget, "keep", 0, "archive",
                        is_continued ? instance->id : NULL, "label", label);
     if (r < 0)
