@@ -243,7 +243,7 @@ class Application:
         self.site, self.password = site, site.secret("ha")["password"]
         site.sql("ha", "create table numbers (n int primary key)", self.password)
         site.ecs.register_task_definition(family="app", networkMode="awsvpc", containerDefinitions=[{
-            "name": "main", "image": IMAGE, "memory": 128, "command": ["python3", "-c", APPLICATION],
+            "name": "main", "image": IMAGE, "memory": 128, "stopTimeout": 2, "command": ["python3", "-c", APPLICATION],
             "environment": [{"name": "HOST", "value": instance["Endpoint"]["Address"]}],
             "secrets": [{"name": "PGPASSWORD", "valueFrom": instance["MasterUserSecret"]["SecretArn"] + ":password::"}]}])
         (task,) = site.ecs.run_task(taskDefinition="app", networkConfiguration={"awsvpcConfiguration": {"subnets": SUBNETS[2:]}})["tasks"]

@@ -6,6 +6,7 @@ import psycopg2
 import pytest
 
 import databases
+import test_rds
 from harness import wait_until
 from test_rds import ENCRYPTS, PASSWORD, Application, Site, refused
 
@@ -39,7 +40,8 @@ def site(lab):
     made.rds.create_db_parameter_group(DBParameterGroupName="pg", DBParameterGroupFamily="postgres15", Description="pg")
     # The members must reach each other although their group lets nothing out.
     made.ec2.revoke_security_group_egress(GroupId=made.group, IpPermissions=[{"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}])
-    made.create("ha", Engine="postgres", MultiAZ=True, ManageMasterUserPassword=True, DBParameterGroupName="pg", StorageEncrypted=ENCRYPTS)
+    made.create("ha", Engine="postgres", MultiAZ=True, ManageMasterUserPassword=True, DBParameterGroupName="pg", StorageEncrypted=ENCRYPTS,
+                Tags=[{"Key": "drill", "Value": "yes"}])
     return made
 
 
@@ -60,6 +62,12 @@ def test_three_members_serve_and_a_forced_failover_loses_nothing(site, applicati
 
 
 @pytest.mark.slow
+def test_an_experiment_forces_a_switchover(site, application):
+    wait_protected(site, "ha")
+    test_rds.test_an_experiment_forces_a_failover(site, application)
+
+
+@pytest.mark.slow
 def test_a_drain_moves_the_primary(site, application):
     wait_protected(site, "ha")
     worker = primary(site, "ha")
@@ -75,7 +83,7 @@ def test_a_member_whose_machine_is_removed_is_copied_again(site, application):
     wait_protected(site, "ha")
     # The application runs in the third zone.
     number, (worker, zone, _) = next(each for each in members(site, "ha").items() if not each[1][1].endswith("c"))
-    site.lab.cais("fail-power", worker)
+    site.lab.cais("kill", worker, "--tasks")
     wait_until("it is lost", lambda: members(site, "ha")[number][2] == "unreachable", every=0.3)
     site.cais("workers", "remove", worker)
     wait_protected(site, "ha")
@@ -123,7 +131,7 @@ def test_a_password_and_parameters_reach_every_member(site):
 def test_a_member_whose_disk_is_replaced_is_copied_again(site):
     wait_protected(site, "pg")
     number, (worker, _, _) = next(each for each in members(site, "pg").items() if each[1][2] == "standby")
-    site.lab.cais("fail-power", worker)
+    site.lab.cais("kill", worker, "--tasks")
     wait_until("it is lost", lambda: members(site, "pg")[number][2] == "unreachable", every=0.3)
     (volume,) = site.lab.directory.glob(f"{worker}/volumes/rds-data.rds-pg-*")
     shutil.rmtree(volume)
