@@ -190,8 +190,10 @@ if(NOT CAIS_FUZZ)
                         -Wl,--wrap=runner_start,--wrap=core_loop_wake)
     add_executable(sim_run sim/run.c)
     target_link_libraries(sim_run PRIVATE sim house)
-    add_executable(sim_replication sim/replication/main.c sim/replication/member.c)
-    target_link_libraries(sim_replication PRIVATE api house)
+    add_library(sim_member STATIC sim/replication/member.c) # A mutant is linked before it.
+    target_link_libraries(sim_member PUBLIC api PRIVATE house)
+    add_executable(sim_replication sim/replication/main.c)
+    target_link_libraries(sim_replication PRIVATE sim_member house)
     cais_test(sim.replication LABELS sim TARGETS sim_replication COMMAND sim_replication)
     file(GLOB scripts CONFIGURE_DEPENDS sim/scripts/*.sim)
     foreach(script ${scripts}) # A script is a file; adding one is adding the file.

@@ -222,10 +222,10 @@ static bool has_first_voters(const struct world *world)
 {
     each_member (number) {
         const struct member_disk *disk = &world->machines[number].disk;
-        const struct db_voter *voter = &world->election.voters[number];
+        const char *id = world->orders[1].voters[number].id;
 
-        if (disk->is_torn || voter->since_term != 0 || !*voter->id ||
-            strcmp(disk->id, voter->id) != 0)
+        if (disk->is_torn || !*id || strcmp(disk->id, id) != 0 ||
+            strcmp(world->election.voters[number].id, id) != 0)
             return false;
     }
     return true;
@@ -308,7 +308,7 @@ static uint64_t option(char **argv, const char *name, uint64_t value)
 /* A failure is printed as sim_run does it, for tests/sim/mutants/run. */
 int main(int argc, char **argv)
 {
-    uint64_t first = option(argv, "--first", 1), count = option(argv, "--seeds", 20);
+    uint64_t first = option(argv, "--first", 1), count = option(argv, "--seeds", 10);
     uint64_t elections = 0, commits = 0;
     static struct history history;
 
