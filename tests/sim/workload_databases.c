@@ -20,30 +20,30 @@ enum {
     DELETE_PPM = 30000,
 };
 
-enum db_stage { DB_ABSENT, DB_CREATING, DB_AVAILABLE, DB_DELETING };
+enum instance_stage { INSTANCE_ABSENT, INSTANCE_CREATING, INSTANCE_AVAILABLE, INSTANCE_DELETING };
 
 struct database_workload {
     struct workload workload;
     struct api_client client;
     unsigned number; /* Counts the instances. */
-    enum db_stage stage;
+    enum instance_stage stage;
     bool has_step; /* The work of this stage has taken its step. */
 };
 
-static enum db_stage stage_of(const Database__Instance *instance)
+static enum instance_stage stage_of(const Database__Instance *instance)
 {
     if (!instance)
-        return DB_ABSENT;
+        return INSTANCE_ABSENT;
     if (instance->phase > DB_PHASE(SERVE))
-        return DB_DELETING;
-    return *instance->transition ? DB_CREATING : DB_AVAILABLE;
+        return INSTANCE_DELETING;
+    return *instance->transition ? INSTANCE_CREATING : INSTANCE_AVAILABLE;
 }
 
 static void report_work(struct database_workload *databases, enum fact_kind kind, uint64_t value)
 {
-    if (databases->stage == DB_CREATING)
+    if (databases->stage == INSTANCE_CREATING)
         workload_report(&databases->workload, kind, value, CREATION, databases->number);
-    if (databases->stage == DB_DELETING)
+    if (databases->stage == INSTANCE_DELETING)
         workload_report(&databases->workload, kind, value, DELETION, databases->number);
 }
 
@@ -61,16 +61,16 @@ static void applied(struct workload *workload, const Command__Command *command, 
 {
     struct database_workload *databases = (struct database_workload *)workload;
     scope(db_instance_free) Database__Instance *instance = NULL;
-    enum db_stage stage;
+    enum instance_stage stage;
 
     (void)command;
     must_do(db_get(txn, &db_instances, "db", &instance) >= 0);
     stage = stage_of(instance);
     if (stage != databases->stage) {
-        report_work(databases, FACT_WORK_DONE, stage == DB_DELETING ? 0 : 1);
-        databases->number += databases->stage == DB_ABSENT;
+        report_work(databases, FACT_WORK_DONE, stage == INSTANCE_DELETING ? 0 : 1);
+        databases->number += databases->stage == INSTANCE_ABSENT;
         databases->stage = stage;
-        databases->has_step = stage == DB_ABSENT || stage == DB_AVAILABLE;
+        databases->has_step = stage == INSTANCE_ABSENT || stage == INSTANCE_AVAILABLE;
         report_work(databases, FACT_WORK_DUE, 0);
     }
     if (instance && !databases->has_step && has_taken_step(txn, instance)) {
@@ -90,9 +90,9 @@ static uint64_t tick(struct workload *workload)
                                            "'DBInstanceIdentifier':'db','SkipFinalSnapshot':true"};
     struct database_workload *databases = (struct database_workload *)workload;
 
-    if (!api_client_poll(&databases->client) || databases->stage == DB_DELETING)
+    if (!api_client_poll(&databases->client) || databases->stage == INSTANCE_DELETING)
         return TICK_US;
-    if (databases->stage == DB_ABSENT) {
+    if (databases->stage == INSTANCE_ABSENT) {
         if (workload_injects(workload, CREATE_PPM))
             api_client_send(&databases->client, &create, "");
     } else if (workload->world->is_quiet || workload_injects(workload, DELETE_PPM)) {

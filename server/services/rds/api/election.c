@@ -239,7 +239,7 @@ static bool has_failed(const struct view *v)
         return true;
     return election->since_ms != 0 &&
            has_passed(v, election->since_ms,
-                      is_new ? PROMOTION_MS << election->attempts : TROUBLE_MS);
+                      is_new ? (uint64_t)PROMOTION_MS << election->attempts : TROUBLE_MS);
 }
 
 /* An election that cannot finish would only stop a primary that may still work. One that has given
