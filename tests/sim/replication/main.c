@@ -308,7 +308,7 @@ static uint64_t option(char **argv, const char *name, uint64_t value)
 /* A failure is printed as sim_run does it, for tests/sim/mutants/run. */
 int main(int argc, char **argv)
 {
-    uint64_t first = option(argv, "--first", 1), count = option(argv, "--seeds", 10);
+    uint64_t first = option(argv, "--first", 1), count = option(argv, "--seeds", 25);
     uint64_t elections = 0, commits = 0;
     static struct history history;
 

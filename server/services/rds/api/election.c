@@ -232,7 +232,8 @@ static bool has_failed(const struct view *v)
 {
     const struct db_election *election = v->election;
     const struct db_member *primary = &v->members[election->primary];
-    bool is_new = election->stage != DB_STAGE_SERVING && !*primary->report.problem;
+    bool is_new = election->stage != DB_STAGE_SERVING && !*primary->report.problem &&
+                  !reports(v, election->primary, DB_MEMBER_WAITING);
 
     if (primary->presence != DB_PRESENT || primary->report.state == DB_MEMBER_EMPTY ||
         (*primary->report.id && !is_voter(v, election->primary)))
