@@ -4,7 +4,7 @@
 
 #include "base/number.h"
 
-enum { STATEFUL_MINOR = 3, ARCHIVE_MINOR = 4 };
+enum { STATEFUL_MINOR = 3, ARCHIVE_MINOR = 4, POOL_MINOR = 4 };
 
 static bool is_from(const char *version, uint64_t first_minor)
 {
@@ -24,4 +24,9 @@ bool agent_is_stateful(const char *version)
 bool agent_archives(const char *version)
 {
     return is_from(version, ARCHIVE_MINOR);
+}
+
+bool agent_pools_volumes(const char *version)
+{
+    return is_from(version, POOL_MINOR);
 }

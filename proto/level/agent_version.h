@@ -16,3 +16,7 @@ bool agent_is_stateful(const char *version);
 /* The same for writing and restoring the archives of volumes. */
 #define AGENT_ARCHIVE_RELEASE "0.4.0"
 bool agent_archives(const char *version);
+
+/* The same for shared volumes in the file system pool. */
+#define AGENT_POOL_RELEASE "0.4.0"
+bool agent_pools_volumes(const char *version);

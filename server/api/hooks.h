@@ -41,6 +41,8 @@ struct hooks {
     /* A member's task is about to be stored. The hook may add groups to its attachment. */
     int (*member_attaching)(struct apply *a, const State__Task *task,
                             Network__Attachment *attachment);
+    /* No volume uses this directory of the file system pool any more, or ever will. */
+    int (*pool_directory_unused)(struct apply *a, const char *id);
     /* A cluster without services and tasks is to be deleted, which fails if workers remain. */
     int (*cluster_deleting)(struct apply *a, const State__Cluster *cluster, size_t worker_count);
 

@@ -524,7 +524,8 @@ static void run_restic(const struct sample *sample)
     Operator__VolumeBackupPlan plan = OPERATOR__VOLUME_BACKUP_PLAN__INIT;
     Volume__StepStart start = VOLUME__STEP_START__INIT;
     Volume__Order order = VOLUME__ORDER__INIT;
-    const struct step step = {&order, &start, "/dev/shm", "/dev/shm", -1};
+    const struct step step = {&order,       &start, "/dev/shm", "/dev/shm", .job_path = "/dev/shm",
+                              .lock_fd = -1};
     scope(file_close) int directory_fd = open(".", O_PATH | O_CLOEXEC);
     scope(restic_fini) struct restic restic = {0};
     scope(text_free) char *snapshot = NULL;

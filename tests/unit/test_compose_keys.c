@@ -19,8 +19,8 @@
 static char *plan_text(const struct compose_plan *plan)
 {
     struct project *project = plan->project;
-    json_t *all = pool_pack(project, "[{s:O}, {s:O}, O]", "errors", project->errors, "notes",
-                            project->notes, plan->external_volumes);
+    json_t *all = pool_pack(project, "[{s:O}, {s:O}, O, O]", "errors", project->errors, "notes",
+                            project->notes, plan->external_volumes, plan->named_volumes);
 
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         json_array_append(all, plan->resources[kind]);
@@ -160,6 +160,11 @@ static const struct {
     {VOLUME("driver: nfs"), false, "no volume plugins"},
     {VOLUME("driver_opts: {o: bind, type: none, device: /d}"), true, "sourcePath"},
     {VOLUME("driver_opts: {o: bind, device: /d, size: 1}"), false, "no counterpart for size"},
+    {VOLUME("x-cais-pool: true"), true, "\"inPool\": true"},
+    {VOLUME("") "\nx-cais-pool: true", true, "\"inPool\": true"},
+    {VOLUME("x-cais-pool: false") "\nx-cais-pool: true", true, "\"inPool\": false"},
+    {VOLUME("external: true") "\nx-cais-pool: true", true, "{\"key\": \"data\", \"staysOnWorker\""},
+    {VOLUME("x-cais-pool: true, driver_opts: {o: bind, device: /d}"), false, "for x-cais-pool"},
 };
 
 TEST(a_value_acts_or_gets_its_note_or_refusal, .rows = ROWS(cases))

@@ -35,7 +35,7 @@ TEST(a_server_that_accepts_and_never_responds_fails_the_run)
     Operator__VolumeBackupPlan plan = OPERATOR__VOLUME_BACKUP_PLAN__INIT;
     Volume__StepStart start = VOLUME__STEP_START__INIT;
     Volume__Order order = VOLUME__ORDER__INIT;
-    const struct step step = {&order, &start, scratch, scratch, -1};
+    const struct step step = {&order, &start, scratch, .job_path = scratch, .lock_fd = -1};
     scope(text_free) char *url = listen_silently();
     scope(restic_fini) struct restic restic = {0};
     int agent[2];

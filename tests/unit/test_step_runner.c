@@ -49,8 +49,9 @@ static void set_up(void)
 {
     scratch_make();
     argv[2] = RECEIVE SEND_PORT;
-    runner = step_runner_new(&(struct step_runner_config){
-        scratch, "127.0.0.1", "/bin/sh", argv, count_start, is_in_use, discard, NULL, ROUND_MS});
+    runner = step_runner_new(&(struct step_runner_config){scratch, "127.0.0.1", NULL, "/bin/sh",
+                                                          argv, count_start, is_in_use, discard,
+                                                          NULL, ROUND_MS});
 }
 
 static void tear_down(void)

@@ -15,7 +15,8 @@
 #include "tests/unit/scratch.h"
 
 static Volume__Order order = VOLUME__ORDER__INIT;
-static struct step step = {.order = &order, .volume_path = "./pg", .job_path = "job"};
+static struct step step = {
+    .order = &order, .volume_path = "./pg", .source_path = "./pg", .job_path = "job"};
 
 static void set_up(void)
 {

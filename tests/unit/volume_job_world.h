@@ -215,8 +215,8 @@ static inline const Volume__Volume *data(void)
 /* Expect the copies of "data" to be as in "w1:present w2:incoming". */
 static inline void ck_assert_copies(const char *expected)
 {
-    static const char *const names[] = {"claimed",    "present",  "missing",
-                                        "superseded", "removing", "incoming"};
+    static const char *const names[] = {"claimed",  "present",  "missing", "superseded",
+                                        "removing", "incoming", "pooled"};
     scope(scan_fini) struct scan scan =
         scan_prefix(w.txn, &volume_copy_table, key_number(data()->seq));
     scope(buffer_fini) struct buffer text = {0};
@@ -299,10 +299,10 @@ static inline void add_service(const char *name, const char *volumes, const char
     report(worker, task, STATE__TASK_STATE__TASK_RUNNING, w.now_ms, 0, "");
 }
 
-static inline void job_world_open(void)
+static inline void job_world_open_at(uint32_t level)
 {
     world_open();
-    bootstrap(LEVEL_VOLUMES);
+    bootstrap(level);
     for (unsigned worker = W1; worker <= W3; worker++)
         rejoin(worker);
     call("secretsmanager.CreateSecret", "{'Name':'restic','SecretString':'hunter2'}");
@@ -310,6 +310,11 @@ static inline void job_world_open(void)
     add_service("db", SHARED("data"), MOUNT("data"), 1, W1);
     has_directories(W1, "data");
     ck_assert_copies("w1:present");
+}
+
+static inline void job_world_open(void)
+{
+    job_world_open_at(LEVEL_VOLUMES);
 }
 
 /* ---- running a job of "data" */

@@ -94,6 +94,8 @@ static void advise_on_copy(struct advice *advice, const Operator__VolumeCopy *co
     else if (text_equals(copy->state, "superseded"))
         HINT(advice, "The old copy on %s is no longer used. Delete it with %s.", place_of(copy),
              removal);
+    else if (copy->pool_directory)
+        HINT(advice, "Its directory in the file system pool is %s.", copy->pool_directory);
     else if (is_usable)
         advise_on_usable(advice, copy, removal, recovery);
     else if (copy->problem)

@@ -29,6 +29,8 @@ static int write_edit(struct apply *a, const State__Worker *worker, const struct
         if (r < 0)
             return err_up(r);
         edit->copy->volume_seq = volume->seq;
+        if (volume_is_pooled(volume))
+            edit->copy->state = VOLUME__COPY_STATE__COPY_SUPERSEDED;
     }
     return err_up(volume_copy_put(a, edit->copy));
 }

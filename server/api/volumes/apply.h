@@ -14,7 +14,7 @@ extern const struct operation report_volumes_operation;
 
 /* ---- copies (apply_copies.c) */
 
-/* Delete a copy's record, and then call volume_tidy(). */
+/* Forget a copy's directory, as pool_keep_or_delete() does, and then call volume_tidy(). */
 int volume_copy_drop(struct apply *a, const Volume__Copy *copy);
 
 /* Call after copies of a volume were deleted. A last copy no longer counts as started_empty. The

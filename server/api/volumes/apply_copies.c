@@ -4,6 +4,7 @@
 #include "base/endian.h"
 #include "server/api/state/record_cache.h"
 #include "server/api/volumes/apply.h"
+#include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/tables_write.h"
 #include "storage/record.h"
@@ -36,7 +37,8 @@ static int forget_if_unused(struct apply *a, uint64_t volume_seq)
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    if (volume->job || volume->backup_plan || (volume->last_job && *volume->last_job->problem))
+    if (volume->job || volume->backup_plan || volume_is_pooled(volume) ||
+        (volume->last_job && *volume->last_job->problem))
         return 0;
     return err_up(volume_delete(a, volume));
 }
@@ -59,8 +61,11 @@ int volume_tidy(struct apply *a, uint64_t volume_seq)
 
 int volume_copy_drop(struct apply *a, const Volume__Copy *copy)
 {
-    int r = volume_copy_delete(a, copy);
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    int r = table_get(a->txn, &volume_table, key_number(copy->volume_seq), &volume);
 
+    if (r >= 0)
+        r = pool_keep_or_delete(a, volume, copy);
     return err_up(r < 0 ? r : volume_tidy(a, copy->volume_seq));
 }
 
@@ -87,7 +92,8 @@ static int is_obsolete(struct apply *a, const State__Worker *worker, const Volum
     bool is_retired = copy->state == VOLUME__COPY_STATE__COPY_REMOVING ||
                       copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED;
 
-    *out = is_retired && (worker->removed_ms != 0 || *worker->capacity_provider);
+    *out = copy->state == VOLUME__COPY_STATE__COPY_POOLED ||
+           (is_retired && (worker->removed_ms != 0 || *worker->capacity_provider));
     return *out || !*worker->capacity_provider ? 0 : err_up(has_newer_copy(a, copy, out));
 }
 
@@ -106,8 +112,11 @@ static int release_copy(struct apply *a, const State__Worker *worker, uint64_t v
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     *out_is_kept |= !drops;
-    a->deletion_work += drops;
-    return drops ? err_up(volume_copy_drop(a, copy)) : 0;
+    if (!drops)
+        return 0;
+    a->deletion_work++;
+    r = volume_copy_delete(a, copy);
+    return err_up(r < 0 ? r : volume_tidy(a, volume_seq));
 }
 
 int volumes_release_worker(struct apply *a, const State__Worker *worker, bool *out_has_more)

@@ -3,6 +3,7 @@
 
 #include "server/api/state/apply_internal.h"
 #include "server/api/volumes/apply.h"
+#include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/backup_plan.h"
 #include "server/api/volumes/find.h"
 #include "server/api/volumes/job.h"
@@ -53,6 +54,29 @@ static int add_incoming_copy(struct apply *a, const Volume__Volume *volume)
     return err_up(volume_copy_put(a, &copy));
 }
 
+/* The job's worker finds its orders through its record of a copy. */
+static int add_pool_party(struct apply *a, const Volume__Volume *volume)
+{
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    Volume__Job *job = volume->job;
+    int r = pool_attach(a, volume, job_actor(job), &copy);
+
+    if (r < 0)
+        return err_up(r);
+    if (job->to_pool)
+        job->pool_id = pool_new_id(a);
+    else if (job->target_seq != 0)
+        copy->state = VOLUME__COPY_STATE__COPY_INCOMING;
+    return err_up(volume_copy_put(a, copy));
+}
+
+/* The first task creates the directory. */
+static int create_in_pool(struct apply *a, Volume__Volume *volume)
+{
+    message_set_text(&volume->pool_id, pool_new_id(a));
+    return err_up(volume_put(a, volume));
+}
+
 static int start_job(struct apply *a, struct job_draft *draft)
 {
     scope(volume_record_free) Volume__Volume *volume = NULL;
@@ -65,12 +89,16 @@ static int start_job(struct apply *a, struct job_draft *draft)
     r = volume_get_or_add(a, draft->volume->cluster_seq, draft->volume->name, &volume);
     if (r < 0)
         return err_up(r);
+    if (draft->creates)
+        return err_up(create_in_pool(a, volume));
     volume->job = steal(draft->job);
     volume->job->id = a->index;
     volume->job->started_ms = volume->job->step_ms = a->now_ms;
     if (volume->job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         volume->backup_tried_ms = a->now_ms;
-    else
+    if (volume->job->from_pool || volume->job->to_pool)
+        r = add_pool_party(a, volume);
+    else if (volume->job->kind != VOLUME__JOB_KIND__JOB_BACKUP)
         r = add_incoming_copy(a, volume);
     if (r == 0)
         r = volume_put(a, volume);

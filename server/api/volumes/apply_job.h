@@ -21,8 +21,8 @@ command_applier apply_advance_volume;
  * is ignored, so this never refuses. */
 int job_apply_result(struct apply *a, uint64_t worker_seq, Volume__StepResult *result);
 
-/* Advance the jobs whose last task this command has stopped. Call it at the end of every command,
- * after the cached records are written. */
+/* Advance the jobs whose last task this command has stopped, and record which volumes in the pool
+ * have data. Call it at the end of every command, after the cached records are written. */
 int jobs_follow_tasks(struct apply *a);
 
 /* ---- the end of a job (apply_job_end.c). These write `volume`, which the sites must borrow. */

@@ -2,6 +2,7 @@
 #include "server/api/render.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/volumes/apply_job.h"
+#include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/tables_write.h"
 
@@ -41,13 +42,15 @@ static int abandon_target(struct apply *a, const struct sites *sites, bool is_fr
     const Volume__Job *job = sites->volume->job;
     const struct site *source = sites_find(sites, job->source_seq);
     const struct site *target = sites_find(sites, job->target_seq);
-    bool is_elsewhere = job->kind == VOLUME__JOB_KIND__JOB_RESTORE ||
+    bool is_elsewhere = job->kind == VOLUME__JOB_KIND__JOB_RESTORE || job->from_pool ||
                         (source && source->is_connected && copy_is_usable(source->copy));
 
+    if (target && job->to_pool)
+        return err_up(pool_erase(a, job->pool_id));
     if (!target || target->copy->state != VOLUME__COPY_STATE__COPY_INCOMING)
         return 0;
     if (job->step != VOLUME__STEP__STEP_INSTALL || target->is_removed)
-        return err_up(volume_copy_delete(a, target->copy));
+        return err_up(pool_keep_or_delete(a, sites->volume, target->copy));
     target->copy->state = is_elsewhere && !is_from_target ? VOLUME__COPY_STATE__COPY_REMOVING
                                                           : VOLUME__COPY_STATE__COPY_SUPERSEDED;
     return err_up(volume_copy_put(a, target->copy));
@@ -84,9 +87,10 @@ static int supersede(struct apply *a, const Volume__Job *job, const struct site 
 {
     Volume__Copy *copy = site->copy;
 
-    if (site->is_removed)
+    if (site->is_removed || (copy->state == VOLUME__COPY_STATE__COPY_POOLED && !job->to_pool))
         return err_up(volume_copy_delete(a, copy));
-    if (copy->state == VOLUME__COPY_STATE__COPY_REMOVING)
+    if (copy->state == VOLUME__COPY_STATE__COPY_REMOVING ||
+        copy->state == VOLUME__COPY_STATE__COPY_POOLED)
         return 0;
     copy->state = copy->worker_seq == job->source_seq ? VOLUME__COPY_STATE__COPY_REMOVING
                                                       : VOLUME__COPY_STATE__COPY_SUPERSEDED;
@@ -94,13 +98,25 @@ static int supersede(struct apply *a, const Volume__Job *job, const struct site 
     return err_up(volume_copy_put(a, copy));
 }
 
+static int switch_to_pool(struct apply *a, Volume__Volume *volume, const struct sites *sites)
+{
+    int r = pool_replace(a, volume, volume->job->pool_id, true);
+
+    for (size_t i = 0; i < sites->count && r == 0; i++)
+        r = supersede(a, volume->job, &sites->items[i]);
+    return err_up(r < 0 ? r : end_with_success(a, volume));
+}
+
 int job_switch(struct apply *a, Volume__Volume *volume, const struct sites *sites,
                uint64_t size_bytes)
 {
     const struct site *newest = sites_newest(sites);
     Volume__Copy *target = sites_find(sites, volume->job->target_seq)->copy;
-    int r = 0;
+    int r;
 
+    if (volume->job->to_pool)
+        return err_up(switch_to_pool(a, volume, sites));
+    r = pool_replace(a, volume, "", false);
     if (newest && newest->copy != target)
         text_set(&target->service, newest->copy->service);
     for (size_t i = 0; i < sites->count && r == 0; i++)
@@ -111,6 +127,7 @@ int job_switch(struct apply *a, Volume__Volume *volume, const struct sites *site
     target->size_bytes = size_bytes;
     target->measured_ms = a->now_ms;
     target->started_empty = false;
+    target->writes_without_lease = false;
     if (r == 0)
         r = volume_copy_put(a, target);
     return err_up(r < 0 ? r : end_with_success(a, volume));

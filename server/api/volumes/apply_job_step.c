@@ -110,20 +110,34 @@ int job_apply_result(struct apply *a, uint64_t worker_seq, Volume__StepResult *r
     return err_up(apply_result(a, volume, worker_seq, result));
 }
 
-/* ---- stopped tasks */
+/* ---- tasks that have started or stopped */
 
-static int leave_stop(struct apply *a, uint64_t cluster_seq, const char *name)
+static int leave_stop(struct apply *a, Volume__Volume *volume)
 {
-    scope(volume_record_free) Volume__Volume *volume = NULL;
     scope(sites_fini) struct sites sites = {0};
-    int r = table_volume_by_name(a->txn, cluster_seq, name, &volume);
+    int r;
 
-    if (r != 0 || !volume->job || volume->job->step != VOLUME__STEP__STEP_STOP)
-        return r < 0 ? err_up(r) : 0;
+    if (!volume->job || volume->job->step != VOLUME__STEP__STEP_STOP)
+        return 0;
     r = sites_read(a->txn, volume, &sites);
     if (r < 0 || job_blocking_user(&sites))
         return err_up(r);
     return err_up(advance(a, volume, &sites));
+}
+
+/* No inventory reports the pool, so only a task's start shows that the copy there exists. */
+static int follow_use(struct apply *a, uint64_t cluster_seq, const struct volume_user *use)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    int r = table_volume_by_name(a->txn, cluster_seq, use->volume, &volume);
+
+    if (r == 0 && volume_is_pooled(volume) && !volume->pool_is_filled && use->has_started) {
+        volume->pool_is_filled = true;
+        r = volume_put(a, volume);
+    }
+    if (r == 0 && use->state == STATE__TASK_STATE__TASK_STOPPED)
+        r = leave_stop(a, volume);
+    return r < 0 ? err_up(r) : 0;
 }
 
 static int note_volume(void *context, struct txn *txn, uint64_t volume_seq)
@@ -149,7 +163,7 @@ static int follow_task(struct apply *a, uint64_t task_seq, uint64_t worker_seq)
     if (r == 0)
         r = volume_users_of_task(a->txn, task, status, &uses);
     for (size_t i = 0; i < uses.count && r == 0; i++)
-        r = leave_stop(a, task->cluster_seq, uses.items[i].volume);
+        r = follow_use(a, task->cluster_seq, &uses.items[i]);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -160,7 +174,8 @@ int jobs_follow_tasks(struct apply *a)
     for (size_t i = 0; i < a->changes.count && r == 0; i++) {
         const struct change *change = &a->changes.items[i]; /* follow_task() may move it. */
 
-        if (change->kind == CHANGE_TASK && change->task.state == STATE__TASK_STATE__TASK_STOPPED)
+        if (change->kind == CHANGE_TASK && (change->task.state == STATE__TASK_STATE__TASK_RUNNING ||
+                                            change->task.state == STATE__TASK_STATE__TASK_STOPPED))
             r = follow_task(a, change->seq, change->task.worker_seq);
     }
     return err_up(r);

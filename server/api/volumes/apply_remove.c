@@ -5,12 +5,15 @@
 #include "proto/level/agent_version.h"
 #include "server/api/state/record_cache.h"
 #include "server/api/volumes/apply.h"
+#include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/find.h"
 #include "server/api/volumes/job.h"
+#include "server/api/volumes/pool.h"
 #include "server/api/volumes/tables_write.h"
 #include "server/api/volumes/users.h"
 
 #define REMOVING VOLUME__COPY_STATE__COPY_REMOVING
+#define POOLED   VOLUME__COPY_STATE__COPY_POOLED
 #define IN_USE   COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE
 
 /* The copy that the request means. */
@@ -40,7 +43,8 @@ static int match_copies(struct apply *a, const Volume__Volume *volume, const cha
 
         if (r != 0)
             return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-        if (*name && strcmp(worker->name, name) != 0 && strcmp(worker->id, name) != 0)
+        if (copy->state == POOLED ||
+            (*name && strcmp(worker->name, name) != 0 && strcmp(worker->id, name) != 0))
             continue;
         if (out->count++ == 0) {
             out->copy = scan_take(&scan);
@@ -111,7 +115,7 @@ static int remove_copy(struct apply *a, const Volume__Volume *volume, const stru
                        Operator__RemoveVolumeResponse *response)
 {
     bool record_only = false;
-    int r = check_unused(a, volume, choice->worker);
+    int r = volume_is_pooled(volume) ? 0 : check_unused(a, volume, choice->worker);
 
     if (r == 0)
         r = is_out_of_reach(a, choice, &record_only);
@@ -139,6 +143,8 @@ static int forget_history_if_last(struct apply *a, const Volume__Volume *volume)
     Volume__Volume bare = VOLUME__VOLUME__INIT;
     const Volume__Copy *copy;
 
+    if (volume_is_pooled(volume))
+        return 0;
     while (scan_next(&scan, &copy))
         if (copy->state != REMOVING)
             return 0;
@@ -149,17 +155,66 @@ static int forget_history_if_last(struct apply *a, const Volume__Volume *volume)
     return err_up(scan.error < 0 ? scan.error : volume_put(a, &bare));
 }
 
-static int remove_from(struct apply *a, const Volume__Volume *volume, const char *worker)
+/* Without `is_named`, the request must be unable to mean another copy. */
+static int check_pool_removal(struct apply *a, const struct sites *sites, bool is_named)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < sites->count && r == 0; i++) {
+        const struct site *site = &sites->items[i];
+
+        if (!is_named && site->copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED)
+            return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                                "the pool and worker \"%.64s\" both have a copy of volume "
+                                "\"%.128s\": specify that worker, or " VOLUME_POOL_WORKER,
+                                site_name(site), sites->volume->name);
+        if (site->worker)
+            r = check_unused(a, sites->volume, site->worker);
+    }
+    return out_up(r);
+}
+
+static int remove_pool_copy(struct apply *a, Volume__Volume *volume, bool is_named,
+                            Operator__RemoveVolumeResponse *response)
+{
+    scope(sites_fini) struct sites sites = {0};
+    int r = sites_read(a->txn, volume, &sites);
+
+    if (r == 0)
+        r = check_pool_removal(a, &sites, is_named);
+    for (size_t i = 0; i < sites.count && r == 0; i++)
+        if (sites.items[i].copy->state == POOLED)
+            r = volume_copy_delete(a, sites.items[i].copy);
+    if (r == 0)
+        r = pool_replace(a, volume, "", false);
+    response->worker = VOLUME_POOL_WORKER;
+    response->record_only = false;
+    return out_up(r != 0 ? r : volume_put(a, volume));
+}
+
+static int remove_worker_copy(struct apply *a, const Volume__Volume *volume, const char *worker,
+                              struct choice *choice, Operator__RemoveVolumeResponse *response)
+{
+    int r = match_copies(a, volume, worker, choice);
+
+    if (r == 0)
+        r = check_choice(a, volume, worker, choice);
+    if (r == 0 && choice->copy)
+        r = remove_copy(a, volume, choice, response);
+    return out_up(r);
+}
+
+static int remove_from(struct apply *a, Volume__Volume *volume, const char *worker)
 {
     Operator__RemoveVolumeResponse response = OPERATOR__REMOVE_VOLUME_RESPONSE__INIT;
     struct choice choice = {0};
-    int r = match_copies(a, volume, worker, &choice);
+    int r;
 
     response.has_record_only = response.record_only = true;
-    if (r == 0)
-        r = check_choice(a, volume, worker, &choice);
-    if (r == 0 && choice.copy)
-        r = remove_copy(a, volume, &choice, &response);
+    if (volume_is_pooled(volume) && (!*worker || strcmp(worker, VOLUME_POOL_WORKER) == 0))
+        r = remove_pool_copy(a, volume, *worker, &response);
+    else
+        r = remove_worker_copy(a, volume, worker, &choice, &response);
     if (r == 0)
         r = forget_history_if_last(a, volume);
     if (r == 0)

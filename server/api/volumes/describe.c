@@ -7,6 +7,7 @@
 #include "server/api/volumes/advice.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/policy.h"
+#include "server/api/volumes/pool.h"
 #include "server/api/volumes/users.h"
 
 /* ---- credentials */
@@ -76,7 +77,7 @@ static int describe_worker(struct txn *txn, uint64_t worker_seq, Operator__Volum
     return 0;
 }
 
-static void add_user(const struct volume_user *user, Operator__VolumeCopy *copy)
+static Operator__VolumeUser *add_user(const struct volume_user *user, Operator__VolumeCopy *copy)
 {
     Operator__VolumeUser *out = (void *)message_new(&operator__volume_user__descriptor);
 
@@ -85,6 +86,7 @@ static void add_user(const struct volume_user *user, Operator__VolumeCopy *copy)
     SET_TIME(out, since, user->since_ms);
     SET(out, read_only, !user->is_written);
     ADD(copy, users, out);
+    return out;
 }
 
 /* Add a service that uses the copy to those that it holds, if it does. */
@@ -135,7 +137,9 @@ static const char *copy_state_name(Volume__CopyState state)
     return (size_t)state < sizeof names / sizeof *names ? names[state] : "unknown";
 }
 
-static int add_copy(struct txn *txn, const Volume__Copy *copy, Operator__Volume *volume)
+/* The users of a volume in the pool are listed with the pool's copy. */
+static int add_copy(struct txn *txn, const Volume__Copy *copy, bool has_users,
+                    Operator__Volume *volume)
 {
     Operator__VolumeCopy *out = (void *)message_new(&operator__volume_copy__descriptor);
     int r;
@@ -151,7 +155,33 @@ static int add_copy(struct txn *txn, const Volume__Copy *copy, Operator__Volume 
     SET_TIME(out, last_used_at, copy->used_ms);
     SET(out, started_empty, copy->started_empty);
     r = describe_worker(txn, copy->worker_seq, out);
-    return err_up(r < 0 ? r : describe_users(txn, volume->name, copy->worker_seq, out));
+    return err_up(r < 0 || !has_users ? r
+                                      : describe_users(txn, volume->name, copy->worker_seq, out));
+}
+
+static int add_pool_copy(struct txn *txn, const Volume__Volume *volume, Operator__Volume *described)
+{
+    Operator__VolumeCopy *out = (void *)message_new(&operator__volume_copy__descriptor);
+    scope(sites_fini) struct sites sites = {0};
+    int r = sites_read(txn, volume, &sites);
+
+    ADD(described, copies, out);
+    described->copy_count++;
+    described->usable_count++;
+    out->worker = mem_string(VOLUME_POOL_WORKER);
+    out->worker_id = mem_string(VOLUME_POOL_WORKER);
+    out->worker_state = mem_string("pool");
+    out->state = mem_string(volume->pool_is_filled ? "present" : "claimed");
+    out->pool_directory = mem_format(VOLUME_POOL_PATH, volume->pool_id, volume->name);
+    SET(out, user_count, 0);
+    for (size_t i = 0; i < sites.count && r == 0; i++) {
+        const struct volume_user *user = NULL;
+
+        while ((user = site_user(&sites, &sites.items[i], user)))
+            if (out->user_count++ < VOLUME_USERS_SHOWN)
+                add_user(user, out)->worker = mem_string(site_name(&sites.items[i]));
+    }
+    return err_up(r);
 }
 
 /* ---- choosing copies */
@@ -192,26 +222,28 @@ static bool is_chosen(const struct copy_choice *choice, uint64_t worker_seq)
     return choice->worker_count == 0;
 }
 
-static int describe_copies(struct txn *txn, uint64_t volume_seq, const struct copy_choice *choice,
-                           Operator__Volume *out)
+static int describe_copies(struct txn *txn, const Volume__Volume *volume,
+                           const struct copy_choice *choice, Operator__Volume *out)
 {
     scope(scan_fini) struct scan scan =
-        scan_prefix(txn, &volume_copy_table, key_number(volume_seq));
+        scan_prefix(txn, &volume_copy_table, key_number(volume->seq));
     Volume__Copy **best = mem_zeroed(choice->max + 1, sizeof(Volume__Copy *)), *copy;
     size_t count = 0;
     int r;
 
     out->has_copy_count = out->has_usable_count = true;
     while (scan_next(&scan, &copy)) {
+        if (copy->state == VOLUME__COPY_STATE__COPY_POOLED)
+            continue;
         out->copy_count++;
         out->usable_count += copy_is_usable(copy);
         if (is_chosen(choice, copy->worker_seq))
             keep_best(best, &count, choice->max, scan_take(&scan));
     }
-    r = scan.error;
+    r = scan.error == 0 && volume_is_pooled(volume) ? add_pool_copy(txn, volume, out) : scan.error;
     for (size_t i = 0; i < count; i++) {
         if (r == 0)
-            r = add_copy(txn, best[i], out);
+            r = add_copy(txn, best[i], !volume_is_pooled(volume), out);
         copy_record_free(best[i]);
     }
     free(best);
@@ -244,7 +276,7 @@ int volume_describe(struct render *render, const Volume__Volume *volume,
     described->name = mem_string(volume->name);
     described->cluster = mem_string(cluster->name);
     describe_backups(volume, described);
-    r = describe_copies(render->txn, volume->seq, choice, described);
+    r = describe_copies(render->txn, volume, choice, described);
     if (r == 0 && volume->job)
         r = volume_job_render(render->txn, volume->job, &described->job);
     if (r == 0 && volume->last_job)

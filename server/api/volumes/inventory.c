@@ -17,6 +17,7 @@
 #define SUPERSEDED VOLUME__COPY_STATE__COPY_SUPERSEDED
 #define REMOVING   VOLUME__COPY_STATE__COPY_REMOVING
 #define INCOMING   VOLUME__COPY_STATE__COPY_INCOMING
+#define POOLED     VOLUME__COPY_STATE__COPY_POOLED
 
 /* A new size is stored if it differs by a tenth and by this much, or the old one is this old. */
 enum { SIZE_STEP_BYTES = 64 << 10, SIZE_AGE_MS = 60 * 60 * 1000 };
@@ -60,6 +61,8 @@ static bool update_state(Volume__Copy *copy, bool exists)
         copy->measured_ms = 0;
     if (exists && (before == CLAIMED || before == MISSING))
         copy->state = PRESENT;
+    else if (exists && before == POOLED)
+        copy->state = SUPERSEDED;
     else if (!exists && before == PRESENT)
         copy->state = MISSING;
     return copy->state != before;
@@ -171,6 +174,8 @@ static bool is_gone(const struct comparison *c, const Volume__Volume *volume,
         return false;
     if (is_unused_claim(c, volume, copy))
         return copy->measured_ms != 0;
+    if (copy->state == POOLED)
+        return !volume_users_find(&c->users, volume->name);
     return copy->state == SUPERSEDED || copy->state == REMOVING;
 }
 
@@ -245,16 +250,21 @@ void copy_edits_fini(struct copy_edits *edits)
 
 struct expectation {
     uint64_t worker_seq;
-    struct volume_users users; /* Read for the first CLAIMED copy, since few workers have one. */
+    struct volume_users users; /* Read on demand, since few workers need them. */
     bool has_users;
     Volume__SyncResponse *response;
 };
+
+static bool depends_on_users(const Volume__Copy *copy)
+{
+    return copy->state == CLAIMED || copy->state == POOLED;
+}
 
 static void add_to_digest(struct expectation *e, const Volume__Volume *volume,
                           const Volume__Copy *copy)
 {
     const struct volume_user *user =
-        copy->state == CLAIMED ? volume_users_find(&e->users, volume->name) : NULL;
+        depends_on_users(copy) ? volume_users_find(&e->users, volume->name) : NULL;
     const uint64_t facts[] = {
         volume->seq,  copy->changed_index,       job_involves(volume->job, e->worker_seq),
         user != NULL, user && user->has_started, /* Then there is a new directory to report. */
@@ -271,7 +281,7 @@ static int expect_record(void *context, struct txn *txn, uint64_t volume_seq)
     scope(copy_record_free) Volume__Copy *copy = NULL;
     int r = read_copy(txn, volume_seq, e->worker_seq, &volume, &copy);
 
-    if (r == 0 && copy->state == CLAIMED && !e->has_users) {
+    if (r == 0 && depends_on_users(copy) && !e->has_users) {
         e->has_users = true;
         r = volume_users_of_worker(txn, e->worker_seq, &e->users);
     }

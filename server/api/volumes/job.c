@@ -1,5 +1,6 @@
 #include "server/api/volumes/job.h"
 
+#include "proto/task/volume_pool.h"
 #include "server/api/render.h"
 
 const char *job_kind_name(Volume__JobKind kind)
@@ -58,6 +59,10 @@ int volume_job_render(struct txn *txn, const Volume__Job *job, Operator__VolumeJ
         message_free(&shown->base);
         return err_up(r);
     }
+    if (job->from_pool && job->kind != VOLUME__JOB_KIND__JOB_RESTORE)
+        message_set_text(&shown->source, mem_string(VOLUME_POOL_WORKER));
+    if (job->to_pool)
+        message_set_text(&shown->target, mem_string(VOLUME_POOL_WORKER));
     SET(shown, id, (int64_t)job->id);
     shown->kind = mem_string(job_kind_name(job->kind));
     shown->step = mem_string(job_step_name(job->step));

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "proto/level/agent_version.h"
+#include "server/api/volumes/pool.h"
 
 char *job_worker_obstacle(const State__Worker *worker, bool is_connected)
 {
@@ -31,6 +32,18 @@ char *job_target_obstacle(const State__Worker *worker, bool is_connected)
 
 /* ---- copies and users */
 
+/* The job has no worker yet while it is being drafted. */
+static char *pool_source_obstacle(const Volume__Job *job, const struct sites *sites)
+{
+    const struct site *source = sites_find(sites, job->source_seq);
+    char *obstacle = source ? job_worker_obstacle(source->worker, source->is_connected) : NULL;
+
+    if (!obstacle && !sites->volume->pool_is_filled)
+        return mem_string("it has no data yet, because no task has started with it");
+    return obstacle || job->kind != VOLUME__JOB_KIND__JOB_MOVE ? obstacle
+                                                               : pool_writer_obstacle(sites);
+}
+
 /* With a second copy, nothing shows which one has the data that matters. */
 static char *source_obstacle(const Volume__Job *job, const struct sites *sites)
 {
@@ -49,6 +62,9 @@ static char *source_obstacle(const Volume__Job *job, const struct sites *sites)
 
 static char *replacement_obstacle(const struct sites *sites)
 {
+    if (sites->volume->pool_is_filled)
+        return mem_string("the pool has a copy, which may be newer than the backup: pass --replace "
+                          "to delete that copy and restore anyway");
     for (size_t i = 0; i < sites->count; i++)
         if (sites->items[i].is_connected && copy_is_usable(sites->items[i].copy))
             return mem_format("worker \"%s\" is connected and has a copy, which may be newer than "
@@ -78,7 +94,7 @@ char *job_volume_obstacle(const Volume__Job *job, const struct sites *sites)
     char *obstacle = NULL;
 
     if (job->kind != VOLUME__JOB_KIND__JOB_RESTORE)
-        obstacle = source_obstacle(job, sites);
+        obstacle = job->from_pool ? pool_source_obstacle(job, sites) : source_obstacle(job, sites);
     else if (!job->replaces)
         obstacle = replacement_obstacle(sites);
     if (obstacle || job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
@@ -102,8 +118,8 @@ bool job_awaits_outcome(const struct sites *sites)
     const Volume__Job *job = sites->volume->job;
     const struct site *target = sites_find(sites, job->target_seq);
 
-    return job->step == VOLUME__STEP__STEP_INSTALL && target && !target->is_removed &&
-           target->copy->state != VOLUME__COPY_STATE__COPY_INCOMING;
+    return job->step == VOLUME__STEP__STEP_INSTALL && !job->to_pool && target &&
+           !target->is_removed && target->copy->state != VOLUME__COPY_STATE__COPY_INCOMING;
 }
 
 char *job_obstacle(const struct sites *sites)
@@ -121,6 +137,7 @@ char *job_obstacle(const struct sites *sites)
     /* The target has all the data by now, so the source no longer matters. */
     if (job->step == VOLUME__STEP__STEP_INSTALL)
         return job_worker_obstacle(target->worker, target->is_connected);
-    obstacle = job_target_obstacle(target->worker, target->is_connected);
+    obstacle = job->to_pool ? job_worker_obstacle(target->worker, target->is_connected)
+                            : job_target_obstacle(target->worker, target->is_connected);
     return obstacle ? obstacle : job_volume_obstacle(job, sites);
 }

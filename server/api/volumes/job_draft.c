@@ -8,6 +8,7 @@
 #include "server/api/volumes/find.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/job_checks.h"
+#include "server/api/volumes/pool.h"
 
 /* Takes ownership of `obstacle`, and does nothing if it is NULL. */
 static void refuse(struct job_draft *draft, char *obstacle)
@@ -30,6 +31,7 @@ static void add_job(struct job_draft *draft, Volume__JobKind kind, Volume__Step 
     draft->job = (Volume__Job *)message_new(&volume__job__descriptor);
     draft->job->kind = kind;
     draft->job->step = step;
+    draft->job->from_pool = volume_is_pooled(draft->volume);
     if (other)
         draft->problem = problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_IN_USE,
                                      "volume \"%.128s\" has a %s in progress: wait for it, or run "
@@ -95,6 +97,35 @@ static int add_target(struct txn *txn, struct job_draft *draft, const char *work
     return err_up(r);
 }
 
+/* Choose the worker that reads or writes the pool. */
+static int add_pool_worker(struct txn *txn, struct job_draft *draft, const struct sites *sites,
+                           uint64_t *out_seq)
+{
+    char *obstacle = NULL;
+    int r = draft->problem ? 0 : pool_choose_worker(txn, sites, out_seq, &obstacle);
+
+    refuse(draft, obstacle);
+    return err_up(r);
+}
+
+/* A move writes the pool from the worker that has the copy, and a restore from any. */
+static int add_pool_target(struct txn *txn, struct job_draft *draft)
+{
+    scope(sites_fini) struct sites sites = {0};
+    Volume__Job *job = draft->job;
+    int r;
+
+    job->to_pool = true;
+    r = add_sites(txn, draft, &sites);
+    if (r < 0 || draft->problem)
+        return err_up(r);
+    if (job->kind == VOLUME__JOB_KIND__JOB_RESTORE)
+        return err_up(add_pool_worker(txn, draft, &sites, &job->target_seq));
+    job->target_seq = job->source_seq;
+    refuse(draft, pool_worker_obstacle(sites_find(&sites, job->source_seq)->worker));
+    return 0;
+}
+
 /* Choose the task for the plan's commands: the oldest running one, and a writer if there is one.
  * Without the commands, the backup of a volume that is in use might not be consistent. */
 static void add_task(struct job_draft *draft, const struct sites *sites)
@@ -103,11 +134,11 @@ static void add_task(struct job_draft *draft, const struct sites *sites)
     const struct volume_user *user = NULL, *best = NULL;
     const Operator__VolumeBackupPlan *plan = draft->job->plan;
 
-    while ((user = site_user(sites, source, user)))
+    while (source && (user = site_user(sites, source, user)))
         if (user->state == STATE__TASK_STATE__TASK_RUNNING && !user->desired_stopped &&
             (!best || (user->is_written && !best->is_written)))
             best = user;
-    user = site_user(sites, source, NULL);
+    user = draft->job->from_pool ? job_blocking_user(sites) : site_user(sites, source, NULL);
     if (best)
         draft->job->task_id = mem_string(best->task_id);
     else if (user && (plan->before || plan->after))
@@ -133,15 +164,78 @@ static int check_archiver(struct txn *txn, struct job_draft *draft)
 
 /* ---- requests */
 
+/* Replace the draft's problem, which is that the volume is unknown, with a new volume. */
+static int add_new_volume(struct txn *txn, const char *volume, const char *cluster_name,
+                          struct job_draft *draft)
+{
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    const char *name = cluster_name && *cluster_name ? cluster_name : "default";
+    int r = table_cluster_by_name(txn, name, &cluster);
+
+    if (r < 0)
+        return err_up(r);
+    problem_free(steal(draft->problem));
+    if (!cluster || cluster->status != STATE__CLUSTER_STATUS__CLUSTER_ACTIVE) {
+        draft->problem =
+            problem_new(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
+                        "there is no cluster \"%.64s\": name one with --cluster", name);
+        return 0;
+    }
+    draft->volume = (Volume__Volume *)message_new(&volume__volume__descriptor);
+    draft->volume->cluster_seq = cluster->seq;
+    draft->volume->name = mem_string(volume);
+    return 0;
+}
+
+/* Get whether any worker has, or had, a directory that is not being deleted. */
+static int has_data(struct txn *txn, const Volume__Volume *volume, bool *out)
+{
+    scope(scan_fini) struct scan scan =
+        scan_prefix(txn, &volume_copy_table, key_number(volume->seq));
+    const Volume__Copy *copy;
+
+    *out = false;
+    while (!*out && scan_next(&scan, &copy))
+        *out = copy->state != VOLUME__COPY_STATE__COPY_REMOVING;
+    return err_up(scan.error);
+}
+
+static int draft_move_to_pool(struct txn *txn, bool may_create, struct job_draft *draft)
+{
+    bool exists = true;
+    int r = may_create ? has_data(txn, draft->volume, &exists) : 0;
+
+    if (r < 0 || draft->problem)
+        return err_up(r);
+    refuse(draft, draft->job->from_pool ? mem_string("it is already in the pool")
+                                        : pool_name_obstacle(draft->volume->name));
+    if (exists)
+        return err_up(add_pool_target(txn, draft));
+    draft->creates = true;
+    draft->job->to_pool = true;
+    return err_up(add_pool_worker(txn, draft, &(struct sites){.volume = draft->volume},
+                                  &draft->job->target_seq));
+}
+
 int job_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request,
                    const struct job_fit *fit, struct job_draft *out)
 {
     int r = volume_find(txn, request->name, request->cluster, &out->volume, &out->problem);
+    bool may_create = request->to_pool && request->create, is_local;
 
-    if (r != 0)
-        return r > 0 ? 0 : err_up(r);
-    add_job(out, VOLUME__JOB_KIND__JOB_MOVE, VOLUME__STEP__STEP_LISTEN);
-    return err_up(add_target(txn, out, request->worker, fit));
+    if (r == TABLE_ABSENT && may_create && volume_name_is_valid(request->name))
+        r = add_new_volume(txn, request->name, request->cluster, out);
+    if (r < 0 || out->problem)
+        return r < 0 ? err_up(r) : 0;
+    is_local = request->to_pool || volume_is_pooled(out->volume);
+    add_job(out, VOLUME__JOB_KIND__JOB_MOVE,
+            is_local ? VOLUME__STEP__STEP_COPY : VOLUME__STEP__STEP_LISTEN);
+    if (request->to_pool)
+        return err_up(draft_move_to_pool(txn, may_create, out));
+    r = add_target(txn, out, request->worker, fit);
+    if (is_local)
+        out->job->source_seq = out->job->target_seq;
+    return err_up(r);
 }
 
 static int draft_backup(struct txn *txn, const Operator__VolumeBackupPlan *changes,
@@ -155,6 +249,8 @@ static int draft_backup(struct txn *txn, const Operator__VolumeBackupPlan *chang
     r = add_plan(txn, draft, changes);
     if (r == 0)
         r = add_sites(txn, draft, &sites);
+    if (r == 0 && draft->job->from_pool)
+        r = add_pool_worker(txn, draft, &sites, &draft->job->source_seq);
     if (r == 0 && !draft->problem)
         add_task(draft, &sites);
     return err_up(r < 0 ? r : check_archiver(txn, draft));
@@ -178,36 +274,13 @@ int job_draft_scheduled(struct txn *txn, const Volume__Volume *volume, struct jo
     return err_up(draft_backup(txn, NULL, out));
 }
 
-/* Replace the draft's problem, which is that the volume is unknown, with a new volume. */
-static int add_new_volume(struct txn *txn, const Operator__RestoreVolumeRequest *request,
-                          struct job_draft *draft)
-{
-    scope(cluster_record_free) State__Cluster *cluster = NULL;
-    const char *name = request->cluster && *request->cluster ? request->cluster : "default";
-    int r = table_cluster_by_name(txn, name, &cluster);
-
-    if (r < 0)
-        return err_up(r);
-    problem_free(steal(draft->problem));
-    if (!cluster || cluster->status != STATE__CLUSTER_STATUS__CLUSTER_ACTIVE) {
-        draft->problem =
-            problem_new(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
-                        "there is no cluster \"%.64s\": name one with --cluster", name);
-        return 0;
-    }
-    draft->volume = (Volume__Volume *)message_new(&volume__volume__descriptor);
-    draft->volume->cluster_seq = cluster->seq;
-    draft->volume->name = mem_string(request->name);
-    return 0;
-}
-
 int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *request,
                       const struct job_fit *fit, struct job_draft *out)
 {
     int r = volume_find(txn, request->name, request->cluster, &out->volume, &out->problem);
 
     if (r == TABLE_ABSENT && request->plan && volume_name_is_valid(request->name))
-        r = add_new_volume(txn, request, out);
+        r = add_new_volume(txn, request->name, request->cluster, out);
     if (r < 0 || out->problem)
         return r < 0 ? err_up(r) : 0;
     add_job(out, VOLUME__JOB_KIND__JOB_RESTORE, VOLUME__STEP__STEP_COPY);
@@ -215,7 +288,9 @@ int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *req
     out->job->sets_plan = !out->volume->backup_plan;
     out->job->snapshot = mem_string(request->snapshot ? request->snapshot : "");
     r = add_plan(txn, out, request->plan);
-    if (r == 0)
+    if (r == 0 && out->job->from_pool && !(request->worker && *request->worker))
+        r = add_pool_target(txn, out);
+    else if (r == 0)
         r = add_target(txn, out, request->worker, fit);
     return err_up(r < 0 ? r : check_archiver(txn, out));
 }

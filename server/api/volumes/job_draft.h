@@ -9,9 +9,10 @@
 #include "server/api/volumes/job_target.h"
 
 struct job_draft {
-    Volume__Volume *volume;    /* Its seq is 0 if a restore would create it. */
+    Volume__Volume *volume;    /* Its seq is 0 if the request would create it. */
     Volume__Job *job;          /* Without its id and times. */
     Command__Problem *problem; /* If set, the request is refused, and the rest is incomplete. */
+    bool creates; /* No job is needed: the volume has no data, and starts in the pool. */
 };
 
 /* These fill in *out, which must be empty. `fit` may be NULL. Any request is accepted. */

@@ -7,6 +7,7 @@
 #include "server/api/operator/tables.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/job_ties.h"
+#include "server/api/volumes/pool.h"
 
 enum { RANKS = 5 };
 
@@ -104,6 +105,14 @@ static char *task_obstacle(const struct search *search, const State__Worker *wor
     return reason ? mem_format("on worker \"%s\", %s", worker->name, reason) : NULL;
 }
 
+/* Return whether a task on the worker uses the volume's copy in the pool. */
+static bool uses_pool(const struct search *search, const State__Worker *worker)
+{
+    const struct site *site = sites_find(search->sites, worker->seq);
+
+    return volume_is_pooled(search->sites->volume) && site && site_user(search->sites, site, NULL);
+}
+
 static char *candidate_obstacle(const struct search *search, const struct candidate *candidate)
 {
     const State__Worker *worker = candidate->worker;
@@ -120,8 +129,11 @@ static char *candidate_obstacle(const struct search *search, const struct candid
         return mem_format("the zone \"%s\" of worker \"%s\" is closed: choose another worker",
                           worker->zone, worker->name);
     obstacle = site ? copy_obstacle(search, site) : NULL;
+    if (!obstacle && search->kind == VOLUME__JOB_KIND__JOB_MOVE &&
+        volume_is_pooled(search->sites->volume))
+        obstacle = pool_worker_obstacle(worker);
     /* The tasks of a usable copy are there already, and use the capacity that they need. */
-    if (obstacle || (site && copy_is_usable(site->copy)))
+    if (obstacle || (site && copy_is_usable(site->copy)) || uses_pool(search, worker))
         return obstacle;
     return task_obstacle(search, worker);
 }
@@ -133,7 +145,7 @@ static void rank(const struct search *search, const struct candidate *candidate,
     const State__Worker *worker = candidate->worker;
     const struct site *newest = search->newest;
 
-    out[0] = newest && newest->copy->worker_seq == worker->seq;
+    out[0] = (newest && newest->copy->worker_seq == worker->seq) || uses_pool(search, worker);
     out[1] = seq_set_has(&search->ties.companions, worker->seq);
     out[2] = newest && newest->worker && strcmp(newest->worker->zone, worker->zone) == 0;
     out[3] = -members_in(search, worker->zone);

@@ -3,7 +3,8 @@
  *
  * Among the workers that can take it, the first of these rules that makes a difference decides:
  *
- *   1. For a restore, the worker that had the volume last.
+ *   1. For a restore, the worker that had the volume last. For a volume in the pool, one whose
+ *      tasks use it.
  *   2. A worker that has or is receiving another volume of the same tasks.
  *   3. The zone in which the volume was last.
  *   4. The zone with the fewest other members of its service.

@@ -86,6 +86,9 @@ static int add_order(void *context, struct txn *txn, uint64_t volume_seq)
     order->step = volume->job->step;
     order->volume = mem_string(volume->name);
     order->is_source = volume->job->source_seq == listing->worker_seq;
+    if (volume_is_pooled(volume) && order->is_source)
+        order->source_pool_id = mem_string(volume->pool_id);
+    order->target_pool_id = mem_string(volume->job->pool_id);
     r = order->is_source ? 0 : read_in_place(txn, volume, order);
     if (r < 0)
         return err_up(r);

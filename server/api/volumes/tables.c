@@ -20,6 +20,15 @@ int table_volume_by_name(struct txn *txn, uint64_t cluster_seq, const char *name
                              volume_name_key(cluster_seq, name), out);
 }
 
+int table_volume_is_pooled(struct txn *txn, uint64_t cluster_seq, const char *name, bool *out)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    int r = table_volume_by_name(txn, cluster_seq, name, &volume);
+
+    *out = volume_is_pooled(volume);
+    return r < 0 ? err_up(r) : 0;
+}
+
 int table_volumes_of_worker(struct txn *txn, uint64_t worker_seq, table_each_seq each,
                             void *context)
 {

@@ -32,9 +32,18 @@ struct key volume_name_key(uint64_t cluster_seq, const char *name);
 int table_volume_by_name(struct txn *txn, uint64_t cluster_seq, const char *name,
                          Volume__Volume **out);
 
+/* Get whether a volume of this name exists, and is in the pool. */
+int table_volume_is_pooled(struct txn *txn, uint64_t cluster_seq, const char *name, bool *out);
+
 /* Walk the seqs of the volumes of which the worker has a copy, in any state. */
 int table_volumes_of_worker(struct txn *txn, uint64_t worker_seq, table_each_seq each,
                             void *context);
+
+/* `volume` may be NULL. */
+static inline bool volume_is_pooled(const Volume__Volume *volume)
+{
+    return volume && *volume->pool_id;
+}
 
 /* Return whether a task may be placed on this copy. */
 bool copy_is_usable(const Volume__Copy *copy);

@@ -40,6 +40,16 @@ static void check_plan_only(struct check *check, const void *message)
         check_parameter(check, "createRepository requires a backup, so omit planOnly.");
 }
 
+static void check_destination(struct check *check, const void *message)
+{
+    const Operator__MoveVolumeRequest *request = message;
+
+    if (request->to_pool && request->worker && *request->worker)
+        check_parameter(check, "A volume moves either to a worker or to the pool: specify one.");
+    if (request->create && !request->to_pool)
+        check_parameter(check, "create requires toPool.");
+}
+
 static const struct field_rule plan_rules[] = {
     {"repository", .name = "plan.repository", .max = LIMIT_BACKUP_REPOSITORY_CHARS,
      .text = check_repository},
@@ -64,6 +74,7 @@ const struct field_rule volume_job_rules[] = {
     {"cluster", .max = LIMIT_NAME_CHARS},
     {"worker", .max = LIMIT_NAME_CHARS},
     {"plan", .rules = plan_rules},
+    {.only = "MoveVolume", .check = check_destination},
     {.only = "BackupVolume", .check = check_plan_only},
     {"snapshot", .max = LIMIT_SNAPSHOT_CHARS, .valid = is_snapshot_id,
      .error = "snapshot must be an id of 4 to {max} hex digits, as `restic snapshots` shows it. "

@@ -122,10 +122,23 @@ static int run_job(struct command *command, const char *action, json_t *request)
     return outcome == JOB_SUCCEEDED ? EXIT_DONE : EXIT_FAILED;
 }
 
+static void set_flag(json_t *request, const char *key, bool is_set)
+{
+    if (is_set)
+        json_object_set_new(request, key, json_true());
+}
+
 static int move_main(int argc, char **argv)
 {
     struct command command = {0};
-    const struct flag flags[] = {cluster_flag(&command)};
+    bool to_pool = false, creates = false;
+    const struct flag flags[] = {
+        cluster_flag(&command),
+        {"to-pool", NULL, "Move it to the file system pool, which all workers reach",
+         FLAG_AT(&to_pool)},
+        {"create", NULL, "With --to-pool: create it there if it does not exist", FLAG_AT(&creates)},
+    };
+    json_t *request;
 
     OWN_FLAGS(command, flags);
     parse(argc, argv, OPERATE_NO_WAIT, "NAME [WORKER]",
@@ -133,8 +146,10 @@ static int move_main(int argc, char **argv)
           "and start them there. Without WORKER, the managers choose one. The move continues even "
           "if this command is interrupted.",
           &command);
-    return run_job(&command, "MoveVolume",
-                   volume_request(&command.volume, command.operate.names[1]));
+    request = volume_request(&command.volume, command.operate.names[1]);
+    set_flag(request, "toPool", to_pool);
+    set_flag(request, "create", creates);
+    return run_job(&command, "MoveVolume", request);
 }
 
 /* The flags that are members of operator.VolumeBackupPlan. */
@@ -183,12 +198,6 @@ static json_t *plan_of(const char *program, const struct plan_flags *flags)
     if (flags->keep)
         json_object_set_new(plan, "keep", json_integer(keep));
     return plan;
-}
-
-static void set_flag(json_t *request, const char *key, bool is_set)
-{
-    if (is_set)
-        json_object_set_new(request, key, json_true());
 }
 
 static int backup_volume_main(int argc, char **argv)

@@ -158,6 +158,11 @@ enum job_result volume_job_run(const struct volume_ref *volume, const char *acti
     volume_watch_catch_signals();
     *out = operate_request(volume->program, volume->operate, action, request);
     follower.job = job = json_incref(json_object_get(*out, "job"));
+    if (*out && !job) { /* MoveVolume had nothing to move. */
+        if (!volume->operate->json)
+            printf("%s is created in the pool.\n", volume->name);
+        return JOB_SUCCEEDED;
+    }
     if (!reply_text(job, "kind"))
         return JOB_FAILED;
     follower.kind = kind = mem_string(reply_text(job, "kind"));

@@ -165,7 +165,8 @@ static void add_state(struct table *table, const json_t *copy, const json_t *job
         append_item(&words, "REMOVAL FAILED");
     else if (is_usable && json_is_true(json_object_get(copy, "startedEmpty")))
         append_item(&words, "STARTED EMPTY");
-    else if (!is_usable || reply_has_text(copy, "workerState", "connected"))
+    else if (!is_usable || reply_has_text(copy, "workerState", "connected") ||
+             reply_text(copy, "poolDirectory"))
         append_item(&words, text_or(copy, "state", "unknown"));
     if (reply_has_text(copy, "workerState", "lost"))
         append_item(&words, is_usable ? "WORKER LOST" : "worker lost");
@@ -316,7 +317,7 @@ static void print_users(const json_t *copies)
         {
             table_add(table, reply_text(user, "task"));
             table_add(table, reply_text(user, "service"));
-            table_add(table, reply_text(copy, "worker"));
+            table_add(table, text_or(user, "worker", reply_text(copy, "worker")));
             table_add_time(table, time_of(user, "since"));
             table_add(table, json_is_true(json_object_get(user, "readOnly")) ? "read" : "write");
             count++;

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "proto/task/volume_pool.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/volumes/volume_print.h"
@@ -118,6 +119,9 @@ static void print_outcome(const struct volume_ref *volume, const json_t *respons
         printf("The record of %s is removed. It had no copy.\n", volume->name);
     else if (json_is_true(json_object_get(response, "recordOnly")))
         printf("The record of %s on %s is removed. No data was deleted.\n", volume->name, worker);
+    else if (text_equals(worker, VOLUME_POOL_WORKER))
+        printf("%s is no longer used. A worker erases it from the pool as soon as it can.\n",
+               volume->name);
     else if (json_is_true(json_object_get(response, "deleted")))
         printf("%s is deleted from %s.\n", volume->name, worker);
     else
@@ -157,7 +161,8 @@ int volume_remove(const struct volume_ref *volume, const char *worker, bool is_c
     if (!response)
         return EXIT_FAILED;
     json_object_set_new(response, "deleted", json_false());
-    if (!volume->operate->no_wait && !json_is_true(json_object_get(response, "recordOnly")))
+    if (!volume->operate->no_wait && !json_is_true(json_object_get(response, "recordOnly")) &&
+        !reply_has_text(response, "worker", VOLUME_POOL_WORKER))
         code = await_deletion(volume, response);
     print_outcome(volume, response);
     return code;

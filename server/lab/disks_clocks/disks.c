@@ -15,6 +15,7 @@
 #include "server/system/log.h"
 #include "server/worker/volumes/disk_image.h"
 #include "server/worker/volumes/encrypted_disk.h"
+#include "server/worker/volumes/pool_volume.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -105,7 +106,8 @@ static char *find_spared(const Supervise__Spec *spec)
     for (size_t i = 0; spec->definition && i < spec->definition->n_volumes; i++) {
         const Ecs__Volume *volume = spec->definition->volumes[i];
 
-        if ((volume_directory(volume) || volume->efs_volume_configuration) &&
+        if ((volume_directory(volume) || volume->efs_volume_configuration ||
+             pool_volume_file_system(spec, volume->name)) &&
             is_written(spec, volume))
             return mem_format("volume %s is %s", volume->name,
                               volume_directory(volume) ? "a host path" : "on a shared file system");
@@ -119,7 +121,8 @@ bool disks_are_used_by(const struct lab_task *task)
 
     for (size_t i = 0; definition && i < definition->n_volumes; i++)
         if (volume_is_shared(definition->volumes[i]) &&
-            !volume_is_encrypted(definition->volumes[i]->name))
+            !volume_is_encrypted(definition->volumes[i]->name) &&
+            !pool_volume_file_system(task->spec, definition->volumes[i]->name))
             return true;
     return false;
 }

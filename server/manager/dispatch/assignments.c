@@ -483,6 +483,16 @@ static int add_role(struct assembly *all, const State__Task *task, Worker__Assig
     return r < 0 ? err_up(r) : 0;
 }
 
+static void add_pool_volume(const Volume__Volume *volume, Worker__Assignment *assignment)
+{
+    Worker__PoolVolume *pooled = (void *)message_new(&worker__pool_volume__descriptor);
+
+    pooled->name = mem_string(volume->name);
+    pooled->pool_id = mem_string(volume->pool_id);
+    pooled->is_filled = volume->pool_is_filled;
+    ADD(assignment, pool_volumes, pooled);
+}
+
 static int add_volume_if_known(struct txn *txn, const State__Task *task, const char *name,
                                Worker__Assignment *assignment)
 {
@@ -490,6 +500,10 @@ static int add_volume_if_known(struct txn *txn, const State__Task *task, const c
     scope(copy_record_free) Volume__Copy *copy = NULL;
     int r = table_volume_by_name(txn, task->cluster_seq, name, &volume);
 
+    if (volume_is_pooled(volume)) {
+        add_pool_volume(volume, assignment);
+        return 0;
+    }
     if (r == 0)
         r = table_get(txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq), &copy);
     if (r != 0)
@@ -500,8 +514,8 @@ static int add_volume_if_known(struct txn *txn, const State__Task *task, const c
     return 0;
 }
 
-/* Fill in assignment->existing_volumes. Reads nothing if `definition` has no shared volume. A task
- * that does not find one of them fails instead of starting on an empty directory. */
+/* Fill in existing_volumes and pool_volumes. Reads nothing if `definition` has no shared volume. A
+ * task that does not find one of them fails instead of starting on an empty directory. */
 static int existing_volumes_add(struct txn *txn, const State__Task *task,
                                 const Ecs__RegisterTaskDefinitionRequest *definition,
                                 Worker__Assignment *assignment)
@@ -511,7 +525,8 @@ static int existing_volumes_add(struct txn *txn, const State__Task *task,
     for (size_t i = 0; definition && i < definition->n_volumes && r == 0; i++) {
         scope(text_free) char *member = NULL, *name = NULL;
 
-        if (!volume_is_shared(definition->volumes[i]))
+        if (!volume_is_shared(definition->volumes[i]) ||
+            volume_use(definition, definition->volumes[i]) == VOLUME_UNUSED)
             continue;
         member = task_member_name(task);
         name = volume_stored_name(definition, definition->volumes[i], member);

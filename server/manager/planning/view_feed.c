@@ -11,6 +11,7 @@
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables.h"
+#include "server/api/volumes/pool.h"
 #include "server/api/volumes/tables.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
@@ -61,6 +62,7 @@ static void put_worker(struct view *view, const State__Worker *worker,
         .resource_used_count = usage->n_resources,
         .name = worker->name,
         .version = worker->version,
+        .pools_volumes = pool_is_on_worker(worker),
         .registered_ms = worker->registered_ms,
     };
     scope(text_free) char *subnet = subnet_id_of_zone(worker->zone);
@@ -265,7 +267,8 @@ static void update_from_change(struct view *view, const struct change *change,
 
 static void put_volume(struct view *view, const Volume__Volume *volume)
 {
-    struct view_volume put = {volume->seq, volume->cluster_seq, volume->name, VIEW_UNLOCKED};
+    struct view_volume put = {volume->seq, volume->cluster_seq, volume->name, VIEW_UNLOCKED,
+                              volume_is_pooled(volume)};
 
     if (volume_is_locked(volume))
         put.lock =

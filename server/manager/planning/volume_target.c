@@ -68,7 +68,7 @@ int planning_volume_target(struct planning *planning, Command__ChangeVolume *bod
     if (r < 0)
         return err_up(r);
     *out_problem = steal(draft.problem);
-    if (*out_problem)
+    if (*out_problem || draft.job->to_pool)
         return 0;
     return err_up(pin_target(planning->turn->txn, draft.job->target_seq,
                              is_move ? &body->move_volume->worker : &body->restore_volume->worker));

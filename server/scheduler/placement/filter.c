@@ -83,6 +83,8 @@ static enum place_reason check_rules(const struct view *view, const struct place
 {
     enum place_reason reason = check_attributes(view, group->rules, worker);
 
+    if (reason == PLACE_OK && group->volumes.count && volumes_lack_pool(&group->volumes, worker))
+        return PLACE_VOLUME_POOL;
     if (reason == PLACE_OK && group->volumes.count && volumes_exclude(&group->volumes, worker->seq))
         return PLACE_VOLUME;
     if (reason == PLACE_OK && group->rules->distinct && count_group_tasks(group, worker) > 0)

@@ -34,6 +34,7 @@ static const char *const reason_names[] = {
     [PLACE_VERSION] = "AGENT",
     [PLACE_ATTRIBUTE] = "ATTRIBUTE",
     [PLACE_MEMBER_OF] = "MemberOf placement constraint unsatisfied.",
+    [PLACE_VOLUME_POOL] = "VOLUME",
     [PLACE_VOLUME] = "VOLUME",
     [PLACE_DISTINCT] = "DistinctInstance placement constraint unsatisfied.",
     [PLACE_CPU] = "RESOURCE:CPU",
@@ -166,6 +167,10 @@ char *place_hint_text(enum place_reason reason, const char *missing)
     case PLACE_VERSION:
         return mem_string("The tags cais:members and cais:exclusive need workers of "
                           "version " AGENT_STATEFUL_RELEASE " or newer: upgrade them.");
+    case PLACE_VOLUME_POOL:
+        return mem_string(
+            "A volume in the pool needs workers with the setting file-system-pool, of "
+            "version " AGENT_POOL_RELEASE " or newer.");
     case PLACE_VOLUME:
         return mem_string("See `cais volumes list`, and delete it with `cais volumes remove`.");
     case PLACE_ATTRIBUTE:

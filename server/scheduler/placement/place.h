@@ -50,17 +50,18 @@ struct place_request {
 /* Why a task was not placed. Later reasons mean that more conditions were met. */
 enum place_reason {
     PLACE_OK,
-    PLACE_NO_WORKERS, /* The cluster has no container instances. */
-    PLACE_POOL,       /* The capacity provider has no workers in the cluster. */
-    PLACE_NO_FARGATE, /* No worker has this Fargate capacity provider; see `missing`. */
-    PLACE_CAPACITY,   /* Fargate has no capacity; its machines are not named. */
-    PLACE_INACTIVE,   /* No worker is ACTIVE. */
-    PLACE_AGENT,      /* No such worker is connected. */
-    PLACE_VERSION,    /* No such worker's agent supports members and leases. */
-    PLACE_ATTRIBUTE,  /* No worker has the attributes that the task definition requires. */
-    PLACE_MEMBER_OF,  /* A memberOf constraint excludes the rest. */
-    PLACE_VOLUME,     /* The rest have a copy of a volume that no task may use. */
-    PLACE_DISTINCT,   /* distinctInstance: the worker already has a task of the group. */
+    PLACE_NO_WORKERS,  /* The cluster has no container instances. */
+    PLACE_POOL,        /* The capacity provider has no workers in the cluster. */
+    PLACE_NO_FARGATE,  /* No worker has this Fargate capacity provider; see `missing`. */
+    PLACE_CAPACITY,    /* Fargate has no capacity; its machines are not named. */
+    PLACE_INACTIVE,    /* No worker is ACTIVE. */
+    PLACE_AGENT,       /* No such worker is connected. */
+    PLACE_VERSION,     /* No such worker's agent supports members and leases. */
+    PLACE_ATTRIBUTE,   /* No worker has the attributes that the task definition requires. */
+    PLACE_MEMBER_OF,   /* A memberOf constraint excludes the rest. */
+    PLACE_VOLUME_POOL, /* The rest cannot use a volume that is in the file system pool. */
+    PLACE_VOLUME,      /* The rest have a copy of a volume that no task may use. */
+    PLACE_DISTINCT,    /* distinctInstance: the worker already has a task of the group. */
     PLACE_CPU,
     PLACE_MEMORY,
     PLACE_RESOURCES, /* A countable resource; see `missing`. */

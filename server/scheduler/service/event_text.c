@@ -17,6 +17,8 @@ static char *describe_mismatch(const struct place_result *result)
         return mem_string("has insufficient memory available");
     case PLACE_PORTS:
         return mem_string("is already using a port required by your task");
+    case PLACE_VOLUME_POOL:
+        return mem_string("lacks the file system pool that has a volume of your task");
     case PLACE_VOLUME:
         return mem_string("has an old copy of a volume of your task");
     case PLACE_VERSION:

@@ -19,10 +19,11 @@ static void add_wait(const struct view *view, const struct task *task, enum view
                      struct waits *waits)
 {
     scope(volume_set_fini) struct volume_set volumes = volumes_of(view, task);
-    bool is_held = volumes.tying > 0 && task->deployment->policy == VOLUMES_HOLD;
+    const struct volume *first = volumes_on_workers(&volumes);
+    bool is_held = first && volumes.tying > 0 && task->deployment->policy == VOLUMES_HOLD;
 
     waits_add(waits, (struct view_wait){reason, task->worker->seq, task->member,
-                                        is_held ? volumes.items[0]->name : ""});
+                                        is_held ? first->name : ""});
 }
 
 void tied_add_waits(const struct view *view, const struct service *service, struct waits *waits)

@@ -116,7 +116,8 @@ static void try_placing(const struct scenario *scenario, struct deployment *depl
 /* Return what happens to a deployment whose service has no task left. */
 static struct harm outage_of(const struct deployment *deployment)
 {
-    const char *volume = deployment->volumes.count ? deployment->volumes.items[0]->name : NULL;
+    const struct volume *first = volumes_on_workers(&deployment->volumes);
+    const char *volume = first ? first->name : NULL;
 
     if (volume && deployment->policy == VOLUMES_HOLD)
         return (struct harm){.kind = HARM_HELD, .volume = volume};

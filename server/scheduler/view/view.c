@@ -225,6 +225,7 @@ void view_put_worker(struct view *view, const struct view_worker *from)
     snprintf(worker->id, sizeof worker->id, "%s", from->id);
     set_text(&worker->name, from->name);
     set_text(&worker->version, from->version);
+    worker->pools_volumes = from->pools_volumes;
     worker->registered_ms = from->registered_ms;
     worker->pool = view_pool_at(view, from->pool ? from->pool : "");
     worker->active = from->active;

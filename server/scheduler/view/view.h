@@ -76,6 +76,7 @@ struct view_worker {
     const struct query_attribute *attributes; /* Sorted by name (strcmp), without duplicates. */
     size_t attribute_count;
     const char *version; /* The agent's version. */
+    bool pools_volumes;  /* Its tasks can use volumes in the file system pool. */
     uint64_t registered_ms;
 };
 
@@ -262,6 +263,7 @@ struct view_volume {
     uint64_t cluster_seq;
     const char *name;
     enum view_lock lock;
+    bool is_pooled; /* It is in the file system pool, and so on no particular worker. */
 };
 
 enum view_copy_state {

@@ -89,6 +89,7 @@ struct worker {
     struct cluster *available_in; /* The cluster that counts it in `available`, or NULL. */
     uint32_t available_zone;      /* The zone in which it is counted there. */
     char id[33];
+    bool pools_volumes;
     char *name, *version;
     uint64_t registered_ms;
 };
@@ -131,9 +132,9 @@ struct deployment {
     char *id;
     struct need need;
     struct rules rules;
-    struct volume_set volumes; /* As its definition names them. */
-    size_t written_count;      /* The first so many are written. */
-    enum service_volumes policy;
+    struct volume_set volumes;                 /* As its definition names them. */
+    size_t written_count;                      /* The first so many are written. */
+    enum service_volumes policy, given_policy; /* See volumes_set_policy(). */
     uint64_t start_after_ms;
     uint64_t back_off_ms;
     struct view_avoided *avoided;

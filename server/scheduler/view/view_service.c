@@ -98,7 +98,8 @@ static void put_deployment(struct view *view, struct service *service,
     resource_set_copy(view, &deployment->need.resources, from->resources, from->resource_count);
     rules_set(view, &deployment->rules, &from->rules);
     volumes_of_deployment(view, deployment, &from->volumes);
-    view_deployment_policy(deployment, from->policy);
+    deployment->given_policy = from->policy;
+    volumes_set_policy(deployment);
     deployment->start_after_ms = from->start_after_ms;
     deployment->back_off_ms = from->back_off_ms;
     set_avoided(deployment, from);

@@ -58,6 +58,7 @@ static void queue_users(struct view *view, const struct volume *volume)
     struct deployment *deployment;
 
     for (size_t at = 0; named && (deployment = seqmap_next(&named->users, &at));) {
+        volumes_set_policy(deployment);
         deployment->shortage.may_fit = true;
         work_queue_add(view, deployment->service);
     }
@@ -76,6 +77,7 @@ void view_put_volume(struct view *view, const struct view_volume *from)
         seqmap_add(&view->volumes, volume->seq, volume);
     }
     volume->lock = from->lock;
+    volume->is_pooled = from->is_pooled;
     queue_users(view, volume);
 }
 
@@ -88,6 +90,7 @@ void view_remove_volume(struct view *view, uint64_t volume_seq)
     seqmap_remove(&view->volumes, volume_seq);
     volume->seq = 0;
     volume->lock = VIEW_UNLOCKED;
+    volume->is_pooled = false;
     clear_copies(volume);
     queue_users(view, volume);
     drop_if_unused(view, volume);
@@ -154,6 +157,15 @@ void volumes_of_deployment(struct view *view, struct deployment *deployment,
     deployment->written_count = from->written_count;
 }
 
+/* A member writes to volumes of its own, which are never in the pool. */
+void volumes_set_policy(struct deployment *deployment)
+{
+    bool is_free = deployment->volumes.count > 0 && !volumes_on_workers(&deployment->volumes) &&
+                   !deployment->service->tags.members;
+
+    view_deployment_policy(deployment, is_free ? VOLUMES_ANY : deployment->given_policy);
+}
+
 static void add_if_known(const struct view *view, struct volume_set *set, uint64_t cluster_seq,
                          const char *name, const char *member)
 {
@@ -201,12 +213,30 @@ const struct volume *volumes_locked(const struct volume_set *set)
     return NULL;
 }
 
+const struct volume *volumes_on_workers(const struct volume_set *set)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (!set->items[i]->is_pooled)
+            return set->items[i];
+    return NULL;
+}
+
+/* The managers do not track the volumes of tasks on another cluster's Fargate workers. */
+bool volumes_lack_pool(const struct volume_set *set, const struct worker *worker)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (set->items[i]->is_pooled &&
+            !(worker->pools_volumes && worker->cluster->seq == set->items[i]->cluster_seq))
+            return true;
+    return false;
+}
+
 bool volumes_exclude(const struct volume_set *set, uint64_t worker_seq)
 {
     for (size_t i = 0; i < set->count; i++) {
         const struct copy *copy = seqmap_get(&set->items[i]->copies, worker_seq);
 
-        if (copy && copy->state == VIEW_COPY_RETIRED)
+        if (copy && copy->state == VIEW_COPY_RETIRED && !set->items[i]->is_pooled)
             return true;
     }
     return false;

@@ -12,6 +12,7 @@
 #include "server/scheduler/view/view.h"
 
 struct deployment;
+struct worker;
 
 struct copy {
     uint64_t worker_seq;
@@ -27,6 +28,7 @@ struct volume {
     char *key;        /* In view->volume_names. */
     const char *name; /* Points into `key`. */
     enum view_lock lock;
+    bool is_pooled;
     struct seqmap copies; /* By worker seq. */
     struct seqmap users;  /* The deployments that name it, by their addresses. */
     uint64_t first_token; /* The flight that places its first task; may be over. */
@@ -43,6 +45,9 @@ struct volume_set {
 void volumes_of_deployment(struct view *view, struct deployment *deployment,
                            const struct view_volumes *from);
 
+/* Give a deployment its given policy, or VOLUMES_ANY if all its volumes are in the pool. */
+void volumes_set_policy(struct deployment *deployment);
+
 /* Return those of the named volumes that have a record. The caller frees the result's items. */
 struct volume_set volumes_by_name(const struct view *view, const struct view_volumes *names);
 /* The same for a member. The written volumes are its own, and only they tie it. */
@@ -56,6 +61,10 @@ static inline void volume_set_fini_scoped(struct volume_set *set)
 
 /* Return the first volume that is locked, or NULL. */
 const struct volume *volumes_locked(const struct volume_set *set);
+/* Return the first volume that is not in the pool, or NULL. */
+const struct volume *volumes_on_workers(const struct volume_set *set);
+/* Return whether one of the volumes is in the pool, and the worker cannot use it. */
+bool volumes_lack_pool(const struct volume_set *set, const struct worker *worker);
 /* Return whether the worker has a directory of one of these names that no task may use. */
 bool volumes_exclude(const struct volume_set *set, uint64_t worker_seq);
 

@@ -25,6 +25,7 @@
 #include "server/worker/spec/spec_health.h"
 #include "server/worker/spec/spec_order.h"
 #include "server/worker/spec/spec_ulimits.h"
+#include "server/worker/volumes/pool_volume.h"
 
 enum {
     STOP_TIMEOUT_S = 30, /* ECS's default. */
@@ -475,15 +476,19 @@ static char *set_file_systems(const struct spec_source *spec_source, Supervise__
 
     for (size_t i = 0; i < definition->n_volumes; i++) {
         const Ecs__Volume *volume = definition->volumes[i];
+        const Worker__PoolVolume *pooled = pool_volume_find(spec_source->assignment, volume->name);
         Supervise__FileSystem *found;
         char *problem;
 
-        if (!volume->efs_volume_configuration)
+        if (pooled)
+            problem = pool_volume_resolve(settings, pooled, &found);
+        else if (!volume->efs_volume_configuration)
             continue;
-        problem = efs_id_is_pooled(volume->efs_volume_configuration->file_system_id)
-                      ? file_system_settings_resolve_pooled(settings, volume,
-                                                            spec_source->assignment, &found)
-                      : file_system_settings_resolve(settings, volume, &found);
+        else if (efs_id_is_pooled(volume->efs_volume_configuration->file_system_id))
+            problem = file_system_settings_resolve_pooled(settings, volume, spec_source->assignment,
+                                                          &found);
+        else
+            problem = file_system_settings_resolve(settings, volume, &found);
         if (problem)
             return problem;
         spec->file_systems = mem_resize(spec->file_systems, spec->n_file_systems + 1, sizeof found);

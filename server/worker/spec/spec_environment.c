@@ -13,6 +13,7 @@
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/network.h"
 #include "server/worker/spec/secrets.h"
+#include "server/worker/volumes/pool_volume.h"
 
 static const char default_path[] =
     "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -289,10 +290,10 @@ static void set_volume(const struct spec_source *spec_source, Supervise__Contain
                                       ? volume_stored_name(spec_source->definition, volume,
                                                            spec_source->assignment->member_name)
                                       : mem_string(volume->name);
-    char *path =
-        given ? mem_string(given)
-              : mem_format("%s/volumes/%s",
-                           is_shared(volume) ? spec_source->dir : spec_source->task_path, name);
+    bool is_on_worker = is_shared(volume) && !pool_volume_find(spec_source->assignment, name);
+    char *path = given ? mem_string(given)
+                       : mem_format("%s/volumes/%s",
+                                    is_on_worker ? spec_source->dir : spec_source->task_path, name);
 
     for (char *at = text; *at != '='; at++)
         if (*at == '-' || *at == '.')

@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text.h"
+#include "proto/task/volume_pool.h"
 #include "server/system/program.h"
 #include "server/worker/volumes/file_system_settings.h"
 #include "storage/files/file.h"
@@ -123,6 +125,9 @@ static int open_subdir(const Supervise__FileSystem *file_system, int dir, const 
 
 static const char *describe_error(const Supervise__FileSystem *file_system, int error)
 {
+    if (error == ENOENT && text_starts_with(file_system->id, VOLUME_POOL_ID))
+        return "the pool had it, and it is gone: check that this worker has the same pool as the "
+               "others, or restore a backup";
     if (error == ENOENT && file_system->is_pooled)
         return "it does not exist: create it, or use an access point with CreationInfo";
     if (error == ENOENT && *file_system->access_point)

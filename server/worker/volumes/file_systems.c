@@ -9,9 +9,11 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -59,6 +61,32 @@ static int map_tree(int tree, int user_ns)
     return mount_setattr(tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &map, sizeof map) < 0 ? -errno : 0;
 }
 
+char *file_systems_run_apart(char *(*run)(const void *context), const void *context)
+{
+    scope(buffer_fini) struct buffer problem = {0};
+    pid_t parent = getpid(), child;
+    scope(file_close) int problem_fd = memfd_create("problem", MFD_CLOEXEC);
+    int status = 0;
+
+    child = problem_fd < 0 ? -1 : fork();
+    if (child < 0)
+        return failure("fork");
+    if (child == 0) {
+        const char *text;
+
+        if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)
+            _exit(1);
+        text = run(context);
+        if (text)
+            (void)file_write_all(problem_fd, text_bytes(text));
+        _exit(text != NULL);
+    }
+    if (TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) == child && status == 0)
+        return NULL;
+    (void)file_read_at(problem_fd, 0, PIPE_BUF, &problem);
+    return mem_string(problem.len > 0 ? buffer_text(&problem) : "a helper process was killed");
+}
+
 /* ---- probing */
 
 /* The result that the probing process sends to its parent in one write. */
@@ -102,8 +130,12 @@ static char *probe(const Supervise__Spec *spec, const Supervise__FileSystem *fil
 {
     scope(file_close) int root = -1;
     struct statx st;
-    char *problem = file_systems_open(file_system, spec->task_id, mount_path, &root);
+    Supervise__FileSystem existing = *file_system;
+    char *problem;
 
+    if (file_system->seeds) /* That needs the image, which is not there yet. */
+        existing.root = "";
+    problem = file_systems_open(&existing, spec->task_id, mount_path, &root);
     if (problem)
         return problem;
     /* Until now the kernel may have answered from its cache. */

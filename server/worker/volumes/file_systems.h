@@ -1,5 +1,6 @@
 /*
- * Provides a task's volumes that have an efsVolumeConfiguration, at tasks/ID/volumes/NAME.
+ * Provides a task's volumes that have an efsVolumeConfiguration, or are in the pool
+ * (pool_volume.h), at tasks/ID/volumes/NAME.
  *
  * The agent never touches such a file system, and only a lab's disks are mounted in the host's
  * namespace. First a child of the task's supervisor probes each one, with a timeout. A plain
@@ -24,6 +25,9 @@
  * may leave. */
 char *file_systems_open(const Supervise__FileSystem *file_system, const char *task_id,
                         const char *mount_path, int *out_fd);
+
+/* Call `run` in a child process, which may use file_systems_open(), and return its result. */
+char *file_systems_run_apart(char *(*run)(const void *context), const void *context);
 
 /* Probe the task's file systems, create their root directories, and set their maps_ids. Call in the
  * task's directory, before preparing anything else. A failure may leave a killed child that does

@@ -22,6 +22,7 @@
 #include "server/worker/supervisor/root.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/host_volumes.h"
+#include "server/worker/volumes/pool_volume.h"
 #include "server/worker/volumes/task_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
@@ -237,15 +238,42 @@ static char *provide_disk(const Supervise__Spec *spec, const Supervise__Containe
     return problem ? problem : copy_from_image(container, point->container_path, *out);
 }
 
+struct origin {
+    const Supervise__Container *container;
+    const char *path; /* In the container. */
+};
+
+static char *fill_from_image(const void *context, const char *volume)
+{
+    const struct origin *origin = context;
+
+    if (!origin->container->image)
+        return create_empty(origin->container, volume);
+    make_path(volume);
+    return copy_from_image(origin->container, origin->path, volume);
+}
+
+static char *provide_pooled(const Supervise__Spec *spec, const Supervise__FileSystem *pooled,
+                            const struct origin *origin, char **out)
+{
+    *out = path_in(".", pooled->volume);
+    return pooled->seeds ? pool_volume_seed(pooled, spec->task_id, *out, fill_from_image, origin)
+                         : NULL;
+}
+
 static char *find_source(const Supervise__Spec *spec, const Supervise__Container *container,
                          const Ecs__MountPoint *point, const Ecs__Volume *volume, char **out)
 {
     const char *directory = volume_directory(volume);
     const char *options = volume_memory_options(volume);
+    const Supervise__FileSystem *pooled = pool_volume_file_system(spec, volume->name);
+    const struct origin origin = {container, point->container_path};
     char *problem = is_shared(volume) ? volume_home_provide("../..", volume->name) : NULL;
 
     if (problem)
         return problem;
+    if (pooled)
+        return provide_pooled(spec, pooled, &origin, out);
     if (volume->configured_at_launch)
         return provide_disk(spec, container, point, out);
     if (host_volumes_contain(spec, volume->name)) {
@@ -378,7 +406,7 @@ static char *add_mount(struct collector *collector, const Supervise__Container *
     problem = find_source(collector->spec, container, point, volume, &source);
     append(collector->out, source, point->container_path, read_only || point->read_only);
     collector->out->mounts[collector->out->mount_count - 1].is_shared =
-        volume->efs_volume_configuration != NULL;
+        volume->efs_volume_configuration || pool_volume_file_system(collector->spec, volume->name);
     return problem;
 }
 

@@ -5,6 +5,7 @@
  *     with --allow-host-paths   tasks/ID/volumes/NAME, where host_volumes.h mounts it
  *   neither, or scope task      tasks/ID/volumes/NAME, removed with the task; or a tmpfs there
  *   scope shared                DIR/volumes/NAME, which persists
+ *     in the pool               tasks/ID/volumes/NAME, as for efsVolumeConfiguration
  *   configuredAtLaunch          tasks/ID/volumes/NAME/data, on a disk of task_disk.h
  *   efsVolumeConfiguration      tasks/ID/volumes/NAME, where file_systems.h mounts it
  *

@@ -128,15 +128,17 @@ static int place_for(struct apply *a, struct loaded *service, const State__Deplo
         .deployment_seq = deployment->seq,
         .started_by = deployment->id,
         .attaching = &attaching,
-        .lease_ms = exclusive_lease_ms(service->service->spec),
     };
     const Ecs__CreateServiceRequest *spec = service->service->spec;
     char *group;
     size_t vacancies;
     int r = table_task_definition(a->txn, deployment->family, deployment->revision, &definition);
 
+    if (r == 0)
+        r = exclusive_if_pooled(a, service, definition);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    placing.lease_ms = exclusive_lease_ms(spec);
     placing.has_members = service_tags_of(service->service->spec).members;
     placing.member_count = placing.has_members ? service->service->desired_count : 0;
     group = mem_format("service:%s", service->service->name);

@@ -1,7 +1,14 @@
 #include "server/api/ecs/service/exclusive.h"
 
+#include "base/text.h"
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/service/tag_rules.h"
+#include "server/api/render.h"
+#include "server/api/volumes/policy.h"
+#include "server/api/volumes/tables.h"
+
+#define EXCLUSIVE_TAG "cais:exclusive"
 
 uint32_t exclusive_lease_ms(const Ecs__CreateServiceRequest *spec)
 {
@@ -10,6 +17,54 @@ uint32_t exclusive_lease_ms(const Ecs__CreateServiceRequest *spec)
     if (!tags.exclusive)
         return 0;
     return tags.lease_ms ? tags.lease_ms : SERVICE_LEASE_DEFAULT_SECONDS * 1000;
+}
+
+/* A tag that the user has set, even to off, stays. */
+static bool may_become_exclusive(const State__Service *service)
+{
+    const Ecs__CreateServiceRequest *spec = service->spec;
+
+    if (!spec || service->desired_count > 1 || service->maximum_percent > 100)
+        return false;
+    for (size_t i = 0; i < spec->n_tags; i++)
+        if (text_equals(spec->tags[i]->key, EXCLUSIVE_TAG))
+            return false;
+    return !service_tags_of(spec).members && tag_rules_admit_exclusive(spec);
+}
+
+static int turn_on(struct apply *a, struct loaded *service, const char *volume)
+{
+    Ecs__Tag *tag = (Ecs__Tag *)message_new(&ecs__tag__descriptor);
+
+    tag->key = mem_string(EXCLUSIVE_TAG);
+    tag->value = mem_string("on");
+    ADD(service->service->spec, tags, tag);
+    service->changed = true;
+    return err_up(service_add_event(
+        a, service, "",
+        apply_text(a,
+                   "(service %.64s) has been given the tag " EXCLUSIVE_TAG "=on, because it is a "
+                   "single writer of the volume %.128s, which is in the file system pool.",
+                   service->service->name, volume)));
+}
+
+int exclusive_if_pooled(struct apply *a, struct loaded *service,
+                        const State__TaskDefinition *definition)
+{
+    struct mounted mounted;
+
+    if (!may_become_exclusive(service->service))
+        return 0;
+    mounted_of(definition, &mounted);
+    for (size_t i = 0; i < mounted.written_count; i++) {
+        bool is_pooled;
+        int r = table_volume_is_pooled(a->txn, service->service->cluster_seq, mounted.names[i],
+                                       &is_pooled);
+
+        if (r < 0 || is_pooled)
+            return err_up(r < 0 ? r : turn_on(a, service, mounted.names[i]));
+    }
+    return 0;
 }
 
 int exclusive_vacancies(struct apply *a, const State__Service *service, size_t *out)

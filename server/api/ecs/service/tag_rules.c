@@ -41,6 +41,13 @@ static const char *find_conflict(const Ecs__CreateServiceRequest *spec,
     return find_deployment_conflict(spec);
 }
 
+bool tag_rules_admit_exclusive(const Ecs__CreateServiceRequest *spec)
+{
+    const struct service_tags tags = service_tags_of(spec);
+
+    return !find_conflict(spec, &tags);
+}
+
 int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec)
 {
     const struct service_tags tags = service_tags_of(spec);

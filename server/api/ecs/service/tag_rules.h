@@ -5,6 +5,9 @@
 
 #include "server/api/ecs/apply_shared.h"
 
+/* Return whether the service could have cais:exclusive=on. */
+bool tag_rules_admit_exclusive(const Ecs__CreateServiceRequest *spec);
+
 /* Refuse a service whose settings and tags contradict each other. */
 int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec);
 

@@ -7,7 +7,9 @@
 #include "proto/task/volume_name.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/policy.h"
+#include "server/api/volumes/pool.h"
 #include "server/api/volumes/tables_write.h"
 
 enum { QUICK_RESTART_MS = 10 * 60 * 1000 }; /* A task that lasted less counts in Slot.restarts. */
@@ -83,8 +85,8 @@ static int find_holder(struct apply *a, const Volume__Volume *volume, uint64_t o
 
 /* ---- checks */
 
-static int check_volume(struct apply *a, const State__Task *task, const char *name, bool holds,
-                        const char **out_refusal)
+static int check_volume(struct apply *a, const State__Task *task, const State__Worker *worker,
+                        const char *name, bool holds, const char **out_refusal)
 {
     scope(volume_record_free) Volume__Volume *volume = NULL;
     scope(copy_record_free) Volume__Copy *copy = NULL;
@@ -93,6 +95,11 @@ static int check_volume(struct apply *a, const State__Task *task, const char *na
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
+    if (volume_is_pooled(volume)) {
+        if (volume_is_locked(volume) || !pool_is_on_worker(worker))
+            *out_refusal = "VOLUME";
+        return 0;
+    }
     r = table_get(a->txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq), &copy);
     if (r > 0)
         r = holds ? find_holder(a, volume, task->worker_seq, &holder_seq) : 0;
@@ -196,7 +203,7 @@ int tied_check(struct apply *a, const struct placing *placing, const Command__Pl
         return err_up(r);
     r = read_uses(a, placing->definition, &task, worker, &uses);
     for (size_t i = 0; i < uses.mounted.count && r == 0 && !*out_refusal; i++)
-        r = check_volume(a, &task, uses.mounted.names[i], i < uses.holding, out_refusal);
+        r = check_volume(a, &task, worker, uses.mounted.names[i], i < uses.holding, out_refusal);
     return err_up(r);
 }
 
@@ -238,10 +245,24 @@ static int report_untracked(struct apply *a, const State__Task *task, const char
                    service->service->name, task->id, name)));
 }
 
-/* Record that the task uses the volume on its worker. A task that is not new only fills a gap. */
-static int claim(struct apply *a, const struct uses *uses, const State__Task *task,
-                 const char *name, bool is_new)
+static int claim_pool(struct apply *a, const struct uses *uses, const State__Task *task,
+                      const Volume__Volume *volume, bool writes)
 {
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    int r = pool_attach(a, volume, task->worker_seq, &copy);
+
+    if (r < 0)
+        return err_up(r);
+    copy->writes_without_lease |= writes && task->lease_ms == 0;
+    text_set(&copy->service, uses->service ? uses->service->service->name : "");
+    return err_up(volume_copy_put(a, copy));
+}
+
+/* Record that the task uses a volume on its worker. A task that is not new only fills a gap. */
+static int claim(struct apply *a, const struct uses *uses, const State__Task *task, size_t index,
+                 bool is_new)
+{
+    const char *name = uses->mounted.names[index];
     scope(volume_record_free) Volume__Volume *volume = NULL;
     scope(copy_record_free) Volume__Copy *copy = NULL;
     uint64_t holder_seq = 0;
@@ -250,6 +271,8 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
     if (!volume_name_is_valid(name)) /* It is too long, and the worker fails the task. */
         return 0;
     r = volume_get_or_add(a, task->cluster_seq, name, &volume);
+    if (r == 0 && volume_is_pooled(volume))
+        return err_up(claim_pool(a, uses, task, volume, index < uses->mounted.written_count));
     if (r == 0)
         r = table_get_or_new(a->txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq),
                              &copy);
@@ -301,7 +324,7 @@ int tied_place(struct apply *a, const struct placing *placing, const State__Task
     int r = read_uses(a, placing->definition, task, worker, &uses);
 
     for (size_t i = 0; i < uses.mounted.count && r == 0; i++)
-        r = claim(a, &uses, task, uses.mounted.names[i], true);
+        r = claim(a, &uses, task, i, true);
     if (r == 0 && uses.untracked)
         r = report_untracked(a, task, uses.untracked);
     return err_up(r == 0 && task->member ? fill_slot(a, task) : r);
@@ -335,9 +358,14 @@ static int claim_held(struct apply *a, const State__Task *task, const State__Wor
     if (r < 0)
         return err_up(r);
     r = read_uses(a, definition, task, worker, &uses);
-    for (size_t i = 0; i < uses.holding && r == 0; i++)
-        r = claim(a, &uses, task, uses.mounted.names[i], false);
-    *out_is_held = uses.holding > 0;
+    for (size_t i = 0; i < uses.holding && r == 0; i++) {
+        bool is_pooled = false;
+
+        r = table_volume_is_pooled(a->txn, task->cluster_seq, uses.mounted.names[i], &is_pooled);
+        if (r == 0 && !is_pooled)
+            r = claim(a, &uses, task, i, false);
+        *out_is_held |= !is_pooled;
+    }
     return err_up(r < 0 ? r : is_being_restored(a, task, &uses, out_is_restored));
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "proto/balancing/node_addresses.h"
+#include "proto/efs/efs_volume.h"
 #include "proto/task/task_network.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/resources.h"
@@ -30,6 +31,21 @@ static void check_workers(struct deploy *deploy)
         require_attribute(
             deploy, BALANCER_ATTRIBUTE,
             "no worker can publish ports: install haproxy, and start one with --balancer");
+}
+
+static void check_pool(struct deploy *deploy)
+{
+    foreach_member (volume, deploy->plan->named_volumes) {
+        if (!json_is_true(value_at(volume.value, "inPool")))
+            continue;
+        if (json_array_size(call_attributes(deploy, EFS_ATTRIBUTE EFS_POOL)) == 0 &&
+            json_array_size(call_attributes(deploy, EFS_ANY_ATTRIBUTE)) == 0 &&
+            !project_failed(deploy->project))
+            project_error(deploy->project, text_at(volume.value, "origin"),
+                          "no worker has a file system pool: put the setting file-system-pool on "
+                          "every worker (docs/reference/efs.md), or remove this key");
+        return;
+    }
 }
 
 static void check_data(struct deploy *deploy)
@@ -164,6 +180,7 @@ void deploy_check(struct deploy *deploy)
 {
     check_workers(deploy);
     check_data(deploy);
+    check_pool(deploy);
     check_ports(deploy);
     images_check(deploy);
     check_owners(deploy, KIND_SECURITY_GROUP, "add `external: true` to join it");

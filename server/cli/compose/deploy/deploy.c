@@ -72,6 +72,7 @@ static void attempt_up(struct deploy *deploy)
         return;
     images_apply(deploy);
     orphans = remove_obsolete(deploy, deploy->options.removes_orphans);
+    volumes_place(deploy);
     secrets_apply(deploy);
     resources_apply(deploy);
     deploy_roll_out(deploy);

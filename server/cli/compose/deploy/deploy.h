@@ -42,7 +42,7 @@ void deploy_up(struct deploy *deploy);
  */
 void deploy_down(struct deploy *deploy, json_t *volumes);
 
-/* After deploy_up(): return the `services` with their addresses, `warnings`, and the `risks` of
- * losing a zone. */
+/* After deploy_up(): return the `services` with their addresses, `warnings`, the `risks` of
+ * losing a zone, and `advice` against them. */
 json_t *deploy_summary(struct deploy *deploy);
 void deploy_print_summary(struct project *project, json_t *summary);

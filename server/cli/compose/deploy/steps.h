@@ -42,6 +42,12 @@ void jobs_stop(struct deploy *deploy);
 
 json_t *volumes_list(struct deploy *deploy);
 
+/* `described` is an item of that list, or NULL. */
+bool volume_is_in_pool(const json_t *described);
+
+/* Create or move the volumes that have POOL_KEY, and wait until they are where it says. */
+void volumes_place(struct deploy *deploy);
+
 /* Return the copy of a volume that holds the service, or NULL if there is none yet. */
 const json_t *volumes_home(json_t *volumes, const struct plan_service *service);
 

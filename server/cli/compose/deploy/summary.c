@@ -116,11 +116,42 @@ static const char *only_zone(json_t *tasks)
     return text_at(tasks, "0.availabilityZone");
 }
 
+/* Return whether the service writes to a shared volume that is in the pool, or to one that is not.
+ */
+static bool writes_volume(const struct plan_service *service, json_t *volumes, bool is_in_pool)
+{
+    foreach_member (name, service->shared_volumes)
+        if (json_is_true(name.value) &&
+            volume_is_in_pool(array_find(volumes, "name", name.key)) == is_in_pool)
+            return true;
+    return false;
+}
+
+/* Say what becomes of a service in one zone that writes to the pool. The caller frees the result.
+ */
+static json_t *pool_writer_risk(struct deploy *deploy, const struct plan_service *service,
+                                const char *zone)
+{
+    json_t *tags = value_at(call(deploy, ECS "DescribeServices", "{s:[s], s:[s]}", "services",
+                                 service->ecs_name, "include", "TAGS"),
+                            "services.0.tags");
+
+    return json_sprintf(
+        text_equals(tag_value(tags, "cais:exclusive"), "on")
+            ? "%s runs only in %s, and is down until its lease has ended and it has "
+              "restarted elsewhere, with its data in the pool"
+            : "%s runs only in %s, and restarts elsewhere with its data in the pool; "
+              "it has no lease, so the old task may still write if that zone is only "
+              "cut off",
+        service->name, zone);
+}
+
 static void add_service_risks(struct deploy *deploy, const struct plan_service *service,
                               json_t *tasks, json_t *volumes, json_t *risks)
 {
     const json_t *home = volumes_home(volumes, service);
     const char *zone = only_zone(tasks);
+    const bool writes_pool = writes_volume(service, volumes, true);
 
     if (text_at(home, "zone"))
         json_array_append_new(
@@ -132,12 +163,15 @@ static void add_service_risks(struct deploy *deploy, const struct plan_service *
         json_array_append_new(
             risks, json_sprintf("%s runs only in %s, and its constraints may keep it there",
                                 service->name, zone));
+    else if (zone && writes_pool)
+        json_array_append_new(risks, pool_writer_risk(deploy, service, zone));
     else if (zone)
         json_array_append_new(
             risks, json_sprintf("%s runs only in %s, and is down until it has restarted elsewhere; "
                                 "as at each update, it loses the files that it wrote",
                                 service->name, zone));
-    if (service->is_daemon && service->writes_data)
+    if (service->is_daemon && service->writes_data &&
+        (!writes_pool || writes_volume(service, volumes, false)))
         json_array_append_new(risks,
                               json_sprintf("%s has separate data on each worker", service->name));
     if (json_object_size(service->scratch_paths) > 0)
@@ -171,10 +205,42 @@ static void add_cluster_risks(struct deploy *deploy, json_t *risks)
             json_string("the addresses may be down: all load balancer nodes are in one zone"));
 }
 
+/* ---- the pool */
+
+static void add_pool_risk(struct deploy *deploy, json_t *volumes, json_t *risks)
+{
+    json_t *names = pool_pack(deploy->project, "[]");
+
+    foreach_member (volume, deploy->plan->named_volumes)
+        if (volume_is_in_pool(array_find(volumes, "name", volume.key)))
+            json_array_append_new(names, json_string(volume.key));
+    if (json_array_size(names) > 0)
+        json_array_append_new(
+            risks, json_sprintf("the data in %s is available only if the file system pool survives",
+                                joined(deploy->project, names)));
+}
+
+/* A volume that replaces a path has no definition, so only the project's key reaches it. */
+static void add_pool_advice(struct deploy *deploy, json_t *volumes, json_t *advice)
+{
+    foreach_member (volume, deploy->plan->named_volumes) {
+        const json_t *described = array_find(volumes, "name", volume.key);
+        const char *key = text_at(volume.value, "key");
+
+        if (!volume_is_in_pool(described) && reply_number(described, "usableCount") == 1 &&
+            !value_at(volume.value, "inPool") && !value_at(volume.value, "staysOnWorker"))
+            json_array_append_new(advice,
+                                  json_sprintf("with a file system pool, `" POOL_KEY
+                                               ": true` %s%s takes %s off its worker",
+                                               key ? "under the volume " : "at the top of the file",
+                                               key ? key : "", key ? "it" : volume.key));
+    }
+}
+
 json_t *deploy_summary(struct deploy *deploy)
 {
-    json_t *summary =
-               pool_pack(deploy->project, "{s:[], s:[], s:[]}", "services", "warnings", "risks"),
+    json_t *summary = pool_pack(deploy->project, "{s:[], s:[], s:[], s:[]}", "services", "warnings",
+                                "risks", "advice"),
            *volumes = volumes_list(deploy);
 
     add_counting_warning(deploy->plan, value_at(summary, "warnings"));
@@ -194,6 +260,8 @@ json_t *deploy_summary(struct deploy *deploy)
         add_volume_warnings(deploy->project, service, tasks, value_at(summary, "warnings"));
         add_service_risks(deploy, service, tasks, volumes, value_at(summary, "risks"));
     }
+    add_pool_risk(deploy, volumes, value_at(summary, "risks"));
+    add_pool_advice(deploy, volumes, value_at(summary, "advice"));
     return summary;
 }
 
@@ -230,4 +298,6 @@ void deploy_print_summary(struct project *project, json_t *summary)
     if (!value_at(summary, "risks.0"))
         advice_print(stdout, "  each running service has tasks in another zone; `cais doctor` "
                              "checks the cluster itself\n");
+    foreach_item (advice, value_at(summary, "advice"))
+        print_line("Advice: ", json_string_value(advice));
 }

@@ -8,15 +8,80 @@ json_t *volumes_list(struct deploy *deploy)
     return call_list(deploy, CAIS "ListVolumes", "volumes", "{s:s}", "cluster", CLUSTER);
 }
 
+bool volume_is_in_pool(const json_t *described)
+{
+    return text_at(described, "copies.0.poolDirectory") != NULL;
+}
+
 const json_t *volumes_home(json_t *volumes, const struct plan_service *service)
 {
-    foreach_member (name, service->volumes)
-        foreach_item (copy, value_at(array_find(volumes, "name", name.key), "copies"))
+    foreach_member (name, service->is_daemon ? NULL : service->shared_volumes) {
+        const json_t *described = array_find(volumes, "name", name.key);
+
+        foreach_item (copy, volume_is_in_pool(described) ? NULL : value_at(described, "copies"))
             if (!text_equals(text_at(copy, "state"), "superseded") &&
                 !text_equals(text_at(copy, "state"), "incoming"))
                 return copy;
+    }
     return NULL;
 }
+
+/* ---- the pool */
+
+/* Describe the volume once it has no job, or return NULL. A move takes as long as the volume is
+ * large, so this has no timeout. */
+static const json_t *await_job(struct deploy *deploy, const char *name)
+{
+    for (;;) {
+        json_auto_t *response =
+            call_send(deploy, CAIS "DescribeVolume", "*NotFoundException",
+                      json_pack("{s:s, s:s}", "name", name, "cluster", CLUSTER));
+
+        if (!value_at(response, "volume.job"))
+            return value_at(pool_keep(deploy->project, steal(response)), "volume");
+        if (!deploy_pause(deploy, clock_steady_ms(), "a volume's job"))
+            return NULL;
+    }
+}
+
+static bool is_misplaced(const json_t *described, bool to_pool)
+{
+    return to_pool != volume_is_in_pool(described);
+}
+
+static void place_volume(struct deploy *deploy, const char *name, bool to_pool, const char *origin)
+{
+    const char *subject = pool_format(deploy->project, "volume %s", name);
+    const json_t *described, *response;
+
+    if (!is_misplaced(await_job(deploy, name), to_pool)) /* An earlier run may have started it. */
+        return;
+    response = call(deploy, CAIS "MoveVolume", "{s:s, s:s, s:b, s:b}", "name", name, "cluster",
+                    CLUSTER, "toPool", to_pool, "create", to_pool);
+    if (value_at(response, "job"))
+        deploy_report(subject, "moving; its services stop while the last changes are copied");
+    described = await_job(deploy, name);
+    if (!project_failed(deploy->project) && is_misplaced(described, to_pool))
+        project_error(deploy->project, origin, "the %s stays where it was: %s", subject,
+                      text_at(described, "lastJob.problem") ? text_at(described, "lastJob.problem")
+                                                            : "it was changed by someone else");
+    deploy_changed(deploy, subject, to_pool ? "in the pool" : "on a worker");
+}
+
+void volumes_place(struct deploy *deploy)
+{
+    json_t *volumes = volumes_list(deploy);
+
+    foreach_member (volume, deploy->plan->named_volumes) {
+        const json_t *in_pool = value_at(volume.value, "inPool");
+
+        if (in_pool && is_misplaced(array_find(volumes, "name", volume.key), json_is_true(in_pool)))
+            place_volume(deploy, volume.key, json_is_true(in_pool),
+                         text_at(volume.value, "origin"));
+    }
+}
+
+/* ---- removal */
 
 /* A listing shows only some of many copies, so this continues until none is left. */
 void volumes_remove(struct deploy *deploy, json_t *names)

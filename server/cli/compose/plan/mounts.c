@@ -41,8 +41,42 @@ static void add_shared(struct compose_plan *plan, struct plan_service *service, 
     service->writes_data |= !value_at(mount, "read_only");
     if (!json_object_get(plan->external_volumes, name))
         set_add(plan->volumes, name);
-    if (!service->is_daemon)
+    if (!json_is_true(json_object_get(service->shared_volumes, name)))
+        json_object_set(service->shared_volumes, name, json_boolean(!value_at(mount, "read_only")));
+    if (!service->is_daemon &&
+        !json_is_true(value_at(json_object_get(plan->named_volumes, name), "inPool")))
         set_add(service->volumes, name);
+}
+
+static bool is_on_each_worker(const struct compose_plan *plan, const char *source)
+{
+    foreach_service (service, plan)
+        if (text_equals(text_at(service->model, "deploy.mode"), "global") &&
+            array_find(value_at(service->model, "volumes"), "source", source))
+            return true;
+    return false;
+}
+
+/* Add a volume that holds data. `volume` is its definition, or NULL for one that replaces a path.
+ * The project's POOL_KEY does not apply to that of a global service, or to somebody else's. */
+static void add_data(struct compose_plan *plan, struct plan_service *service, const char *name,
+                     json_t *volume, json_t *mount)
+{
+    const char *source = text_at(mount, "source");
+    const bool stays = is_on_each_worker(plan, source) || value_at(volume, "external");
+    json_t *owner = stays || value_at(volume, POOL_KEY) ? volume : plan->project->model;
+    json_t *in_pool = take(plan, owner, POOL_KEY),
+           *record = ensure_object(plan->named_volumes, name);
+
+    if (volume)
+        set_text(record, "key", source);
+    if (stays)
+        set_add(record, "staysOnWorker");
+    if (in_pool) {
+        json_object_set(record, "inPool", in_pool);
+        set_text(record, "origin", origin_at(plan, owner, POOL_KEY));
+    }
+    add_shared(plan, service, name, mount);
 }
 
 static void add_host_path(struct compose_plan *plan, struct plan_service *service, const char *path,
@@ -140,7 +174,7 @@ static void plan_empty_bind(struct compose_plan *plan, struct plan_service *serv
          "that the image has there",
          path, volume);
     check_overlap(plan, path, mount);
-    add_shared(plan, service, volume, mount);
+    add_data(plan, service, volume, NULL, mount);
 }
 
 static void plan_bind(struct compose_plan *plan, struct plan_service *service, json_t *mount)
@@ -197,12 +231,12 @@ static void plan_volume(struct compose_plan *plan, struct plan_service *service,
              "%s is not used, nor any data that it has: %s is created on one worker, stays there, "
              "and has no size limit",
              driver, name);
-        add_shared(plan, service, name, mount);
+        add_data(plan, service, name, volume, mount);
     } else if (is_plugin) {
         take_all(plan, options, NULL);
         refuse(plan, volume, "driver", "Cais has no volume plugins: use local");
     } else if (!options) {
-        add_shared(plan, service, name, mount);
+        add_data(plan, service, name, volume, mount);
     } else if (text_equals(take_text(plan, options, "o"), "bind") && device && *device == '/') {
         take(plan, options, "type"); /* mount(2) ignores it for a bind mount. */
         add_host_path(plan, service, device, mount);
@@ -339,7 +373,7 @@ void plan_anchor(struct compose_plan *plan)
         if (uses_any_path(service, written) || links_others(plan, service))
             add_anchor(plan, service, anchor);
     foreach_service (service, plan)
-        if (json_object_size(service->volumes) > 0)
+        if (json_object_size(service->shared_volumes) > 0 && !service->is_daemon)
             append_packed(service->request, "tags", "{s:s, s:s}", "key", "cais:volumes", "value",
                           "hold");
 }

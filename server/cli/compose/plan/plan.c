@@ -248,6 +248,7 @@ void plan_init(struct compose_plan *plan, struct project *project, bool is_lab)
                                   .external_volumes = pool_pack(project, "{}"),
                                   .external_secrets = pool_pack(project, "{}"),
                                   .hidden_volumes = pool_pack(project, "{}"),
+                                  .named_volumes = pool_pack(project, "{}"),
                                   .taken = pool_pack(project, "{}")};
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         plan->resources[kind] = pool_pack(project, "{}");
@@ -276,6 +277,7 @@ static void add_service(struct compose_plan *plan, const char *name, json_t *mod
                              true, "loadBalancers", "serviceRegistries", "placementConstraints",
                              "placementStrategy"),
         .volumes = pool_pack(project, "{}"),
+        .shared_volumes = pool_pack(project, "{}"),
         .addresses = pool_pack(project, "[]"),
         .scratch_paths = pool_pack(project, "{}"),
     };

@@ -11,6 +11,7 @@
 #include "server/cli/compose/project.h"
 
 #define PROJECT_TAG  "compose:project"
+#define POOL_KEY     "x-cais-pool"
 #define INGRESS_NAME "compose-ingress" /* The load balancer for all projects' Traefik rules. */
 
 /* Workers of 0.2.0 lack this attribute. They would set HOST and PORT, and bypass virtual addresses.
@@ -40,6 +41,7 @@ struct plan_service {
     json_t *definition, *container; /* RegisterTaskDefinition, and its only container. */
     json_t *request;                /* CreateService, without the definition. */
     json_t *volumes;                /* The set of volumes that hold it on a worker. */
+    json_t *shared_volumes;         /* Name -> whether it writes; also those in the pool. */
     json_t *addresses;              /* Each has scheme, port, and balancer or a rule's host. */
     json_t *scratch_paths;          /* The set of travelling directories that it may write. */
     const char *build;              /* The name of its KIND_IMAGE, or NULL. */
@@ -57,6 +59,9 @@ struct compose_plan {
     json_t *volumes;               /* The set that `down --volumes` removes. */
     /* Name -> origin, of what must exist already, and of volumes that must not. */
     json_t *external_volumes, *external_secrets, *hidden_volumes;
+    /* Name -> a volume's `key` in the file, POOL_KEY's value `inPool` and its `origin`, and
+     * `staysOnWorker` if that key is not to be advised. Each may be absent. */
+    json_t *named_volumes;
     json_t *taken;
 };
 

@@ -332,6 +332,7 @@ static const struct field network[] = {
 };
 
 static const struct field volume[] = {
+    {"x-cais-pool", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"name", .parse = parse_text},
     {"driver", .parse = parse_text},
     {"driver_opts", .parse = parse_text, .flags = FIELD_MAP},
@@ -358,6 +359,7 @@ static const struct field root[] = {
     {"version", .parse = parse_text},
     {"include", .parse = NULL},
     {"models", .parse = NULL},
+    {"x-cais-pool", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"services", .fields = service, .flags = FIELD_MAP},
     {"networks", .fields = network, .flags = FIELD_MAP},
     {"volumes", .fields = volume, .flags = FIELD_MAP},

@@ -98,13 +98,15 @@ static const struct field *find_field(const struct node *node, const struct fiel
     const char *names[FIELDS_MAX], *nearest;
     size_t count = 0;
 
-    if (!fields || text_starts_with(key, "x-"))
-        return !fields || fields == schema_root.fields ? &any_field : NULL;
-    for (; fields->name && count < FIELDS_MAX; fields++) {
-        if (strcmp(fields->name, key) == 0)
-            return fields;
-        names[count++] = fields->name;
+    if (!fields)
+        return &any_field;
+    for (const struct field *field = fields; field->name && count < FIELDS_MAX; field++) {
+        if (strcmp(field->name, key) == 0)
+            return field;
+        names[count++] = field->name;
     }
+    if (text_starts_with(key, "x-"))
+        return fields == schema_root.fields ? &any_field : NULL;
     nearest = suggest_nearest(key, names, count);
     if (nearest)
         return project_error(node->project, node->origin, "unknown key; did you mean %s?", nearest);

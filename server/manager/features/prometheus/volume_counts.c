@@ -71,11 +71,11 @@ static int is_reachable(struct txn *txn, uint64_t worker_seq, bool *out)
     return r < 0 ? err_up(r) : 0;
 }
 
-static int add_copies(struct count *count, uint64_t volume_seq)
+static int add_copies(struct count *count, const Volume__Volume *volume)
 {
     scope(scan_fini) struct scan scan =
-        scan_prefix(count->txn, &volume_copy_table, key_number(volume_seq));
-    uint64_t values[UNUSED + 1] = {0};
+        scan_prefix(count->txn, &volume_copy_table, key_number(volume->seq));
+    uint64_t values[UNUSED + 1] = {[COPIES] = volume_is_pooled(volume)};
     bool is_measured = false, reachable;
     Volume__Copy *copy;
 
@@ -127,7 +127,7 @@ static int add_volume(struct count *count, const Volume__Volume *volume)
     buffer_clear(&count->labels);
     exposition_label(&count->labels, "cluster", count->cluster->name);
     exposition_label(&count->labels, "volume", volume->name);
-    r = add_copies(count, volume->seq);
+    r = add_copies(count, volume);
     add_backups(count, volume);
     if (volume->job) {
         exposition_label(&count->labels, "kind", job_kind_name(volume->job->kind));

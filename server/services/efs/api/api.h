@@ -30,6 +30,9 @@ int render_mount_targets(struct render *render);
 command_applier apply_change_file_system;
 access_collector access_efs, access_create_file_system;
 
+/* Have a directory of the pool erased like a deleted file system. */
+int efs_erase_directory(struct apply *a, const char *id);
+
 bool efs_worker_has_pool(const State__Worker *worker);
 
 /* Order the erasure of a deleted file system, if there is one. `turn` selects among several. */

@@ -184,6 +184,15 @@ static int delete_file_system(struct apply *a, const char *name)
     return err_up(r < 0 ? r : table_put(a->txn, &file_system_table, record));
 }
 
+int efs_erase_directory(struct apply *a, const char *id)
+{
+    scope(text_free) char *deleted_id = mem_format(EFS_DELETED "%s", id);
+    Fs__FileSystem record = FS__FILE_SYSTEM__INIT;
+
+    record.id = deleted_id;
+    return err_up(table_put(a->txn, &file_system_table, &record));
+}
+
 bool efs_worker_has_pool(const State__Worker *worker)
 {
     return attribute_find(worker, EFS_ANY_ATTRIBUTE) ||

@@ -37,6 +37,7 @@ static const struct upgrade_change upgrade_changes[] = {
 
 const struct hooks efs_hooks = {
     .volumes_reported = apply_file_system_erased,
+    .pool_directory_unused = efs_erase_directory,
     .network_users = &network_users,
     .upgrade_changes = upgrade_changes,
 };

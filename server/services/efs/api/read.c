@@ -2,6 +2,7 @@
 
 #include "base/crc32c.h"
 #include "base/text.h"
+#include "proto/task/volume_pool.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 #include "server/api/kit/tag_list.h"
@@ -102,10 +103,13 @@ int render_file_system(struct render *render)
     return render_up(r != 0 ? r : describe_file_system(render, record, render->response));
 }
 
-static bool has_token(const void *request, const void *record)
+/* The directory of a shared volume has a record only to be erased. */
+static bool is_listed(const void *request, const void *record)
 {
     const char *token = field_text(request, "creation_token");
 
+    if (text_starts_with(field_text(record, "id"), EFS_DELETED VOLUME_POOL_ID))
+        return false;
     return !token || text_equals(token, field_text(record, "creation_token"));
 }
 
@@ -119,7 +123,7 @@ int render_file_systems(struct render *render)
         page_begin(render, scan, request->marker, page_size(request->max_items));
     Fs__FileSystem *record;
 
-    page.filter = has_token;
+    page.filter = is_listed;
     while (r == 0 && page_next(&page, &record)) {
         Efs__FileSystemDescription *item =
             (void *)message_new(&efs__file_system_description__descriptor);

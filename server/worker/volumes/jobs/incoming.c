@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "server/worker/runtime/tree.h"
+#include "server/worker/volumes/pool_volume.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -19,6 +20,8 @@ enum { MARK_BYTES = 64 };
 
 char *incoming_path(const struct step *step)
 {
+    if (step->pool_path)
+        return mem_format("%s/volumes/%s", step->pool_path, step->order->volume);
     return mem_format("%s/data", step->job_path);
 }
 
@@ -72,7 +75,7 @@ static char *check_destination(const struct step *step)
 char *incoming_start(const struct step *step)
 {
     scope(text_free) char *path = incoming_path(step);
-    char *problem = check_destination(step);
+    char *problem = step->pool_path ? NULL : check_destination(step);
     char boot_id[MARK_BYTES];
     int r;
 
@@ -102,13 +105,14 @@ char *incoming_check(const struct step *step)
  * was before the step started. It reports each only once, so the copy is marked as lost. */
 char *incoming_flush(const struct step *step)
 {
-    char *problem;
+    int r = step->pool_path             ? pool_sync_tree(step->pool_path)
+            : syncfs(step->lock_fd) < 0 ? -errno
+                                        : 0;
 
-    if (syncfs(step->lock_fd) == 0)
+    if (r == 0)
         return NULL;
-    problem = mem_format("cannot write the new copy to disk: %s", strerror(errno));
     (void)unlinkat(step->lock_fd, "boot", 0);
-    return problem;
+    return mem_format("cannot write the new copy to disk: %s", strerror(-r));
 }
 
 /* ---- installing */
@@ -167,6 +171,10 @@ char *incoming_install(const struct step *step, uint64_t *out_size_bytes)
     char *problem = NULL;
     int r;
 
+    if (step->pool_path) {
+        problem = incoming_check(step);
+        return problem ? problem : incoming_flush(step);
+    }
     if (!has_mark(step, "installing", inode_of(step->volume_path, inode)))
         problem = put_in_place(step, path);
     if (problem)

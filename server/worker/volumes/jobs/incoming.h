@@ -5,6 +5,8 @@
  *   JOB/boot        the machine's boot id when it was started. After a restart, a file may have the
  *                   right size and time but not its content, so the job fails
  *   JOB/installing  its inode number, written once it is whole on disk
+ *
+ * A copy in the pool is written at its final path, which nothing uses before the managers' switch.
  */
 #pragma once
 
@@ -12,7 +14,7 @@
 
 #include "server/worker/volumes/jobs/step.h"
 
-/* Return JOB/data. The caller frees the result. */
+/* Return JOB/data, or the path in the pool. The caller frees the result. */
 char *incoming_path(const struct step *step);
 
 /* Check that the copy could be installed, and start it again as an empty directory. */

@@ -95,10 +95,12 @@ bool step_is_cancelled(void)
 static _Noreturn void run_child(const Volume__StepStart *start, step_function *run, pid_t parent)
 {
     const char *home = volume_home_of(start->dir, start->order->volume);
+    const char *path = mem_format("%s/volumes/%s", home, start->order->volume);
     const struct step step = {
         .order = start->order,
         .start = start,
-        .volume_path = mem_format("%s/volumes/%s", home, start->order->volume),
+        .volume_path = path,
+        .source_path = path,
         .job_path = job_dir_path(home, start->order->job_id),
         .lock_fd = LOCK_FD,
     };

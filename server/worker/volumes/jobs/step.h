@@ -7,6 +7,7 @@
  *                                   FINISH, it is started with STEP_LISTEN again, and order->port
  *                                   is the port to use. A later problem fails the job.
  *   move, source      STEP_COPY, STEP_FINISH
+ *   move, pool        STEP_COPY, STEP_FINISH, STEP_INSTALL, all on one worker
  *   backup            STEP_COPY
  *   restore           STEP_COPY
  *   archive           STEP_COPY, again and again
@@ -37,10 +38,19 @@ enum {
     STEP_PROBLEM_BYTES = 1024, /* Longer problems are truncated. */
 };
 
+/* Return whether one worker is both source and target of the order's move. */
+static inline bool step_is_local_move(const Volume__Order *order)
+{
+    return order->kind == VOLUME__JOB_KIND__JOB_MOVE &&
+           (*order->source_pool_id || *order->target_pool_id);
+}
+
 struct step {
     const Volume__Order *order;
     const Volume__StepStart *start;
     const char *volume_path; /* DIR/volumes/NAME, which need not exist. */
+    const char *source_path; /* What a move or backup reads: volume_path, or a path in the pool. */
+    const char *pool_path;   /* POOL/ID if the job writes there, and otherwise NULL. */
     /* DIR/volumes/.jobs/ID: a directory that only the worker's user can enter. It outlives the
      * agent, and is deleted with its contents once no order names the job. */
     const char *job_path;

@@ -19,6 +19,7 @@
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/jobs/job_dir.h"
 #include "server/worker/volumes/jobs/step.h"
+#include "server/worker/volumes/pool_volume.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -65,6 +66,8 @@ static Volume__Step part_of(const Volume__Order *order)
 {
     bool is_move = order->kind == VOLUME__JOB_KIND__JOB_MOVE;
 
+    if (step_is_local_move(order))
+        return order->step;
     if (order->is_source)
         return order->step == COPY || order->step == FINISH ? order->step : NOTHING;
     if (order->step == INSTALL)
@@ -186,6 +189,7 @@ static int send_start(const struct step_runner *runner, const struct job *job, i
     start.order = &order;
     start.dir = (char *)config->dir;
     start.address = (char *)config->address;
+    start.pool = pool_of_worker(config->file_systems);
     start.credentials = config->credentials(config->context);
     volume__step_start__pack(&start,
                              buffer_extend(&packed, volume__step_start__get_packed_size(&start)));
@@ -195,6 +199,7 @@ static int send_start(const struct step_runner *runner, const struct job *job, i
         r = -errno;
     explicit_bzero(packed.base, packed.len);
     supervise__credentials__free_unpacked(start.credentials, NULL);
+    message_free((ProtobufCMessage *)start.pool);
     return err_new(r);
 }
 

@@ -13,12 +13,14 @@
 #include "proto/supervise.pb-c.h"
 #include "proto/volume.pb-c.h"
 
+struct file_system_settings;
 struct step_runner;
 
 /* The strings and arrays are borrowed until step_runner_free(). */
 struct step_runner_config {
     const char *dir;
     const char *address;
+    const struct file_system_settings *file_systems; /* May be NULL. */
     const char *path; /* The program that calls step_main(), and its arguments. */
     const char *const *argv;
 

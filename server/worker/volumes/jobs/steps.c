@@ -10,6 +10,8 @@
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/incoming.h"
 #include "server/worker/volumes/jobs/move/move.h"
+#include "server/worker/volumes/pool_volume.h"
+#include "storage/files/directory.h"
 
 char *steps_require(const char *program)
 {
@@ -24,6 +26,8 @@ static char *perform(const struct step *step, Volume__StepResult *result)
 
     if (order->step == VOLUME__STEP__STEP_INSTALL)
         return incoming_install(step, &result->size_bytes);
+    if (step_is_local_move(order))
+        return move_locally(step);
     if (order->kind == VOLUME__JOB_KIND__JOB_MOVE)
         return order->is_source ? move_send(step) : move_receive(step);
     if (order->kind == VOLUME__JOB_KIND__JOB_BACKUP)
@@ -33,15 +37,42 @@ static char *perform(const struct step *step, Volume__StepResult *result)
     return volume_backup_restore(step, &result->snapshot, &result->snapshot_ms);
 }
 
-static void run(const struct step *step)
+/* Set the step's paths in the pool, which last as long as its process. */
+static char *enter_pool(struct step *step)
 {
+    const Volume__Order *order = step->order;
+    scope(text_free) char *mount_path = mem_format("%s/pool", step->job_path), *top = NULL;
+    scope(text_free) char *problem = NULL;
+
+    if (!step->start->pool)
+        return mem_string("it has no file system pool: give it the setting file-system-pool");
+    (void)directory_make(mount_path); /* Only an export needs it, and fails without it. */
+    problem = pool_enter(step->start->pool, "", mount_path, &top);
+    if (problem)
+        return mem_format("the file system pool cannot be reached: %s", problem);
+    if (efs_id_is_pooled(order->source_pool_id))
+        step->source_path =
+            mem_format("%s" VOLUME_POOL_PATH, top, order->source_pool_id, order->volume);
+    if (efs_id_is_pooled(order->target_pool_id))
+        step->pool_path = mem_format("%s/%s", top, order->target_pool_id);
+    return NULL;
+}
+
+static void run(const struct step *given)
+{
+    const Volume__Order *order = given->order;
+    struct step step = *given;
     Volume__StepResult result = VOLUME__STEP_RESULT__INIT;
     scope(text_free) char *problem = NULL;
 
     log_setup(STEP_COMMAND, LOG_INFO);
     (void)signal(SIGPIPE, SIG_IGN);
     setenv("LC_ALL", "C", 1); /* Errors of rsync are recognized by their text. */
-    problem = perform(step, &result);
+    if (*order->target_pool_id ||
+        (*order->source_pool_id && order->step != VOLUME__STEP__STEP_INSTALL))
+        problem = enter_pool(&step);
+    if (!problem)
+        problem = perform(&step, &result);
     if (problem)
         step_fail("%s", problem);
     else

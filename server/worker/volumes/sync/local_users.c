@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "proto/task/volume.h"
 #include "server/worker/runtime/task_dir.h"
+#include "server/worker/volumes/pool_volume.h"
 #include "server/worker/volumes/volumes.h"
 
 struct search {
@@ -32,7 +33,8 @@ static bool spec_uses(const Supervise__Spec *spec, const char *stored_name)
         const Ecs__Volume *volume = spec->definition->volumes[i];
         scope(text_free) char *name = NULL;
 
-        if (!volume_is_shared(volume) || !is_mounted(spec, volume))
+        if (!volume_is_shared(volume) || !is_mounted(spec, volume) ||
+            pool_volume_file_system(spec, volume->name))
             continue;
         name = volumes_stored_name(spec, volume);
         if (strcmp(name, stored_name) == 0)

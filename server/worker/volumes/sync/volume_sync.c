@@ -270,6 +270,7 @@ struct volume_sync *volume_sync_open(uv_loop_t *loop, const struct volume_sync_c
                                               .context = sync};
     const struct step_runner_config runner = {.dir = config->dir,
                                               .address = config->identity->address,
+                                              .file_systems = config->file_systems,
                                               .path = SPAWN_SELF,
                                               .argv = step_argv,
                                               .credentials = read_credentials,

@@ -70,8 +70,8 @@ static char *upload(struct restic *restic, const char *mark)
 
     if (!archive_mark_parse(mark, &parsed))
         return mem_string("the archive's command has printed no valid mark");
-    if (chdir(restic->step->volume_path) < 0)
-        return mem_format("cannot read %s: %s", restic->step->volume_path, strerror(errno));
+    if (chdir(restic->step->source_path) < 0)
+        return mem_format("cannot read %s: %s", restic->step->source_path, strerror(errno));
     if (RESTIC_RUN(restic, "backup", "--force", host, tag, SPOOL) != 0)
         return steal(restic->problem);
     write_note(restic->step, "mark", mark);

@@ -62,14 +62,16 @@ static char *adopt_directory(const struct step *step, const char *tree)
 
 char *volume_backup_extract(struct restic *restic, const char *snapshot)
 {
-    scope(text_free) char *tree = mem_format("%s/snapshot", restic->step->job_path);
+    const struct step *step = restic->step;
+    scope(text_free) char *tree =
+        mem_format("%s/snapshot", step->pool_path ? step->pool_path : step->job_path);
     int r = tree_remove(tree);
 
     if (r < 0)
         return mem_format("cannot delete %s: %s", tree, strerror(-r));
     if (RESTIC_RUN(restic, "restore", "--no-lock", "--target", tree, snapshot) != 0)
         return steal(restic->problem);
-    return adopt_directory(restic->step, tree);
+    return adopt_directory(step, tree);
 }
 
 char *volume_backup_restore(const struct step *step, char **out_snapshot, uint64_t *out_time_ms)

@@ -75,12 +75,12 @@ static char *enter_parent(const char *volume_path)
 /* *out_snapshot is also set if the snapshot is incomplete, which is a failure. */
 static char *take_snapshot(struct restic *restic, char **out_snapshot)
 {
-    scope(text_free) char *path = enter_parent(restic->step->volume_path);
+    scope(text_free) char *path = enter_parent(restic->step->source_path);
     scope(text_free) char *tags = archive_tag_option(restic->step->order->plan);
     int r;
 
     if (!path)
-        return mem_format("cannot read %s: %s", restic->step->volume_path, strerror(errno));
+        return mem_format("cannot read %s: %s", restic->step->source_path, strerror(errno));
     r = RESTIC_RUN(restic, "backup", restic->host_option, "--exclude-if-present=.cais-no-backup",
                    path, tags);
     *out_snapshot = saved_id(buffer_text(&restic->output));

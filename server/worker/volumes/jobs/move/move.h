@@ -9,7 +9,9 @@
  */
 #pragma once
 
+#include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 
 #include "server/worker/volumes/jobs/step.h"
 
@@ -18,8 +20,19 @@
 /* rsync's module, with the job's id: another job may have taken over the target's port. */
 #define MOVE_MODULE "job-%" PRIu64
 
+#define MOVE_DISK_FULL "its disk is full: free some space, or choose another worker"
+
+/* Return whether rsync's errors are those of a full disk. */
+static inline bool move_is_out_of_space(const char *errors)
+{
+    return strstr(errors, strerror(ENOSPC)) || strstr(errors, strerror(EDQUOT));
+}
+
 /* COPY and FINISH on the source. */
 char *move_send(const struct step *step);
+
+/* COPY and FINISH of a move to or from the pool, in which rsync writes the incoming copy itself. */
+char *move_locally(const struct step *step);
 
 /* LISTEN on the target: report the port, and serve. Returns only on failure. */
 char *move_receive(const struct step *step);

@@ -99,8 +99,8 @@ static char *own_failure(int errors_fd, int status)
 
     (void)file_read_at(errors_fd, 0, ERRORS_BYTES, &output);
     errors = buffer_text(&output);
-    if (strstr(errors, strerror(ENOSPC)) || strstr(errors, strerror(EDQUOT)))
-        return mem_string("its disk is full: free some space, or choose another worker");
+    if (move_is_out_of_space(errors))
+        return mem_string(MOVE_DISK_FULL);
     if (text_starts_with(errors, "rsync: ") &&
         (WEXITSTATUS(status) == RSYNC_FILE_ERROR || WEXITSTATUS(status) == RSYNC_PARTIAL))
         return mem_format("%.*s", (int)strcspn(errors, "\n"), errors);

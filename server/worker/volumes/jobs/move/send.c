@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "server/system/clock.h"
 #include "server/system/program.h"
+#include "server/worker/volumes/jobs/incoming.h"
 #include "server/worker/volumes/jobs/move/changed_files.h"
 #include "server/worker/volumes/jobs/move/link.h"
 #include "server/worker/volumes/jobs/move/move.h"
@@ -89,7 +90,9 @@ int move_link_main(int argc, char **argv)
 struct sender {
     const struct step *step;
     bool is_in_use;
-    const char *shell, *destination, *index_path;
+    /* Other machines write to the source, and set its times. So each round sends all files. */
+    bool is_remote;
+    const char *transport, *destination, *index_path;
 };
 
 /* `files` is the list to send whatever their size and time, or NULL for the whole tree. */
@@ -108,7 +111,7 @@ static char *run_rsync(const struct sender *sender, const struct buffer *files, 
                                 "--modify-window=-1",
                                 "--force",
                                 "--quiet",
-                                sender->shell,
+                                sender->transport,
                                 "./",
                                 sender->destination,
                                 option,
@@ -129,6 +132,10 @@ static char *run_rsync(const struct sender *sender, const struct buffer *files, 
         return NULL;
     if (r < 0)
         return mem_format("cannot start rsync: %s", strerror(-r));
+    if (step_is_local_move(sender->step->order) && move_is_out_of_space(buffer_text(&errors)))
+        return mem_string(sender->step->pool_path
+                              ? "the pool is full: free some space, and try again"
+                              : MOVE_DISK_FULL);
     if (errors.len == 0)
         return steal(problem);
     /* The first message is the cause, and later ones are its consequences. */
@@ -140,14 +147,15 @@ static char *run_rsync(const struct sender *sender, const struct buffer *files, 
 static char *send_round(const struct sender *sender)
 {
     scope(changed_files_fini) struct changed_files changes = {0};
-    char *problem = changed_files_scan(sender->index_path, sender->is_in_use, &changes);
+    const bool tracks = sender->is_in_use && !sender->is_remote;
+    char *problem = changed_files_scan(sender->index_path, tracks, &changes);
 
     if (!problem)
         problem = run_rsync(sender, &changes.replaced, "--no-inplace");
     if (!problem)
         problem = run_rsync(sender, &changes.modified, "--inplace");
     /* If the source's disk is full, the previous index stays, which only costs time. */
-    if (!problem && sender->is_in_use)
+    if (!problem && tracks)
         (void)changed_files_save(sender->index_path, &changes);
     return problem ? problem : run_rsync(sender, NULL, "--delete");
 }
@@ -163,13 +171,41 @@ static char *send_rounds(const struct sender *sender)
 
         if (problem && (++failure_count == MAX_FAILURES || text_starts_with(problem, UNREACHABLE)))
             return problem;
-        if (!problem && (!sender->is_in_use || ++round_count == MAX_ROUNDS ||
+        if (!problem && (!sender->is_in_use || sender->is_remote || ++round_count == MAX_ROUNDS ||
                          clock_steady_ms() - started_ms < SHORT_ROUND_MS))
             return NULL;
         if (problem)
             poll(NULL, 0, RETRY_MS);
         free(problem);
     }
+}
+
+static char *send_to(const struct step *step, const char *transport, const char *destination)
+{
+    scope(text_free) char *index_path = mem_format("%s/index", step->job_path);
+    const struct sender sender = {.step = step,
+                                  .is_in_use = step->order->step == VOLUME__STEP__STEP_COPY,
+                                  .is_remote = *step->order->source_pool_id != '\0',
+                                  .transport = transport,
+                                  .destination = destination,
+                                  .index_path = index_path};
+    char *problem = steps_require("rsync");
+
+    if (!problem && chdir(step->source_path) < 0)
+        return mem_format("cannot read %s: %s", step->source_path, strerror(errno));
+    return problem ? problem : send_rounds(&sender);
+}
+
+/* The flush after COPY leaves little to write while the tasks are stopped. */
+char *move_locally(const struct step *step)
+{
+    scope(text_free) char *destination = incoming_path(step);
+    const bool is_first = step->order->step == VOLUME__STEP__STEP_COPY;
+    char *problem = is_first ? incoming_start(step) : incoming_check(step);
+
+    if (!problem)
+        problem = send_to(step, "--whole-file", destination);
+    return problem || !is_first ? problem : incoming_flush(step);
 }
 
 /* Return a memfd with the message, or -1. It has the worker's key, so it is on no disk. */
@@ -194,14 +230,8 @@ char *move_send(const struct step *step)
                    (int)getpid(), start_fd);
     scope(text_free) char *destination =
         mem_format("target::" MOVE_MODULE "/", step->order->job_id);
-    scope(text_free) char *index_path = mem_format("%s/index", step->job_path);
-    const struct sender sender = {step, step->order->step == VOLUME__STEP__STEP_COPY, shell,
-                                  destination, index_path};
-    char *problem = steps_require("rsync");
 
-    if (!problem && start_fd < 0)
+    if (start_fd < 0)
         return mem_string("cannot start rsync: the worker is out of memory or descriptors");
-    if (!problem && chdir(step->volume_path) < 0)
-        return mem_format("cannot read %s: %s", step->volume_path, strerror(errno));
-    return problem ? problem : send_rounds(&sender);
+    return send_to(step, shell, destination);
 }
