@@ -73,6 +73,7 @@ static const struct level_text texts[] = {
     {&discovery__dns_record__descriptor, "type", "CNAME", 3},
     {&ecs__tag__descriptor, "key", "cais:exclusive", 3},
     {&ecs__tag__descriptor, "key", "cais:lease", 3},
+    {&ecs__map_entry__descriptor, "key", "cais.size", 4},
 };
 
 const struct levels levels_known = {

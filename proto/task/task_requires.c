@@ -71,6 +71,14 @@ static bool needs_disk(const Ecs__RegisterTaskDefinitionRequest *spec)
     return volume_configured_at_launch(spec) != NULL;
 }
 
+static bool needs_size_limits(const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    for (size_t i = 0; i < spec->n_volumes; i++)
+        if (volume_size_limit(spec->volumes[i]) != 0)
+            return true;
+    return false;
+}
+
 static bool needs_privileges(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++)
@@ -151,6 +159,7 @@ static const struct rule rules[] = {
     {{"ecs.capability.env-files.s3", NULL, NULL, false}, task_definition_uses_files},
     {{SECRET_FILES_ATTRIBUTE, NULL, NULL, true}, secret_files_are_used},
     {{EBS_ATTRIBUTE, NULL, NULL, true}, needs_disk},
+    {{VOLUME_SIZE_ATTRIBUTE, NULL, NULL, true}, needs_size_limits},
 };
 
 size_t task_definition_requires(const Ecs__RegisterTaskDefinitionRequest *spec,

@@ -1,8 +1,10 @@
 #include "proto/task/volume.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 
 /* Allowed mount options of a tmpfs; those that end in "=" take a value. */
@@ -82,10 +84,42 @@ const char *volume_memory_options(const Ecs__Volume *volume)
     return o ? o : "";
 }
 
+uint64_t volume_parse_size(const char *text)
+{
+    static const char units[] = "KMGT";
+    const uint64_t min = UINT64_C(16) << 20, max = UINT64_C(15) << 40;
+    uint64_t number;
+    const char *rest = text ? number_scan(text, 1, max, &number) : NULL;
+    const char *unit = rest && *rest ? strchr(units, toupper((unsigned char)*rest)) : NULL;
+    unsigned shift = unit ? 10 * (unsigned)(unit - units + 1) : 0;
+
+    if (!rest)
+        return 0;
+    rest += unit != NULL;
+    if (*rest && strcasecmp(rest, "b") != 0 && !(unit && strcasecmp(rest, "ib") == 0))
+        return 0;
+    return number <= max >> shift && number << shift >= min ? number << shift : 0;
+}
+
+uint64_t volume_size_limit(const Ecs__Volume *volume)
+{
+    return volume_parse_size(option(volume->docker_volume_configuration, VOLUME_SIZE_OPTION));
+}
+
+bool volume_size_is_valid(const Ecs__DockerVolumeConfiguration *docker)
+{
+    const char *size = option(docker, VOLUME_SIZE_OPTION);
+
+    return !size || (volume_parse_size(size) != 0 && docker->n_driver_opts == 1 &&
+                     docker->scope == ECS__SCOPE__VALUE__shared);
+}
+
 bool volume_options_are_known(const Ecs__DockerVolumeConfiguration *docker)
 {
     static const char *const keys[] = {"type", "o", "device"};
 
+    if (option(docker, VOLUME_SIZE_OPTION))
+        return true;
     for (size_t i = 0; i < docker->n_driver_opts; i++)
         if (!is_known_option(docker->driver_opts[i]->key, strlen(docker->driver_opts[i]->key), keys,
                              sizeof keys / sizeof *keys))

@@ -22,8 +22,23 @@ const char *volume_directory(const Ecs__Volume *volume);
  * tmpfs. */
 const char *volume_memory_options(const Ecs__Volume *volume);
 
-/* Return whether the driver options are empty, or describe a host directory or a tmpfs. */
+/* Return whether the driver options are empty, a size, or describe a host directory or a tmpfs. */
 bool volume_options_are_known(const Ecs__DockerVolumeConfiguration *docker);
+
+/* The driver option that limits a shared volume's size, and the attribute of workers that can. */
+#define VOLUME_SIZE_OPTION    "cais.size"
+#define VOLUME_SIZE_ATTRIBUTE "cais.volumes.size"
+#define VOLUME_SIZE_RANGE     "16M to 15T"
+
+/* Parse a limit such as "10G", whose unit is a power of 1024 as in Docker. Returns 0 if it is NULL,
+ * malformed or out of range. */
+uint64_t volume_parse_size(const char *text);
+
+/* Return the limit in bytes, or 0 if there is none. */
+uint64_t volume_size_limit(const Ecs__Volume *volume);
+
+/* Return whether VOLUME_SIZE_OPTION is absent, or is valid and a shared volume's only option. */
+bool volume_size_is_valid(const Ecs__DockerVolumeConfiguration *docker);
 
 /* Set on workers that can create managed EBS volumes. */
 #define EBS_ATTRIBUTE "ecs.capability.storage.ebs-task-volume-attach"

@@ -775,6 +775,8 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
     add_machine(out);
     add_balancer(out);
     add_filter(out);
+    if (out->oci && task_disk_is_offered()) /* Last, so that it displaces no older attribute. */
+        add_built_in(out, VOLUME_SIZE_ATTRIBUTE, NULL);
 }
 
 void worker_options_fini(struct worker_options *out)

@@ -66,12 +66,19 @@ def tags_of(lab, service):
     return {tag["key"]: tag["value"] for tag in lab.client().describe_services(services=[service], include=["TAGS"])["services"][0].get("tags", [])}
 
 
-def assert_whole_and_in_turn(volume):
-    """Every printed line is stored, and no task wrote after its successor had started."""
-    printed = volume.printed_by_all()
-    lines = (path_of(volume) / "lines").read_text().split()
-    turns = [writer for writer, _ in itertools.groupby(line.split(":")[1] for line in lines)]
-    assert printed and printed <= set(lines) and len(turns) == len(set(turns))
+class Written(Volume):
+    """A volume for WRITER."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.of_other_tests = self.printed_by_all()
+
+    def assert_whole_and_in_turn(self):
+        """Every printed line is stored, and no task wrote after its successor had started."""
+        printed = self.printed_by_all() - self.of_other_tests
+        lines = (path_of(self) / "lines").read_text().split()
+        turns = [writer for writer, _ in itertools.groupby(line.split(":")[1] for line in lines)]
+        assert printed and printed <= set(lines) and len(turns) == len(set(turns))
 
 
 @contextlib.contextmanager
@@ -96,7 +103,7 @@ def running(project, service, other_than=None):
 
 
 def test_one_line_carries_a_running_service_through_a_power_cut(lab, project):
-    volume = Volume(lab, "app_data")
+    volume = Written(lab, "app_data")
     project.write({"main": writer_service()}, volumes={"data": None})
     assert project.up()["advice"] == ["with a file system pool, `x-cais-pool: true` under the volume data takes it off its worker"]
     first = volume.worker()
@@ -116,7 +123,7 @@ def test_one_line_carries_a_running_service_through_a_power_cut(lab, project):
     assert successor.zone != task.zone
     lab.cais("heal")
     wait_until("all workers are connected", lambda: are_workers_connected(lab))
-    assert_whole_and_in_turn(volume)
+    volume.assert_whole_and_in_turn()
     assert project.shell("main", "cat /data/seed") == "from the image"
 
     project.run("down")
@@ -128,20 +135,20 @@ def test_one_line_carries_a_running_service_through_a_power_cut(lab, project):
 
 @pytest.mark.slow
 def test_a_cut_off_writer_ends_before_its_successor_starts(lab, project):
-    volume = Volume(lab, "app_data")
+    volume = Written(lab, "app_data")
     project.write({"main": writer_service()}, volumes={"data": None}, **{"x-cais-pool": True})
     project.up()
     task = running(project, "main")
     lab.cais("inject", "isolate", volume.show()["copies"][0]["users"][0]["worker"])
     successor = running(project, "main", other_than=task.id)
     wait_until("the successor writes", lambda: len(volume.printed(successor.id)) > 10)
-    assert_whole_and_in_turn(volume)
+    volume.assert_whole_and_in_turn()
     lab.cais("heal")
     wait_until("all workers are connected", lambda: are_workers_connected(lab))
 
     project.write({"main": writer_service()}, volumes={"data": {"x-cais-pool": False}}, **{"x-cais-pool": True})
     assert "its data is only on w" in project.up()["risks"][0]
-    assert_whole_and_in_turn(volume)
+    volume.assert_whole_and_in_turn()
     project.run("down", "--volumes")
 
 
@@ -247,7 +254,7 @@ def test_a_move_is_on_the_disks_of_the_pool_before_its_source_is_deleted(lab, im
 
 @pytest.mark.slow
 def test_a_power_cut_during_a_move_loses_no_write(lab, image):
-    volume, rng = Volume(lab, "busy", image, WRITER), random.Random(int(os.environ.get("CAIS_SEED", "1")))
+    volume, rng = Written(lab, "busy", image, WRITER), random.Random(int(os.environ.get("CAIS_SEED", "1")))
     volume.serve()
     seconds = 0
     for number in range(-2, int(os.environ.get("E2E_FAULTS", 6))):
@@ -271,5 +278,5 @@ def test_a_power_cut_during_a_move_loses_no_write(lab, image):
         wait_until_only_on(volume, volume.worker())
         count = len(volume.printed_by_all())
         wait_until("a task writes again", lambda: len(volume.printed_by_all()) > count, bound=10)
-        assert_whole_and_in_turn(volume)
+        volume.assert_whole_and_in_turn()
     volume.stop_serving()

@@ -524,7 +524,11 @@ static void run_restic(const struct sample *sample)
     Operator__VolumeBackupPlan plan = OPERATOR__VOLUME_BACKUP_PLAN__INIT;
     Volume__StepStart start = VOLUME__STEP_START__INIT;
     Volume__Order order = VOLUME__ORDER__INIT;
-    const struct step step = {&order,       &start, "/dev/shm", "/dev/shm", .job_path = "/dev/shm",
+    const struct step step = {.order = &order,
+                              .start = &start,
+                              .volume_path = "/dev/shm",
+                              .source_path = "/dev/shm",
+                              .job_path = "/dev/shm",
                               .lock_fd = -1};
     scope(file_close) int directory_fd = open(".", O_PATH | O_CLOEXEC);
     scope(restic_fini) struct restic restic = {0};

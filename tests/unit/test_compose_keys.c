@@ -165,6 +165,9 @@ static const struct {
     {VOLUME("x-cais-pool: false") "\nx-cais-pool: true", true, "\"inPool\": false"},
     {VOLUME("external: true") "\nx-cais-pool: true", true, "{\"key\": \"data\", \"staysOnWorker\""},
     {VOLUME("x-cais-pool: true, driver_opts: {o: bind, device: /d}"), false, "for x-cais-pool"},
+    {VOLUME("x-cais-size: 1.5g"), true, "{\"cais.size\": \"1610612736\"}"},
+    {VOLUME("x-cais-size: 15m"), false, "16M to 15T"},
+    {VOLUME("x-cais-size: 1g") "\nx-cais-pool: true", false, "cannot enforce a size"},
 };
 
 TEST(a_value_acts_or_gets_its_note_or_refusal, .rows = ROWS(cases))

@@ -1,4 +1,5 @@
 /* Test volumes in the file system pool in apply. */
+#include "proto/efs/efs_volume.h"
 #include "proto/task/service_tags.h"
 #include "server/api/volumes/apply.h"
 #include "server/services/efs/api/api.h"
@@ -89,6 +90,8 @@ static void tag_service(const char *key, const char *value)
 
 TEST(the_source_is_the_volume_until_the_pool_has_all_of_it)
 {
+    const Volume__Volume *volume;
+
     start_move_to_pool();
     for (Volume__Step step = COPY; step <= INSTALL; step++) {
         ck_assert_int_eq(order_of(W1)->step, step);
@@ -97,7 +100,8 @@ TEST(the_source_is_the_volume_until_the_pool_has_all_of_it)
         ck_assert_copies("w1:present");
         complete_step();
     }
-    ck_assert_str_eq(data()->pool_id, data()->last_job->pool_id);
+    volume = data();
+    ck_assert_str_eq(volume->pool_id, volume->last_job->pool_id);
     ck_assert_copies("w1:removing");
     ck_assert_erases("");
 }
@@ -210,6 +214,32 @@ TEST(a_volume_whose_data_is_out_of_reach_is_not_created_empty)
     has_directories(W1, "");
     call("MoveVolume", "{'name':'data','toPool':true,'create':true}");
     ck_assert_refused_with("no worker has its data");
+}
+
+#define SIZED(scope, options)                                                                      \
+    "{'name':'data','dockerVolumeConfiguration':{'scope':'" scope "','driverOpts':{" options "}}}"
+
+TEST(a_volume_with_a_size_limit_stays_out_of_the_pool)
+{
+    add_service("limited", SIZED("shared", "'cais.size':'1GiB'"), MOUNT("data"), 2, W1);
+    start_move_to_pool();
+    ck_assert_refused_with("which the pool cannot enforce");
+}
+
+static const char *const bad_limits[] = {
+    SIZED("shared", "'cais.size':''"),     SIZED("shared", "'cais.size':'15m'"),
+    SIZED("shared", "'cais.size':'16T'"),  SIZED("shared", "'cais.size':'16777217T'"),
+    SIZED("shared", "'cais.size':'1.5G'"), SIZED("shared", "'cais.size':'1G','o':'bind'"),
+    SIZED("task", "'cais.size':'1G'"),
+};
+
+TEST(a_bad_size_limit_is_refused, .rows = ROWS(bad_limits))
+{
+    call("RegisterTaskDefinition",
+         "{'family':'f','volumes':[%s],'containerDefinitions':[{'name':'main','image':'i','memory':"
+         "8}]}",
+         bad_limits[_i]);
+    ck_assert_refused_with("cais.size must be a size from 16M to 15T");
 }
 
 /* ---- tasks */

@@ -97,6 +97,8 @@ char *job_volume_obstacle(const Volume__Job *job, const struct sites *sites)
         obstacle = job->from_pool ? pool_source_obstacle(job, sites) : source_obstacle(job, sites);
     else if (!job->replaces)
         obstacle = replacement_obstacle(sites);
+    if (!obstacle && job->to_pool)
+        obstacle = pool_limit_obstacle(sites);
     if (obstacle || job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         return obstacle;
     return user_obstacle(job, sites);

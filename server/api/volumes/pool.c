@@ -39,6 +39,20 @@ char *pool_name_obstacle(const char *name)
     return NULL;
 }
 
+char *pool_limit_obstacle(const struct sites *sites)
+{
+    for (size_t i = 0; i < sites->count; i++) {
+        const struct volume_user *user = NULL;
+
+        while ((user = site_user(sites, &sites->items[i], user)))
+            if (user->limits_size)
+                return mem_format("task %s gives it a size limit, which the pool cannot enforce: "
+                                  "first deploy that task's definition without the limit",
+                                  user->task_id);
+    }
+    return NULL;
+}
+
 char *pool_writer_obstacle(const struct sites *sites)
 {
     for (size_t i = 0; i < sites->count; i++) {

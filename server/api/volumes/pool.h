@@ -15,6 +15,9 @@ char *pool_worker_obstacle(const State__Worker *worker);
 /* Check that a volume of this name may be in the pool. */
 char *pool_name_obstacle(const char *name);
 
+/* Check that no task expects a size limit. */
+char *pool_limit_obstacle(const struct sites *sites);
+
 /* Check that no task can write to the pool's copy once the managers consider all stopped. */
 char *pool_writer_obstacle(const struct sites *sites);
 

@@ -61,6 +61,7 @@ static int add_uses(struct search *search, const State__Task *task, const State_
         users->items[users->count++] = (struct volume_user){
             .volume = volume_stored_name(spec, spec->volumes[i], member),
             .is_written = volume_use(spec, spec->volumes[i]) == VOLUME_WRITTEN,
+            .limits_size = volume_size_limit(spec->volumes[i]) != 0,
             .task_seq = task->seq,
             .task_id = mem_string(task->id),
             .service_seq = task->service_seq,

@@ -23,6 +23,7 @@
 struct volume_user {
     char *volume; /* Its stored name (proto/task/volume.h). */
     bool is_written;
+    bool limits_size;
     uint64_t task_seq;
     char *task_id;
     uint64_t service_seq; /* 0: a standalone task. */

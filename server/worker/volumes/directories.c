@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/volumes/file_systems.h"
+#include "server/worker/volumes/pool_volume.h"
 #include "server/worker/volumes/volumes.h"
 #include "storage/files/file.h"
 
@@ -80,7 +81,8 @@ static int put_link(const char *path, const char *source)
 
 /* Let the container's user reach the task's volumes. Shared volumes stay root-only, because
  * containers may leave setuid programs there; this task's own volumes contain none. */
-static char *open_to_user(const Supervise__Container *container, const struct volumes *volumes)
+static char *open_to_user(const Supervise__Spec *spec, const Supervise__Container *container,
+                          const struct volumes *volumes)
 {
     scope(text_free) char *dir = realpath("../..", NULL);
     scope(text_free) char *shared = mem_format("%s/volumes/", dir ? dir : "");
@@ -88,7 +90,9 @@ static char *open_to_user(const Supervise__Container *container, const struct vo
     if (!container->user || geteuid() != 0 || container->user->uid == 0)
         return NULL;
     for (size_t i = 0; i < volumes->mount_count; i++)
-        if (text_starts_with(volumes->mounts[i].source, shared))
+        if (text_starts_with(volumes->mounts[i].source, shared) ||
+            (volumes->mounts[i].is_shared &&
+             pool_volume_file_system(spec, basename(volumes->mounts[i].source))))
             return mem_format("%s is a shared volume, which plain processes can only use as root: "
                               "give it a host.sourcePath",
                               volumes->mounts[i].destination);
@@ -108,7 +112,7 @@ static char *link_volumes(const Supervise__Spec *spec, Supervise__Container *con
         problem = file_systems_assign(spec, &volumes, user ? user->uid : geteuid(),
                                       user ? user->gid : getegid(), 0, container);
     if (!problem)
-        problem = open_to_user(container, &volumes);
+        problem = open_to_user(spec, container, &volumes);
     for (size_t i = 0; i < volumes.mount_count && !problem && !(working_dir && *working_dir); i++) {
         const struct oci_mount *mount = &volumes.mounts[i];
         int r = put_link(mount->destination, mount->source);

@@ -2,11 +2,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <libgen.h>
 #include <linux/loop.h>
 #include <linux/major.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -22,7 +25,12 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-enum { BLOCK_BYTES = 4096, ATTACH_TRIES = 1000, FORMAT_TIMEOUT_MS = 10 * 60 * 1000 };
+enum {
+    BLOCK_BYTES = 4096,
+    ATTACH_TRIES = 1000,
+    SHARE_RETRY_MS = 20,
+    FORMAT_TIMEOUT_MS = 10 * 60 * 1000
+};
 
 static const off_t image_bytes = (off_t)32 << 30;
 
@@ -73,6 +81,44 @@ static int loop_attach(int image, char **out_path)
             return err_new(r);
     }
     return err_new(control < 0 ? -errno : -EBUSY);
+}
+
+/* Like loop_attach(), for the device to which the image is attached already. */
+static int loop_reopen(int image, char **out_path)
+{
+    scope(directory_close) DIR *devices = opendir("/dev");
+    struct stat st;
+
+    if (!devices || fstat(image, &st) < 0)
+        return err_new(-errno);
+    for (const char *name; (name = directory_read(devices, NULL));) {
+        int loop = fnmatch("loop[0-9]*", name, 0) == 0
+                       ? openat(dirfd(devices), name, O_RDONLY | O_CLOEXEC)
+                       : -1;
+        struct loop_info64 info;
+
+        if (loop >= 0 && ioctl(loop, LOOP_GET_STATUS64, &info) == 0 &&
+            info.lo_device == st.st_dev && info.lo_inode == st.st_ino) {
+            *out_path = mem_format("/dev/%s", name);
+            return loop;
+        }
+        file_close(loop);
+    }
+    return -EBUSY;
+}
+
+/* Two devices for one image would corrupt it. A device holds its open file, and so that file's
+ * lock, for exactly as long as it is attached. Return -EBUSY while another process attaches or
+ * releases one. */
+static int loop_share(const char *file, char **out_path)
+{
+    scope(file_close) int image = open(file, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+
+    if (image < 0)
+        return err_new(-errno);
+    if (flock(image, LOCK_EX | LOCK_NB) == 0)
+        return loop_attach(image, out_path);
+    return errno == EWOULDBLOCK ? loop_reopen(image, out_path) : err_new(-errno);
 }
 
 /* Open the device that a lab has mounted at `path`. Return -1 if there is none. */
@@ -170,6 +216,21 @@ int disk_image_mount_file(const char *file, const char *path, const char *option
 
     if (loop < 0)
         return err_up(loop);
+    mkdir(path, 0700);
+    return mount(device, path, "ext4", 0, options) < 0 ? err_new(-errno) : 0;
+}
+
+int disk_image_share_file(const char *file, const char *path, const char *options)
+{
+    scope(text_free) char *device = NULL;
+    scope(file_close) int loop = loop_share(file, &device);
+
+    for (int i = 0; loop == -EBUSY && i < ATTACH_TRIES; i++) {
+        poll(NULL, 0, SHARE_RETRY_MS);
+        loop = loop_share(file, &device);
+    }
+    if (loop < 0)
+        return loop;
     mkdir(path, 0700);
     return mount(device, path, "ext4", 0, options) < 0 ? err_new(-errno) : 0;
 }

@@ -25,6 +25,10 @@ char *disk_image_format(const char *file, const char *contents);
 /* Mount an image that is not in use. Returns 0 or -errno. */
 int disk_image_mount_file(const char *file, const char *path, const char *options);
 
+/* Mount an image that only this function mounts, in any number of places and mount namespaces at
+ * once. All of them have the same file system. Returns 0 or -errno. */
+int disk_image_share_file(const char *file, const char *path, const char *options);
+
 /* Create and mount the image, and move the files at `path` into it. Return NULL, or an error
  * message that the caller frees; the files are then in the image if that exists, or else where
  * they were. */

@@ -53,6 +53,11 @@ static char *stop_mount_propagation(void)
     return mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ? failure("mount namespace") : NULL;
 }
 
+char *file_systems_isolate_mounts(void)
+{
+    return unshare(CLONE_NEWNS) < 0 ? failure("mount namespace") : stop_mount_propagation();
+}
+
 /* Apply a user namespace's maps to a tree that is not attached yet. */
 static int map_tree(int tree, int user_ns)
 {
@@ -119,7 +124,7 @@ char *file_systems_open(const Supervise__FileSystem *file_system, const char *ta
     char *problem;
 
     if (file_system_is_export(file_system))
-        problem = unshare(CLONE_NEWNS) < 0 ? failure("mount namespace") : stop_mount_propagation();
+        problem = file_systems_isolate_mounts();
     else
         problem = provide_lab_disk(file_system);
     return problem ? problem : file_system_root_open(file_system, task_id, mount_path, out_fd);

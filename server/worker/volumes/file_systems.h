@@ -21,6 +21,9 @@
 #include "proto/supervise.pb-c.h"
 #include "server/worker/volumes/volumes.h"
 
+/* Enter a new mount namespace, whose mounts do not reach the host's. */
+char *file_systems_isolate_mounts(void);
+
 /* Like file_system_root_open(), for a short-lived process in the host's mount namespace, which it
  * may leave. */
 char *file_systems_open(const Supervise__FileSystem *file_system, const char *task_id,

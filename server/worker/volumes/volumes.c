@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/volume.h"
 #include "server/system/program.h"
@@ -22,7 +23,9 @@
 #include "server/worker/supervisor/root.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/host_volumes.h"
+#include "server/worker/volumes/limited_volume.h"
 #include "server/worker/volumes/pool_volume.h"
+#include "server/worker/volumes/sync/local_users.h"
 #include "server/worker/volumes/task_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
@@ -222,6 +225,60 @@ static char *provide_shared(const Supervise__Spec *spec, const Supervise__Contai
     return problem ? problem : make_durable(path);
 }
 
+/* Return where the task mounts a limited volume. The caller frees the result. */
+static char *limited_mount_path(const Ecs__Volume *volume)
+{
+    scope(text_free) char *name = mem_format("%s@limited", volume->name);
+
+    return path_in(".", name);
+}
+
+/* A task that starts later waits for the lock, and one that has started has a spec by now. */
+static char *impose_limit(const Supervise__Spec *spec, const char *path, uint64_t limit)
+{
+    const char *name = strrchr(path, '/') + 1;
+    scope(file_close) int lock = limited_volume_lock("../..", name, true);
+    scope(text_free) char *draft = mem_format("%s.%s", path, spec->task_id);
+    scope(text_free) char *scratch = path_in(".", ""), *problem = NULL;
+
+    if (lock < 0)
+        problem = mem_string(strerror(-lock));
+    else if (limited_volume_size(path) == limit)
+        return NULL;
+    else if (volume_has_other_limit_here("../..", name, limit))
+        problem = mem_string(
+            "a task without that limit uses it: stop all its tasks, and give them the same limit");
+    else
+        problem = limited_volume_rebuild(path, limit, draft, scratch);
+    return problem ? mem_format("volume %s cannot get its size limit: %s", name, problem) : NULL;
+}
+
+/* If a shared volume has or needs a limit, replace *path with that of its mounted files. A volume
+ * keeps its limit for a task that asks for none. */
+static char *provide_limited(const Supervise__Spec *spec, const Supervise__Container *container,
+                             const Ecs__Volume *volume, char **path)
+{
+    const uint64_t limit = volume_size_limit(volume);
+    scope(file_close) int lock = -1;
+    scope(text_free) char *mount_path = NULL;
+    char *problem = NULL, *files;
+
+    if (limit != 0 && container->image && limited_volume_size(*path) != limit)
+        problem = impose_limit(spec, *path, limit);
+    if (problem)
+        return problem;
+    lock = limited_volume_lock("../..", strrchr(*path, '/') + 1, false);
+    if (limit == 0 && limited_volume_size(*path) == 0)
+        return NULL;
+    if (!container->image)
+        return mem_format("volume %s has a size limit, which needs an image", volume->name);
+    mount_path = limited_mount_path(volume);
+    problem = limited_volume_mount(*path, mount_path, &files);
+    if (!problem)
+        message_set_text(path, files);
+    return problem;
+}
+
 static char *provide_disk(const Supervise__Spec *spec, const Supervise__Container *container,
                           const Ecs__MountPoint *point, char **out)
 {
@@ -272,6 +329,10 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
 
     if (problem)
         return problem;
+    if (pooled && volume_size_limit(volume) != 0)
+        return mem_format("volume %s is in the file system pool, which cannot enforce a size "
+                          "limit: remove the limit, or move the volume to a worker",
+                          volume->name);
     if (pooled)
         return provide_pooled(spec, pooled, &origin, out);
     if (volume->configured_at_launch)
@@ -281,8 +342,10 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
         return NULL;
     }
     *out = directory ? mem_string(directory) : own_path(spec, volume);
-    if (volume_is_shared(volume))
-        return provide_shared(spec, container, point, volume, *out);
+    if (volume_is_shared(volume)) {
+        problem = provide_shared(spec, container, point, volume, *out);
+        return problem ? problem : provide_limited(spec, container, volume, out);
+    }
     if (volume->efs_volume_configuration || access(*out, F_OK) == 0)
         return NULL;
     if (directory) {
@@ -297,11 +360,14 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
 /* Call when no container uses the volume any more. */
 static int unmount(const Supervise__Spec *spec, const Ecs__Volume *volume)
 {
-    scope(text_free) char *path = volume_memory_options(volume) || volume->configured_at_launch
-                                      ? own_path(spec, volume)
-                                      : NULL;
+    scope(text_free) char *path = NULL;
 
-    if (!path || umount2(path, UMOUNT_NOFOLLOW) == 0 || errno == EINVAL || errno == ENOENT)
+    if (volume_memory_options(volume) || volume->configured_at_launch)
+        path = own_path(spec, volume);
+    else if (volume_is_shared(volume))
+        path = limited_mount_path(volume);
+    if (!path || (access(path, F_OK) < 0 && errno == ENOENT) ||
+        umount2(path, UMOUNT_NOFOLLOW) == 0 || errno == EINVAL || errno == ENOENT)
         return 0;
     return err_new(-errno);
 }

@@ -5,6 +5,7 @@
  *     with --allow-host-paths   tasks/ID/volumes/NAME, where host_volumes.h mounts it
  *   neither, or scope task      tasks/ID/volumes/NAME, removed with the task; or a tmpfs there
  *   scope shared                DIR/volumes/NAME, which persists
+ *     with a size limit         tasks/ID/volumes/NAME@limited/data (limited_volume.h)
  *     in the pool               tasks/ID/volumes/NAME, as for efsVolumeConfiguration
  *   configuredAtLaunch          tasks/ID/volumes/NAME/data, on a disk of task_disk.h
  *   efsVolumeConfiguration      tasks/ID/volumes/NAME, where file_systems.h mounts it
@@ -45,6 +46,6 @@ void volumes_fini(struct volumes *volumes);
  * definition because that has no containers. The caller frees the result. */
 char *volumes_stored_name(const Supervise__Spec *spec, const Ecs__Volume *volume);
 
-/* Unmount the task's tmpfs volumes and disk, and remove partly created shared ones. Call when no
+/* Unmount the task's tmpfs volumes and disks, and remove partly created shared ones. Call when no
  * process of the task is left. Returns 0 or -errno. */
 int volumes_clean_up(const Supervise__Spec *spec);

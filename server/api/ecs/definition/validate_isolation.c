@@ -73,6 +73,10 @@ static void check_driver_options(struct check *check, const void *message)
     check_unsupported(check, !volume_options_are_known(message),
                       "volumes.dockerVolumeConfiguration.driverOpts other than a host directory "
                       "(type none, o bind) or a task's own tmpfs");
+    if (!volume_size_is_valid(message))
+        check_client(check, "The driver option " VOLUME_SIZE_OPTION
+                            " must be a size from " VOLUME_SIZE_RANGE
+                            ", and the only option of a volume with the scope shared.");
 }
 
 static const struct field_rule docker_volume_rules[] = {

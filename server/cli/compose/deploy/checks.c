@@ -5,6 +5,7 @@
 #include "proto/balancing/node_addresses.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/task/task_network.h"
+#include "proto/task/volume.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/steps.h"
@@ -48,6 +49,28 @@ static void check_pool(struct deploy *deploy)
     }
 }
 
+static void check_sizes(struct deploy *deploy, json_t *volumes)
+{
+    foreach_member (volume, deploy->plan->named_volumes) {
+        const char *origin = text_at(volume.value, "sizeOrigin");
+
+        if (!origin)
+            continue;
+        if (volume_is_in_pool(array_find(volumes, "name", volume.key)) &&
+            !value_at(volume.value, "inPool"))
+            project_error(
+                deploy->project, origin,
+                "%s is in the pool, which cannot enforce a size: remove this key, or give "
+                "the volume `" POOL_KEY ": false`",
+                volume.key);
+        else if (json_array_size(call_attributes(deploy, VOLUME_SIZE_ATTRIBUTE)) == 0 &&
+                 !project_failed(deploy->project))
+            project_error(deploy->project, origin,
+                          "no worker can limit a volume's size, which needs version 0.4.0, loop "
+                          "devices and mkfs.ext4: provide those, or remove this key");
+    }
+}
+
 static void check_data(struct deploy *deploy)
 {
     struct project *project = deploy->project;
@@ -64,6 +87,7 @@ static void check_data(struct deploy *deploy)
                           "this path now has files, which would hide the data in the volume %s: "
                           "move them away, or remove it with `cais volumes remove %s`",
                           volume.key, volume.key);
+    check_sizes(deploy, volumes);
     foreach_member (secret, deploy->plan->external_secrets)
         if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",
                          "SecretId", secret.key) &&

@@ -5,6 +5,7 @@
  * the services also mount the project's *anchor*, an empty shared volume.
  */
 #include "base/text.h"
+#include "proto/task/volume.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
 #include "storage/files/directory.h"
@@ -34,9 +35,12 @@ static json_t *task_volume(struct compose_plan *plan, const struct plan_service 
 static void add_shared(struct compose_plan *plan, struct plan_service *service, const char *name,
                        const json_t *mount)
 {
+    const char *size = text_at(json_object_get(plan->named_volumes, name), "size");
+
     add_mount(service,
-              pool_pack(plan->project, "{s:s, s:{s:s, s:b}}", "name", name,
-                        "dockerVolumeConfiguration", "scope", "shared", "autoprovision", true),
+              pool_pack(plan->project, "{s:s, s:{s:s, s:b, s:o*}}", "name", name,
+                        "dockerVolumeConfiguration", "scope", "shared", "autoprovision", true,
+                        "driverOpts", size ? json_pack("{s:s}", VOLUME_SIZE_OPTION, size) : NULL),
               mount);
     service->writes_data |= !value_at(mount, "read_only");
     if (!json_object_get(plan->external_volumes, name))
@@ -55,6 +59,23 @@ static bool is_on_each_worker(const struct compose_plan *plan, const char *sourc
             array_find(value_at(service->model, "volumes"), "source", source))
             return true;
     return false;
+}
+
+static void plan_size(struct compose_plan *plan, json_t *volume, json_t *record)
+{
+    const char *size = take_text(plan, volume, SIZE_KEY);
+
+    if (!size)
+        return;
+    if (volume_parse_size(size) == 0)
+        refuse(plan, volume, SIZE_KEY, "must be a size from " VOLUME_SIZE_RANGE);
+    else if (json_is_true(value_at(record, "inPool")))
+        refuse(plan, volume, SIZE_KEY,
+               "the pool cannot enforce a size: remove this key, or give the volume `" POOL_KEY
+               ": false`");
+    set_text(record, "size", size);
+    set_text(record, "sizeOrigin", origin_at(plan, volume, SIZE_KEY));
+    set_add(record, "staysOnWorker");
 }
 
 /* Add a volume that holds data. `volume` is its definition, or NULL for one that replaces a path.
@@ -76,6 +97,7 @@ static void add_data(struct compose_plan *plan, struct plan_service *service, co
         json_object_set(record, "inPool", in_pool);
         set_text(record, "origin", origin_at(plan, owner, POOL_KEY));
     }
+    plan_size(plan, volume, record);
     add_shared(plan, service, name, mount);
 }
 

@@ -12,6 +12,7 @@
 
 #define PROJECT_TAG  "compose:project"
 #define POOL_KEY     "x-cais-pool"
+#define SIZE_KEY     "x-cais-size"
 #define INGRESS_NAME "compose-ingress" /* The load balancer for all projects' Traefik rules. */
 
 /* Workers of 0.2.0 lack this attribute. They would set HOST and PORT, and bypass virtual addresses.
@@ -59,8 +60,9 @@ struct compose_plan {
     json_t *volumes;               /* The set that `down --volumes` removes. */
     /* Name -> origin, of what must exist already, and of volumes that must not. */
     json_t *external_volumes, *external_secrets, *hidden_volumes;
-    /* Name -> a volume's `key` in the file, POOL_KEY's value `inPool` and its `origin`, and
-     * `staysOnWorker` if that key is not to be advised. Each may be absent. */
+    /* Name -> a volume's `key` in the file, POOL_KEY's value `inPool` and its `origin`,
+     * `staysOnWorker` if that key is not to be advised, and SIZE_KEY's `size` and `sizeOrigin`.
+     * Each may be absent. */
     json_t *named_volumes;
     json_t *taken;
 };

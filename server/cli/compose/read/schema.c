@@ -332,6 +332,7 @@ static const struct field network[] = {
 };
 
 static const struct field volume[] = {
+    {"x-cais-size", .parse = parse_bytes, .flags = FIELD_KEEP_ZERO},
     {"x-cais-pool", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"name", .parse = parse_text},
     {"driver", .parse = parse_text},

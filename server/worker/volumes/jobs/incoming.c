@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "server/worker/runtime/tree.h"
+#include "server/worker/volumes/limited_volume.h"
 #include "server/worker/volumes/pool_volume.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
@@ -65,7 +66,8 @@ static char *check_destination(const struct step *step)
     if (!step->order->in_place)
         return mem_format("%s exists, and is not a known copy: move it away first",
                           step->volume_path);
-    if (!S_ISDIR(volume.st_mode) || volume.st_dev != job.st_dev)
+    if ((!S_ISDIR(volume.st_mode) && !limited_volume_has_mode(volume.st_mode)) ||
+        volume.st_dev != job.st_dev)
         return mem_format("%s is a symbolic link or a mount point, which cannot be replaced: "
                           "remove it first, or choose another worker",
                           step->volume_path);

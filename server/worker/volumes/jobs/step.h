@@ -49,7 +49,7 @@ struct step {
     const Volume__Order *order;
     const Volume__StepStart *start;
     const char *volume_path; /* DIR/volumes/NAME, which need not exist. */
-    const char *source_path; /* What a move or backup reads: volume_path, or a path in the pool. */
+    const char *source_path; /* What a move or backup reads: volume_path, a mount, or the pool. */
     const char *pool_path;   /* POOL/ID if the job writes there, and otherwise NULL. */
     /* DIR/volumes/.jobs/ID: a directory that only the worker's user can enter. It outlives the
      * agent, and is deleted with its contents once no order names the job. */

@@ -6,10 +6,12 @@
 #include "base/mem.h"
 #include "server/system/log.h"
 #include "server/system/program_path.h"
+#include "server/worker/volumes/file_systems.h"
 #include "server/worker/volumes/jobs/archive/archiver.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/incoming.h"
 #include "server/worker/volumes/jobs/move/move.h"
+#include "server/worker/volumes/limited_volume.h"
 #include "server/worker/volumes/pool_volume.h"
 #include "storage/files/directory.h"
 
@@ -58,6 +60,24 @@ static char *enter_pool(struct step *step)
     return NULL;
 }
 
+/* Keep the worker's copy from being rebuilt until this process ends, and mount it if it is an
+ * image. Without the lock, as on a full disk, nothing can rebuild it either. */
+static char *enter_source(struct step *step)
+{
+    scope(text_free) char *mount_path = mem_format("%s/source", step->job_path);
+    char *problem, *files;
+
+    (void)limited_volume_lock(step->start->dir, step->order->volume, false);
+    if (limited_volume_size(step->volume_path) == 0)
+        return NULL;
+    problem = file_systems_isolate_mounts();
+    if (!problem)
+        problem = limited_volume_mount(step->volume_path, mount_path, &files);
+    if (!problem)
+        step->source_path = files;
+    return problem;
+}
+
 static void run(const struct step *given)
 {
     const Volume__Order *order = given->order;
@@ -71,6 +91,9 @@ static void run(const struct step *given)
     if (*order->target_pool_id ||
         (*order->source_pool_id && order->step != VOLUME__STEP__STEP_INSTALL))
         problem = enter_pool(&step);
+    if (!problem && order->is_source && !*order->source_pool_id &&
+        order->step != VOLUME__STEP__STEP_INSTALL)
+        problem = enter_source(&step);
     if (!problem)
         problem = perform(&step, &result);
     if (problem)

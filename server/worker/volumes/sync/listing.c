@@ -12,6 +12,7 @@
 #include "proto/limits/volumes.h"
 #include "proto/task/volume_name.h"
 #include "server/worker/volumes/encrypted_disk.h"
+#include "server/worker/volumes/limited_volume.h"
 #include "storage/files/directory.h"
 
 enum {
@@ -55,9 +56,9 @@ static int add_entry(const struct listing *old, DIR *dir, const char *name, stru
     struct listed_volume item;
     struct statx st;
 
-    if (statx(dirfd(dir), name, flags, STATX_TYPE | STATX_INO, &st) < 0)
+    if (statx(dirfd(dir), name, flags, STATX_TYPE | STATX_MODE | STATX_INO, &st) < 0)
         return errno == ENOENT ? 0 : err_new(-errno);
-    if (!S_ISDIR(st.stx_mode) && !S_ISLNK(st.stx_mode))
+    if (!S_ISDIR(st.stx_mode) && !S_ISLNK(st.stx_mode) && !limited_volume_has_mode(st.stx_mode))
         return 0;
     fresh->is_truncated = fresh->count == LIMIT_WORKER_VOLUMES;
     if (fresh->is_truncated)
@@ -128,8 +129,8 @@ static struct listed_volume *next_to_measure(const struct listing *listing)
 static void start_measuring(struct listing *listing, struct listed_volume *item, uint64_t now_ms)
 {
     scope(text_free) char *home = volume_home_of(listing->dir, item->name);
-    scope(text_free) char *path = mem_format("%s/volumes/%s/.", home, item->name);
-    const char *const argv[] = {"du", "-s", "-x", "-k", path, NULL};
+    scope(text_free) char *path = mem_format("%s/volumes/%s", home, item->name);
+    const char *const argv[] = {"du", "-s", "-x", "-k", "-H", path, NULL};
 
     if (chore_start(&listing->chore, NULL, argv) < 0) {
         schedule(item, now_ms, 0);

@@ -12,6 +12,7 @@
 struct search {
     const char *dir;
     const char *volume;
+    uint64_t limit; /* Unless it is 0, tasks with this size limit do not count. */
     bool is_used;
 };
 
@@ -27,7 +28,7 @@ static bool is_mounted(const Supervise__Spec *spec, const Ecs__Volume *volume)
     return false;
 }
 
-static bool spec_uses(const Supervise__Spec *spec, const char *stored_name)
+static bool spec_uses(const Supervise__Spec *spec, const struct search *search)
 {
     for (size_t i = 0; spec->definition && i < spec->definition->n_volumes; i++) {
         const Ecs__Volume *volume = spec->definition->volumes[i];
@@ -37,7 +38,8 @@ static bool spec_uses(const Supervise__Spec *spec, const char *stored_name)
             pool_volume_file_system(spec, volume->name))
             continue;
         name = volumes_stored_name(spec, volume);
-        if (strcmp(name, stored_name) == 0)
+        if (strcmp(name, search->volume) == 0 &&
+            (search->limit == 0 || volume_size_limit(volume) != search->limit))
             return true;
     }
     return false;
@@ -66,14 +68,19 @@ static void check_task(void *context, const char *task_id)
     if (search->is_used || has_stopped(path))
         return;
     r = task_dir_read_spec(path, &spec);
-    search->is_used = r == 0 ? spec_uses(spec, search->volume) : r != TASK_DIR_ABSENT;
+    search->is_used = r == 0 ? spec_uses(spec, search) : r != TASK_DIR_ABSENT;
     if (r == 0)
         supervise__spec__free_unpacked(spec, NULL);
 }
 
 bool volume_is_used_here(const char *dir, const char *volume)
 {
-    struct search search = {dir, volume, false};
+    return volume_has_other_limit_here(dir, volume, 0);
+}
+
+bool volume_has_other_limit_here(const char *dir, const char *volume, uint64_t limit)
+{
+    struct search search = {dir, volume, limit, false};
 
     return task_dir_each(dir, check_task, &search) < 0 || search.is_used;
 }

@@ -5,7 +5,11 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* Return whether a task that has not STOPPED mounts the volume. Also true if that cannot be ruled
  * out because a file is unreadable. `dir` is the worker's directory. */
 bool volume_is_used_here(const char *dir, const char *volume);
+
+/* The same, except for tasks that give the volume this size limit. */
+bool volume_has_other_limit_here(const char *dir, const char *volume, uint64_t limit);
