@@ -567,15 +567,16 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
     const Worker__RegisterRequest *identity = worker_core_identity(worker->core);
 
     open_choice(worker, loop, config);
-    worker->remote_listener =
-        remote_listener_new(loop, &(struct remote_listener_config){.link = worker->link,
-                                                                   .dir = worker->dir,
-                                                                   .identity = identity,
-                                                                   .choice = worker->choice,
-                                                                   .balancer = &worker->balancer,
-                                                                   .machine_state = machine_state,
-                                                                   .is_task_active = is_task_active,
-                                                                   .context = worker});
+    worker->remote_listener = remote_listener_new(
+        loop, &(struct remote_listener_config){.link = worker->link,
+                                               .dir = worker->dir,
+                                               .identity = identity,
+                                               .choice = worker->choice,
+                                               .balancer = &worker->balancer,
+                                               .file_systems = config->file_systems,
+                                               .machine_state = machine_state,
+                                               .is_task_active = is_task_active,
+                                               .context = worker});
     worker->shutdown = shutdown_open(loop, worker->link, worker->core);
     open_prefetch(worker, loop, config);
     worker->meter = meter_new(loop, &(struct meter_config){.link = worker->link,

@@ -16,6 +16,7 @@
 
 struct remote_listener;
 struct oci_choice;
+struct file_system_settings;
 
 struct remote_listener_config {
     struct manager_link *link; /* All fields are borrowed until remote_listener_close(). */
@@ -23,6 +24,7 @@ struct remote_listener_config {
     const Worker__RegisterRequest *identity;
     const struct oci_choice *choice;  /* NULL: tasks are plain processes. */
     struct balancer *const *balancer; /* Where the worker keeps its node, if any. May be NULL. */
+    const struct file_system_settings *file_systems; /* May be NULL. */
     struct machine_state (*machine_state)(void *context);
     /* Whether the task is assigned to this worker and has not stopped. May be NULL. */
     bool (*is_task_active)(void *context, const char *task_id);

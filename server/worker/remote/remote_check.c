@@ -9,12 +9,14 @@
 #include "server/worker/check.h"
 #include "server/worker/oci/oci_choice.h"
 #include "server/worker/remote/remote.h"
+#include "server/worker/volumes/pool_check.h"
 
 struct check_job {
     uv_work_t work;
     struct remote_session *remote; /* NULL: the operator has disconnected. */
     char *dir, *oci;
     Operator__Inspection *inspection; /* NULL if the leader is of 0.2.0. */
+    struct pool_check *pool;          /* NULL: there is none to check. */
     bool is_for_doctor, containers, serves_balancers;
     struct buffer lines;
     bool works;
@@ -28,6 +30,7 @@ static void free_if_idle(struct check_job *check_job)
         return;
     buffer_fini(&check_job->lines);
     inspection_free(check_job->inspection);
+    pool_check_free(check_job->pool);
     free(check_job->dir);
     free(check_job->oci);
     free(check_job);
@@ -40,6 +43,8 @@ static void inspect(struct check_job *check_job)
 
     inspect_machine(check_job->inspection, check_job->dir);
     check_job->works = check_machine(&config, &check_job->lines);
+    if (check_job->pool)
+        pool_check_run(check_job->pool, "/proc/self/mountinfo", check_job->inspection);
     check_job->inspection->ended_ms = (int64_t)clock_wall_ms();
 }
 
@@ -119,6 +124,7 @@ void remote_handle_check(uv_loop_t *loop, const struct remote_listener_config *c
     check_job->oci = mem_string(oci_choice_fixed(config->choice));
     check_job->inspection = inspection_unpack_plan(request->plan);
     check_job->is_for_doctor = request->inspect && check_job->inspection;
+    check_job->pool = pool_check_new(config->file_systems);
     check_job->containers = config->choice != NULL;
     check_job->serves_balancers = config->balancer && *config->balancer;
     if (check_job->is_for_doctor && check_job->serves_balancers)

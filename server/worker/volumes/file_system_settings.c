@@ -158,6 +158,8 @@ static char *add_option(struct file_system_setting *setting, const char *option)
         setting->admits_any_role = true;
     } else if (strcmp(option, EFS_AT_REST) == 0 && strcmp(file_system->id, EFS_POOL) == 0) {
         setting->is_encrypted_at_rest = true;
+    } else if (strcmp(option, "redundant") == 0 && strcmp(file_system->id, EFS_POOL) == 0) {
+        setting->is_redundant = true;
     } else if (timeout) {
         if (!parse_number(timeout, 10, '\0', TIMEOUT_MAX_S, &file_system->timeout_s) ||
             file_system->timeout_s == 0)

@@ -7,7 +7,7 @@
  *       encrypted, any-role, start-timeout=SECONDS; for a directory: mount=/MOUNT_POINT
  *
  *   --file-system-pool SOURCE,OPTION...           holds the file systems of the EFS API
- *       the options above, and encrypted-at-rest
+ *       the options above, encrypted-at-rest and redundant
  *
  *   --access-point fsap-1=fs-1:/PATH,OPTION...
  *       user=UID:GID, create=MODE, owner=UID:GID
@@ -28,6 +28,7 @@ struct file_system_setting {
     bool is_encrypted;
     bool admits_any_role;
     bool is_encrypted_at_rest; /* Only for the pool. */
+    bool is_redundant;         /* Likewise. The operator says that it survives a machine's loss. */
 };
 
 /* All zeroes is an empty set. */

@@ -17,9 +17,10 @@ enum {
 };
 
 struct mount {
-    char *device;  /* "98:0" */
-    char *root;    /* The mounted directory within its file system; "" is its root. */
-    char *point;   /* Mount point; "" is /. */
+    char *device; /* "98:0" */
+    char *root;   /* The mounted directory within its file system; "" is its root. */
+    char *point;  /* Mount point; "" is /. */
+    char *type, *source;
     bool is_local; /* Not served by a network or a program, so reads cannot block forever. */
 };
 
@@ -68,12 +69,13 @@ static bool is_local(const char *device, const char *type)
 static void read_line(struct mounts *mounts, char *line)
 {
     char *rest = strstr(line, " - "), *save = NULL, *fields[FIELDS];
-    const char *type;
+    const char *type, *source;
 
     if (!rest)
         return;
     *rest = '\0';
     type = strtok_r(rest + 3, " \n", &save);
+    source = type ? strtok_r(NULL, " \n", &save) : NULL;
     for (int i = 0; i < FIELDS; i++) {
         fields[i] = strtok_r(i ? NULL : line, " ", &save);
         if (!fields[i] || !type)
@@ -84,6 +86,8 @@ static void read_line(struct mounts *mounts, char *line)
         .device = mem_string(fields[2]),
         .root = copy_path(fields[3]),
         .point = copy_path(fields[4]),
+        .type = mem_string(type),
+        .source = copy_path(source ? source : ""),
         .is_local = is_local(fields[2], type),
     };
 }
@@ -109,6 +113,8 @@ void mounts_free(struct mounts *mounts)
         free(mounts->items[i].device);
         free(mounts->items[i].root);
         free(mounts->items[i].point);
+        free(mounts->items[i].type);
+        free(mounts->items[i].source);
     }
     free(mounts->items);
     free(mounts);
@@ -190,6 +196,20 @@ static void walk_along(struct walk *walk, const char *path)
         walk_to(walk, path, len);
         path += len;
     }
+}
+
+bool mounts_find(const struct mounts *mounts, const char *path, struct mount_info *out)
+{
+    struct walk walk = {.mounts = mounts, .at = mem_string("")};
+    const struct mount *mount;
+
+    walk_along(&walk, path);
+    mount = mount_of(mounts, walk.at);
+    if (mount)
+        *out = (struct mount_info){mount->type, mount->source, mount->is_local,
+                                   text_equals(walk.at, mount->point)};
+    free(walk.at);
+    return mount != NULL;
 }
 
 /* ---- locations */

@@ -7,6 +7,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "base/scope.h"
 #include "server/worker/volumes/locations.h"
 
@@ -16,6 +18,17 @@ struct mounts;
  * caller frees the result. */
 struct mounts *mounts_read(const char *file);
 void mounts_free(struct mounts *mounts);
+
+struct mount_info {
+    const char *type;   /* "ext4", "fuse.glusterfs" */
+    const char *source; /* "/dev/sda1", "host:/export" */
+    bool is_local;      /* It is on a block device or in memory. */
+    bool is_top;        /* The path is its mount point. */
+};
+
+/* Find the mount that an absolute path is on, after symlinks. The strings are borrowed from
+ * `mounts`. Returns false if there is none. */
+bool mounts_find(const struct mounts *mounts, const char *path, struct mount_info *out);
 
 /* Add the locations that an absolute path, which need not exist, gives access to: the path with
  * symlinks resolved ("/srv/db/"), its location on its file system ("8:1/db/"), and that of each
