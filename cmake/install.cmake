@@ -4,7 +4,7 @@ set(docs ${CMAKE_INSTALL_DOCDIR})
 set(data ${CMAKE_INSTALL_DATADIR}/cais)
 
 install(TARGETS cais RUNTIME)
-install(PROGRAMS deploy/busybox-image deploy/container-lab deploy/rootless DESTINATION ${data})
+install(PROGRAMS deploy/busybox-image deploy/container-lab deploy/gluster-pool deploy/rootless DESTINATION ${data})
 install(DIRECTORY deploy/prometheus DESTINATION ${data} OPTIONAL FILES_MATCHING PATTERN "*.yml" PATTERN "*test*" EXCLUDE)
 install(FILES README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE deploy/debian/copyright DESTINATION ${docs})
 install(DIRECTORY docs DESTINATION ${docs} PATTERN samples EXCLUDE)

@@ -87,9 +87,12 @@ class Site:
         self.set_up(made, has_clocks)
         self.deploy()
 
+    def follow_guides(self, made):
+        guide.follow(made, [step for step in guide.steps() if step.heading.startswith(("1.", "2.", "3."))])
+
     def set_up(self, made, has_clocks):
         made.registry.push(f"oci:{made.path / 'nginx'}:latest", "library/busybox:latest")
-        guide.follow(made, [step for step in guide.steps() if step.heading.startswith(("1.", "2.", "3."))])
+        self.follow_guides(made)
         self.authority = shutil.copy(self.machines["a"].file("/var/lib/cais/manager/identity/ca.pem"), made.path)
         self.keys = {name.lower(): value for name, value in re.findall(r"export (AWS_\w*KEY\w*)=(\S+)", self.cais("keys create test"))}
         for machine in self.machines.values():

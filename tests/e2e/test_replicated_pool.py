@@ -1,0 +1,117 @@
+"""The pool of replicated-pool.md keeps every write that Redis and SQLite have acknowledged, through silent power cuts.
+
+The series has today's date as its seed. CAIS_SEED chooses another, and E2E_FAULTS its length. Use pytest -s to see the progress.
+"""
+import os
+import socket
+import time
+
+import pytest
+
+import guide
+import harness
+import machines
+import replicated_pool
+from site_cluster import RECOVERY_S
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(replicated_pool.missing() is not None, reason=str(replicated_pool.missing()))]
+
+INJECTS_FAULTS = True
+SCRIPT = "/usr/share/cais/gluster-pool"
+GLUSTERD_PORT = 24007
+
+
+@pytest.fixture
+def site(tmp_path):
+    with replicated_pool.running(tmp_path) as made:
+        yield made
+
+
+def test_no_acknowledged_write_is_lost_in_a_series_of_power_cuts(site):
+    seed = int(os.environ.get("CAIS_SEED", time.strftime("%Y%m%d", time.gmtime())))
+    for number, cut in enumerate(replicated_pool.seeded(seed, int(os.environ.get("E2E_FAULTS", "30"))), 1):
+        print(f"{number} of CAIS_SEED={seed}: {cut}", end=": ", flush=True)
+        print(*site.cut(cut), sep=", ", flush=True)
+
+
+def test_a_replaced_machine_gets_all_files(site):
+    a, _, c = site.machines.values()
+    c.cut_power()
+    away = f"file system pool: the replica {c.address}:/srv/cais-pool/brick of the GlusterFS volume cais does not respond"
+    harness.wait_until("the doctor names the replica", lambda: away in site.findings())
+    c.boot()
+    c.make_private()
+    guide.shell(c, "rm -r /srv/* /etc/systemd/system/enabled /etc/systemd/system/gluster* /var/lib/glusterd/vols/* /var/lib/glusterd/peers/* "
+                   "/var/lib/glusterd/glusterd.info; sed -i /file-system-pool/d /etc/cais/worker.conf")
+    site.follow("Replacing a machine")
+    guide.shell(c, "cais setup stop worker")
+    c.start_units()
+    site.wait_until_whole()
+
+    def files(machine):
+        return guide.shell(machine, "cd /srv/cais-pool/brick && find * -name db -o -name '*.manifest' | sort").stdout.split()
+    assert len(files(a)) == 3 and files(c) == files(a)
+    a.cut_power()  # Now c is needed for a quorum.
+    site.assert_nothing_is_lost()
+
+
+def test_one_machine_alone_accepts_no_write(site):
+    survivor = site.running("journal")
+    others = [each for each in site.live() if each is not survivor]
+    for machine in others:
+        machine.set_carrier(False)
+    for machine in others:
+        machine.cut_power()
+    assert "not connected" in guide.shell(survivor, "touch /mnt/pool/alone", check=False).stderr
+    others[0].power_on()
+    site.assert_nothing_is_lost()
+    others[1].power_on()
+    site.wait_until_whole()
+
+
+def test_the_pool_is_guarded(site):
+    a, b, c = site.machines.values()
+
+    def connects(where, address):
+        with machines.inside(where):
+            try:
+                socket.create_connection((address, GLUSTERD_PORT), 2).close()
+            except TimeoutError:
+                return False
+        return True
+    harness.wait_until("a reaches b", lambda: connects(a.network(), b.address))
+    machine = site.running("redis")
+    container = next(machine.file("/run/cais").glob("*/*/namespaces/*"))
+    assert not any(connects(where, each.address) for where in ("/proc/thread-self/ns/net", container) for each in (a, b, c))
+
+    for arguments, refusal in ((f"{a.address} {b.address} c", "must be the IPv4 address"),
+                               (f"{a.address} {b.address} {b.address}", "must differ"),
+                               (f"{b.address} {c.address} 192.168.1.14", "must be this machine's"),
+                               (f"{a.address} {b.address} 192.168.1.14", f"has a replica at {c.address}"),
+                               ("--replace 192.168.1.1", "is not one of the pool's machines"),
+                               (f"--replace {b.address}", "needs no replacement")):
+        done = guide.shell(a, f"{SCRIPT} {arguments}", check=False)
+        assert done.returncode == 1 and refusal in done.stderr, (arguments, done)
+    assert "is mounted" in guide.shell(a, f"{SCRIPT} {a.address} {b.address} {c.address}").stdout
+    site.wait_until_whole()
+
+
+def test_a_worker_does_not_use_the_bare_directory(site):
+    machine = site.running("redis")
+    machine.cut_power()
+    others = site.live()
+    machine.boot()
+    machine.make_private()
+    machine.start_units()  # GlusterFS does not start.
+    site.wait_for_nodes()
+    for each in others:
+        site.cais(f"workers drain {each}")
+
+    def refusals():
+        ecs = site.client()
+        return [task for task in site.describe(ecs.list_tasks(desiredStatus="STOPPED")["taskArns"]) if "nothing is mounted" in task.get("stoppedReason", "")]
+    harness.wait_until("a task is refused", refusals, bound=RECOVERY_S)
+    assert f"worker {machine}: nothing is mounted at /mnt/pool, where its file system pool should be" in site.findings()
+    assert guide.shell(machine, "ls -A /mnt/pool").stdout == ""
+    guide.shell(machine, "systemctl default")
+    site.wait_until_whole()
