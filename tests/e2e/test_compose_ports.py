@@ -53,6 +53,15 @@ def test_up_names_the_volumes_of_images_that_are_not_kept(project):
     assert "good loses the data in /data, a VOLUME of its image" in project.output and "echo loses the data" not in project.output
 
 
+def test_connections_to_a_former_task_are_closed(project):
+    """test_replicated_pool.py has the clients that would otherwise wait for a task whose machine is off."""
+    elb = project.lab.client(service="elbv2")
+    closes = {each["Value"] for group in elb.describe_target_groups()["TargetGroups"] if group["Protocol"] == "TCP"
+              for each in elb.describe_target_group_attributes(TargetGroupArn=group["TargetGroupArn"])["Attributes"]
+              if each["Key"] == "deregistration_delay.connection_termination.enabled"}
+    assert closes == {"true"}
+
+
 def test_a_short_response_does_not_wait_for_more_bytes(project):
     """If each waited for the end of the inspection, the bound of wait_until() would pass."""
     messages = [b"HTTP/1.1 5"[:length] for length in range(1, 10)] * 2 + [b"\0", b"x" * 100]

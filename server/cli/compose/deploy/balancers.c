@@ -86,6 +86,23 @@ static bool set_check_port(struct deploy *deploy, const char *arn, const char *p
                 "HealthCheckPort", port);
 }
 
+/* By default a network load balancer keeps its connections to a former target. If that was the only
+ * one, and its machine has lost its power, their clients would wait for the idle timeout. */
+static void set_group_attributes(struct deploy *deploy, const char *arn, const char *protocol)
+{
+    json_t *attributes =
+        json_pack("[{s:s, s:s}, {s:s, s:s}]", "Key", DRAIN_ATTRIBUTE, "Value", DRAIN_S, "Key",
+                  "load_balancing.cross_zone.enabled", "Value", "true");
+
+    if (text_equals(protocol, "TCP"))
+        json_array_append_new(attributes,
+                              json_pack("{s:s, s:s}", "Key",
+                                        "deregistration_delay.connection_termination.enabled",
+                                        "Value", "true"));
+    call(deploy, ELB "ModifyTargetGroupAttributes", "{s:s, s:o}", "TargetGroupArn", arn,
+         "Attributes", attributes);
+}
+
 /* Each task is registered with its own port, so the group's port need not change. */
 static bool update_target_group(struct deploy *deploy, json_t *record, json_t *wanted)
 {
@@ -94,9 +111,7 @@ static bool update_target_group(struct deploy *deploy, json_t *record, json_t *w
         call(deploy, ELB "DescribeTargetGroupAttributes", "{s:s}", "TargetGroupArn", arn);
 
     if (!text_equals(tag_value(value_at(response, "Attributes"), DRAIN_ATTRIBUTE), DRAIN_S))
-        call(deploy, ELB "ModifyTargetGroupAttributes", "{s:s, s:[{s:s, s:s}, {s:s, s:s}]}",
-             "TargetGroupArn", arn, "Attributes", "Key", DRAIN_ATTRIBUTE, "Value", DRAIN_S, "Key",
-             "load_balancing.cross_zone.enabled", "Value", "true");
+        set_group_attributes(deploy, arn, text_at(wanted, "Protocol"));
     return !text_equals(text_at(record, "HealthCheckPort"), port) &&
            set_check_port(deploy, arn, port);
 }
