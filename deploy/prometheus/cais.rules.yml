@@ -197,6 +197,58 @@ groups:
             A backup of {{ $labels.volume }} has been due for {{ $value | humanizeDuration }}. Read
             why: cais volumes show {{ $labels.volume }} --cluster {{ $labels.cluster }}
 
+  - name: cais-databases
+    rules:
+      - alert: CaisDatabaseIsDown
+        expr: |
+          max by (job, db, cluster, service) (
+            cais_db_serving == 0
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The DB instance {{ $labels.db }} accepts no commits. Read what it waits for:
+            cais services show {{ $labels.service }} --cluster {{ $labels.cluster }}
+
+      - alert: CaisDatabaseIsAtRisk
+        expr: |
+          max by (job, db, cluster, service) (
+            cais_db_survives_failure == 0
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The DB instance {{ $labels.db }} may not survive the next failure. Read why:
+            cais services show {{ $labels.service }} --cluster {{ $labels.cluster }}
+
+      - alert: CaisDatabaseMemberLags
+        expr: |
+          max by (job, db, cluster, service, member) (
+            cais_db_member_lag_bytes > 256 * 1024 * 1024
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Member {{ $labels.member }} of {{ $labels.db }} is {{ $value | humanize1024 }}B behind.
+            Check the disk and the network of its worker:
+            cais services show {{ $labels.service }} --cluster {{ $labels.cluster }}
+
+      - alert: CaisDatabaseDiskIsShort
+        expr: |
+          max by (job, db, cluster, service, member) (
+            cais_db_member_disk_used_percent >= 85
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The disk of member {{ $labels.member }} of {{ $labels.db }} is {{ $value }}% full. Free
+            space on its worker:
+            cais services show {{ $labels.service }} --cluster {{ $labels.cluster }}
+
   - name: cais-managers
     rules:
       - alert: CaisIsNotScraped

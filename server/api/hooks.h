@@ -10,6 +10,7 @@
 #include "proto/command.pb-c.h"
 #include "proto/network.pb-c.h"
 #include "proto/operator_doctor.pb-c.h"
+#include "proto/operator_services.pb-c.h"
 #include "proto/volume.pb-c.h"
 #include "server/api/access.h"
 
@@ -66,6 +67,12 @@ struct hooks {
     /* Add standing orders for a volume of which the worker has a copy. */
     int (*order_volume)(struct txn *txn, const Volume__Volume *volume, uint64_t worker_seq,
                         Volume__SyncResponse *response);
+
+    /* ---- `cais services` and the console */
+
+    /* Set condition->replication, if this service with a channel runs a replicated database. */
+    int (*describe_replication)(struct txn *txn, const State__Service *service,
+                                Operator__ServiceCondition *condition);
 
     /* ---- `cais doctor` */
 

@@ -126,6 +126,16 @@ const tests = {
         assert.equal(await page.evaluate(`String(trustedTypes.defaultPolicy.createHTML(${JSON.stringify(markup)}))`), '');
     },
 
+    async replicas(page, { console: url, service, primary }) {
+        await page.goto(`${url}#/services/default/${service}`);
+        await see(page, 'Survives the loss of a zone');
+        const rows = page.getByRole('group', { name: 'Members' }).getByRole('row');
+
+        await rows.filter({ hasText: 'Primary' }).getByText(primary, { exact: true }).waitFor();
+        await rows.filter({ hasText: 'Standby' }).nth(1).getByText(/ (bytes|KiB|MiB)$/).waitFor();
+        await assertAccessible(page);
+    },
+
     async continue_and_stop(page, { console: url }) {
         await page.goto(`${url}#/services/default/staged`);
         await see(page, 'The deployment has paused', '.callout');

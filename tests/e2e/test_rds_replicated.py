@@ -1,4 +1,5 @@
 """RDS's operations on a Multi-AZ PostgreSQL instance with three members. The tests share one lab, and run in order."""
+import json
 import re
 import shutil
 
@@ -6,8 +7,11 @@ import psycopg2
 import pytest
 
 import databases
+import harness
+import test_console
 import test_rds
 from harness import wait_until
+from test_console import browse  # noqa: F401
 from test_rds import ENCRYPTS, PASSWORD, Application, Site, refused
 
 pytestmark = pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
@@ -59,6 +63,32 @@ def test_three_members_serve_and_a_forced_failover_loses_nothing(site, applicati
     assert site.wait("ha")["AvailabilityZone"] != zone
     application.wait_writing()
     assert not application.lost_in("ha")
+
+
+def test_operators_see_the_primary_the_lag_and_that_a_failure_is_survived(site):
+    wait_protected(site, "ha")
+    service, worker = site.service("ha"), primary(site, "ha")
+    wait_until("the lag is known", lambda: len(re.findall(r"(?m)^\d +standby +w\d +\S+ +\d+ ", site.cais("services", "show", service))) == 2)
+    shown = site.cais("services", "show", service)
+    number = re.search(rf"(?m)^(\d) +primary +{worker} ", shown)[1]
+    assert re.search(rf"primary +member {number}\n +survives +the loss of any one zone", shown), shown
+    page = harness.exposed(site.lab.managers()[site.lab.leader()]["api"])
+    assert [f'worker="{worker}"' in series for series in page if series.startswith("cais_db_member_state") and '"primary"' in series] == [True]
+
+
+@pytest.mark.slow
+def test_the_doctor_names_the_instance_and_not_the_volumes_of_its_members(site):
+    wait_protected(site, "ha")
+    findings = json.loads(site.lab.run_cais("doctor", "--dir", site.lab.directory, "--json").stdout)["findings"]
+    assert [each["text"] for each in findings if "rds-" in each["subject"] + each["text"] or each["subject"] == "DB instance ha"] == [
+        "it has no automated backups"] * (site.describe("ha")["BackupRetentionPeriod"] == 0)
+
+
+@pytest.mark.slow
+@test_console.pytestmark
+def test_the_console_lists_the_members(site, browse):  # noqa: F811
+    wait_protected(site, "ha")
+    browse("replicas", site.lab.endpoint, service=site.service("ha"), primary=primary(site, "ha"))
 
 
 @pytest.mark.slow

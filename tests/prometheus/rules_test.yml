@@ -231,6 +231,29 @@ tests:
           - {labels: '{alertname="CaisCertificateIsNotRenewed", arn="failing"}', value: 1}
           - {labels: '{alertname="CaisListenerCertificateExpires", arn="expired"}', value: 1}
 
+  - name: databases in trouble, but not a failover, or what a stale manager reports
+    interval: 1m
+    input_series:
+      - {series: 'cais_raft_applied_index{job="cais", instance="m1"}', values: 9x20}
+      - {series: 'cais_raft_applied_index{job="cais", instance="behind"}', values: 3x20}
+      - {series: 'cais_db_serving{job="cais", instance="m1", cluster="c", service="s", db="down"}', values: 0x20}
+      - {series: 'cais_db_serving{job="cais", instance="m1", cluster="c", service="s", db="electing"}', values: 1x19 0}
+      - {series: 'cais_db_serving{job="cais", instance="behind", cluster="c", service="s", db="electing"}', values: 0x20}
+      - {series: 'cais_db_survives_failure{job="cais", instance="m1", cluster="c", service="s", db="exposed"}', values: 0x20}
+      - {series: 'cais_db_survives_failure{job="cais", instance="m1", cluster="c", service="s", db="electing"}', values: 1x15 0x4}
+      - {series: 'cais_db_member_lag_bytes{job="cais", instance="m1", cluster="c", service="s", db="slow", member="1"}', values: 300000000x20}
+      - {series: 'cais_db_member_lag_bytes{job="cais", instance="m1", cluster="c", service="s", db="good", member="1"}', values: 1000000x20}
+      - {series: 'cais_db_member_disk_used_percent{job="cais", instance="m1", cluster="c", service="s", db="full", member="1"}', values: 85x20}
+      - {series: 'cais_db_member_disk_used_percent{job="cais", instance="m1", cluster="c", service="s", db="good", member="1"}', values: 84x20}
+    promql_expr_test:
+      - expr: count by (alertname, db) (ALERTS{alertstate="firing", job="cais"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="CaisDatabaseIsDown", db="down"}', value: 1}
+          - {labels: '{alertname="CaisDatabaseIsAtRisk", db="exposed"}', value: 1}
+          - {labels: '{alertname="CaisDatabaseMemberLags", db="slow"}', value: 1}
+          - {labels: '{alertname="CaisDatabaseDiskIsShort", db="full"}', value: 1}
+
   - name: volumes in trouble, but not a short wait, a backup on time, or what a stale manager reports
     interval: 1m
     input_series:

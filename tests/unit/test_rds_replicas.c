@@ -1,7 +1,10 @@
 /* Tests replicated instances without engines. tests/sim/replication tests their elections. */
+#include "proto/doctor/findings.h"
 #include "proto/task/interruption.h"
+#include "server/services/rds/api/health.h"
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/manager/failovers.h"
+#include "server/services/rds/manager/replica_metrics.h"
 #include "tests/unit/rds_world.h"
 
 #define MULTI_AZ NEW "," DB "," GROUP ",'MultiAZ':true"
@@ -145,6 +148,106 @@ TEST(the_description_has_the_primary_the_lag_and_the_risk)
     assert_described("the primary, member 1, has failed");
     assert_channel("term=2 primary=1", 1);
 }
+
+/* ---- what operators see */
+
+#define assert_condition(text) assert_has(call("ListServiceConditions", ""), text)
+
+/* This and the next result are valid until the next call. */
+static const char *findings(void)
+{
+    scope(inspection_free) Operator__Inspection *inspection = inspection_new("cluster");
+
+    ck_assert_int_eq(db_inspect_replicas(&(struct render){.txn = w.txn}, inspection), 0);
+    buffer_clear(&printed);
+    for (size_t i = 0; i < inspection->n_findings; i++) {
+        const Operator__Finding *one = inspection->findings[i];
+
+        buffer_append_format(&printed, "%s, %s: %s\n", one->severity, one->subject, one->text);
+    }
+    return buffer_text(&printed);
+}
+
+static const char *metrics(void)
+{
+    buffer_clear(&printed);
+    ck_assert_int_eq(db_replica_metrics_print(w.txn, &printed), 0);
+    return buffer_text(&printed);
+}
+
+/* Return the value of the first series of a family whose labels have this part, or -1. */
+static long metric(const char *family, const char *part)
+{
+    scope(text_free) char *page = mem_string(metrics());
+    char *rest = page;
+
+    for (const char *line; (line = strsep(&rest, "\n"));)
+        if (text_starts_with(line, family) && strstr(line, part))
+            return strtol(strrchr(line, ' '), NULL, 10);
+    return -1;
+}
+
+TEST(the_condition_has_the_primary_and_lists_an_outage_first)
+{
+    start_instance();
+    assert_condition("\"replication\":{\"primary\":1,\"survivesFailure\":true");
+    assert_condition("\"zone\":\"us-east-1b\",\"diskPercent\":41}");
+    assert_condition("\"zone\":\"us-east-1c\",\"lagBytes\":96}");
+    assert_condition("\"problems\":[]");
+    says(0, "term=2 state=waiting timeline=2");
+    assert_condition("\"DEGRADED\",\"problems\":[{\"kind\":\"AT_RISK\"");
+    lose_member(0, LOSS_UNREACHABLE);
+    assert_condition("may not survive the next failure: member 0 is unreachable");
+    lose_member(1, LOSS_UNREACHABLE);
+    assert_condition("\"WAITING\",\"problems\":[{\"kind\":\"OUTAGE\"");
+    assert_condition("accepts no commits: the primary, member 1, has failed");
+    ck_assert(!strstr(call("ListServiceConditions", ""), "lagBytes"));
+    ck_assert(!strstr(call("ListServiceConditions", ""), "diskPercent"));
+}
+
+TEST(the_doctor_finds_risks_and_outages)
+{
+    start_instance();
+    ck_assert_str_eq(findings(), "risk, DB instance db: it has no automated backups\n");
+    says(2, "term=2 state=standby timeline=2 disk=90");
+    assert_has(findings(), "(us-east-1c): standby, 96 bytes behind, disk 90% full");
+    says(2, "term=2 state=standby timeline=2 problem=archive");
+    assert_has(findings(), "problem: archive");
+    lose_member(0, LOSS_UNREACHABLE);
+    assert_has(findings(), "risk, DB instance db: the database may not survive");
+    lose_member(1, LOSS_UNREACHABLE);
+    assert_has(findings(), "problem, DB instance db: the database accepts no commits");
+}
+
+TEST(the_metrics_follow_the_members)
+{
+    ck_assert_str_eq(metrics(), "");
+    start_instance();
+    ck_assert_int_eq(metric("cais_db_term", "db=\"db\""), 2);
+    ck_assert_int_eq(metric("cais_db_survives_failure", ""), 1);
+    ck_assert_int_eq(metric("cais_db_member_state", "member=\"1\",state=\"primary\""), 1);
+    ck_assert_int_eq(metric("cais_db_member_lag_bytes", "member=\"2\""), 96);
+    ck_assert_int_eq(metric("cais_db_member_disk_used_percent", "member=\"1\""), 41);
+    lose_member(0, LOSS_UNREACHABLE);
+    ck_assert_int_eq(metric("cais_db_serving", ""), 1);
+    ck_assert_int_eq(metric("cais_db_survives_failure", ""), 0);
+    lose_member(1, LOSS_UNREACHABLE);
+    ck_assert_int_eq(metric("cais_db_serving", ""), 0);
+    ck_assert_int_eq(metric("cais_db_member_lag_bytes", ""), -1);
+}
+
+TEST(an_instance_that_is_copying_its_initial_data_is_not_down)
+{
+    join_zones(DB_MEMBERS);
+    change("CreateDBInstance", MULTI_AZ);
+    reconcile();
+    assert_condition("{\"member\":0,\"state\":\"stopped\"}");
+    assert_has(findings(), "risk, DB instance db: the database accepts no commits: it waits");
+    ck_assert_int_eq(metric("cais_db_serving", ""), -1);
+    ck_assert_int_eq(metric("cais_db_survives_failure", ""), 0);
+}
+
+/* ---- elections */
 
 TEST(a_dead_machine_starts_an_election_at_once)
 {

@@ -287,8 +287,9 @@ static void diagnose_volume(struct diagnosis *diagnosis, const json_t *volume)
         if (json_is_string(trouble))
             diagnosis_add(diagnosis, &troubled, "volume", name, "%s", json_string_value(trouble));
     reply_each (copy, volume, "copies") {
-        is_held |= json_array_size(json_object_get(copy, "heldServices")) > 0 ||
-                   reply_text(copy, "poolDirectory");
+        if (!json_is_true(json_object_get(copy, "replica"))) /* RDS checks its backups. */
+            is_held |= json_array_size(json_object_get(copy, "heldServices")) > 0 ||
+                       reply_text(copy, "poolDirectory");
         if (reply_has_text(copy, "workerState", "lost") && reply_has_text(copy, "state", "present"))
             diagnosis_blame(diagnosis, "volume", "volume", name);
     }

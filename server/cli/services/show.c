@@ -81,6 +81,17 @@ static void print_fact(const char *label, const char *text)
     putchar('\n');
 }
 
+static void print_replication(const json_t *replication)
+{
+    const json_t *primary = json_object_get(replication, "primary");
+    scope(text_free) char *member =
+        primary ? mem_format("member %lld", json_integer_value(primary)) : NULL;
+
+    print_fact("primary", member ? member : "none");
+    if (json_is_true(json_object_get(replication, "survivesFailure")))
+        print_fact("survives", "the loss of any one zone");
+}
+
 static void print_facts(const struct named_service *named, const json_t *service)
 {
     scope(text_free) char *condition = service_condition_text(service);
@@ -98,6 +109,8 @@ static void print_facts(const struct named_service *named, const json_t *service
     if (last_error && !(problem && strstr(problem, reply_text(service, "lastError"))))
         print_fact("last error", last_error);
     print_fact("tasks", tasks);
+    if (json_object_get(service, "replication"))
+        print_replication(json_object_get(service, "replication"));
     json_array_foreach(json_object_get(service, "addresses"), i, one)
     {
         print_fact("address", json_string_value(one));
@@ -142,6 +155,35 @@ static void print_tasks(const json_t *tasks)
     table_print(table, stdout);
 }
 
+static void add_if_known(struct table *table, const json_t *object, const char *key)
+{
+    if (json_object_get(object, key))
+        table_add_number(table, reply_number(object, key));
+    else
+        table_add(table, NULL);
+}
+
+static void print_replicas(const json_t *replicas)
+{
+    scope(table_free) struct table *table =
+        table_new("MEMBER", "STATE", "WORKER", "ZONE", "LAG (BYTES)", "DISK (%)", "PROBLEM", NULL);
+    const json_t *one;
+    size_t i;
+
+    json_array_foreach(replicas, i, one)
+    {
+        table_add_number(table, reply_number(one, "member"));
+        table_add(table, reply_text(one, "state"));
+        table_add(table, reply_text(one, "worker"));
+        table_add(table, reply_text(one, "zone"));
+        add_if_known(table, one, "lagBytes");
+        add_if_known(table, one, "diskPercent");
+        table_add(table, reply_text(one, "problem"));
+    }
+    putchar('\n');
+    table_print(table, stdout);
+}
+
 static void print_targets(const json_t *targets)
 {
     scope(table_free) struct table *table = table_new("TARGET", "PORT", "HEALTH", "REASON", NULL);
@@ -166,9 +208,12 @@ static void print_service(const struct named_service *named, const json_t *servi
 {
     const json_t *tasks = json_object_get(service, "tasks");
     const json_t *targets = json_object_get(service, "targets");
+    const json_t *replicas = json_object_get(json_object_get(service, "replication"), "replicas");
     scope(text_free) char *arguments = named_arguments(named);
 
     print_facts(named, service);
+    if (replicas)
+        print_replicas(replicas);
     if (json_array_size(tasks) > 0)
         print_tasks(tasks);
     if (json_array_size(targets) > 0)

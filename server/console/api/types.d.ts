@@ -84,8 +84,12 @@ interface Prices {
 // ---- operator_services.proto
 
 interface ServiceProblem { kind: string; text: string; alarm?: string }
+interface Replication {
+    primary?: number; survivesFailure: boolean; outage?: string; risk?: string;
+    replicas: { member: number; state: string; worker?: string; zone?: string; lagBytes?: number; diskPercent?: number; problem?: string }[];
+}
 interface ServiceCondition extends Omit<ServiceSummary, 'problem'> {
-    problems: ServiceProblem[]; addresses: string[]; targetGroupArns: string[];
+    problems: ServiceProblem[]; addresses: string[]; targetGroupArns: string[]; replication?: Replication;
     alarms: { name: string; state: string; description?: string }[];
 }
 

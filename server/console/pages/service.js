@@ -6,6 +6,7 @@ import { eventText, nameIn, number, problemText, sentenceCase } from '../ui/form
 import { age, alarmHref, badge, callout, card, empty, heading, loaded, serviceHref, withCode } from '../ui/parts.js';
 import { CONDITIONS } from '../ui/states.js';
 import { logView } from '../views/log_view.js';
+import { replicaCard } from '../views/replicas.js';
 import { deploymentTable, marksOf, pauseOf, readRollouts, rolloutTable } from '../views/rollouts.js';
 import { serviceActions } from '../views/service_actions.js';
 import { serviceChanges } from '../views/service_changes.js';
@@ -28,7 +29,7 @@ const waitList = ({ waits, waitCount }) => [
 
 /** @type {(problem: ServiceProblem, href: string) => Child} */
 function problemCallout({ kind, text, alarm }, href) {
-    const isFailing = kind === 'TASKS_FAILING' || kind === 'DEPLOYMENT_FAILED';
+    const isFailing = kind === 'TASKS_FAILING' || kind === 'DEPLOYMENT_FAILED' || kind === 'OUTAGE';
     const sentence = problemText(text).replace(/[.]?$/, '. ');
 
     if (kind === 'WAITING')
@@ -80,8 +81,10 @@ export function servicePage(page, cluster, name, tab = '', deployment = '') {
         return service => {
             const newest = rollouts.value?.[0];
             const stage = newest?.status.endsWith('IN_PROGRESS') && newest.lifecycleStage;
+            const replication = conditions.value?.[0]?.replication;
 
             return [
+                replication && replicaCard(replication),
                 card('Deployments', deploymentTable(service, newest), stage && badge('busy', sentenceCase(stage))),
                 tasks(), resources(service, conditions.value?.[0]),
                 h('div.columns', card('Events', serviceEvents(service)),

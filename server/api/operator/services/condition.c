@@ -7,6 +7,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/task_targets.h"
+#include "server/api/hooks.h"
 #include "server/api/operator/services/event_reasons.h"
 #include "server/api/operator/services/service_addresses.h"
 #include "server/api/volumes/waits.h"
@@ -225,6 +226,25 @@ static int check_crashes(struct exam *exam)
     return err_up(r);
 }
 
+/* ---- replicated databases */
+
+/* This precedes the waits of single tasks, so that it says first whether the database serves. */
+static int check_replication(struct exam *exam)
+{
+    Operator__ServiceCondition *report = exam->result->report;
+    int r = exam->service->channel
+                ? HOOKS_CALL(describe_replication, exam->render->txn, exam->service, report)
+                : 0;
+
+    if (report->replication && report->replication->outage)
+        add_problem(exam, CONDITION_WAITING, "OUTAGE",
+                    mem_format(REPLICATION_OUTAGE "%s", report->replication->outage));
+    else if (report->replication && report->replication->risk)
+        add_problem(exam, CONDITION_DEGRADED, "AT_RISK",
+                    mem_format(REPLICATION_RISK "%s", report->replication->risk));
+    return err_up(r);
+}
+
 /* ---- requests and alarms */
 
 static bool has_group(const State__Service *service, uint64_t group_seq)
@@ -301,8 +321,8 @@ int service_assess(const struct render *render, const struct alarm_links *alarms
                    struct assessment *out)
 {
     static int (*const checks[])(struct exam *) = {
-        check_progress, check_failing, check_waiting, check_listeners,   check_errors,
-        check_health,   check_alarms,  check_crashes, check_rolled_back,
+        check_progress, check_failing, check_replication, check_waiting, check_listeners,
+        check_errors,   check_health,  check_alarms,      check_crashes, check_rolled_back,
     };
     struct exam exam = {render, alarms, coverage, service, .result = out};
     Operator__ServiceCondition *report =

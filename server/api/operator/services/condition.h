@@ -11,6 +11,10 @@
 #include "server/api/operator/services/alarm_links.h"
 #include "server/api/render.h"
 
+/* These start the sentences about Replication.outage and Replication.risk. */
+#define REPLICATION_OUTAGE "the database accepts no commits: "
+#define REPLICATION_RISK   "the database may not survive the next failure: "
+
 /* Worst first. */
 enum condition {
     CONDITION_FAILING,

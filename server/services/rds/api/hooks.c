@@ -8,6 +8,7 @@
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
+#include "server/services/rds/api/health.h"
 
 /* ---- networks */
 
@@ -111,6 +112,15 @@ static int inspect_parts_in_use(const struct render *render, Operator__Inspectio
     return err_up(scan.error);
 }
 
+/* ---- the instances themselves */
+
+static int inspect_instances(const struct render *render, Operator__Inspection *inspection)
+{
+    int r = db_inspect_replicas(render, inspection);
+
+    return err_up(r < 0 ? r : db_inspect_archives(render, inspection));
+}
+
 /* ---- upgrades */
 
 /* The definitions that RDS registers itself need no permission. */
@@ -143,10 +153,11 @@ const struct hooks rds_hooks = {
     .revision_creating = db_pin_image,
     .volumes_reported = db_record_uploads,
     .order_volume = db_order_archive,
-    .inspect = db_inspect_archives,
     .access_implied = access_db_parts,
     .network_users = &network_users,
     .extend_layout = db_add_member_groups,
+    .describe_replication = db_describe_replication,
     .inspect_exposure = inspect_parts_in_use,
+    .inspect = inspect_instances,
     .upgrade_changes = upgrade_changes,
 };

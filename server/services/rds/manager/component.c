@@ -1,7 +1,10 @@
 #include "server/services/rds/manager/component.h"
 
+#include "base/err.h"
+#include "server/consensus/core/visibility.h"
 #include "server/services/rds/manager/databases.h"
 #include "server/services/rds/manager/failovers.h"
+#include "server/services/rds/manager/replica_metrics.h"
 
 static char *start_controllers(struct component_start *start)
 {
@@ -10,4 +13,14 @@ static char *start_controllers(struct component_start *start)
     return NULL;
 }
 
-const struct component rds_component = {.start = start_controllers};
+static int print_replicas(const struct api_config *config, const void *state, struct buffer *out)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(config->env, &txn);
+
+    (void)state;
+    return err_up(r < 0 ? r : db_replica_metrics_print(txn, out));
+}
+
+const struct component rds_component = {.start = start_controllers,
+                                        .print_metrics = print_replicas};

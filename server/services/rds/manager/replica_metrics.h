@@ -1,0 +1,10 @@
+/*
+ * The lines of /metrics about replicated DB instances (docs/guides/monitoring.md).
+ */
+#pragma once
+
+#include "base/bytes.h"
+#include "storage/env/env.h"
+
+/* Append nothing if there are no such instances. */
+int db_replica_metrics_print(struct txn *txn, struct buffer *out);
