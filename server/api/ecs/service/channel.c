@@ -4,7 +4,9 @@
 #include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/ec2/map/map_virtual.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/tied.h"
+#include "server/api/kit/table.h"
 #include "server/api/state/record_cache.h"
 
 /* ---- changing */
