@@ -128,6 +128,37 @@ static const char *access_log(void)
     return RUN("find", scratch, "-name", "access.stdout.log", "-exec", "cat", "{}", "+");
 }
 
+static Balancer__Configuration *https_to(unsigned port)
+{
+    Balancer__Configuration *lb_config = configuration();
+    Balancer__TargetGroup *group = add_group(lb_config, 1);
+    Balancer__Listener *listener = add_listener(lb_config, 1, PORT, forward(group));
+
+    message_set_text(&listener->protocol, mem_string("HTTPS"));
+    APPEND(listener, attributes, attribute("access_logs.s3.enabled", "true"));
+    add_certificate(lb_config, listener, "arn:1", "a.example", EC_KEY);
+    add_target(group, port, port);
+    return lb_config;
+}
+
+TEST(an_http_2_request_that_is_cut_gets_502_and_is_logged)
+{
+    static const char post[] =
+        "curl -sk -d x -w '%{http_version} %{http_code} done' https://127.0.0.1:8080/ >$0 2>&1 &";
+    scope(text_free) char *output = mem_string(scratch_path("curl"));
+
+    serve(1, https_to(ONE));
+    loop_until(count_healthy(node) == 1);
+    one.holds = true;
+    RUN("sh", "-c", post, output);
+    loop_until(one.requests == 1);
+    serve(2, https_to(TWO));
+    loop_until(strstr(RUN("cat", output), " done"));
+    ck_assert_ptr_nonnull(strstr(RUN("cat", output), "</html>\n2 502 done"));
+    loop_until(strstr(access_log(), " 502 - "));
+    ck_assert_uint_eq(one.requests + two.requests, 1);
+}
+
 TEST(an_access_log_records_how_a_request_was_encrypted)
 {
     Balancer__Configuration *lb_config = with_tls("HTTPS");

@@ -189,6 +189,28 @@ TEST(a_request_that_reached_a_lost_target_gets_502, .rows = 2)
     ck_assert_uint_eq(two.requests, 0);
 }
 
+/* Both the client's connection and the target's are reused. In the second row a reload leaves the
+ * request with the replaced process. */
+TEST(a_reused_connection_to_a_lost_target_gets_502, .rows = 2)
+{
+    static const char request[] = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n";
+    Balancer__Configuration *lb_config = config_with("HTTP", TWO, ONE);
+    struct client client;
+
+    serve(config_with("HTTP", ONE, 0));
+    client_ask(&client, PORT, mem_string(request));
+    loop_until(strstr(buffer_text(&client.answer), "09001"));
+    one.holds = true;
+    client_send_text(&client, request);
+    loop_until(one.requests == 2);
+    if (_i)
+        add_listener(lb_config, 2, PORT + 1, forward(lb_config->groups[0]));
+    lb_config->groups[0]->targets[1]->is_on_lost_worker = true;
+    serve(lb_config);
+    expect_response(&client, "09001HTTP/1.1 502 ");
+    ck_assert_uint_eq(one.requests + two.requests, 2);
+}
+
 TEST(a_reused_connection_gets_502_if_all_targets_refuse_and_503_without_targets)
 {
     static const char request[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";

@@ -6,6 +6,7 @@
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
+#include "server/worker/balancer/haproxy/proxy_cut.h"
 #include "server/worker/balancer/haproxy/proxy_fallback.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/node_internal.h"
@@ -13,7 +14,7 @@
 enum {
     DRIFT_PAUSE_MS = 250,
     RETRY_SLACK_MS = 100, /* For HAProxy to act on a connect timeout. */
-    COMMANDS_PER_SLOT = 2,
+    COMMANDS_PER_SLOT = 3,
 };
 
 /* ---- sending commands */
@@ -211,6 +212,9 @@ static bool is_too_early(const struct slot *slot, enum slot_command command, enu
 static void add_slot_command(struct node *node, struct buffer *lines, const struct slots *slots,
                              size_t index, enum slot_command command)
 {
+    if (command == SLOT_CUT)
+        add_command(node, lines, mem_string(CUT_ANNOUNCEMENT),
+                    (struct pending_command){.expected = "", .command = command});
     if (command != SLOT_CUT ||
         !may_be_connecting(&slots->items[index], FALLBACK_CONNECT_TIMEOUT_MS))
         add_command(node, lines, slot_text(command, 'f', slots, index),

@@ -12,6 +12,7 @@
 #include "server/system/log.h"
 #include "server/worker/balancer/bind_trial.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
+#include "server/worker/balancer/haproxy/proxy_cut.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/node_internal.h"
@@ -203,6 +204,8 @@ static int write_files(struct node *node, const struct buffer *file, const struc
 
     if (r == 0)
         r = node_file_write(node->dir, WEIGHTS_FILE, (struct bytes){weights->base, weights->len});
+    if (r == 0)
+        r = node_file_write(node->dir, CUT_SCRIPT_FILE, proxy_cut_script());
     if (r == 0)
         r = node_file_write(node->dir, PROXY_FILE, (struct bytes){file->base, file->len});
     return err_up(r);

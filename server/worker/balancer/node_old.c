@@ -10,12 +10,14 @@
 #include "base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
+#include "server/worker/balancer/haproxy/proxy_cut.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"
 #include "server/worker/balancer/node_internal.h"
 
 enum {
     DELAY_S = 300,   /* ELBv2's default. */
     MAX_CUTS = 1024, /* Per poll and process; target changes have to wait meanwhile. */
+    CUTS_PER_ANNOUNCEMENT = 16,
 };
 
 /* ---- listeners that were deleted */
@@ -188,10 +190,13 @@ static void on_sessions_listed(void *context, int r, const char *text)
     struct session_row session;
     size_t count = 0;
 
-    while (r == 0 && count < MAX_CUTS && session_read(&text, &session))
-        if (cuts_session(node, pid, &session))
-            buffer_append_format(&lines, "%s@!%d shutdown session 0x%" PRIx64, count++ ? "\n" : "",
-                                 pid, session.id);
+    while (r == 0 && count < MAX_CUTS && session_read(&text, &session)) {
+        if (!cuts_session(node, pid, &session))
+            continue;
+        if (count++ % CUTS_PER_ANNOUNCEMENT == 0)
+            buffer_append_format(&lines, "%s@!%d " CUT_ANNOUNCEMENT, lines.len ? "\n" : "", pid);
+        buffer_append_format(&lines, "\n@!%d shutdown session 0x%" PRIx64, pid, session.id);
+    }
     if (count > 0)
         node->request =
             master_request(node->loop, node->dir, buffer_text(&lines), on_sessions_cut, node);

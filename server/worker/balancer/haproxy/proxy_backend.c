@@ -3,6 +3,7 @@
 
 #include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
+#include "server/worker/balancer/haproxy/proxy_cut.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
 #include "server/worker/balancer/haproxy/proxy_fallback.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
@@ -263,6 +264,8 @@ static void append_targets(struct buffer *out, const struct proxy_file *file,
 {
     if (protocol_is_opaque(group->protocol))
         append_lifetime(out, idle_timeout_of(listener_of(file, group), true));
+    else
+        proxy_cut_append_backend(out);
     if (proxy_group_has_source(file, slots_of(file, group)))
         buffer_append_format(out, "    source %s\n", file->source);
     append_transport(out, group);

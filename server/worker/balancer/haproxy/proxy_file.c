@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "server/worker/balancer/haproxy/master_request.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
+#include "server/worker/balancer/haproxy/proxy_cut.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
 
 enum {
@@ -50,6 +51,7 @@ static void append_global(struct buffer *out, const struct proxy_file *file)
     /* HAProxy's own HTTP client is not used, but would parse all of the system's certificate
      * authorities at every start and reload. */
     buffer_append_text(out, "    httpclient.ssl.verify none\n");
+    proxy_cut_append_global(out);
     if (file->user)
         buffer_append_format(out, "    user %s\n    group %s\n", file->user, file->user);
     buffer_append_text(out, "\ndefaults\n"

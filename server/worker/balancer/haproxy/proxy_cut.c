@@ -1,0 +1,50 @@
+#include "server/worker/balancer/haproxy/proxy_cut.h"
+
+#include "server/worker/balancer/haproxy/proxy_file.h"
+
+#define WITH_LUA(lines) ".if feature(LUA)\n" lines ".endif\n"
+
+/* The response is the same as HAProxy's own. */
+struct bytes proxy_cut_script(void)
+{
+    static const char script[] =
+        "local announced_s = 0\n"
+        "\n"
+        "local function now_s()\n"
+        "    local now = core.now()\n"
+        "    return now.sec + now.usec / 1e6\n"
+        "end\n"
+        "\n"
+        "core.register_cli({'" CUT_ANNOUNCEMENT "'}, '" CUT_ANNOUNCEMENT "', function()\n"
+        "    announced_s = now_s()\n"
+        "end)\n"
+        "\n"
+        "core.register_action('respond_if_cut', {'tcp-res'}, function(txn)\n"
+        "    if math.abs(now_s() - announced_s) > 1 then return end\n"
+        "    txn:done({\n"
+        "        status = 502,\n"
+        "        reason = 'Bad Gateway',\n"
+        "        headers = {['cache-control'] = {'no-cache'}, ['content-type'] = {'text/html'}},\n"
+        "        body = '<html><body><h1>502 Bad Gateway</h1>\\n'\n"
+        "            .. 'The server returned an invalid or incomplete response.\\n'\n"
+        "            .. '</body></html>\\n',\n"
+        "    })\n"
+        "end)\n";
+
+    return (struct bytes){script, sizeof script - 1};
+}
+
+void proxy_cut_append_global(struct buffer *out)
+{
+    buffer_append_text(out, WITH_LUA("    lua-load " CUT_SCRIPT_FILE "\n"));
+}
+
+/* The first rule waits until the response begins or the target's side has ended. */
+void proxy_cut_append_backend(struct buffer *out)
+{
+    buffer_append_format(out,
+                         WITH_LUA("    tcp-response inspect-delay %ds\n"
+                                  "    tcp-response content accept if { status -m found }\n"
+                                  "    tcp-response content lua.respond_if_cut\n"),
+                         PROXY_FOREVER_S);
+}
