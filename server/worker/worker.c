@@ -492,6 +492,7 @@ static void switch_power(void *context, bool is_on)
         open_balancer(worker, loop);
         return;
     }
+    worker_core_on_power_cut(worker->core);
     worker->link->ops->hang_up(worker->link);
     worker->lookout_link->ops->hang_up(worker->lookout_link);
     log_shipper_close(steal(worker->shipper));

@@ -1,10 +1,15 @@
 """What peers observe of a lab's faults is what they observe of a real machine: the table in docs/reference/faults.md."""
 import contextlib
+import json
 import os
+import pathlib
 import shlex
+import shutil
 import socket
 import subprocess
 import sys
+import tempfile
+import urllib.request
 
 import container_images
 import pytest
@@ -18,6 +23,7 @@ from test_fis_machines import LONG, ROLE, prepare
 INJECTS_FAULTS = True
 SIZE = ("--managers", "1", "--zones", "2", "--workers", "2")
 LAB = (*SIZE, "--runtime", "process")
+NOBODY = 65534
 SERVE = 'exec busybox httpd -f -p "$HOST:$PORT" -h /usr/share'
 STAYS = [{"key": "cais:lost-after", "value": "never"}]
 IN_B = [{"type": "memberOf", "expression": "attribute:ecs.availability-zone == us-east-1b"}]
@@ -60,6 +66,20 @@ def by_experiment(lab):
     yield
     fis.stop_experiment(id=experiment)
     wait_until("the power is on", lambda: orders("on"))
+
+
+@contextlib.contextmanager
+def by_console(lab):
+    """Send what the console's buttons send. test_console.py presses them."""
+    def order(command):
+        request = urllib.request.Request(f"http://127.0.0.1:{lab.port + 1}/order", json.dumps({"verb": command, "args": ["us-east-1b"]}).encode(),
+                                         {"Content-Type": "application/json", "Origin": lab.endpoint})
+        with urllib.request.urlopen(request, timeout=harness.HANG_S) as response:
+            return str(json.load(response)["said"])
+
+    assert "was not silent" not in order("fail-zone")
+    yield
+    order("restore-zone")
 
 
 def slow(*values, **more):
@@ -114,17 +134,25 @@ def address_of(container):
 
 # ---- plain processes
 
-@pytest.fixture(scope="module")
-def task_probe(lab, tmp_path_factory):
+@contextlib.contextmanager
+def probe_in(lab, directory):
     """A probe that is a task in zone a. Its server is in zone b."""
-    commands, responses = (tmp_path_factory.mktemp("probe") / "pipe" for _ in range(2))
-    os.mkfifo(commands)
-    os.mkfifo(responses)
+    commands, responses = directory / "commands", directory / "responses"
+    for pipe in (commands, responses):
+        os.mkfifo(pipe)
+        pipe.chmod(0o666)
+    program = [*peers.PROBE[:-1], shutil.copy(peers.PROBE[-1], directory)]
     lab.client().create_cluster()
     start(lab, "server", SERVE, IN_B, "bridge")
-    start(lab, "probe", f"exec {shlex.join(peers.PROBE)} <{commands} >{responses}", IN_A, "bridge")
+    start(lab, "probe", f"exec {shlex.join(program)} <{commands} >{responses}", IN_A, "bridge")
     with commands.open("w") as to_it, responses.open() as from_it:
         yield peers.Probe(to_it, from_it)
+
+
+@pytest.fixture(scope="module")
+def task_probe(lab, tmp_path_factory):
+    with probe_in(lab, tmp_path_factory.mktemp("probe")) as probe:
+        yield probe
 
 
 @pytest.mark.parametrize("row, fault", [
@@ -135,6 +163,7 @@ def task_probe(lab, tmp_path_factory):
     pytest.param("power cut", by_experiment, id="experiment"),
     slow("power cut", by_commands("inject outage w2", "heal"), id="outage"),
     slow("power cut", by_commands("kill w2 --tasks", "start w2"), id="fail-power"),
+    slow("power cut", by_console, id="console"),
 ])
 def test_plain_processes(lab, task_probe, row, fault):
     address = address_of(container_of(lab, "server"))
@@ -151,6 +180,50 @@ def serve(lab, name, port):
     """Start a service behind both load balancer nodes. Return the address that they share, and their own."""
     lab.cais("serve", name, "--count", "2", "--port", port, "--", "sh", "-c", 'exec busybox httpd -f -p "$HOST:$PORT" -h "$0"', page(lab))
     return wait_until("both nodes listen", lambda: len(found := listeners(port)) == 4 and found[1:])
+
+
+@pytest.fixture(scope="module")
+def without_root():
+    """An ordinary user's lab, and a probe in it. That user may be unable to read the project."""
+    if os.geteuid() != 0:
+        pytest.skip("only root can act as another user, and the other tests already run without root")
+    with tempfile.TemporaryDirectory() as name:
+        home = pathlib.Path(name)
+        os.chown(home, NOBODY, NOBODY)
+        lab = harness.Lab(home / "lab")
+        lab.program = home / "as-nobody"
+        lab.program.write_text(f'#!/bin/sh\ncd {home}\nHOME={home} PATH=/usr/bin:/bin exec setpriv --reuid={NOBODY} --regid={NOBODY} '
+                               f'--clear-groups {shutil.copy(harness.CAIS, home / "cais")} "$@"\n')
+        lab.program.chmod(0o755)
+        lab.up(*LAB)
+        try:
+            assert {os.stat(f"/proc/{node['pid']}").st_uid for node in lab.workers().values()} == {NOBODY}
+            with probe_in(lab, home) as probe:
+                yield lab, probe
+        finally:
+            lab.down()
+
+
+@pytest.mark.parametrize("fault", [
+    pytest.param(by_commands("fail-zone b", "restore-zone b"), id="fail-zone"),
+    slow(by_commands("inject outage w2", "heal"), id="outage"),
+    slow(by_commands("kill w2 --tasks", "start w2"), id="fail-power"),
+    slow(by_experiment, id="experiment"),
+    slow(by_console, id="console"),
+])
+def test_a_power_cut_without_root(without_root, fault):
+    lab, probe = without_root
+    address = address_of(container_of(lab, "server"))
+    with peers.LocalProbe() as shell:
+        observe(lab, "power cut", fault, {"process": (probe, address), "shell": (shell, address)})
+
+
+@pytest.mark.slow
+def test_a_load_balancer_node_without_root(without_root):
+    lab, port = without_root[0], harness.free_port()
+    *_, of_b = serve(lab, "web", port)
+    with peers.LocalProbe() as shell:
+        observe(lab, "power cut", by_commands("fail-zone b", "restore-zone b"), {"load balancer": (shell, (of_b, port))})
 
 
 def test_a_dead_load_balancer_node_is_silent_and_its_shared_address_moves(fresh_lab):
@@ -206,6 +279,33 @@ def test_a_lab_without_a_relay_reports_that_a_failure_was_not_silent(fresh_lab):
     fresh_lab.up(*LAB, "--no-relay")
     fresh_lab.web(2)
     assert "w2 was not silent: without the lab's relay" in fresh_lab.cais("fail-zone", "b").stdout
+
+
+@pytest.mark.parametrize("runtime", ["process", slow("runc")])
+@pytest.mark.parametrize("fault", [
+    pytest.param(by_experiment, id="experiment"),  # The agent lives on, and sees the supervisors die.
+    slow(by_commands("inject outage *", "heal"), id="outage"),
+    slow(by_commands("fail-zone b", "restore-zone b"), id="fail-zone"),
+    slow(by_commands("kill w2 --tasks", "start w2"), id="fail-power"),
+])
+def test_a_power_cut_is_no_failure_of_a_task(fresh_lab, tmp_path, fault, runtime):
+    """The worker itself reports the stop, because no manager has declared the task lost."""
+    if runtime == "runc" and (missing := harness.no_containers() or container_images.missing()):
+        pytest.skip(missing)
+    lab = fresh_lab
+    lab.up(*SIZE, "--runtime", runtime)
+    lab.client().create_cluster()
+    start(lab, "web", "exec sleep 1000", IN_B, "bridge", container_images.make_image(tmp_path / "busybox") if runtime == "runc" else "none")
+    with fault(lab):
+        lab.cais("kill", "m1", check=False)
+        if fault is by_experiment:  # Only a manager can stop it.
+            lab.cais("start", "m1")
+            lab.leader()
+    lab.cais("start", "m1", check=False)
+    wait_until("the stop is reported", lambda: any(") stopped: " in event["message"] for event in lab.service()["events"]))
+    container_of(lab, "web")
+    (service,) = json.loads(lab.run_cais("services", "--json", "--dir", lab.directory).stdout)["services"]
+    assert "lastError" not in service
 
 
 # ---- containers

@@ -203,6 +203,12 @@ void agent_mark_rebooted(struct agent *agent, const char *task_id)
         task->was_rebooted = true;
 }
 
+void agent_mark_all_rebooted(struct agent *agent)
+{
+    list_each (link, &agent->tasks)
+        list_entry(link, struct agent_task, link)->was_rebooted = true;
+}
+
 bool agent_was_rebooted(const struct agent *agent, const char *task_id)
 {
     const struct agent_task *task = find(agent, task_id);

@@ -53,8 +53,9 @@ void agent_adopt(struct agent *agent, const char *task_id, const Command__TaskRe
  * again: the managers would stop the task's replacement. */
 void agent_mark_ending(struct agent *agent, const char *task_id);
 
-/* Record, and query, that an adopted task was assigned before the machine's last boot. */
+/* Record, and query, that a task was assigned before the machine's last boot. */
 void agent_mark_rebooted(struct agent *agent, const char *task_id);
+void agent_mark_all_rebooted(struct agent *agent);
 bool agent_was_rebooted(const struct agent *agent, const char *task_id);
 
 /* Remove an adopted task that did not start and cannot be started from local state. The next

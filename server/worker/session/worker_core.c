@@ -256,6 +256,11 @@ size_t worker_core_stop_tasks(struct worker_core *core)
     return count;
 }
 
+void worker_core_on_power_cut(struct worker_core *core)
+{
+    agent_mark_all_rebooted(core->agent);
+}
+
 static void on_lease_refused(void *context, const char *task_id)
 {
     struct worker_core *core = context;

@@ -76,6 +76,9 @@ void worker_core_set_impairment(struct worker_core *core, const char *impairment
  * follow. */
 size_t worker_core_stop_tasks(struct worker_core *core);
 
+/* A simulated power cut is about to kill all tasks. Report them as after a real one. */
+void worker_core_on_power_cut(struct worker_core *core);
+
 /* As agent_is_task_active() in task_table.h. */
 bool worker_core_is_task_active(const struct worker_core *core, const char *task_id);
 
