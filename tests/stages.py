@@ -144,7 +144,7 @@ def crashes(run):
     check("kills", "kill", "--kills", KILLS)
 
 
-def download_tools(run, tests):
+def download_tools(run, tests, with_slow=False):
     """The programs of others that these tests use. A test whose program cannot be had is skipped, and says so. In CI a failed
     download fails the run, because it would otherwise pass without those tests."""
     download = run.step if os.environ.get("CI") else run.command
@@ -158,6 +158,8 @@ def download_tools(run, tests):
         "E2E_DATABASES": ("databases", "import databases", [E2E / "databases.py"], []),
         "CAIS_BROWSER_TOOLS": ("browser", "CAIS_BROWSER_TOOLS", [ROOT / "tests/console/install"], []),
     }
+    if with_slow:
+        tools["E2E_PACKAGES"] = ("packages", "import packages", [E2E / "packages.py"], [])
     sources = "".join(pathlib.Path(str(test).partition("::")[0]).read_text() for test in tests)
     for folder, used_by, program, more in tools.values():
         if used_by in sources:
@@ -169,7 +171,8 @@ def e2e(run, preset, tests, env=None):
     slowdown = 1 if preset == "release" else INSTRUMENTED_SLOWDOWN
     if build(run, preset, E2E_TARGETS):
         slower = {"CAIS_PATIENCE": str(slowdown)} if slowdown > 1 else {}
-        pytest(run, "end to end", preset, tests, {**download_tools(run, tests), **slower, **(env or {})}, hang_s=HANG_SECONDS * slowdown)
+        tools = download_tools(run, tests, with_slow="E2E_SLOW" in {**os.environ, **(env or {})})
+        pytest(run, "end to end", preset, tests, {**tools, **slower, **(env or {})}, hang_s=HANG_SECONDS * slowdown)
 
 
 def serial_checks(run, later_files):

@@ -25,7 +25,8 @@ def pattern_of(text):
 def find_command(cue, screen, naming):
     """Return the first command on the screen that has this cue and contains `naming`, or None."""
     at = advice_cues.START.search(cue).start()
-    for start in re.finditer(f"(?={pattern_of(cue[at:])})", screen):
+    pattern = re.sub(r"^\.\*\?", r"\\w+", pattern_of(cue[at:]))  # A conversion at the start is a part of the program's name.
+    for start in re.finditer(rf"\b(?={pattern})", screen):
         command = advice_cues.command_at(screen, start.start())
         line = screen[:start.start()].split("\n")[-1 - cue[:at].count("\n"):]
         if naming in command and re.search(pattern_of(cue[:at]) + r"\Z", "\n".join(line)):

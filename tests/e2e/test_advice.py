@@ -57,7 +57,8 @@ def mistakes_in_aws(service, operation, *words):
 def test_every_advised_command_and_flag_exists():
     texts = advice_cues.read_sources(harness.ROOT)
     headings, _ = advice_cues.review(texts)
-    commands = {one.command() for one in advice_cues.find_advice(texts) if not headings.get(one, "").startswith("Not a command")}
+    commands = {one.command() for one in advice_cues.find_advice(texts)
+                if not one.is_of_the_system() and not headings.get(one, "").startswith("Not a command")}
     assert len(commands) > 100
     mistakes = {}
     for command in commands:

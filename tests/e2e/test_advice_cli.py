@@ -13,6 +13,7 @@ import advice
 import container_images
 import harness
 from harness import wait_until
+from test_compose_config import DOCKER
 
 LAB = ("--managers", "1", "--workers", "2", "--zones", "2", "--runtime", "runc")
 KEYS = {"AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab"}
@@ -72,6 +73,19 @@ def test_a_file_with_include_goes_through_a_pipe(terminal, write):
     write({}, include=["merged.yaml"])
     terminal.cais("compose up")
     terminal.follow("config | cais compose -f - up", more="<merged.yaml")
+    assert "shop-web" in terminal.cais("services", succeeds=True)
+
+
+@pytest.mark.skipif(not (shutil.which("docker") and DOCKER.exists()), reason="no docker, or no E2E_DOCKER_COMPOSE: tests/run --all")
+def test_docker_expands_a_file_with_include(terminal, write, tmp_path):
+    (tmp_path / "docker/cli-plugins").mkdir(parents=True)
+    (tmp_path / "docker/cli-plugins/docker-compose").symlink_to(DOCKER)
+    terminal.variables["DOCKER_CONFIG"] = tmp_path / "docker"
+    write({"web": {}})
+    (terminal.cwd / "compose.yaml").rename(terminal.cwd / "web.yaml")
+    write({}, include=["web.yaml"])
+    terminal.cais("compose up")
+    terminal.follow("run `docker compose config |")
     assert "shop-web" in terminal.cais("services", succeeds=True)
 
 

@@ -17,8 +17,10 @@ STRING = r'"((?:\\.|[^"\\\n])*)"'
 MACRO = r"[A-Z]\w+"
 # Comments and characters are matched so that their quotes start no string.
 TOKEN = re.compile(rf"""/\*.*?\*/|'(?:\\.|[^'\\])+'|(?P<strings>(?:{STRING}(?:\s|\\\n|{MACRO}(?=\s*"))*)+)""", re.S)
-START = re.compile(r"(?<![\w/-])(?:cais [a-z]+|aws [a-z][a-z0-9]+ [a-z]+-[a-z-]+|aws logs tail|aws --endpoint-url)")
-OF_THE_SYSTEM = re.compile(r"\b(?:apt(?:-get)? install|micromamba install|systemctl|journalctl|sysctl|modprobe|firewall-cmd|ufw|run chmod) \S")
+# Add a program here when a message first advises it.
+OF_THE_SYSTEM = (r"(?:apt(?:-get)? install|micromamba install|systemctl|journalctl|sysctl|modprobe|(?<=run )chmod|docker compose config|"
+                 r"firewall-cmd|ufw|(?:ip|%\.\*s)tables -I|nft insert) (?=\S)")
+START = re.compile(rf"(?<![\w/-])(?:cais [a-z]+|aws [a-z][a-z0-9]+ [a-z]+-[a-z-]+|aws logs tail|aws --endpoint-url|{OF_THE_SYSTEM})")
 # A command's own name, which its errors and its usage start with.
 OWN_NAME = re.compile(r"(?:usage: |# )?cais [a-z]+(?: [a-z]+)?(?: ?$|: )|usage: cais ")
 
@@ -31,6 +33,9 @@ class Advice:
     def has_cue(self, cue: str) -> bool:
         start = START.search(cue)
         return start is not None and start.start() <= self.at and self.message.startswith(cue, self.at - start.start())
+
+    def is_of_the_system(self) -> bool:
+        return not self.message.startswith(("cais ", "aws "), self.at)
 
     def command(self) -> str:
         return command_at(self.message, self.at)
@@ -54,12 +59,12 @@ def find_advice(texts: dict[str, str]) -> dict[Advice, tuple[str, int]]:
     commands = re.findall(r'^    \{"([a-z]+)", (?:"[^"]*"|NULL), "', texts.get("server/main.c", ""), re.M)
     found = {}
     for path, source in texts.items():
-        if path.startswith(SOURCES) and path.endswith((".c", ".h")) and ("cais" in source or "aws" in source):
+        if path.startswith(SOURCES) and path.endswith((".c", ".h")):
             for offset, message in messages(source):
                 for start in START.finditer(message):
-                    program, word = start[0].split()[:2]
+                    program, _, word = start[0].partition(" ")
                     is_own_name = (name := OWN_NAME.match(message)) and start.start() < name.end()
-                    if (program == "aws" or word in commands) and not is_own_name:
+                    if (program != "cais" or word in commands) and not is_own_name:
                         found[Advice(message, start.start())] = path, source.count("\n", 0, offset) + 1
     return found
 
@@ -127,10 +132,10 @@ def read_sources(root: pathlib.Path) -> dict[str, str]:
 
 def print_counts(texts: dict[str, str]) -> None:
     headings, complaints = review(texts)
+    of_the_system = collections.Counter(heading for advice, heading in headings.items() if advice.is_of_the_system())
+    print(" all  of the system")
     for heading, count in collections.Counter(headings.values()).items():
-        print(f"{count:4} {heading}")
-    system = {message for path, source in texts.items() if path.startswith(SOURCES) for _, message in messages(source) if OF_THE_SYSTEM.search(message)}
-    print(f"{len(system):4} Not checked: messages that advise a command of the system, such as apt-get or systemctl")
+        print(f"{count:4} {of_the_system[heading]:4} {heading}")
     for path, number, why in complaints:
         print(f"{path}:{number}: {why}")
 

@@ -208,6 +208,7 @@ class Lint(unittest.TestCase):
                 (message, {advice_cues.LIST: "run `cais workers remove\nsee `cais workers list\n"}, "no message has"),
                 (message, {"tests/e2e/test_a.py": test % "`cais workers", advice_cues.LIST: "`cais workers\n"}, "delete this row"),
                 (message + 'f("or run `cais workers remove`");', {advice_cues.LIST: "run `cais workers\n"}, "in several messages"),
+                ('f("there is no wg: apt-get install wireguard-tools");', {}, "the advice `apt-get install wireguard-tools`"),
                 ('f("try aws ecs list-tasks.");', {}, "the advice `aws ecs list-tasks`"),
                 ('/* Run "cais workers list". */ f("cais workers", "cais workers: %s", "this cais supports");', {}, None)):
             with self.subTest(source=source, files=files):

@@ -21,6 +21,7 @@
 #include "server/services/sns/manager/notification_format.h"
 #include "server/services/sns/manager/outbox.h"
 #include "server/system/log.h"
+#include "server/system/shell_word.h"
 
 enum {
     SCAN_MS = 200,            /* Interval between scans for new messages. */
@@ -391,6 +392,15 @@ void notifications_print(const struct notification_counts *counts, struct buffer
 
 /* ---- lifecycle */
 
+static char *describe_open_login(const char *path)
+{
+    scope(buffer_fini) struct buffer word = {0};
+
+    shell_append_word(&word, path);
+    return mem_format("--smtp-login: %s is accessible to others: run chmod 600 %s", path,
+                      buffer_text(&word));
+}
+
 /* The file has one line, and must not be readable by others. */
 static char *read_login(const char *path, char **out)
 {
@@ -405,7 +415,7 @@ static char *read_login(const char *path, char **out)
     }
     fclose(file);
     if (stat.st_mode & (S_IRWXG | S_IRWXO))
-        return mem_format("--smtp-login: %s is accessible to others: run chmod 600", path);
+        return describe_open_login(path);
     line[strcspn(line, "\r\n")] = '\0';
     if (!strchr(line, ':'))
         return mem_format("--smtp-login: %s must contain USER:PASSWORD", path);
