@@ -313,7 +313,9 @@ def test_a_power_cut_is_no_failure_of_a_task(fresh_lab, tmp_path, fault, runtime
 @pytest.mark.parametrize("faults", [
     pytest.param([("power cut", by_commands("inject outage w2", "heal"))], id="outage"),
     slow([("`pause`", by_commands("inject pause w2", "heal")), ("`isolate`", by_commands("inject isolate w2", "heal")),
-          ("power cut", by_experiment), ("power cut", by_commands("fail-zone b", "restore-zone b"))], id="others"),
+          ("power cut", by_experiment)], id="others"),
+    slow([("power cut", by_commands("fail-zone b", "restore-zone b")), ("power cut", by_commands("kill w2 --tasks", "start w2"))],
+         id="fail-zone-and-power"),
 ])
 def test_containers(tmp_path, faults):
     if missing := harness.no_containers() or container_images.missing():
