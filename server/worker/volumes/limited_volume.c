@@ -113,7 +113,7 @@ static char *fill_draft(const void *context)
         problem = limited_volume_mount(rebuild->path, old_mount, &from);
     if (!problem)
         problem = limited_volume_mount(rebuild->draft, new_mount, &to);
-    return problem ? problem : copy_files(from ? from : rebuild->path, to);
+    return to ? copy_files(from ? from : rebuild->path, to) : problem;
 }
 
 static char *install(const char *draft, const char *path)

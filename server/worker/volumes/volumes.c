@@ -261,7 +261,7 @@ static char *provide_limited(const Supervise__Spec *spec, const Supervise__Conta
     const uint64_t limit = volume_size_limit(volume);
     scope(file_close) int lock = -1;
     scope(text_free) char *mount_path = NULL;
-    char *problem = NULL, *files;
+    char *problem = NULL, *files = NULL;
 
     if (limit != 0 && container->image && limited_volume_size(*path) != limit)
         problem = impose_limit(spec, *path, limit);

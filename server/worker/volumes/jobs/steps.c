@@ -65,7 +65,7 @@ static char *enter_pool(struct step *step)
 static char *enter_source(struct step *step)
 {
     scope(text_free) char *mount_path = mem_format("%s/source", step->job_path);
-    char *problem, *files;
+    char *problem, *files = NULL;
 
     (void)limited_volume_lock(step->start->dir, step->order->volume, false);
     if (limited_volume_size(step->volume_path) == 0)
