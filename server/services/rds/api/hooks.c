@@ -9,6 +9,7 @@
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/health.h"
+#include "server/services/rds/api/parts.h"
 
 /* ---- networks */
 
