@@ -96,6 +96,30 @@ def make_image(path, config=None, layers=(), tag="latest"):
     return f"oci:{path}:{tag}"
 
 
+def extend_image(base, path, config, tar):
+    """An OCI layout with the image of the layout `base`, one more layer, and another `config`."""
+    base, path = pathlib.Path(base), pathlib.Path(path)
+    blobs = shutil.copytree(base, path, dirs_exist_ok=True) / "blobs" / "sha256"
+
+    def read(blob):
+        return json.loads((blobs / blob["digest"].removeprefix("sha256:")).read_text())
+
+    def write(content):
+        digest = hashlib.sha256(content).hexdigest()
+        (blobs / digest).write_bytes(content)
+        return {"digest": f"sha256:{digest}", "size": len(content)}
+
+    index = json.loads((path / "index.json").read_text())
+    manifest = read(index["manifests"][0])
+    described = read(manifest["config"]) | {"config": config, "history": []}
+    manifest["layers"].append({"mediaType": "application/vnd.oci.image.layer.v1.tar", **write(tar)})
+    described["rootfs"]["diff_ids"].append(manifest["layers"][-1]["digest"])
+    manifest["config"] |= write(json.dumps(described).encode())
+    index["manifests"][0] |= write(json.dumps(manifest).encode())
+    (path / "index.json").write_text(json.dumps(index))
+    return f"oci:{path}:latest"
+
+
 def digest_of(layout):
     """Return the digest of an image from make_image(), as ECS reports it."""
     path = pathlib.Path(layout.split(":")[1])

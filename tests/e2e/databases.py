@@ -48,6 +48,7 @@ class Site:
         (self.terminal.home / "bin/cais").symlink_to(harness.CAIS.resolve())
         self.terminal.run(f"cd {SAMPLES}; alias aws='aws --endpoint-url {lab.endpoint} --output text'")
         self.reader = guide.Reader("databases.md", {"": self.terminal}, POLLED)
+        self.reader.steps += guide.steps(SAMPLES / "README.md")
         self.ecs.create_cluster()
         self.follow("Prepare")
 

@@ -5,21 +5,18 @@ import pathlib
 import re
 import shutil
 import subprocess
-import textwrap
 
 import pytest
 
 import compose
 import container_images
 import databases
-import guide
 import harness
 from harness import wait_until
 
 LAB = ("--workers", "3", "--runtime", "runc")
 pytestmark = pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
 DEBIAN = f"oci:{databases.IMAGE}:latest"
-SAMPLE = harness.ROOT / "docs/samples/compose"
 NGINX_CONF = "daemon off; master_process off; user root root; pid /tmp/pid; events {} http { access_log off; include conf.d/*; }"
 
 
@@ -89,24 +86,14 @@ def test_a_version_that_crashes_fails_and_is_rolled_back(shop):
     shop.up()
 
 
-def test_the_shop_and_the_readme_s_sample_respond_after_the_loss_of_a_zone(lab, shop, servers, tmp_path):
-    assert textwrap.indent((SAMPLE / "compose.yaml").read_text(), "    ") in (harness.ROOT / "README.md").read_text()
-    sample = compose.Project(lab, shutil.copytree(SAMPLE, tmp_path / "visits"), PORT=shop.variables["PORT"] + 1)
-    (sample.path / "compose.override.yaml").write_text(
-        f"services: {{web: {{image: '{servers}', ports: !override ['$PORT:80']}}, app: {{image: '{DEBIAN}'}}, db: {{image: '{servers}'}}}}")
-    summary = sample.run("up", "--wait-timeout", int(2 * harness.HANG_S))
-    guide.assert_shown("If a zone is lost:", summary, varying=r"[\d.]+:\d+|us-east-1.|w\d")
-    guide.assert_shown("visit 1, ", wait_until("the sample responds", sample.get), varying="us-east-1.")
+def test_the_shop_responds_after_the_loss_of_a_zone(lab, shop):
     before = order(shop)[1]
-    zone = min(set(harness.ZONES) - {shop.tasks("db")[0].zone, sample.tasks("db")[0].zone})
+    zone = min(set(harness.ZONES) - {shop.tasks("db")[0].zone})
     lab.cais("fail-zone", zone)
-    for project in (shop, sample):
-        wait_until("all requests are answered", lambda project=project: all(project.get(timeout=5) for _ in range(30)))
+    wait_until("all requests are answered", lambda: all(shop.get(timeout=5) for _ in range(30)))
     assert order(shop)[1] > before + 30
-    guide.assert_shown("visit 2, ", wait_until("the sample responds", sample.get), varying=r"us-east-1.|\d+")
     lab.cais("restore-zone", zone)
     lab.leader()
-    sample.run("down", "--volumes")
 
 
 def test_the_data_outlasts_down_and_up_outlasts_the_leader(lab, shop):

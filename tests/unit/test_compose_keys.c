@@ -9,11 +9,13 @@
 #include "tests/unit/cases.h"
 
 /* Service b exists for others to name. */
-#define SERVICE(keys) "services: {b: {image: i}, a: {image: i, " keys "}}\n"
-#define DEPLOY(keys)  SERVICE("deploy: {" keys "}")
-#define MOUNT(keys)   SERVICE("volumes: [{target: /t, " keys "}]")
-#define VOLUME(keys)  SERVICE("volumes: [data:/d]") "volumes: {data: {" keys "}}"
-#define CONFIG(keys)  "configs: {c: {content: text, " keys "}}"
+#define SERVICE(keys)  "services: {b: {image: i}, a: {image: i, " keys "}}\n"
+#define DEPLOY(keys)   SERVICE("deploy: {" keys "}")
+#define MOUNT(keys)    SERVICE("volumes: [{target: /t, " keys "}]")
+#define VOLUME(keys)   SERVICE("volumes: [data:/d]") "volumes: {data: {" keys "}}"
+#define DATABASE(keys) SERVICE("x-cais-replicated: true, " keys) "volumes: {data: {}}\n"
+#define DATA           "volumes: [data:/var/lib/postgresql/data]"
+#define CONFIG(keys)   "configs: {c: {content: text, " keys "}}"
 
 /* The caller frees the result. */
 static char *plan_text(const struct compose_plan *plan)
@@ -25,7 +27,8 @@ static char *plan_text(const struct compose_plan *plan)
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         json_array_append(all, plan->resources[kind]);
     foreach_service (service, plan)
-        json_array_append_new(all, json_pack("[O, O]", service->definition, service->request));
+        json_array_append_new(
+            all, json_pack("[O, O, O?]", service->definition, service->request, service->database));
     return json_dumps(all, JSON_SORT_KEYS);
 }
 
@@ -168,6 +171,27 @@ static const struct {
     {VOLUME("x-cais-size: 1.5g"), true, "{\"cais.size\": \"1610612736\"}"},
     {VOLUME("x-cais-size: 15m"), false, "16M to 15T"},
     {VOLUME("x-cais-size: 1g") "\nx-cais-pool: true", false, "cannot enforce a size"},
+    {DATABASE(DATA), true, "\"target\": \"p-a.rds.internal\""},
+    {DATABASE(DATA) "x-cais-pool: true", true, "{\"key\": \"data\", \"staysOnWorker\""},
+    {DATABASE("command: postgres -c a=1 -cB=2 --c-d=x=y -c listen_addresses=*"), true,
+     "{\"a\": \"1\", \"b\": \"2\", \"c_d\": \"x=y\"}"},
+    {DATABASE("command: postgres -c"), false, "replace -c"},
+    {DATABASE("command: postgres -c a"), false, "does not support a:"},
+    {DATABASE("command: postgres -p 1"), false, "replace -p"},
+    {DATABASE("command: -c config_file=x"), false, "does not support config_file=x"},
+    {DATABASE("ports: ['5432:5432']"), false, "does not support ports"},
+    {DATABASE("entrypoint: x"), false, "does not support entrypoint"},
+    {DATABASE("deploy: {replicas: 2}"), false, "for replicas"},
+    {DATABASE("deploy: {replicas: 1, resources: {limits: {memory: 3g}}}"), true, "db.t3.medium,"},
+    {DATABASE("restart: 'no'"), true, "is always restarted"},
+    {DATABASE("environment: [TZ=UTC]"), true, "only while the database is created"},
+    {DATABASE("environment: [POSTGRES_INITDB_WALDIR=/w]"), false, "POSTGRES_INITDB_WALDIR:"},
+    {DATABASE("volumes: [data:/backups]"), false, "remove /backups"},
+    {DATABASE("volumes: [data:/pg], environment: [PGDATA=/pg/17]"), true, "\"volume\": \"p_data\""},
+    {"services: {a: {image: 'postgres:12-alpine', x-cais-replicated: true}}", false, "13 or later"},
+    {"services: {a: {image: i, x-cais-replicated: true, " DATA "}, b: {image: i, " DATA "}}\n"
+     "volumes: {data: {}}",
+     false, "connect to the database instead"},
 };
 
 TEST(a_value_acts_or_gets_its_note_or_refusal, .rows = ROWS(cases))

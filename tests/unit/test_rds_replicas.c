@@ -340,6 +340,68 @@ TEST(three_zones_need_workers_with_a_channel)
     ck_assert_uint_eq(count(TABLE_SERVICE), 1);
 }
 
+#define DEFINITION(text) "'Tags':[{'Key':'cais:task-definition','Value':'" text "'}]"
+#define ADOPTING         DB ",'Engine':'postgres','DBInstanceClass':'db.t3.micro','MasterUsername':'a',"
+#define INSTANCE_ARN     "arn:aws:rds:us-east-1:000000000000:db:db"
+
+static void define(const char *image, const char *more)
+{
+    scope(text_free) char *members =
+        mem_format("'family':'pg','containerDefinitions':[{'name':'c','image':'%s','memory':9}]%s",
+                   image, more);
+
+    change("RegisterTaskDefinition", members);
+}
+
+static uint64_t generation_after_tagging(const char *members)
+{
+    scope(db_instance_free) Database__Instance *instance = NULL;
+
+    change("AddTagsToResource", members);
+    instance = read_instance();
+    return instance->generation;
+}
+
+TEST(an_instance_takes_its_image_from_a_definition_without_roles)
+{
+    join_zones(3);
+    define("first", "");
+    define("second", "");
+    define("second", ",'taskRoleArn':'arn:aws:iam::000000000000:role/r'");
+    assert_has(call("CreateDBInstance", ADOPTING DEFINITION("pg:1")), "needs MultiAZ");
+    assert_has(call("CreateDBInstance", ADOPTING "'MultiAZ':true," DEFINITION("pg")), "REVISION");
+    assert_has(call("CreateDBInstance", ADOPTING "'MultiAZ':true," DEFINITION("pg:3")), "roles");
+    change("CreateDBInstance", ADOPTING "'MultiAZ':true," DEFINITION("pg:1"));
+    reconcile();
+    assert_has(call("DescribeDBInstances", DB), "The image is first (task definition pg)");
+    ck_assert_uint_eq(
+        generation_after_tagging("'ResourceName':'" INSTANCE_ARN "'," DEFINITION("pg:2")), 2);
+    assert_has(call("DescribeDBInstances", DB), "The image is second");
+}
+
+TEST(naming_a_definition_needs_the_rights_to_run_it_and_to_change_the_instance)
+{
+    static const char text[] = "{\"ResourceName\":\"" INSTANCE_ARN "\",\"Tags\":[{\"Key\":"
+                               "\"cais:task-definition\",\"Value\":\"pg:1\"}]}";
+    struct access access = {operation_named("rds.AddTagsToResource"), .settings = &settings};
+    scope(message_free) ProtobufCMessage *request = NULL;
+    scope(buffer_fini) struct buffer needs = {0};
+    Command__Problem *problem = NULL;
+
+    ck_assert_int_eq(json_parse(access.operation->request, text_bytes(text), &request, &problem),
+                     0);
+    define("first", "");
+    access.request = request;
+    access.txn = w.txn;
+    ck_assert_int_eq(access_collect(&access), 0);
+    for (const struct access_need *need = access.needs; need; need = need->next)
+        buffer_append_format(&needs, "%s %s\n", need->action, need->resource);
+    access_fini(&access);
+    assert_has(buffer_text(&needs),
+               "ecs:RunTask arn:aws:ecs:us-east-1:000000000000:task-definition/pg:1\n");
+    assert_has(buffer_text(&needs), "rds:ModifyDBInstance " INSTANCE_ARN "\n");
+}
+
 TEST(a_report_that_is_invalid_or_incomplete_counts_as_none)
 {
     static const char *const lines[] = {

@@ -11,8 +11,11 @@ services:
     depends_on: [db]
     deploy: {replicas: 3}
   db:
-    image: redis
-    command: redis-server --appendonly yes --appendfsync always --protected-mode no
-    volumes: [data:/data]
+    image: postgres:17
+    environment: {POSTGRES_HOST_AUTH_METHOD: trust}
+    volumes:
+      - data:/var/lib/postgresql/data
+      - ./schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro
+    x-cais-replicated: true
 volumes:
   data:

@@ -443,6 +443,23 @@ static void clear_unhealthy(State__Registry *record, const char *id)
     record->n_unhealthy = kept;
 }
 
+/* Return 0 if the name is directly in a namespace, and the cluster's level allows an alias of it.
+ */
+static int find_other_namespace(struct apply *a, const char *name)
+{
+    enum { LEVEL_FOREIGN_ALIASES = 4 };
+    scope(namespace_record_free) State__Namespace *domain = NULL;
+    const char *dot = discovery_name_is_valid(name) ? strchr(name, '.') : NULL;
+    uint32_t level = 0;
+    int r = dot ? table_namespace_by_name(a->txn, dot + 1, &domain) : TABLE_ABSENT;
+
+    if (r == 0)
+        r = apply_level(a, &level);
+    if (r < 0)
+        return err_up(r);
+    return r == 0 && domain->dns && level >= LEVEL_FOREIGN_ALIASES ? 0 : TABLE_ABSENT;
+}
+
 /* Clients' resolvers do not follow a CNAME, and managers can follow only their own names. */
 static int check_alias(struct apply *a, const State__Registry *record,
                        const Discovery__RegisterInstanceRequest *request)
@@ -458,6 +475,9 @@ static int check_alias(struct apply *a, const State__Registry *record,
     if (discovery_name_is_valid(target) && discovery_name_is_in(target, domain->name) &&
         strlen(target) > strlen(domain->name))
         return 0;
+    r = find_other_namespace(a, target);
+    if (r <= 0)
+        return err_up(r);
     return apply_refuse(
         a, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
         DISCOVERY_ALIAS " must be a name in the same namespace, such as web.%.253s.", domain->name);

@@ -177,6 +177,19 @@ int access_definition_roles(struct access *access, const char *text)
     return r < 0 ? err_up(r) : err_up(pass_roles(access, NULL, definition));
 }
 
+int access_definition_start(struct access *access, const char *text, State__TaskDefinition **out)
+{
+    struct access_need *need;
+    const char *arn;
+    int r = find_definition_to_run(access, text, &arn, out);
+
+    if (r < 0)
+        return err_up(r);
+    need = access_action(access, "ecs:RunTask", arn);
+    access_key(access, need, "ecs:task-definition", arn);
+    return err_up(access_ecs_keys(access, need, "default"));
+}
+
 int access_ecs_definition_keys(struct access *access, const char *text)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;

@@ -100,6 +100,9 @@ access_collector access_ecs, access_ecs_cluster, access_list_tasks, access_defin
     access_execute_command;
 /* Require iam:PassRole for the roles of the task definition that `text` names, if it exists. */
 int access_definition_roles(struct access *access, const char *text);
+/* For another API that starts a definition in the default cluster: require ecs:RunTask on it. *out
+ * stays NULL if it does not exist; the caller frees it. */
+int access_definition_start(struct access *access, const char *text, State__TaskDefinition **out);
 /* Require the permission to fetch the secret or parameter that a task definition's `valueFrom`
  * names. */
 int access_value(struct access *access, const char *value_from);

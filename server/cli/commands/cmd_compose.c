@@ -248,22 +248,27 @@ static int down_main(int argc, char **argv)
 /* Replace services' names with those in ECS, or list all if there are none. Return their count. */
 static size_t find_services(struct run *run, const char *names[NAMES_MAX], size_t count)
 {
+    json_t *all;
+
     project_read_name(&run->project, &run->read);
     if (!find_cluster(run))
         return 0;
     deploy_init(&run->deploy, &run->plan, run->contact, &run->options);
     for (size_t i = 0; i < count && !project_failed(&run->project); i++) {
-        const char *name = plan_ecs_name(&run->project, names[i]);
+        const char *name =
+            deploy_running_name(&run->deploy, plan_ecs_name(&run->project, names[i]));
 
-        if (!json_object_get(run->deploy.services, name))
+        if (!name)
             project_error(&run->project, NULL,
                           "%s has no service %s; `cais compose ps -p %s` lists them",
                           run->project.name, names[i], run->project.name);
         names[i] = name;
     }
-    foreach_member (service, count == 0 ? run->deploy.services : NULL)
+    all = pool_keep(&run->project, json_copy(run->deploy.services));
+    json_object_update(all, run->deploy.databases);
+    foreach_member (service, count == 0 ? all : NULL)
         if (count < NAMES_MAX)
-            names[count++] = service.key;
+            names[count++] = deploy_running_name(&run->deploy, service.key);
     if (count == 0 && !project_failed(&run->project))
         project_error(&run->project, NULL,
                       "%s has no services; `cais compose up -p %s` starts them", run->project.name,

@@ -13,6 +13,7 @@
 #define ECR       "AmazonEC2ContainerRegistry_V20150921."
 #define ECS       "AmazonEC2ContainerServiceV20141113."
 #define ELB       "ElasticLoadBalancing_v10."
+#define RDS       "AmazonRDSv19."
 #define SECRETS   "secretsmanager."
 
 /* Takes ownership of `request`, and the caller frees the response. A refusal whose type matches the

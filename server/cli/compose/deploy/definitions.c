@@ -155,8 +155,10 @@ static void prune_family(struct deploy *deploy, const char *family, const char *
 {
     const json_t *service = json_object_get(deploy->services, family);
     const bool is_active = strcmp(status, "ACTIVE") == 0;
-    const size_t kept =
-        is_active && (service || plan_find_ecs(deploy->plan, family)) ? REVISIONS_KEPT : 0;
+    const size_t kept = is_active && (service || json_object_get(deploy->databases, family) ||
+                                      plan_find_ecs(deploy->plan, family))
+                            ? REVISIONS_KEPT
+                            : 0;
 
     foreach_item (arn, call_list(deploy, ECS "ListTaskDefinitions", "taskDefinitionArns",
                                  "{s:s, s:s, s:s}", "familyPrefix", family, "status", status,

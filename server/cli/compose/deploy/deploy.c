@@ -64,7 +64,7 @@ static bool start_over(struct deploy *deploy, unsigned *attempts)
 
 static void attempt_up(struct deploy *deploy)
 {
-    const json_t *orphans;
+    json_t *orphans;
 
     resources_list(deploy);
     deploy_check(deploy);
@@ -72,6 +72,8 @@ static void attempt_up(struct deploy *deploy)
         return;
     images_apply(deploy);
     orphans = remove_obsolete(deploy, deploy->options.removes_orphans);
+    foreach_item (database, databases_remove(deploy, false))
+        json_array_append_new(orphans, json_pack("[O, s]", database, ALIAS_MARK));
     volumes_place(deploy);
     secrets_apply(deploy);
     resources_apply(deploy);
@@ -94,10 +96,13 @@ void deploy_down(struct deploy *deploy, json_t *volumes)
     unsigned attempts = 0;
 
     do {
+        const json_t *databases;
+
         jobs_stop(deploy);
         remove_obsolete(deploy, true);
+        databases = databases_remove(deploy, volumes != NULL);
         resources_list(deploy);
-        resources_prune(deploy, NULL);
+        resources_prune(deploy, databases);
         definitions_prune(deploy);
         volumes_remove(deploy, volumes);
     } while (start_over(deploy, &attempts));

@@ -22,6 +22,7 @@ struct deploy {
     const struct compose_plan *plan;
     struct deploy_options options;
     json_t *services;           /* ECS name -> the description of each of the project's services. */
+    json_t *databases;          /* The same for its DB instances. */
     json_t *found[KIND_COUNT];  /* Name -> record (resources.h). */
     json_t *listed[KIND_COUNT]; /* The same, before this run changed anything. */
     json_t *ids;                /* For plan_resolve(). */
@@ -38,8 +39,11 @@ void deploy_init(struct deploy *deploy, const struct compose_plan *plan, struct 
 /* Deploy the plan, and wait until all services run. */
 void deploy_up(struct deploy *deploy);
 
-/* Remove everything, given an empty plan. Of the volumes, remove only this set, which may be NULL.
- */
+/* Return the ECS service that runs one of the project's, or NULL if there is none. */
+const char *deploy_running_name(struct deploy *deploy, const char *ecs_name);
+
+/* Remove everything, given an empty plan. Of the volumes, remove only this set, and with it the DB
+ * instances that the files name. If it is NULL, all data stays. */
 void deploy_down(struct deploy *deploy, json_t *volumes);
 
 /* After deploy_up(): return the `services` with their addresses, `warnings`, the `risks` of

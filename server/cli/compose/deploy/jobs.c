@@ -128,6 +128,15 @@ bool job_poll(struct deploy *deploy, const struct plan_service *service, const c
     return false;
 }
 
+void tasks_await_end(struct deploy *deploy, const char *service)
+{
+    for (const char *const *status = (const char *[]){"RUNNING", "STOPPED", NULL}; *status;
+         status++)
+        foreach_item (arn, call_list(deploy, ECS "ListTasks", "taskArns", "{s:s, s:s}",
+                                     "serviceName", service, "desiredStatus", *status))
+            await_end(deploy, json_string_value(arn));
+}
+
 void jobs_stop(struct deploy *deploy)
 {
     json_t *arns = call_list(deploy, ECS "ListTasks", "taskArns", "{s:s}", "startedBy",

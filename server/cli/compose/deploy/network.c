@@ -170,7 +170,7 @@ static void list_names(struct deploy *deploy)
                             "Filters", "Name", "NAMESPACE_ID", "Values", namespace_id(deploy))) {
         resource_found(deploy, KIND_NAME, text_at(name, "Name"), name, "Arn", is_own(deploy, name));
         if (is_alias(name))
-            set_text(name, "mark", "registryArn");
+            set_text(name, "mark", ALIAS_MARK);
     }
 }
 

@@ -52,7 +52,7 @@ static void report(struct deploy *deploy, enum kind kind, const char *name, cons
                        text);
 }
 
-static void apply_resource(struct deploy *deploy, enum kind kind, const char *name, json_t *planned)
+void resource_apply(struct deploy *deploy, enum kind kind, const char *name, json_t *planned)
 {
     const struct resource_type *type = types[kind];
     const bool is_new = !resource_id(deploy, kind, name);
@@ -73,7 +73,8 @@ void resources_apply(struct deploy *deploy)
 {
     for (enum kind kind = KIND_SECURITY_GROUP; kind < KIND_COUNT; kind++)
         foreach_member (planned, deploy->plan->resources[kind])
-            apply_resource(deploy, kind, planned.key, planned.value);
+            if (!value_at(planned.value, "isDeferred"))
+                resource_apply(deploy, kind, planned.key, planned.value);
 }
 
 static void prune_resource(struct deploy *deploy, enum kind kind, const char *name, json_t *record)

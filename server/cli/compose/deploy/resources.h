@@ -11,6 +11,8 @@
 
 #include "server/cli/compose/deploy/calls.h"
 
+#define ALIAS_MARK "registryArn" /* Any service that has a name may need any alias. */
+
 /* `wanted` is the plan's resource, resolved. The functions after `create` may be NULL. */
 struct resource_type {
     const char *noun;                    /* NULL: changes are not reported. */
@@ -34,7 +36,9 @@ void resource_found(struct deploy *deploy, enum kind kind, const char *name, jso
 const char *resource_id(const struct deploy *deploy, enum kind kind, const char *name);
 
 void resources_list(struct deploy *deploy);
+/* Apply all of the plan's resources except those that have `isDeferred`, or one of any kind. */
 void resources_apply(struct deploy *deploy);
+void resource_apply(struct deploy *deploy, enum kind kind, const char *name, json_t *planned);
 
 /* Remove what is neither in the plan nor needed by this list of services. */
 void resources_prune(struct deploy *deploy, const json_t *orphans);

@@ -67,6 +67,11 @@ static void start(struct deploy *deploy, struct progress *progress)
         progress->phase = progress->id ? PHASE_STARTED : PHASE_READY;
         return;
     }
+    if (progress->service->database) {
+        database_apply(deploy, progress->service, arn_of(progress));
+        progress->phase = PHASE_STARTED;
+        return;
+    }
     primary = service_apply(deploy, progress->service, arn_of(progress));
     progress->id = text_at(primary, "id");
     progress->since = json_number_value(value_at(primary, "createdAt"));
@@ -234,6 +239,20 @@ static void watch_job(struct deploy *deploy, struct progress *progress)
                    progress->phase == PHASE_READY ? "completed" : "waiting for it to exit");
 }
 
+static void watch_database(struct deploy *deploy, struct progress *progress)
+{
+    const char *status;
+
+    if (progress->phase == PHASE_READY)
+        return;
+    status = database_poll(deploy, progress->service);
+    if (project_failed(deploy->project))
+        return;
+    if (!status)
+        progress->phase = PHASE_READY;
+    set_status(deploy, progress, status ? status : "ready");
+}
+
 /* Return false if no manager responds, as during an election. */
 static bool read_conditions(struct deploy *deploy)
 {
@@ -262,7 +281,9 @@ static const char *watch_all(struct deploy *deploy, struct progress *all)
             awaited = awaited ? awaited : "";
             continue;
         }
-        (one->service->is_job ? watch_job : watch_service)(deploy, one);
+        (one->service->is_job     ? watch_job
+         : one->service->database ? watch_database
+                                  : watch_service)(deploy, one);
         if (one->phase != PHASE_READY && one->status)
             awaited = pool_format(deploy->project, "%s (%s)", one->service->name, one->status);
     }
@@ -299,7 +320,7 @@ void deploy_roll_out(struct deploy *deploy)
     for (size_t i = 0; i < plan->service_count; i++) {
         all[i] = (struct progress){.service = &plan->services[i],
                                    .definition = definition_ensure(deploy, &plan->services[i])};
-        if (!all[i].service->is_job)
+        if (!all[i].service->is_job && !all[i].service->database)
             service_prepare(deploy, all[i].service, arn_of(&all[i]));
     }
     for (const char *awaited = ""; awaited && !project_failed(deploy->project);) {

@@ -29,10 +29,10 @@ void services_list(struct deploy *deploy)
 {
     const char *prefix = pool_format(deploy->project, "/%s", plan_ecs_name(deploy->project, ""));
     json_t *batch = pool_pack(deploy->project, "[]");
+    json_t *arns = call_list(deploy, ECS "ListServices", "serviceArns", "{s:i}", "maxResults", 100);
 
     deploy->services = pool_pack(deploy->project, "{}");
-    foreach_item (
-        arn, call_list(deploy, ECS "ListServices", "serviceArns", "{s:i}", "maxResults", 100)) {
+    foreach_item (arn, arns) {
         if (json_is_string(arn) && strstr(json_string_value(arn), prefix))
             json_array_append(batch, arn);
         if (json_array_size(batch) == LIMIT_DESCRIBE_SERVICES)
@@ -40,6 +40,7 @@ void services_list(struct deploy *deploy)
     }
     if (json_array_size(batch) > 0)
         describe_batch(deploy, batch);
+    databases_list(deploy, arns);
 }
 
 /* ---- changes */

@@ -38,6 +38,34 @@ bool job_poll(struct deploy *deploy, const struct plan_service *service, const c
 /* Stop the project's running jobs, and wait for them. */
 void jobs_stop(struct deploy *deploy);
 
+/* Wait until the service's tasks have stopped. */
+void tasks_await_end(struct deploy *deploy, const char *service);
+
+/* ---- databases.c: services that are DB instances */
+
+#define SERVICE_TAG "compose:service" /* Of an instance: its service's name in the file. */
+
+/* `service_arns` lists all services of the cluster. */
+void databases_list(struct deploy *deploy, json_t *service_arns);
+
+/* Refuse a plan that would lose or hide an instance's data, or that needs more zones. */
+void databases_check(struct deploy *deploy);
+
+/* Create or change the instance. `definition` is an ARN. */
+void database_apply(struct deploy *deploy, const struct plan_service *service,
+                    const char *definition);
+
+/* Return NULL if the instance is available, after giving it the service's name, or else what it
+ * does. Its failure is an error. */
+const char *database_poll(struct deploy *deploy, const struct plan_service *service);
+
+/* Finish the deletions that have begun. `with_named` also deletes the instances that the files
+ * name. Return the others that the plan lacks. */
+json_t *databases_remove(struct deploy *deploy, bool with_named);
+
+/* Return a described instance's first StatusInfo of this type, or NULL. */
+json_t *database_info(const json_t *described, const char *type);
+
 /* ---- volumes.c */
 
 json_t *volumes_list(struct deploy *deploy);

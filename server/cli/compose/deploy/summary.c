@@ -237,6 +237,49 @@ static void add_pool_advice(struct deploy *deploy, json_t *volumes, json_t *advi
     }
 }
 
+/* ---- databases */
+
+static void add_database(struct deploy *deploy, const struct plan_service *service, json_t *summary)
+{
+    const json_t *described = json_object_get(deploy->databases, service->ecs_name),
+                 *replication = database_info(described, "replication");
+    json_int_t members = 0;
+
+    foreach_item (info, value_at(described, "StatusInfos"))
+        members += text_equals(text_at(info, "StatusType"), "member") &&
+                   json_is_true(value_at(info, "Normal"));
+    json_array_append_new(
+        value_at(summary, "services"),
+        json_pack("{s:s, s:I, s:[]}", "name", service->name, "tasks", members, "addresses"));
+    json_array_append_new(
+        value_at(summary, "risks"),
+        json_is_true(value_at(replication, "Normal"))
+            ? json_sprintf("%s loses no commit, and clients reconnect, if most managers survive",
+                           service->name)
+            : json_pack("s++", service->name, " may be down. ", text_at(replication, "Message")));
+}
+
+static bool is_single_postgres(const struct plan_service *service)
+{
+    if (service->is_job || reply_number(service->request, "desiredCount") != 1)
+        return false;
+    foreach_item (mount, value_at(service->container, "mountPoints"))
+        if (text_starts_with(text_at(mount, "containerPath"), POSTGRES_HOME) &&
+            json_is_false(value_at(mount, "readOnly")))
+            return true;
+    return false;
+}
+
+static void add_database_advice(const struct compose_plan *plan, json_t *advice)
+{
+    foreach_service (service, plan)
+        if (is_single_postgres(service) && !value_at(service->model, DATABASE_KEY))
+            json_array_append_new(advice,
+                                  json_sprintf("`" DATABASE_KEY ": true` under the service %s "
+                                               "replicates its PostgreSQL in three zones",
+                                               service->name));
+}
+
 json_t *deploy_summary(struct deploy *deploy)
 {
     json_t *summary = pool_pack(deploy->project, "{s:[], s:[], s:[], s:[]}", "services", "warnings",
@@ -249,7 +292,9 @@ json_t *deploy_summary(struct deploy *deploy)
         const json_t *condition = array_find(deploy->conditions, "name", service->ecs_name);
         json_t *tasks;
 
-        if (service->is_job)
+        if (service->database)
+            add_database(deploy, service, summary);
+        if (service->is_job || service->database)
             continue;
         tasks = running_tasks(deploy, service);
         json_array_append_new(value_at(summary, "services"),
@@ -261,6 +306,7 @@ json_t *deploy_summary(struct deploy *deploy)
         add_service_risks(deploy, service, tasks, volumes, value_at(summary, "risks"));
     }
     add_pool_risk(deploy, volumes, value_at(summary, "risks"));
+    add_database_advice(deploy->plan, value_at(summary, "advice"));
     add_pool_advice(deploy, volumes, value_at(summary, "advice"));
     return summary;
 }

@@ -79,12 +79,14 @@ static void plan_size(struct compose_plan *plan, json_t *volume, json_t *record)
 }
 
 /* Add a volume that holds data. `volume` is its definition, or NULL for one that replaces a path.
- * The project's POOL_KEY does not apply to that of a global service, or to somebody else's. */
+ * The project's POOL_KEY does not apply to that of a global service or a DB instance, or to
+ * somebody else's. */
 static void add_data(struct compose_plan *plan, struct plan_service *service, const char *name,
                      json_t *volume, json_t *mount)
 {
     const char *source = text_at(mount, "source");
-    const bool stays = is_on_each_worker(plan, source) || value_at(volume, "external");
+    const bool stays =
+        service->database || is_on_each_worker(plan, source) || value_at(volume, "external");
     json_t *owner = stays || value_at(volume, POOL_KEY) ? volume : plan->project->model;
     json_t *in_pool = take(plan, owner, POOL_KEY),
            *record = ensure_object(plan->named_volumes, name);

@@ -227,5 +227,6 @@ void plan_names(struct compose_plan *plan, struct plan_service *service)
     if (!text_equals(text_at(model, "deploy.endpoint_mode"), "dnsrr"))
         append_packed(service->request, "tags", "{s:s, s:s}", "key", "cais:virtual-address",
                       "value", "on");
+    set_text(service->database, "name", lower_case(project, service->name));
     plan_aliases(plan, service);
 }

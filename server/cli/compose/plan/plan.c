@@ -196,9 +196,8 @@ void refuse_untaken(struct compose_plan *plan, json_t *value)
 
 /* ---- validation */
 
-/* Return why the API would refuse the request, or NULL. */
-static const char *problem_of(struct project *project, const ProtobufCMessageDescriptor *type,
-                              json_t *request)
+const char *plan_problem_of(struct project *project, const ProtobufCMessageDescriptor *type,
+                            json_t *request)
 {
     json_auto_t *resolved = resolve(request, NULL);
     scope(text_free) char *text = json_dumps(resolved, JSON_COMPACT);
@@ -227,10 +226,10 @@ void plan_validate(struct compose_plan *plan, const struct plan_service *service
     json_object_del(request, "networkConfiguration");
     json_object_del(request, "healthCheckGracePeriodSeconds");
     json_object_del(request, "tags");
-    problem = problem_of(project, &ecs__register_task_definition_request__descriptor,
-                         service->definition);
+    problem = plan_problem_of(project, &ecs__register_task_definition_request__descriptor,
+                              service->definition);
     if (!problem)
-        problem = problem_of(project, &ecs__create_service_request__descriptor, request);
+        problem = plan_problem_of(project, &ecs__create_service_request__descriptor, request);
     if (problem)
         refuse(plan, service->model, path, "ECS does not accept this: %s", problem);
 }
@@ -280,6 +279,7 @@ static void add_service(struct compose_plan *plan, const char *name, json_t *mod
         .shared_volumes = pool_pack(project, "{}"),
         .addresses = pool_pack(project, "[]"),
         .scratch_paths = pool_pack(project, "{}"),
+        .database = take_flag(plan, model, DATABASE_KEY) ? pool_pack(project, "{}") : NULL,
     };
 }
 
@@ -324,13 +324,17 @@ void plan_build(struct compose_plan *plan, json_t *scales)
                       LABEL_CHARS);
     apply_scales(plan, scales);
     foreach_service (service, plan)
+        plan_database_keys(plan, service);
+    foreach_service (service, plan)
         for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
             steps[i].run(plan, service);
             plan_validate(plan, service, steps[i].key);
         }
     plan_anchor(plan);
-    foreach_service (service, plan)
+    foreach_service (service, plan) {
+        plan_database(plan, service);
         plan_validate(plan, service, NULL);
+    }
     foreach_member (section, project->model)
         if (!text_starts_with(section.key, "x-"))
             foreach_member (entry, section.value)

@@ -10,10 +10,13 @@
 #include "proto/task/secret_file.h"
 #include "server/cli/compose/project.h"
 
-#define PROJECT_TAG  "compose:project"
-#define POOL_KEY     "x-cais-pool"
-#define SIZE_KEY     "x-cais-size"
-#define INGRESS_NAME "compose-ingress" /* The load balancer for all projects' Traefik rules. */
+#define PROJECT_TAG      "compose:project"
+#define POOL_KEY         "x-cais-pool"
+#define SIZE_KEY         "x-cais-size"
+#define DATABASE_KEY     "x-cais-replicated"
+#define POSTGRES_HOME    "/var/lib/postgresql" /* The official image has its data below this. */
+#define POSTGRES_SCRIPTS "/docker-entrypoint-initdb.d"
+#define INGRESS_NAME     "compose-ingress" /* The load balancer for all projects' Traefik rules. */
 
 /* Workers of 0.2.0 lack this attribute. They would set HOST and PORT, and bypass virtual addresses.
  */
@@ -45,8 +48,11 @@ struct plan_service {
     json_t *shared_volumes;         /* Name -> whether it writes; also those in the pool. */
     json_t *addresses;              /* Each has scheme, port, and balancer or a rule's host. */
     json_t *scratch_paths;          /* The set of travelling directories that it may write. */
-    const char *build;              /* The name of its KIND_IMAGE, or NULL. */
-    bool is_job;                    /* It runs once, as a task. */
+    /* NULL unless it is a DB instance. That has the `name` of its KIND_NAME, `parameters`, the
+     * `class`, and perhaps its major `version`, `user`, data `volume` and `isExternal`. */
+    json_t *database;
+    const char *build; /* The name of its KIND_IMAGE, or NULL. */
+    bool is_job;       /* It runs once, as a task. */
     bool is_daemon, writes_data;
     size_t file_bytes;
 };
@@ -84,6 +90,8 @@ struct plan_service *plan_find(const struct compose_plan *plan, const char *name
 struct plan_service *plan_find_ecs(const struct compose_plan *plan, const char *ecs_name);
 
 const char *plan_ecs_name(struct project *project, const char *service);
+/* Return the identifier that the service has as a DB instance. */
+const char *plan_database_name(struct project *project, const char *service);
 const char *plan_domain(struct project *project);
 /* Return the name of the project's network load balancer, with which those of its target groups and
  * its application load balancer start. */

@@ -74,7 +74,7 @@ static void plan_dependencies(struct compose_plan *plan, struct plan_service *se
         const char *condition = take_choice(plan, dependency.value, "condition",
                                             "service_started|service_healthy|" COMPLETED, NULL);
 
-        if (other && text_equals(condition, "service_healthy") &&
+        if (other && !other->database && text_equals(condition, "service_healthy") &&
             !value_at(other->model, "healthcheck.test"))
             note(plan, dependency.value, "condition",
                  "%s has no healthcheck.test, and its image's is not run: this waits until its "

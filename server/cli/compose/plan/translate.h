@@ -41,6 +41,10 @@ const char *origin_at(struct compose_plan *plan, json_t *object, const char *pat
 json_t *plan_resource(struct compose_plan *plan, enum kind kind, const char *name,
                       json_t *resource);
 
+/* Return why the API would refuse the request, or NULL. */
+const char *plan_problem_of(struct project *project, const ProtobufCMessageDescriptor *type,
+                            json_t *request);
+
 /* Run the API's own validation on the definition so far. A failure is blamed on this key. */
 void plan_validate(struct compose_plan *plan, const struct plan_service *service, const char *path);
 
@@ -54,6 +58,7 @@ typedef void plan_step(struct compose_plan *plan, struct plan_service *service);
 plan_step plan_lifecycle, plan_rollout, plan_placement; /* scheduling.c */
 plan_step plan_image;                                   /* image.c */
 plan_step plan_container;                               /* container.c */
+plan_step plan_database_keys, plan_database;            /* database.c */
 plan_step plan_files;                                   /* files.c */
 plan_step plan_mounts;                                  /* mounts.c */
 plan_step plan_networks, plan_names;                    /* networks.c */

@@ -100,6 +100,7 @@ struct resolution {
     const char *view; /* As in dns_view.h, or NULL. */
 
     State__Namespace *zone_record;
+    State__Namespace *alias_zone; /* Another namespace that an alias has led to, or NULL. */
     State__Registry *registry;
     ldns_rr_type type; /* Of the records to answer with. */
     char *canonical;   /* The name that an alias has led to, or NULL. */
@@ -115,6 +116,7 @@ struct resolution {
 static void resolution_fini(struct resolution *resolution)
 {
     state__namespace__free_unpacked(resolution->zone_record, NULL);
+    state__namespace__free_unpacked(resolution->alias_zone, NULL);
     state__registry__free_unpacked(resolution->registry, NULL);
     free(resolution->canonical);
     free(resolution->instance_id);
@@ -145,13 +147,18 @@ static int find_namespace(struct resolution *resolution, char **out_rest)
     return err_up(r);
 }
 
+static const State__Namespace *current_namespace(const struct resolution *resolution)
+{
+    return resolution->alias_zone ? resolution->alias_zone : resolution->zone_record;
+}
+
 /* Find the service that `rest` names, as SERVICE or INSTANCE.SERVICE. Ids may contain dots too. */
 static int find_registry(struct resolution *resolution, const char *rest)
 {
     const char *at = rest;
     int r;
 
-    while ((r = table_registry_by_name(resolution->txn, resolution->zone_record->seq, at,
+    while ((r = table_registry_by_name(resolution->txn, current_namespace(resolution)->seq, at,
                                        &resolution->registry)) > 0) {
         at = strchr(at, '.');
         if (!at)
@@ -258,15 +265,24 @@ static int find_service(struct resolution *resolution, const char *rest)
     return render_up(r);
 }
 
-/* Continue with the name that the first instance of an alias has, which is in its namespace. */
+/* Continue with the name of an alias's first instance, in its namespace or directly in another. */
 static int follow_alias(struct resolution *resolution)
 {
     const char *target =
         resolution->count > 0 ? discovery_attribute(resolution->found[0], DISCOVERY_ALIAS) : NULL;
-    size_t domain_len = 1 + strlen(resolution->zone_record->name);
+    const char *dot = target ? strchr(target, '.') : NULL;
     scope(text_free) char *rest = NULL;
+    size_t domain_len;
+    int r = dot ? 0 : TABLE_ABSENT;
 
-    if (!target || strlen(target) <= domain_len)
+    if (dot && !discovery_name_is_in(target, current_namespace(resolution)->name)) {
+        state__namespace__free_unpacked(steal(resolution->alias_zone), NULL);
+        r = table_namespace_by_name(resolution->txn, dot + 1, &resolution->alias_zone);
+    }
+    if (r != 0)
+        return render_up(r);
+    domain_len = 1 + strlen(current_namespace(resolution)->name);
+    if (strlen(target) <= domain_len)
         return TABLE_ABSENT;
     rest = mem_format("%.*s", (int)(strlen(target) - domain_len), target);
     free(resolution->canonical);

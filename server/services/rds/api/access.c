@@ -1,6 +1,7 @@
 /* Authorization for RDS: a call needs its action on every resource that it names, and
  * iam:PassRole for a monitoring role. */
 #include "base/text.h"
+#include "server/api/ecs/api.h"
 #include "server/api/kit/tag_list.h"
 #include "server/api/text.h"
 #include "server/services/rds/api/api.h"
@@ -102,6 +103,21 @@ static int need_point_in_time(struct access *access, const char *action)
     return err_up(access_all_db_instances(access));
 }
 
+/* The instance gets the image, secrets and volumes of a task definition that the tags name. So the
+ * caller must be allowed to run that, and to change the instance with this ARN, if there is one. */
+static int need_definition(struct access *access, const char *arn)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    const char *text = db_named_definition(access->request);
+    int r = text ? access_definition_start(access, text, &definition) : 0;
+
+    if (r == 0 && definition && definition->spec)
+        r = access_db_definition(access, definition->spec);
+    if (r == 0 && text && arn && db_kind_of_arn(arn) == &db_instances)
+        r = access_db(access, "rds:ModifyDBInstance", &db_instances, arn);
+    return err_up(r);
+}
+
 /* Fields are visited in order, so the first need is for the resource that the call creates. */
 int access_rds(struct access *access)
 {
@@ -110,8 +126,10 @@ int access_rds(struct access *access)
     const char *final = access_member(access, "final_db_snapshot_identifier");
     int r = 0;
 
-    if (arn && db_kind_of_arn(arn))
-        return err_up(access_db(access, action, db_kind_of_arn(arn), arn));
+    if (arn && db_kind_of_arn(arn)) {
+        r = access_db(access, action, db_kind_of_arn(arn), arn);
+        return err_up(r < 0 ? r : need_definition(access, arn));
+    }
     if (type == &rds__restore_dbinstance_to_point_in_time_request__descriptor)
         r = need_point_in_time(access, action);
     for (unsigned i = 0; i < type->n_fields && r == 0; i++) {
@@ -123,6 +141,8 @@ int access_rds(struct access *access)
     }
     if (r == 0 && final)
         r = access_db(access, "rds:CreateDBSnapshot", &db_snapshots, final);
+    if (r == 0)
+        r = need_definition(access, NULL);
     if (r == 0)
         r = access_pass_role(access, access_member(access, "monitoring_role_arn"),
                              "rds.amazonaws.com");

@@ -24,6 +24,9 @@ int db_describe(struct txn *txn, const State__Settings *settings, const struct d
 
 command_applier apply_change_database;
 
+/* Return the task definition that a request's tags name, or NULL (apply_definition.c). */
+const char *db_named_definition(const ProtobufCMessage *request);
+
 /* Hooks for replicated instances (apply_replicas.c). */
 int db_open_channel(struct apply *a, State__Service *service);
 int db_attach_member(struct apply *a, const State__Task *task, Network__Attachment *attachment);

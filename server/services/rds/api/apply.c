@@ -93,6 +93,8 @@ static int change_tags(struct apply *a, const void *request)
         return db_refuse_combination(a, "A default group cannot have tags.");
     if (r == 0)
         r = tags_change(a, NULL, record, request);
+    if (r == 0 && kind == &db_instances)
+        r = db_change_definition(a, (Database__Instance *)record, request);
     return r == 0 ? err_up(table_put(a->txn, &kind->table, record)) : out_up(r);
 }
 

@@ -61,6 +61,14 @@ int db_new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *default
                     const ProtobufCMessage *request, Database__Instance **out);
 int db_enter_phase(struct apply *a, Database__Instance *instance, Database__Phase phase);
 
+/* ---- apply_definition.c. Both do nothing unless the request's tags name a task definition. */
+
+int db_take_definition(struct apply *a, Database__Instance *instance,
+                       const ProtobufCMessage *request);
+/* Replace the definition of an instance that has one, and restart it if that matters. */
+int db_change_definition(struct apply *a, Database__Instance *instance,
+                         const ProtobufCMessage *request);
+
 /* ---- apply_replicas.c */
 
 #define DB_REPLICATION_RELEASE "0.4.0"

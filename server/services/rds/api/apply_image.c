@@ -31,7 +31,9 @@ int db_choose_image(struct apply *a, Database__Instance *instance)
 
     if (r < 0)
         return err_up(r);
-    image = placeholder_fill(pattern, "{version}", "%s", spec->engine_version);
+    image = instance->definition
+                ? mem_string(instance->definition->container_definitions[0]->image)
+                : placeholder_fill(pattern, "{version}", "%s", spec->engine_version);
     if (text_equals(image, instance->image))
         return err_up(db_record_digest(a, instance));
     text_set(&instance->image, image);

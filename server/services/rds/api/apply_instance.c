@@ -38,6 +38,8 @@ static int choose_cluster(struct apply *a, Database__Instance *instance)
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     int r = db_setting(a, "rds-cluster", &instance->cluster);
 
+    if (instance->definition) /* Its volumes are there. */
+        text_set(&instance->cluster, "default");
     if (r == 0)
         r = table_cluster_by_name(a->txn, instance->cluster, &cluster);
     if (r < 0 || (r == 0 && cluster->status == STATE__CLUSTER_STATUS__CLUSTER_ACTIVE))
@@ -67,6 +69,8 @@ int db_new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *default
     db_merge_settings(instance, request);
     r = tags_change(a, NULL, instance, request);
     if (r == 0)
+        r = db_take_definition(a, instance, request);
+    if (r == 0)
         r = choose_cluster(a, instance);
     if (r == 0)
         r = db_resolve_settings(a, instance);
@@ -80,9 +84,11 @@ int db_create_instance(struct apply *a, const void *message)
     scope(db_instance_free) Database__Instance *instance = NULL;
     int r = db_new_instance(a, &none, message, &instance);
 
-    if (r == 0 && db_is_replicated(instance)) /* Its members write the data in their term 0. */
+    if (r == 0 && instance->definition)
+        instance->origin = DB_ORIGIN(DEFINITION);
+    else if (r == 0 && db_is_replicated(instance)) /* Its members write the data in term 0. */
         instance->phase = DB_PHASE(SERVE);
-    if (r == 0)
+    if (r == 0 && (request->master_user_password || request->manage_master_user_password))
         r = db_put_password(a, instance, request->master_user_password);
     return out_up(r != 0 ? r : db_save(a, &db_instances, instance));
 }

@@ -132,7 +132,7 @@ static int choose_design(struct apply *a, const Database__Instance *instance,
                          char **out_file_system, bool *out_is_replicated)
 {
     uint32_t level = 0;
-    int r = db_setting(a, "rds-file-system", out_file_system);
+    int r = instance->definition ? 0 : db_setting(a, "rds-file-system", out_file_system);
 
     if (r == 0)
         r = apply_level(a, &level);

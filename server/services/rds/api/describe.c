@@ -199,8 +199,10 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
                                               : mem_format("--cluster %s ", instance->cluster);
 
     add_info(out, "engine", true,
-             mem_format("The image is %s (setting rds-image-%s). Its log: cais logs %s%s",
-                        instance->image, spec->engine, cluster_flag, instance->part_name));
+             mem_format("The image is %s (%s%s). Its log: cais logs %s%s", instance->image,
+                        instance->definition ? "task definition " : "setting rds-image-",
+                        instance->definition ? instance->definition->family : spec->engine,
+                        cluster_flag, instance->part_name));
     if (*instance->image_digest)
         add_info(out, "image", true,
                  mem_format("It keeps the digest %s until EngineVersion or that setting names "

@@ -117,7 +117,8 @@ static void check_create(struct check *check, const void *message)
 {
     const Rds__CreateDBInstanceRequest *request = message;
 
-    if (!request->master_user_password == !request->manage_master_user_password)
+    if (!request->master_user_password == !request->manage_master_user_password &&
+        (request->master_user_password || !db_named_definition(message)))
         check_combination(check, "Specify either MasterUserPassword or ManageMasterUserPassword.");
     if (request->multi_az && request->availability_zone)
         check_combination(check, "A Multi-AZ instance must not have an AvailabilityZone.");

@@ -36,6 +36,7 @@ populate() {
   new) initialize $new/db "$@"; touch $new/set-$RDS_PASSWORD_VERSION ;;
   snapshot) [ -d $backup ] || idle; restore $new/db "$@" ;;
   volume) cp -a $source/live/. $new ;;
+  definition) adopt $new/db "$@" ;;
   esac
   [ ! -d $archived ] || replay $new/db "$@"
   touch $new/.cais-no-backup; sync -f $new; mv $new $live; sync $RDS_HOME; drop_backup

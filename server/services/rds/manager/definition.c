@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "base/text.h"
+#include "proto/codec/json.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/services/rds/manager/scripts.h"
 
@@ -31,7 +32,7 @@ static json_t *command_of(const Database__Instance *instance)
     const char *engine = db_is_replicated(instance) ? "member" : "serve";
     json_t *command = json_pack("[s]", runs_engine(instance) ? engine : chore);
 
-    if (instance->follows_class)
+    if (instance->follows_class && !instance->definition)
         json_array_insert_new(command, 0, json_string("with_class"));
     for (size_t i = 0; i < instance->n_parameters; i++)
         json_array_append_new(command,
@@ -59,12 +60,19 @@ static bool copies_volume_to_member(const Database__Instance *instance)
            instance->origin == DB_ORIGIN(VOLUME);
 }
 
+static bool adopts(const Database__Instance *instance)
+{
+    return instance->phase == DB_PHASE(CREATE) && instance->origin == DB_ORIGIN(DEFINITION);
+}
+
 static json_t *environment_of(const State__Settings *settings, const Database__Instance *instance)
 {
-    static const char *const origins[] = {"new", "snapshot", "volume"};
+    static const char *const origins[] = {"new", "snapshot", "volume", "definition"};
     const Rds__CreateDBInstanceRequest *spec = instance->spec;
-    scope(text_free) char *script =
-        db_has_members(instance) ? db_member_script() : db_script(db_engine_named(spec->engine));
+    scope(text_free) char *script = adopts(instance) ? db_adoption_script()
+                                    : db_has_members(instance)
+                                        ? db_member_script()
+                                        : db_script(db_engine_named(spec->engine));
     bool has_clients = instance->phase == DB_PHASE(SERVE);
     json_t *list = json_array();
 
@@ -87,6 +95,8 @@ static json_t *environment_of(const State__Settings *settings, const Database__I
     } else if (copies_volume_to_member(instance)) {
         add_variable(list, "RDS_SOURCE", json_string(DB_SOURCE_PATH));
     }
+    if (instance->definition)
+        add_variable(list, "RDS_HAS_DEFINITION", json_string("yes"));
     add_variable(list, "RDS_SCRIPT", json_string(script));
     return list;
 }
@@ -191,6 +201,37 @@ static const char *worker_constraint_of(const Database__Instance *instance)
     return instance->recovery && instance->restored ? "agentVersion >= 0.4" : "agentVersion >= 0.3";
 }
 
+static void extend(json_t *object, const char *key, const json_t *source)
+{
+    if (!json_object_get(object, key))
+        json_object_set_new(object, key, json_array());
+    json_array_extend(json_object_get(object, key), json_object_get(source, key));
+}
+
+/* Add the variables, files and volumes of the instance's own definition. Nothing writes to those
+ * volumes, so they are not the member's, and hold it on their worker. */
+static void add_adopted(const Database__Instance *instance, json_t *container, json_t *volumes)
+{
+    scope(buffer_fini) struct buffer text = {0}, paths = {0};
+    json_auto_t *definition = NULL;
+    json_t *source, *mount;
+
+    json_print(&instance->definition->base, &text);
+    definition = json_loads(buffer_text(&text), 0, NULL);
+    source = json_array_get(json_object_get(definition, "containerDefinitions"), 0);
+    for (size_t i = 0; (mount = json_array_get(json_object_get(source, "mountPoints"), i)); i++) {
+        json_object_set_new(mount, "readOnly", json_true());
+        buffer_append_format(&paths, "%s\n",
+                             json_string_value(json_object_get(mount, "containerPath")));
+    }
+    add_variable(json_object_get(container, "environment"), "RDS_MOUNTS",
+                 json_string(buffer_text(&paths)));
+    extend(container, "environment", source);
+    extend(container, "secrets", source);
+    extend(container, "mountPoints", source);
+    json_array_extend(volumes, json_object_get(definition, "volumes"));
+}
+
 /* An engine that has clients sees only its own directory of the shared file system. */
 json_t *db_definition(const State__Settings *settings, const Database__Instance *instance)
 {
@@ -213,6 +254,8 @@ json_t *db_definition(const State__Settings *settings, const Database__Instance 
                                                  runs_engine(instance) ? name : ""));
     }
     json_object_set_new(container, "mountPoints", mounts);
+    if (adopts(instance))
+        add_adopted(instance, container, volumes);
     return json_pack("{ss ss so s[o] s[{ss ss}]}", "family", name, "networkMode", "awsvpc",
                      "volumes", volumes, "containerDefinitions", container, "placementConstraints",
                      "type", "memberOf", "expression", worker_constraint_of(instance));

@@ -7,15 +7,22 @@ reserved="$reserved|wal_log_hints|wal_retrieve_retry_interval|fsync|full_page_wr
 
 # On Debian, the programs beside the server start faster than their wrappers in /usr/bin.
 check_image() {
-  local program
+  local program setting=rds-image-postgres
+  [ -z "${RDS_HAS_DEFINITION-}" ] || setting='its image'
   ! has postgres || PATH=$(dirname "$(readlink -f "$(command -v postgres)")"):$PATH
   for program in postgres initdb psql pg_basebackup pg_controldata pg_ctl pg_rewind pg_waldump \
     grep sed od timeout; do
     has $program || fail "the image has no $program, which a Multi-AZ instance needs: set\
- rds-image-postgres to the official image postgres, or to one that is built on it"
+ $setting to the official image postgres, or to one that is built on it"
   done
   program=$(postgres --version); program=${program#*) }; major=${program%%[!0-9]*}
   [ $major -ge 13 ] || fail "the image has PostgreSQL $major: Multi-AZ needs version 13 or later"
+  check_version $live/db
+}
+
+check_version() {
+  [ ! -s $1/PG_VERSION ] || [ "$(cat $1/PG_VERSION)" = $major ] ||
+    fail "the data is of PostgreSQL $(cat $1/PG_VERSION), not $major: use an image of that version"
 }
 
 check_options() {
@@ -28,7 +35,10 @@ check_options() {
 
 client_access() {
   echo "$1 all,replication rdsadmin all md5"
-  [ "${RDS_CLIENTS:-on}" = off ] || echo "$1 all all all md5"
+  [ "${RDS_CLIENTS:-on}" = on ] || return 0
+  [ "${RDS_HAS_DEFINITION-}" ] || { echo "$1 all all all md5"; return; }
+  [ $1 = host ] || echo 'hostnossl all all all reject'
+  cat $db/pg_hba.conf
 }
 
 # A standby's name is valid for one term, so that no other term's primary counts it.

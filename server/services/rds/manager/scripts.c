@@ -14,3 +14,8 @@ char *db_member_script(void)
     return mem_format("%s%s%s%s%s%s%s", db_common_sh, db_class_sh, db_postgres_sh,
                       db_member_engine_sh, db_member_log_sh, db_member_jobs_sh, db_member_sh);
 }
+
+char *db_adoption_script(void)
+{
+    return mem_format("%s%s%s%s", db_common_sh, db_postgres_sh, db_member_engine_sh, db_adopt_sh);
+}

@@ -1,0 +1,1 @@
+CREATE TABLE visits AS SELECT 0 AS count;

@@ -1,0 +1,7 @@
+/*
+ * Tags of DB instances that act (docs/reference/rds.md).
+ */
+#pragma once
+
+/* FAMILY:REVISION of the task definition that has the instance's image and first data. */
+#define DB_DEFINITION_TAG "cais:task-definition"
