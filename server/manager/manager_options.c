@@ -265,9 +265,9 @@ const struct flag manager_flags[] = {
      "the workers' shared file system for new Multi-AZ DB instances; without one, PostgreSQL "
      "replicates itself [none]",
      FIELD(rds.file_system)},
-    {"rds-mysql-file-system", "fs-ID",
-     "the same for MySQL and MariaDB only, if --rds-file-system is not set [none]",
-     FIELD(rds.mysql_file_system)},
+    {"rds-fallback-file-system", "fs-ID",
+     "the same, but only for instances that cannot be replicated [none]",
+     FIELD(rds.fallback_file_system)},
     {"rds-encryption", "MODE",
      "for DB instances with StorageEncrypted: none refuses them; disks declares that the workers' "
      "disks and the shared file system are encrypted; lab uses a lab's encrypted disks [none]",
@@ -425,8 +425,9 @@ static char *check_rds(const struct manager_options *options)
         return mem_string("--rds-encryption must be none, disks or lab");
     if (options->rds.file_system && !efs_id_is_valid(options->rds.file_system, "fs-"))
         return mem_string("--rds-file-system must be an id such as fs-databases");
-    if (options->rds.mysql_file_system && !efs_id_is_valid(options->rds.mysql_file_system, "fs-"))
-        return mem_string("--rds-mysql-file-system must be an id such as fs-databases");
+    if (options->rds.fallback_file_system &&
+        !efs_id_is_valid(options->rds.fallback_file_system, "fs-"))
+        return mem_string("--rds-fallback-file-system must be an id such as fs-databases");
     if (backups && repository_problem(backups))
         return mem_format("--rds-backups %s", repository_problem(backups));
     if (backups && !text_starts_with(backups, "sftp:") && !text_equals(hidden, backups))

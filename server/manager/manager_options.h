@@ -104,7 +104,7 @@ struct manager_options {
     unsigned experiment_limit; /* In percent. */
     struct {                   /* Only validated here: RDS reads the cluster's stored settings. */
         const char *cluster, *postgres, *mysql, *mariadb, *file_system, *backups, *backup_secret;
-        const char *mysql_file_system, *encryption;
+        const char *fallback_file_system, *encryption;
     } rds;
     unsigned manager_lost_ms;
     int64_t certificate_life_s;

@@ -40,7 +40,6 @@ LISTINGS = {
 @pytest.fixture
 def lab(fresh_lab, monkeypatch):
     """A lab in the stack's region, with the variables of `cais lab env` in this process's environment."""
-    monkeypatch.setenv("CAIS_RDS_FILE_SYSTEM", "fs-rds")  # The stack has only two zones.
     monkeypatch.setenv("CAIS_RDS_IMAGE_POSTGRES", f"oci:{databases.IMAGE.resolve()}:latest")
     monkeypatch.setenv("CAIS_LAB_WEED", str(object_store.INSTALLED.resolve() / "bin/weed"))
     fresh_lab.up("--region", "eu-west-1", "--zones", "2", "--workers", "4", "--capacity-providers", ",FARGATE")

@@ -1,5 +1,6 @@
 /* Tests replicated instances without engines. tests/sim/replication tests their elections. */
 #include "proto/doctor/findings.h"
+#include "proto/efs/efs_volume.h"
 #include "proto/task/interruption.h"
 #include "server/services/rds/api/health.h"
 #include "server/services/rds/api/member_lines.h"
@@ -400,6 +401,35 @@ TEST(naming_a_definition_needs_the_rights_to_run_it_and_to_change_the_instance)
     assert_has(buffer_text(&needs),
                "ecs:RunTask arn:aws:ecs:us-east-1:000000000000:task-definition/pg:1\n");
     assert_has(buffer_text(&needs), "rds:ModifyDBInstance " INSTANCE_ARN "\n");
+}
+
+static bool is_created_replicated(const char *name, const char *members)
+{
+    scope(text_free) char *request = mem_format("%s,'DBInstanceIdentifier':'%s'", members, name);
+    scope(db_instance_free) Database__Instance *instance = NULL;
+
+    change("CreateDBInstance", request);
+    ck_assert_int_eq(db_get(w.txn, &db_instances, name, &instance), 0);
+    ck_assert_str_eq(instance->file_system, db_is_replicated(instance) ? "" : "fs-1");
+    return db_is_replicated(instance);
+}
+
+/* Labs of version 0.3.0 accepted all of these. */
+TEST(an_instance_that_cannot_be_replicated_uses_the_fallback_file_system)
+{
+    change("UpdateSettings", "'set':[{'name':'rds-fallback-file-system','value':'fs-1'}]");
+    join_zones(2);
+    join_worker(4, "us-east-1a", "0.4.0", EFS_ANY_ATTRIBUTE);
+    join_worker(5, "us-east-1b", "0.4.0", EFS_ANY_ATTRIBUTE);
+    ck_assert(!is_created_replicated("two-zones", MULTI_AZ));
+    join_worker(3, "us-east-1c", "0.4.0", CHANNEL_ATTRIBUTE);
+    ck_assert(is_created_replicated("three-zones", NEW ",'MultiAZ':true"));
+    ck_assert(!is_created_replicated("mysql", NEW ",'Engine':'mysql','MultiAZ':true"));
+    ck_assert(!is_created_replicated("old", NEW ",'EngineVersion':'12.22','MultiAZ':true"));
+    change("ModifyDBParameterGroup",
+           GROUP ",'Parameters':[{'ParameterName':'synchronous_commit',"
+                 "'ParameterValue':'off','ApplyMethod':'pending-reboot'}]");
+    ck_assert(!is_created_replicated("asynchronous", MULTI_AZ));
 }
 
 TEST(a_report_that_is_invalid_or_incomplete_counts_as_none)

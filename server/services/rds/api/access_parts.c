@@ -125,7 +125,8 @@ static int guard_file_system(struct access *access, const char *id)
     if (r < 0)
         return err_up(r);
     if (is_set_to(stored, "rds-file-system", id) ||
-        is_set_to(stored, "rds-mysql-file-system", id) || text_equals(id, LAB_ENCRYPTED_DATABASES))
+        is_set_to(stored, "rds-fallback-file-system", id) ||
+        text_equals(id, LAB_ENCRYPTED_DATABASES))
         return err_up(access_all_db_instances(access));
     return err_up(need_owners(access, MODIFY, is_on_file_system, id));
 }

@@ -77,6 +77,8 @@ int db_change_definition(struct apply *a, Database__Instance *instance,
 struct db_replicas;
 
 command_applier db_advance_replication;
+/* Get whether the zones, version and parameters of a PostgreSQL instance allow members. */
+int db_can_replicate(struct apply *a, const Database__Instance *instance, bool *out);
 /* Make a new instance, or one without MultiAZ, a replicated one. */
 int db_start_replication(struct apply *a, Database__Instance *instance);
 /* Refuse a parameter group that would break the instance's replication. */

@@ -12,21 +12,49 @@
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/api/parts.h"
 
+#define OLDEST_VERSION "13" /* Of PostgreSQL, for the members' script. */
+
 enum { SERVICE_NAME_CHARS = 58 }; /* For a service with members. */
 
 /* ---- settings */
 
+/* Return the name of the first parameter that a member cannot run with, or NULL. */
+static const char *conflicting_parameter(const Database__Group *group)
+{
+    for (size_t i = 0; i < group->n_parameters; i++)
+        if (db_parameter_breaks_replication(group->parameters[i]->parameter_name,
+                                            group->parameters[i]->parameter_value))
+            return group->parameters[i]->parameter_name;
+    return NULL;
+}
+
 int db_check_parameters(struct apply *a, const Database__Instance *instance,
                         const Database__Group *group)
 {
-    for (size_t i = 0; i < group->n_parameters && db_is_replicated(instance); i++)
-        if (db_parameter_breaks_replication(group->parameters[i]->parameter_name,
-                                            group->parameters[i]->parameter_value))
-            return db_refuse_combination(
-                a,
-                "The Multi-AZ instance %s manages its own replication: remove the parameter "
-                "'%s' from the group %s.",
-                instance->name, group->parameters[i]->parameter_name, group->name);
+    const char *name = db_is_replicated(instance) ? conflicting_parameter(group) : NULL;
+
+    if (!name)
+        return 0;
+    return db_refuse_combination(
+        a,
+        "The Multi-AZ instance %s manages its own replication: remove the parameter "
+        "'%s' from the group %s.",
+        instance->name, name, group->name);
+}
+
+int db_can_replicate(struct apply *a, const Database__Instance *instance, bool *out)
+{
+    const Rds__CreateDBInstanceRequest *spec = instance->spec;
+    scope(db_group_free) Database__Group *group = NULL;
+    size_t zone_count = 0;
+    int r = db_count_member_zones(a->txn, instance, &zone_count);
+
+    if (r == 0)
+        r = db_get(a->txn, &db_parameter_groups, spec->db_parameter_group_name, &group);
+    if (r < 0)
+        return err_up(r);
+    *out = zone_count >= DB_MEMBERS && strverscmp(spec->engine_version, OLDEST_VERSION) >= 0 &&
+           !(group && conflicting_parameter(group));
     return 0;
 }
 

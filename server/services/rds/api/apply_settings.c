@@ -127,7 +127,8 @@ static int resolve_network(struct apply *a, Database__Instance *instance)
 
 /* ---- storage */
 
-/* Get the shared file system for a Multi-AZ instance, or NULL. The caller frees it. */
+/* Get the shared file system for a Multi-AZ instance that is not replicated, or NULL. The caller
+ * frees it. */
 static int choose_design(struct apply *a, const Database__Instance *instance,
                          char **out_file_system, bool *out_is_replicated)
 {
@@ -139,7 +140,10 @@ static int choose_design(struct apply *a, const Database__Instance *instance,
     if (r < 0 || *out_file_system || level < LEVEL_REPLICATION)
         return err_up(r);
     *out_is_replicated = db_engine_named(instance->spec->engine)->is_postgres;
-    return *out_is_replicated ? 0 : err_up(db_setting(a, "rds-mysql-file-system", out_file_system));
+    r = db_setting(a, "rds-fallback-file-system", out_file_system);
+    if (r == 0 && *out_file_system && *out_is_replicated && !instance->definition)
+        r = db_can_replicate(a, instance, out_is_replicated);
+    return err_up(r);
 }
 
 static int resolve_multi_az(struct apply *a, Database__Instance *instance)
