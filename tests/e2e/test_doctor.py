@@ -212,6 +212,7 @@ def test_doctor_reports_services_that_are_at_risk_or_do_not_run(cluster):
 
     cluster.service("big", 2, memory=600, placementConstraints=within("a, b"))
     cluster.service("single", 1)
+    cluster.service("writer", 1, tags=[{"key": "cais:exclusive", "value": "on"}])
     cluster.service("db", 1, volume="pg", placementConstraints=within("d"), tags=[{"key": "cais:volumes", "value": "hold"}])
     cluster.service("loose", 1, volume="files", tags=[{"key": "cais:volumes", "value": "any"}])
     cluster.service("broken", 1, command=["/absent"])
@@ -219,6 +220,7 @@ def test_doctor_reports_services_that_are_at_risk_or_do_not_run(cluster):
     done = cluster.reports(
         *(rf"^risk \[zone-loss\] zone {zone}: without it, 1 of the 2 tasks of service big would fit nowhere: RESOURCE:MEMORY" for zone in "ab"),
         r"zone .: without it, service single would be down until it is replaced",
+        r"service writer would be down until it is replaced.*\n +It is exclusive, so a second task could damage its data",
         r"zone c: without it, 1 of the 1 tasks of service zonal would fit nowhere: it has no subnet in another zone",
         r"zone d: without it, service db .* held by the volume pg$",
         r"zone .: without it, service loose would start elsewhere without the data of the volume files",

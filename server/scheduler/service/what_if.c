@@ -123,6 +123,8 @@ static struct harm outage_of(const struct deployment *deployment)
         return (struct harm){.kind = HARM_HELD, .volume = volume};
     if (deployment->service->tags.lost_after_ms == SERVICE_TAG_NEVER)
         return (struct harm){.kind = HARM_NEVER_REPLACED};
+    if (!volume && deployment->service->tags.exclusive)
+        return (struct harm){.kind = HARM_AWAITS_LEASE};
     return (struct harm){.kind = volume ? HARM_EMPTY_VOLUME : HARM_INTERRUPTED, .volume = volume};
 }
 

@@ -10,6 +10,7 @@
 enum harm_kind {
     HARM_SHORTAGE,       /* `count` tasks fit nowhere, for `reason`. */
     HARM_INTERRUPTED,    /* All of its tasks are in the zone. */
+    HARM_AWAITS_LEASE,   /* The same, but the service is exclusive. */
     HARM_HELD,           /* They wait for `volume`. */
     HARM_EMPTY_VOLUME,   /* They are replaced without the data of `volume`. */
     HARM_NEVER_REPLACED, /* They wait because of cais:lost-after. */

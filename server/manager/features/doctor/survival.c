@@ -65,6 +65,9 @@ static void report_harm(void *context, const struct harm *harm)
     } texts[] = {
         [HARM_INTERRUPTED] = {"would be down until it is replaced, since it runs nowhere else",
                               "Run at least two tasks, in different zones."},
+        [HARM_AWAITS_LEASE] = {"would be down until it is replaced, since it runs nowhere else",
+                               "It is exclusive, so a second task could damage its data. A shorter "
+                               "cais:lease shortens the outage."},
         [HARM_HELD] = {"would be down until the zone returns, since it is held by the volume ",
                        "Back the volume up, or replicate the data (docs/guides/databases.md)."},
         [HARM_EMPTY_VOLUME] = {"would start elsewhere without the data of the volume ",
