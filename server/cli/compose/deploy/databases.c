@@ -12,6 +12,7 @@
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
+#include "server/cli/services/listing.h"
 #include "server/system/clock.h"
 
 #define VOLUME_TAG  "compose:volume"  /* The volume that it has replaced. */
@@ -428,6 +429,17 @@ static const char *problem_of(const json_t *described)
     return NULL;
 }
 
+/* Only its service's error has the last line that the container printed. */
+static void add_failure(struct deploy *deploy, const struct plan_service *service,
+                        const char *problem)
+{
+    const char *name = deploy_running_name(deploy, service->ecs_name);
+    json_auto_t *conditions = services_read(NULL, deploy->contact, CLUSTER, &name, 1);
+    const char *error = text_at(conditions, "0.lastError");
+
+    project_error(deploy->project, NULL, "%s failed: %s", service->name, error ? error : problem);
+}
+
 /* An instance has no members, and so no clients, until its data is complete. */
 const char *database_poll(struct deploy *deploy, const struct plan_service *service)
 {
@@ -447,7 +459,7 @@ const char *database_poll(struct deploy *deploy, const struct plan_service *serv
     }
     if (!has_status(described, "failed"))
         return problem ? pool_format(project, "%s: %s", status, problem) : status;
-    project_error(project, NULL, "%s failed: %s", service->name, problem ? problem : status);
+    add_failure(deploy, service, problem ? problem : status);
     if (database_info(described, "member"))
         return project_error(project, NULL, "`cais logs %s%s` shows its output",
                              deploy_running_name(deploy, service->ecs_name),

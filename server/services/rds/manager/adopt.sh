@@ -27,7 +27,7 @@ run_entry_script() {
 
 adopt() {
   local data=$1; shift
-  check_image; check_options "$@"
+  check_options "$@"
   if [ -s "${PGDATA-}/PG_VERSION" ]; then
     echo "copying the database from $PGDATA"
     cp -a "$PGDATA/." $data; chown -R $owner $data; chmod 700 $data

@@ -31,6 +31,7 @@ update_password() {
 populate() {
   origin=$1 source=${RDS_SOURCE:-$volume}; shift
   [ $origin != volume ] || [ -d $source/live/db ] || fail 'the volume has no data to copy'
+  [ $origin != definition ] || check_image
   rm -rf $new $live; mkdir $new; chown $owner $new; trap 'rm -rf $new' EXIT
   case $origin in
   new) initialize $new/db "$@"; touch $new/set-$RDS_PASSWORD_VERSION ;;
