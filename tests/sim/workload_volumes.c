@@ -74,9 +74,10 @@ static const char *install(struct sim_volumes *volumes, struct sim_directory *di
     return "";
 }
 
+/* Archives are not modelled: their orders get no result. */
 static bool is_actor(const Volume__Order *order)
 {
-    return order->step != VOLUME__STEP__STEP_STOP &&
+    return order->kind != VOLUME__JOB_KIND__JOB_ARCHIVE && order->step != VOLUME__STEP__STEP_STOP &&
            order->is_source ==
                (order->step == VOLUME__STEP__STEP_COPY || order->step == VOLUME__STEP__STEP_FINISH);
 }
