@@ -116,7 +116,7 @@ static void start_instance(void)
     join_zones(DB_MEMBERS);
     change("CreateDBInstance", MULTI_AZ);
     reconcile();
-    each_member (number) {
+    db_each_member (number) {
         place_member(number);
         says(number, number == 0 ? "term=0 state=primary timeline=1" : "term=0 state=standby");
         assert_channel(number < 2 ? "term=0 primary=0" : "term=2 primary=none", DB_NO_MEMBER);
@@ -378,6 +378,36 @@ TEST(an_instance_takes_its_image_from_a_definition_without_roles)
     ck_assert_uint_eq(
         generation_after_tagging("'ResourceName':'" INSTANCE_ARN "'," DEFINITION("pg:2")), 2);
     assert_has(call("DescribeDBInstances", DB), "The image is second");
+}
+
+static void assert_pinned(unsigned worker)
+{
+    scope(db_instance_free) Database__Instance *instance = read_instance();
+    scope(db_parts_fini) struct db_parts parts = {0};
+    scope(text_free) char *expected = mem_format("ec2InstanceId == %s", id_of(worker));
+
+    ck_assert_int_eq(db_parts_read(w.txn, instance, &parts), 0);
+    ck_assert_str_eq(parts.service->spec->placement_constraints[0]->expression, expected);
+}
+
+/* On another worker the volume would be empty, and the image would create a new database. */
+TEST(an_instance_adopts_a_volume_on_the_worker_that_has_it)
+{
+    scope(service_record_free) State__Service *single = NULL;
+
+    join_zones(3);
+    change("RegisterTaskDefinition",
+           "'family':'pg','containerDefinitions':[{'name':'c','image':'i','memory':9,"
+           "'mountPoints':[{'sourceVolume':'data','containerPath':'/data'}]}],'volumes':[{'name':"
+           "'data','dockerVolumeConfiguration':{'scope':'shared','autoprovision':true}}]");
+    change("CreateService", "'serviceName':'single','taskDefinition':'pg','desiredCount':1");
+    ck_assert_int_eq(table_service_by_name(w.txn, 1, "single", &single), 0);
+    place_tasks(single->seq, single->primary_deployment_seq, 1, 1, 3);
+    ck_assert_done();
+    change("CreateDBInstance", ADOPTING "'MultiAZ':true," DEFINITION("pg:1"));
+    reconcile();
+    assert_pinned(3);
+    assert_has(call("DescribeDBInstances", DB), "has had no clients");
 }
 
 TEST(naming_a_definition_needs_the_rights_to_run_it_and_to_change_the_instance)

@@ -98,7 +98,7 @@ static bool is_protected(const struct world *world)
 {
     bool is_relied_on = db_election_outage(&world->election, world->members) == DB_SERVES;
 
-    each_member (number)
+    db_each_member (number)
         is_relied_on &= db_election_relies_on(&world->election, world->members, number);
     return is_relied_on;
 }
@@ -110,7 +110,7 @@ static bool may_lose_disk(const struct history *h)
 
     if (h->weather == WEATHER_RECKLESS)
         return true;
-    each_member (number)
+    db_each_member (number)
         if (strcmp(world->machines[number].disk.id, world->election.voters[number].id) != 0)
             return false;
     return is_protected(world);
@@ -220,7 +220,7 @@ static bool has_committed_since(const struct world *world, uint32_t serial)
 /* Return whether each member has the data that it had in the first term. */
 static bool has_first_voters(const struct world *world)
 {
-    each_member (number) {
+    db_each_member (number) {
         const struct member_disk *disk = &world->machines[number].disk;
         const char *id = world->orders[1].voters[number].id;
 
@@ -267,7 +267,7 @@ static void calm_down(struct history *h)
     struct world *world = &h->world;
 
     h->is_calm = world->has_leader = true;
-    each_member (number) {
+    db_each_member (number) {
         heal(&world->machines[number]);
         world->machines[number + DB_MEMBERS].is_on = false;
     }
@@ -287,7 +287,7 @@ static void run_history(struct history *h, uint64_t seed)
                                            : WEATHER_RECKLESS;
     h->fault_permille = 2U << rng_below(&world->rng, 6);
     world->first_timeline = world_chance(world, 70) ? 1 : 5;
-    each_member (number)
+    db_each_member (number)
         heal(&world->machines[number]);
     for (unsigned i = 0; i < FAULTY_STEPS && !world->check; i++) {
         if (rng_below(&world->rng, 1000) < h->fault_permille)

@@ -440,7 +440,7 @@ static void add_failure(struct deploy *deploy, const struct plan_service *servic
     project_error(deploy->project, NULL, "%s failed: %s", service->name, error ? error : problem);
 }
 
-/* An instance has no members, and so no clients, until its data is complete. */
+/* A failed instance is removed only if it says that it has had no clients. */
 const char *database_poll(struct deploy *deploy, const struct plan_service *service)
 {
     struct project *project = deploy->project;
@@ -460,7 +460,7 @@ const char *database_poll(struct deploy *deploy, const struct plan_service *serv
     if (!has_status(described, "failed"))
         return problem ? pool_format(project, "%s: %s", status, problem) : status;
     add_failure(deploy, service, problem ? problem : status);
-    if (database_info(described, "member"))
+    if (!database_info(described, "adoption"))
         return project_error(project, NULL, "`cais logs %s%s` shows its output",
                              deploy_running_name(deploy, service->ecs_name),
                              contact_flags_text(deploy->contact));

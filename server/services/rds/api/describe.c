@@ -184,7 +184,7 @@ static void add_replication(const struct db_replicas *replicas, Rds__DBInstance 
                  mem_format("It may not survive the next failure: %s.", risk));
     else
         add_info(out, "replication", true, mem_string("It survives the loss of any one zone."));
-    each_member (number)
+    db_each_member (number)
         add_info(out, "member",
                  db_election_relies_on(&replicas->election, replicas->members, number),
                  db_replicas_describe(replicas, number));
@@ -208,6 +208,10 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
                  mem_format("It keeps the digest %s until EngineVersion or that setting names "
                             "another image.",
                             instance->image_digest));
+    if (instance->phase == DB_PHASE(CREATE) && instance->origin == DB_ORIGIN(DEFINITION))
+        add_info(
+            out, "adoption", true,
+            mem_string("It is taking its data from its task definition, and has had no clients."));
     add_source(instance, out);
     add_recovery(instance, out);
     add_ignored(out, spec->publicly_accessible,

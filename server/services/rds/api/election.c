@@ -93,7 +93,7 @@ static bool is_electable(const struct view *v, int candidate)
 {
     int last = v->election->primary, votes = 0;
 
-    each_member (number)
+    db_each_member (number)
         votes += votes_for(v, number, candidate);
     return has_voted(v, candidate) &&
            (votes >= QUORUM || (last != DB_NO_MEMBER && votes_for(v, last, candidate)));
@@ -122,7 +122,7 @@ static int best_candidate(const struct view *v)
 {
     int best = DB_NO_MEMBER;
 
-    each_member (number)
+    db_each_member (number)
         if (v->members[number].presence == DB_PRESENT && is_electable(v, number) &&
             (best == DB_NO_MEMBER || is_better(v, number, best)))
             best = number;
@@ -131,7 +131,7 @@ static int best_candidate(const struct view *v)
 
 static bool expects_votes(const struct view *v)
 {
-    each_member (number)
+    db_each_member (number)
         if (v->members[number].presence == DB_PRESENT && is_voter(v, number) &&
             v->members[number].report.state >= DB_MEMBER_STARTING &&
             !reports(v, number, DB_MEMBER_FENCED))
@@ -159,7 +159,7 @@ static bool finish_election(const struct view *v, struct db_election *next)
  * term nothing was acknowledged, so the first voters have nothing to catch up on. */
 static void admit_voters(const struct view *v, struct db_election *next)
 {
-    each_member (number) {
+    db_each_member (number) {
         if (is_voter(v, number) || !has_whole_log(&v->members[number]))
             continue;
         memcpy(next->voters[number].id, v->members[number].report.id, DB_INCARNATION_SIZE);
@@ -176,7 +176,7 @@ static uint64_t highest_term(const struct view *v)
 {
     uint64_t term = v->election->term;
 
-    each_member (number) {
+    db_each_member (number) {
         const struct db_report *report = &v->members[number].report;
 
         if (report->term > term)
@@ -221,7 +221,7 @@ static bool acknowledges(const struct view *v, int number)
 
 static bool serves(const struct view *v)
 {
-    each_member (number)
+    db_each_member (number)
         if (number != v->election->primary && acknowledges(v, number))
             return true;
     return false;
@@ -249,14 +249,14 @@ static bool can_elect(const struct view *v)
 {
     int primary = v->election->primary, votes = 0;
 
-    each_member (number)
+    db_each_member (number)
         votes += number != primary && can_vote(v, number);
     return votes >= QUORUM || (can_vote(v, primary) && reports(v, primary, DB_MEMBER_WAITING));
 }
 
 static bool has_successor(const struct view *v)
 {
-    each_member (number)
+    db_each_member (number)
         if (reports(v, number, DB_MEMBER_STANDBY) && can_vote(v, number) &&
             is_fit(&v->members[number]))
             return true;
@@ -265,7 +265,7 @@ static bool has_successor(const struct view *v)
 
 static bool has_new_standby(const struct view *v)
 {
-    each_member (number)
+    db_each_member (number)
         if (is_present_as(v, number, DB_MEMBER_STANDBY) && !is_voter(v, number))
             return true;
     return false;
@@ -299,7 +299,7 @@ static bool record_progress(const struct view *v, struct db_election *next)
 
 static bool all_have_data(const struct view *v)
 {
-    each_member (number)
+    db_each_member (number)
         if (!is_present_as(v, number, number == 0 ? DB_MEMBER_PRIMARY : DB_MEMBER_STANDBY))
             return false;
     return true;
@@ -308,7 +308,7 @@ static bool all_have_data(const struct view *v)
 /* The members are ahead if the managers' state was restored from a backup. */
 static bool is_outdated(const struct view *v)
 {
-    each_member (number)
+    db_each_member (number)
         if (v->members[number].report.term > v->election->term)
             return true;
     return false;

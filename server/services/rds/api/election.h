@@ -18,7 +18,7 @@ enum {
     DB_DISK_FULL_PERCENT = 90,
 };
 
-#define each_member(number) for (int number = 0; number < DB_MEMBERS; number++)
+#define db_each_member(number) for (int number = 0; number < DB_MEMBERS; number++)
 
 /* ---- what is known of a member */
 

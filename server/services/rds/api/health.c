@@ -41,7 +41,7 @@ Operator__Replication *db_replication_status(const struct db_replicas *replicas)
     out->outage = db_replicas_outage(replicas);
     out->risk = out->outage ? NULL : db_replicas_risk(replicas);
     SET(out, survives_failure, !out->outage && !out->risk);
-    each_member (number)
+    db_each_member (number)
         ADD(out, replicas, replica_new(replicas, number));
     return out;
 }
@@ -65,7 +65,7 @@ int db_describe_replication(struct txn *txn, const State__Service *service,
 
 static bool has_lost_worker(const struct db_replicas *replicas)
 {
-    each_member (number)
+    db_each_member (number)
         if (replicas->tasks[number].status && replicas->tasks[number].status->silent)
             return true;
     return false;
@@ -95,7 +95,7 @@ static void inspect_members(const struct db_replicas *replicas, const char *subj
 {
     const struct finding_kind troubled = {SEVERITY_RISK, "database", fix};
 
-    each_member (number) {
+    db_each_member (number) {
         const struct db_member *member = &replicas->members[number];
         scope(text_free) char *line = db_replicas_describe(replicas, number);
 

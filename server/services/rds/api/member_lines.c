@@ -36,7 +36,7 @@ char *db_order_format(const struct db_election *election)
         buffer_append_text(&line, " primary=none voters=");
     else
         buffer_append_format(&line, " primary=%d voters=", election->primary);
-    each_member (number) {
+    db_each_member (number) {
         if (!*election->voters[number].id)
             continue;
         buffer_append_format(&line, "%s%d:%s", comma, number, election->voters[number].id);

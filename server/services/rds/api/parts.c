@@ -121,7 +121,7 @@ static int read_members(struct txn *txn, const Database__Instance *instance, str
     select_primary(parts);
     parts->is_healthy = db_election_outage(&replicas->election, replicas->members) == DB_SERVES;
     parts->has_all_members = parts->is_healthy && parts->deployment;
-    each_member (number) {
+    db_each_member (number) {
         const State__TaskStatus *status = replicas->tasks[number].status;
         bool works = db_election_relies_on(&replicas->election, replicas->members, number);
         bool is_current = status && !replicas->members[number].is_outdated;

@@ -41,7 +41,7 @@ Database__Replication *db_replication_new(const struct db_election *election, ui
     out->attempts = election->attempts;
     out->since_ms = election->since_ms;
     out->stayed_ms = election->stayed_ms;
-    each_member (number) {
+    db_each_member (number) {
         Database__Voter *voter = (void *)message_new(&database__voter__descriptor);
 
         voter->id = mem_string(election->voters[number].id);
@@ -98,7 +98,7 @@ int db_replicas_read(struct txn *txn, const Database__Instance *instance, struct
 void db_replicas_fini(struct db_replicas *replicas)
 {
     service_record_free(replicas->service);
-    each_member (number)
+    db_each_member (number)
         channel_member_fini(&replicas->tasks[number]);
 }
 
@@ -181,14 +181,14 @@ char *db_replicas_risk(const struct db_replicas *replicas)
 
     if (outage)
         return outage;
-    each_member (number) {
+    db_each_member (number) {
         const char *state = db_replicas_state(replicas, number);
 
         if (!db_election_relies_on(&replicas->election, replicas->members, number))
             return mem_format("member %d is %s", number,
                               text_equals(state, "standby") ? "catching up" : state);
     }
-    each_member (number) {
+    db_each_member (number) {
         const char *zone = replicas->tasks[number].worker->zone;
 
         if (text_equals(zone, replicas->tasks[(number + 1) % DB_MEMBERS].worker->zone))

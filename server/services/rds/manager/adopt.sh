@@ -2,10 +2,16 @@
 # Creates an instance's data from a task definition for the official image postgres (scripts.h).
 # The definition's volumes are read-only, so an attempt that fails or is interrupted leaves no trace.
 
-# Data that PGDATA misses must not lead to an empty database.
+check_readable() {
+  [ ! -d "$1" ] || ls "$1/." >/dev/null || fail "cannot read $1: let root read it, on NFS with no_root_squash"
+}
+
+# Data that PGDATA misses, or that cannot be read, must not lead to an empty database.
 check_no_other_data() {
   local mount file
+  check_readable "${PGDATA-}"
   while IFS= read -r mount; do
+    check_readable "$mount"
     for file in "$mount"/PG_VERSION "$mount"/*/PG_VERSION "$mount"/*/*/PG_VERSION; do
       [ -z "$mount" ] || [ ! -e "$file" ] ||
         fail "there is a database in ${file%/*}, but PGDATA is ${PGDATA:-not set}: correct PGDATA"

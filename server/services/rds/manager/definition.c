@@ -209,7 +209,7 @@ static void extend(json_t *object, const char *key, const json_t *source)
 }
 
 /* Add the variables, files and volumes of the instance's own definition. Nothing writes to those
- * volumes, so they are not the member's, and hold it on their worker. */
+ * volumes, so they are not the member's (plan_source.c). */
 static void add_adopted(const Database__Instance *instance, json_t *container, json_t *volumes)
 {
     scope(buffer_fini) struct buffer text = {0}, paths = {0};
@@ -241,7 +241,7 @@ json_t *db_definition(const State__Settings *settings, const Database__Instance 
     json_t *mounts = json_pack("[o]", mount_of(volume, DB_VOLUME_PATH));
     json_t *volumes = json_pack("[o]", volume_of(volume));
 
-    /* A volume that is only read is not the member's own, and holds it on its worker. */
+    /* A volume that is only read is not the member's own (plan_source.c). */
     if (copies_volume_to_member(instance)) {
         json_array_append_new(mounts, json_pack("{ss ss sb}", "sourceVolume", name, "containerPath",
                                                 DB_SOURCE_PATH, "readOnly", true));

@@ -62,6 +62,17 @@ int db_member_volume_read(struct txn *txn, const Database__Instance *instance,
 int db_volume_read(struct txn *txn, const Database__Instance *instance,
                    const struct db_parts *parts, Volume__Volume **out);
 
+/* Where the volumes are from which a replicated instance is being created (plan_source.c). */
+struct db_source {
+    char *worker;  /* Its name. NULL: the task may run anywhere. */
+    char *problem; /* Why no worker has all the data, or NULL. */
+};
+
+/* *out must be zeroed. Call db_source_fini() also after a failure. */
+int db_source_read(struct txn *txn, const Database__Instance *instance,
+                   const struct db_parts *parts, struct db_source *out);
+void db_source_fini(struct db_source *source);
+
 /* Return the RegisterTaskDefinition request of the instance's generation. The caller frees it. */
 json_t *db_definition(const State__Settings *settings, const Database__Instance *instance);
 

@@ -25,6 +25,7 @@ struct subject {
     State__Namespace *domain;
     State__Registry *registry;
     Volume__Volume *volume;
+    struct db_source source;
 };
 
 static int subject_read(struct subject *s)
@@ -34,6 +35,8 @@ static int subject_read(struct subject *s)
 
     if (r == 0)
         r = db_volume_read(txn, s->instance, &s->parts, &s->volume);
+    if (r == 0)
+        r = db_source_read(txn, s->instance, &s->parts, &s->source);
     if (r == 0)
         r = table_namespace_by_name(txn, DB_DOMAIN, &s->domain);
     if (r == 0)
@@ -47,6 +50,7 @@ static void subject_fini_scoped(struct subject *s)
     namespace_record_free(s->domain);
     registry_record_free(s->registry);
     volume_record_free(s->volume);
+    db_source_fini(&s->source);
 }
 
 static ProtobufCMessage *advance_new(const Database__Instance *instance, Database__Event event,
@@ -207,6 +211,8 @@ static char *constraint_of(const struct subject *s)
 {
     const Database__Instance *instance = s->instance;
 
+    if (s->source.worker)
+        return mem_format("ec2InstanceId == %s", s->source.worker);
     if (instance->spec->availability_zone)
         return mem_format(ZONE " == %s", instance->spec->availability_zone);
     if (*instance->avoided_zone && *instance->transition && !s->parts.task &&
@@ -279,12 +285,22 @@ static int delete_service(struct subject *s)
                       "service", s->instance->part_name, "force", true);
 }
 
+/* A task that has created its source volumes itself need not be replaced for the constraint. */
+static bool meets_constraint(const struct subject *s, const char *constraint)
+{
+    return text_equals(s->parts.service->spec->placement_constraints[0]->expression, constraint) ||
+           (s->source.worker && s->parts.worker &&
+            text_equals(s->source.worker, s->parts.worker->name));
+}
+
 static int run_service(struct subject *s)
 {
     const State__Service *service = s->parts.service;
     scope(text_free) char *constraint = constraint_of(s);
     struct service_tags tags;
 
+    if (s->source.problem)
+        return report_problem(s, s->source.problem);
     if (!service)
         return create_service(s, constraint);
     tags = service_tags_of(service->spec);
@@ -296,7 +312,7 @@ static int run_service(struct subject *s)
         return delete_service(s);
     if (s->parts.deployment && (int)service->desired_count == task_count_of(s->instance) &&
         service->spec->n_placement_constraints == (db_has_members(s->instance) ? 2 : 1) &&
-        text_equals(service->spec->placement_constraints[0]->expression, constraint))
+        meets_constraint(s, constraint))
         return 0;
     return db_plan_add_json(s->plan, &ecs__update_service_request__descriptor,
                             service_of(s, "service", constraint));
