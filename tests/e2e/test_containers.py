@@ -409,7 +409,12 @@ def test_random_process_kills_leave_no_container_resources_behind(lab, image, sh
 
     for _ in range(int(os.environ.get("CAIS_KILL_ROUNDS", "4"))):
         round_of_kills()
-    wait_until("nothing is left", lambda: not leftovers(lab, ids))
+    try:
+        wait_until("nothing is left", lambda: not leftovers(lab, ids))
+    except AssertionError:
+        print(*leftovers(lab, ids), sep="\n")
+        print_supervisors(lab)
+        raise
 
 
 @pytest.mark.parametrize("restarts_agent", [False, True])
