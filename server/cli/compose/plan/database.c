@@ -4,6 +4,7 @@
  */
 #include <ctype.h>
 
+#include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "proto/limits/rds.h"
