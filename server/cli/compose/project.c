@@ -21,6 +21,7 @@ void project_init(struct project *project)
     project->secret_variables = pool_pack(project, "{}");
     project->errors = pool_pack(project, "{}");
     project->notes = pool_pack(project, "{}");
+    project->warnings = pool_pack(project, "{}");
     project->origins = pool_pack(project, "{}");
 }
 
@@ -116,6 +117,18 @@ void *project_error(struct project *project, const char *origin, const char *for
         add_message(project->errors, origin, format, args);
     va_end(args);
     return NULL;
+}
+
+void project_warn(struct project *project, const char *origin, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    add_message(project->warnings, origin, format, args);
+    va_end(args);
+    va_start(args, format);
+    add_message(project->notes, origin, format, args);
+    va_end(args);
 }
 
 void project_note(struct project *project, const char *origin, const char *format, ...)

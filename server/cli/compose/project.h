@@ -22,6 +22,7 @@ struct project {
     json_t *local;            /* The set of absolute paths that the files gave as relative ones. */
     json_t *secret_variables; /* Service -> the set of its variables that come from env_file. */
     json_t *errors, *notes;   /* Sets of messages, in order. */
+    json_t *warnings;         /* The set of those notes that are warnings. */
     size_t expanded_bytes;
     json_t *origins, *pool;
 };
@@ -57,8 +58,13 @@ void project_set_origin(struct project *project, json_t *value, const char *key,
                         const char *origin);
 const char *project_origin(const struct project *project, const json_t *value, const char *key);
 
-/* Add an error or a note. `origin` may be NULL. project_error() returns NULL, for `return`. */
+/* Add a message. `origin` may be NULL. project_error() returns NULL, for `return`.
+ *
+ * A warning is a note about something that can lose data, or that makes the application behave
+ * differently than in Docker. `up` prints warnings, and only counts the other notes. */
 void *project_error(struct project *project, const char *origin, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void project_warn(struct project *project, const char *origin, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void project_note(struct project *project, const char *origin, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -160,6 +160,13 @@ void take_with_note(struct compose_plan *plan, json_t *object, const char *path,
         note(plan, object, path, "%s", instead);
 }
 
+void take_with_warning(struct compose_plan *plan, json_t *object, const char *path,
+                       const char *instead)
+{
+    if (take_all(plan, object, path))
+        warn(plan, object, path, "%s", instead);
+}
+
 json_t *take_mib(struct compose_plan *plan, json_t *object, const char *path)
 {
     const char *bytes = take_text(plan, object, path);

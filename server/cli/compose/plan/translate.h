@@ -22,6 +22,8 @@ json_t *take_all(struct compose_plan *plan, json_t *object, const char *path);
 /* If the key is present, take it and note what happens instead. */
 void take_with_note(struct compose_plan *plan, json_t *object, const char *path,
                     const char *instead);
+void take_with_warning(struct compose_plan *plan, json_t *object, const char *path,
+                       const char *instead);
 
 void refuse_untaken(struct compose_plan *plan, json_t *value);
 
@@ -34,6 +36,8 @@ json_t *plan_definition(struct compose_plan *plan, const char *section, const ch
 const char *origin_at(struct compose_plan *plan, json_t *object, const char *path);
 #define refuse(plan, object, path, ...)                                                            \
     project_error((plan)->project, origin_at(plan, object, path), __VA_ARGS__)
+#define warn(plan, object, path, ...)                                                              \
+    project_warn((plan)->project, origin_at(plan, object, path), __VA_ARGS__)
 #define note(plan, object, path, ...)                                                              \
     project_note((plan)->project, origin_at(plan, object, path), __VA_ARGS__)
 
