@@ -52,7 +52,7 @@ static int prepare(struct reconciler *reconciler)
 
 /* ---- warnings about traffic that users may wrongly believe is filtered */
 
-static void warn(const char *what, const char *reason)
+static void log_problem(const char *what, const char *reason)
 {
     log_warning("filter.absent unguarded=%s error=\"%s\"", what, reason);
 }
@@ -75,12 +75,12 @@ static void warn_of_unguarded(struct reconciler *reconciler, const struct map_ro
 {
     if (reconciler->impairment && !reconciler->has_warned_of_listeners &&
         has_guarded_listeners(round)) {
-        warn("listeners", reconciler->impairment);
+        log_problem("listeners", reconciler->impairment);
         reconciler->has_warned_of_listeners = true;
     }
     if (!reconciler->runs_containers && !reconciler->has_warned_of_groups &&
         round->own->n_group_ids > 0) {
-        warn(
+        log_problem(
             "tasks",
             "the worker's security groups protect the ports of containers, not of plain processes");
         reconciler->has_warned_of_groups = true;
@@ -215,7 +215,7 @@ struct map_reconciler filter_reconciler_open(const struct filter_reconciler_conf
     reconciler->serves_balancers = config->serves_balancers;
     read_groups(config->identity, &reconciler->groups);
     if (reconciler->runs_containers && reconciler->impairment)
-        warn("tasks", reconciler->impairment);
+        log_problem("tasks", reconciler->impairment);
     if (prepare(reconciler) == 0) /* The first round retries both steps, and reports any error. */
         restore_listener_rules(reconciler->dir);
     return (struct map_reconciler){.name = "filter",
