@@ -166,6 +166,7 @@ static int up_main(int argc, char **argv)
     const char *scales[NAMES_MAX];
     size_t scale_count = 0;
     bool is_detached;
+    json_t *counts;
     const struct flag flags[] = {
         {"scale", "SERVICE=COUNT", "Override a service's number of tasks",
          FLAG_LIST(scales, &scale_count, NAMES_MAX)},
@@ -174,6 +175,8 @@ static int up_main(int argc, char **argv)
          FLAG_AT(&run.options.recreates)},
         {"remove-orphans", NULL, "Remove the project's services that are not in the file",
          FLAG_AT(&run.options.removes_orphans)},
+        {"upgrade", NULL, "Give a project of version 0.3.0 the current rules",
+         FLAG_AT(&run.options.upgrades)},
         {"dry-run", NULL, "Check the files against the cluster, and change nothing",
          FLAG_AT(&run.options.is_dry_run)},
         {"detach", NULL, "Return once the services run (the default)", FLAG_AT(&is_detached),
@@ -188,9 +191,10 @@ static int up_main(int argc, char **argv)
                                     "and print their addresses."},
           true);
     project_read(&run.project, &run.read);
+    counts = parse_scales(&run.project, scales, scale_count);
     if (!find_cluster(&run))
         return finish_change(&run, NULL, NULL);
-    plan_build(&run.plan, parse_scales(&run.project, scales, scale_count));
+    deploy_build_plan(&run.plan, run.contact, &run.options, counts);
     print_notes(&run);
     deploy_init(&run.deploy, &run.plan, run.contact, &run.options);
     deploy_up(&run.deploy);

@@ -122,6 +122,8 @@ json_t *definition_ensure(struct deploy *deploy, const struct plan_service *serv
     if (service->build)
         json_array_append_new(tags,
                               json_pack("{s:s, s:s}", "key", BUILD_TAG, "value", service->build));
+    if (!deploy->plan->is_legacy)
+        json_array_append_new(tags, json_pack("{s:s, s:s}", "key", RULES_TAG, "value", "0.4"));
     json_object_set(request, "tags", tags);
     digest = pool_digest(project, request, DIGEST_DIGITS);
     for (size_t i = 0; i < sizeof candidates / sizeof *candidates; i++) {

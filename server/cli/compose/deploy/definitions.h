@@ -7,6 +7,7 @@
 #include "server/cli/compose/deploy/calls.h"
 
 #define BUILD_TAG "compose:build" /* A definition's plan_service.build. */
+#define RULES_TAG "compose:rules" /* On definitions of a plan that is not legacy. */
 
 /* Return the response of DescribeTaskDefinition with tags, or NULL if the project has no such one.
  */
@@ -19,6 +20,9 @@ void secrets_apply(struct deploy *deploy);
 
 /* Remove old revisions, keeping a few for rollbacks, and what only they named. */
 void definitions_prune(struct deploy *deploy);
+
+/* legacy.c: return the value for compose_plan.is_legacy. */
+bool project_is_legacy(struct deploy *deploy);
 
 /* images.c: check that images can be built and delivered; do that; remove those that are not in the
  * set `used`. */

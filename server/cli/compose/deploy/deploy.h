@@ -12,7 +12,7 @@
 #define CLUSTER "default"
 
 struct deploy_options {
-    bool rebuilds, recreates, removes_orphans, is_dry_run;
+    bool rebuilds, recreates, removes_orphans, is_dry_run, upgrades;
     uint32_t timeout_s;
 };
 
@@ -31,6 +31,10 @@ struct deploy {
     bool was_answered;
     bool may_retry; /* The error is a manager's failure, as in a change of leader. */
 };
+
+/* Set the empty plan's `is_legacy` from the cluster, and call plan_build(). */
+void deploy_build_plan(struct compose_plan *plan, struct contact *contact,
+                       const struct deploy_options *options, json_t *scales);
 
 /* Borrows the plan and the contact for its lifetime. Lists the project's services. */
 void deploy_init(struct deploy *deploy, const struct compose_plan *plan, struct contact *contact,

@@ -60,6 +60,9 @@ struct plan_service {
 struct compose_plan {
     struct project *project;
     bool is_lab;
+    /* The requests must be those of version 0.3.0: an earlier version deployed the project, and it
+     * has not opted in with `up --upgrade`, or the cluster's level is below 4. */
+    bool is_legacy;
     struct plan_service *services;
     size_t service_count;
     json_t *resources[KIND_COUNT]; /* Name -> resource. */

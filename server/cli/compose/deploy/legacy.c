@@ -1,0 +1,56 @@
+/* Finds out whether a project keeps the rules of version 0.3.0 (compose_plan.is_legacy). */
+#include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/reply.h"
+
+enum { CURRENT_RULES_LEVEL = 4 };
+
+/* Return the family's newest revision that the project registered, or NULL. */
+static const json_t *newest_own(struct deploy *deploy, const char *family)
+{
+    const json_t *described = definition_find(deploy, family);
+
+    foreach_item (arn, described
+                           ? NULL
+                           : call_list(deploy, ECS "ListTaskDefinitions", "taskDefinitionArns",
+                                       "{s:s, s:s}", "familyPrefix", family, "sort", "DESC"))
+        if ((described = definition_find(deploy, json_string_value(arn))))
+            break;
+    return described;
+}
+
+/* A caller who may not list the managers learns of a low level from a refused request. */
+static bool has_low_level(struct deploy *deploy)
+{
+    const json_t *response = call_unless(deploy, "*AccessDenied*", CAIS "ListManagers", "{}");
+
+    return response && reply_number(response, "level") < CURRENT_RULES_LEVEL;
+}
+
+/* One tagged family is enough, so an interrupted `up --upgrade` is continued by a plain `up`. */
+bool project_is_legacy(struct deploy *deploy)
+{
+    struct project *project = deploy->project;
+    bool exists = false;
+
+    foreach_item (family,
+                  call_list(deploy, ECS "ListTaskDefinitionFamilies", "families", "{s:s, s:s}",
+                            "familyPrefix", plan_ecs_name(project, ""), "status", "ACTIVE")) {
+        const json_t *described = newest_own(deploy, json_string_value(family));
+
+        if (tag_value(value_at(described, "tags"), RULES_TAG))
+            return false;
+        exists |= described != NULL;
+    }
+    if (has_low_level(deploy)) {
+        if (deploy->options.upgrades)
+            project_error(project, "--upgrade", "needs version 0.4.0 on all managers, and level %d",
+                          CURRENT_RULES_LEVEL);
+        return true;
+    }
+    if (!exists || deploy->options.upgrades)
+        return false;
+    project_note(project, project->name,
+                 "keeps the rules of version 0.3.0, which deployed it. To opt in to Docker's rules "
+                 "(docs/guides/compose.md), add --upgrade once; that restarts the services");
+    return true;
+}
