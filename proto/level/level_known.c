@@ -61,6 +61,7 @@ static const struct level_text texts[] = {
     {&elbv2__modify_listener_request__descriptor, "protocol", "UDP", 3},
     {&elbv2__modify_listener_request__descriptor, "protocol", "TCP_UDP", 3},
     {&ecs__secret__descriptor, "name", "file:/", 3}, /* A prefix. */
+    {&ecs__host_entry__descriptor, "ip_address", "host-gateway", 4},
     {&secrets__tag__descriptor, "key", "cais:floating-addresses", 4},
     {&ecr__encryption_configuration__descriptor, "encryption_type", "KMS", 3},
     {&parameters__put_parameter_request__descriptor, "key_id", "*", 3},

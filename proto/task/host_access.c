@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/task/attributes.h"
 #include "proto/task/capability.h"
@@ -49,10 +50,22 @@ static void add_paths(const Ecs__RegisterTaskDefinitionRequest *definition, stru
     }
 }
 
+bool host_gateway_is_used(Ecs__ContainerDefinition *const *containers, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        for (size_t j = 0; j < containers[i]->n_extra_hosts; j++)
+            if (text_equals(containers[i]->extra_hosts[j]->ip_address, HOST_GATEWAY))
+                return true;
+    return false;
+}
+
 static void add_namespaces(const Ecs__RegisterTaskDefinitionRequest *definition,
                            struct host_items *out)
 {
-    if (definition->has_network_mode && definition->network_mode == ECS__NETWORK_MODE__VALUE__host)
+    if ((definition->has_network_mode &&
+         definition->network_mode == ECS__NETWORK_MODE__VALUE__host) ||
+        host_gateway_is_used(definition->container_definitions,
+                             definition->n_container_definitions))
         host_items_add(out, HOST_NAMESPACE, "network");
     if (definition->has_pid_mode && definition->pid_mode == ECS__PID_MODE__VALUE__host)
         host_items_add(out, HOST_NAMESPACE, "pid");

@@ -14,6 +14,10 @@
 #include "base/bytes.h"
 #include "proto/ecs.pb-c.h"
 
+/* As in Docker, this ipAddress of extraHosts stands for the task's machine. Since it opens the
+ * machine's ports to the task, it requests the host namespace "network". */
+#define HOST_GATEWAY "host-gateway"
+
 enum host_kind { HOST_PATH, HOST_NAMESPACE, HOST_DEVICE, HOST_CAPABILITY, HOST_KINDS };
 
 struct host_item {
@@ -39,6 +43,8 @@ static inline void host_items_fini_scoped(struct host_items *items)
 {
     host_items_fini(items);
 }
+
+bool host_gateway_is_used(Ecs__ContainerDefinition *const *containers, size_t count);
 
 /* Append everything that the definition requests. Volumes that no container mounts are ignored. */
 void host_access_requests(const Ecs__RegisterTaskDefinitionRequest *definition,

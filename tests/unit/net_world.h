@@ -101,6 +101,7 @@ struct task_needs {
     bool udp;
     bool two;           /* Two containers, "web" and "side", with the same port mapping. */
     bool side_disabled; /* "side" has disableNetworking. */
+    bool calls_machine; /* "web" has host-gateway in extraHosts. */
     const Network__Attachment *attachment;
 };
 
@@ -142,6 +143,8 @@ static inline int up(const struct task_needs *needs, Supervise__Network **out, c
     web.n_port_mappings = needs->container_port || needs->range;
     web.port_mappings = mappings;
     side = web;
+    web.n_extra_hosts = needs->calls_machine;
+    web.extra_hosts = (Ecs__HostEntry *[]){&(Ecs__HostEntry){.ip_address = "host-gateway"}};
     side.name = "side";
     side.disable_networking = needs->side_disabled;
     return network_up(&request, out, out_problem);

@@ -23,6 +23,7 @@
 #define BINDS(path)                                                                                \
     MOUNTED("'dockerVolumeConfiguration':{'driverOpts':{'o':'bind','device':'" path "'}}", "fals"  \
                                                                                            "e")
+#define GATEWAY      CONTAINER("'image':'i','extraHosts':[{'hostname':'h','ipAddress':'host-gateway'}]")
 #define DEVICE(path) CONTAINER("'linuxParameters':{'devices':[{'hostPath':'" path "'}]}")
 #define ADDS(names)  CONTAINER("'linuxParameters':{'capabilities':{'add':[" names "]}}")
 #define MODE(mode)   "'" mode "':'host'," CONTAINER("'image':'i'")
@@ -123,6 +124,8 @@ static const struct {
     {"--allow-host-namespaces", "pid", MODE("pidMode"), true},
     {"--allow-host-namespaces", "ipc", MODE("ipcMode"), true},
     {"--allow-host-namespaces", "none", "'pidMode':'task'," CONTAINER("'image':'i'"), true},
+    {"--allow-host-namespaces", "pid,ipc", GATEWAY, false},
+    {"--allow-host-namespaces", "network", GATEWAY, true},
     {"--allow-devices", "none", DEVICE("/dev/fuse"), false},
     {"--allow-devices", "/dev/fuse", DEVICE("/dev/fuse"), true},
     {"--allow-devices", "/dev/sda", DEVICE("/dev/sda1"), false},

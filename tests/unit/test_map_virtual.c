@@ -1,5 +1,6 @@
 /* Tests virtual addresses in the network map: how they are chosen, and which tasks they list. */
 #include "proto/network/virtual_address.h"
+#include "proto/task/container_names.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_virtual.h"
 #include "tests/unit/apply_world.h"
@@ -84,6 +85,67 @@ TEST(a_task_is_in_the_list_that_its_status_implies)
         ck_assert_msg(service->n_ready == rows[i].ready && service->n_standby == rows[i].standby &&
                           service->n_excluded == rows[i].excluded,
                       "%s", rows[i].why);
+        network__virtual_service__free_unpacked(service, NULL);
+    }
+    ck_assert_int_eq(map_remove_virtual(&command, 1), 0);
+}
+
+static void register_names(char *names)
+{
+    Ecs__MapEntry label = ECS__MAP_ENTRY__INIT;
+    Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
+    Ecs__RegisterTaskDefinitionRequest request = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
+    Command__RegisterTaskDefinition body = COMMAND__REGISTER_TASK_DEFINITION__INIT;
+
+    label.key = CONTAINER_NAMES_LABEL;
+    label.value = names;
+    container.name = container.image = request.family = "web";
+    container.docker_labels = (Ecs__MapEntry *[]){&label};
+    container.n_docker_labels = request.n_container_definitions = 1;
+    request.container_definitions = (Ecs__ContainerDefinition *[]){&container};
+    body.request = &request;
+    APPLY(REGISTER_TASK_DEFINITION, register_task_definition, &body);
+    ck_assert_done();
+}
+
+TEST(from_level_4_a_service_has_the_names_of_the_tasks_that_serve, .rows = 2)
+{
+    State__NetworkInterface interface = {.address = "10.64.0.2"};
+    const State__TaskStatus pending = {STATE(PENDING)},
+                            starting = {STATE(RUNNING), HEALTH(UNKNOWN), .interface = &interface},
+                            ready = {STATE(RUNNING), .interface = &interface};
+    Network__Attachment attachment = {.n_group_ids = 1, .group_ids = (char *[]){"sg-1"}};
+    const struct {
+        uint32_t revision;
+        const State__TaskStatus *before, *after;
+        const char *expected;
+    } steps[] = {
+        {1, &pending, &starting, "blog old sg-1 "}, {1, &starting, &ready, "blog old sg-1 "},
+        {2, &pending, &starting, "blog old sg-1 "}, {2, &starting, &ready, "new sg-1 "},
+        {1, &ready, &starting, "new sg-1 "},        {3, &pending, &ready, ""}};
+    State__Settings settings = STATE__SETTINGS__INIT;
+
+    settings.level = _i ? 4 : 3;
+    register_names("blog,old");
+    register_names("new");
+    register_names("not valid");
+    command = (struct apply){.txn = w.txn, .settings = &settings};
+    ck_assert_int_eq(map_add_virtual(&command, 1, false, &(uint32_t){0}), 0);
+    for (int i = 0; i < ROWS(steps); i++) {
+        const State__Task task = {.service_seq = 1,
+                                  .family = "web",
+                                  .revision = steps[i].revision,
+                                  .attachment = &attachment};
+        scope(buffer_fini) struct buffer text = {0};
+        Network__VirtualService *service;
+
+        ck_assert_int_eq(map_update_virtual(&command, &task, steps[i].before, steps[i].after), 0);
+        ck_assert_int_eq(table_get(w.txn, &map_virtual_table, key_number(1), &service), 0);
+        for (size_t j = 0; j < service->n_container_names; j++)
+            buffer_append_format(&text, "%s ", service->container_names[j]);
+        for (size_t j = 0; j < service->n_group_ids; j++)
+            buffer_append_format(&text, "%s ", service->group_ids[j]);
+        ck_assert_str_eq(buffer_text(&text), _i ? steps[i].expected : "");
         network__virtual_service__free_unpacked(service, NULL);
     }
     ck_assert_int_eq(map_remove_virtual(&command, 1), 0);

@@ -30,6 +30,28 @@ TEST(hosts_and_name_servers_of_a_definition_are_in_its_files)
     message_free(&container->base);
 }
 
+TEST(only_a_task_of_the_service_has_its_container_names, .rows = 2)
+{
+    Ecs__ContainerDefinition *container = (Ecs__ContainerDefinition *)bench_message(
+        &ecs__container_definition__descriptor, "{'name':'a','hostname':'one','extraHosts':[{'"
+                                                "hostname':'two','ipAddress':'host-gateway'}]}");
+    State__NetworkInterface interface = {.address = "10.64.5.7", .ipv6_address = ""};
+    Supervise__ContainerNetwork own = {.name = "a", .interface = &interface};
+    const Supervise__Network network = {.mode = ECS__NETWORK_MODE__VALUE__awsvpc,
+                                        .member_name = "",
+                                        .n_containers = 1,
+                                        .containers = (Supervise__ContainerNetwork *[]){&own},
+                                        .n_container_names = 3,
+                                        .container_names = (char *[]){"one", "two", "three"},
+                                        .is_of_service = _i};
+    char *hosts = network_hosts(&network, container);
+
+    ck_assert_str_eq(strstr(hosts, "10.64."), _i ? "10.64.5.7 one\n10.64.4.1 two\n10.64.5.7 three\n"
+                                                 : "10.64.5.7 one\n10.64.4.1 two\n");
+    free(hosts);
+    message_free(&container->base);
+}
+
 TEST(a_member_has_its_name_in_every_network_mode)
 {
     static const Ecs__NetworkMode__Value modes[] = {

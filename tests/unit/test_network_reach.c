@@ -123,6 +123,29 @@ TEST(a_task_does_not_reach_the_machine)
 
 static const Ecs__NetworkMode__Value bridged[] = {BRIDGE, AWSVPC};
 
+TEST(host_gateway_opens_the_machine_to_one_task_except_for_the_api, .rows = 2)
+{
+    struct task_needs needs = {
+        .dir = one, .address = "127.1.0.1", .task = 1, .mode = bridged[_i], .calls_machine = true};
+    Supervise__Network *task = must_up(&needs), *neighbour;
+    scope(text_free) char *gateway =
+        mem_string(text_of(address_prefix(task, WORKER_NET_PREFIX) + 1));
+
+    needs.task = 2;
+    needs.calls_machine = false;
+    neighbour = must_up(&needs);
+    serve(NULL, "0.0.0.0", 11434);
+    serve(NULL, "0.0.0.0", 4510);
+    ck_assert_int_eq(network_block_addresses(one, (char *[]){"manager-1:4510"}, 1), 0);
+    ck_assert_int_eq(network_refresh(one), 0);
+    ck_assert_reply(task, gateway, 11434, address_of(task));
+    ck_assert_reply(task, gateway, 4510, "");
+    ck_assert_reply(task, "127.1.0.1", 11434, "");
+    ck_assert_reply(neighbour, gateway, 11434, "");
+    free_task_network(task);
+    free_task_network(neighbour);
+}
+
 TEST(in_a_laboratory_tasks_reach_published_ports, .rows = 2)
 {
     Supervise__Network *web = must_up(&(struct task_needs){.dir = one,

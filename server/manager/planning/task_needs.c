@@ -125,7 +125,9 @@ static char *platform_of(const Ecs__RegisterTaskDefinitionRequest *spec,
         add_vpc_network(&text, placement->network);
     if (placement->uses_service_connect)
         add_need(&text, &(struct task_requirement){.name = CONNECT_ATTRIBUTE});
-    if (placement->uses_channel)
+    /* Workers have the channel and HOST_GATEWAY from the same version on. */
+    if (placement->uses_channel ||
+        host_gateway_is_used(spec->container_definitions, spec->n_container_definitions))
         add_need(&text, &(struct task_requirement){.name = CHANNEL_ATTRIBUTE});
     add_host_access(&text, spec);
     return text.len ? mem_string(buffer_text(&text)) : NULL;

@@ -19,6 +19,8 @@
 #include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
+#include "proto/task/container_names.h"
+#include "proto/task/host_access.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/network/filter/filter.h"
@@ -338,6 +340,19 @@ int network_release(const char *dir, int fd)
 
 /* ---- creating */
 
+static void copy_names(const struct network_request *request, Supervise__Network *network)
+{
+    Ecs__ContainerDefinition *const *containers = request->containers;
+
+    for (size_t i = 0; i < request->container_count && !*network->search_domain; i++)
+        if (containers[i]->n_dns_search_domains > 0)
+            message_set_text(&network->search_domain,
+                             mem_string(containers[i]->dns_search_domains[0]));
+    if (request->mode == ECS__NETWORK_MODE__VALUE__awsvpc)
+        network->n_container_names =
+            container_names_of(containers, request->container_count, &network->container_names);
+}
+
 static Supervise__Network *network_new(const struct network_request *request)
 {
     Supervise__Network *network = mem_new(Supervise__Network);
@@ -346,6 +361,9 @@ static Supervise__Network *network_new(const struct network_request *request)
     network->task_id = mem_string(request->task_id);
     network->mode = request->mode;
     network->virtual_address = request->virtual_address;
+    network->is_of_service = request->is_of_service;
+    network->calls_machine = host_gateway_is_used(request->containers, request->container_count);
+    copy_names(request, network);
     if (request->cluster)
         network->cluster = mem_string(request->cluster);
     if (request->member_name)

@@ -37,13 +37,13 @@ struct network_request {
     const char *zone;
     const char *task_id;
     const char *cluster, *member_name; /* As in its assignment. Either may be NULL. */
-    uint32_t virtual_address;          /* Its service's, or 0. */
+    bool is_of_service;
+    uint32_t virtual_address; /* Its service's, or 0. */
     Ecs__NetworkMode__Value mode;
     /* For awsvpc. NULL means the default subnet and security group. */
     const Network__Attachment *attachment;
     /* The user namespace that owns the new namespaces (user_namespace.h); 0 for the host's. */
     int user_space;
-    /* Only the containers' names, portMappings and disableNetworking are read. */
     size_t container_count;
     Ecs__ContainerDefinition *const *containers;
 };

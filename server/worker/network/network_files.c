@@ -10,6 +10,8 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "proto/network/cidr.h"
+#include "proto/task/host_access.h"
 #include "proto/task/short_id.h"
 #include "proto/task/task_network.h"
 #include "server/worker/network/network.h"
@@ -82,6 +84,58 @@ static void append_links(const Supervise__Network *network,
     }
 }
 
+/* Write the gateway of a task's address to `out`, and return that, or NULL if there is none. */
+static const char *gateway_of(const char *address, char out[CIDR_TEXT_BYTES])
+{
+    uint32_t number;
+
+    return address && ipv4_parse(address, &number)
+               ? ipv4_print(worker_net_bridge_address(number), out)
+               : NULL;
+}
+
+/* In the machine's own network, its loopback address leads to it. */
+static void append_extra_hosts(const Ecs__ContainerDefinition *container, const char *address,
+                               struct buffer *out)
+{
+    char text[CIDR_TEXT_BYTES];
+    const char *gateway = gateway_of(address, text);
+
+    for (size_t i = 0; i < container->n_extra_hosts; i++) {
+        const Ecs__HostEntry *entry = container->extra_hosts[i];
+        const char *target = entry->ip_address;
+
+        if (text_equals(target, HOST_GATEWAY))
+            target = gateway ? gateway : "127.0.0.1";
+        if (target && entry->hostname)
+            buffer_append_format(out, "%s %s\n", target, entry->hostname);
+    }
+}
+
+static bool is_extra_host(const Ecs__ContainerDefinition *container, const char *name)
+{
+    for (size_t i = 0; i < container->n_extra_hosts; i++)
+        if (text_equals(container->extra_hosts[i]->hostname, name))
+            return true;
+    return false;
+}
+
+/* A program cannot listen at a virtual address. A standalone task of the same definition is not the
+ * service, and may be its client. */
+static void append_container_names(const Supervise__Network *network,
+                                   const Ecs__ContainerDefinition *container, const char *hostname,
+                                   struct buffer *out)
+{
+    const char *address = address_of(network, container);
+
+    for (size_t i = 0; network->is_of_service && address && i < network->n_container_names; i++) {
+        const char *name = network->container_names[i];
+
+        if (strcasecmp(name, hostname) != 0 && !is_extra_host(container, name))
+            buffer_append_format(out, "%s %s\n", address, name);
+    }
+}
+
 char *network_hosts(const Supervise__Network *network, const Ecs__ContainerDefinition *container)
 {
     const Supervise__ContainerNetwork *own = network_of(network, container->name);
@@ -101,12 +155,8 @@ char *network_hosts(const Supervise__Network *network, const Ecs__ContainerDefin
     if (own && own->interface && *own->interface->ipv6_address)
         buffer_append_format(&out, "%s %s\n", own->interface->ipv6_address, name);
     append_links(network, container, &out);
-    for (size_t i = 0; i < container->n_extra_hosts; i++) {
-        const Ecs__HostEntry *entry = container->extra_hosts[i];
-
-        if (entry->ip_address && entry->hostname)
-            buffer_append_format(&out, "%s %s\n", entry->ip_address, entry->hostname);
-    }
+    append_extra_hosts(container, address, &out);
+    append_container_names(network, container, name, &out);
     return mem_string(buffer_text(&out));
 }
 
@@ -152,12 +202,10 @@ static bool append_servers(const char *path, bool own_loopback, struct buffer *o
 
 static void append_gateway(const char *address, struct buffer *out)
 {
-    struct in_addr bridge;
+    char text[CIDR_TEXT_BYTES];
 
-    if (!address || inet_pton(AF_INET, address, &bridge) != 1)
-        return;
-    bridge.s_addr = htonl(worker_net_bridge_address(ntohl(bridge.s_addr)));
-    buffer_append_format(out, "nameserver %s\n", inet_ntoa(bridge));
+    if (gateway_of(address, text))
+        buffer_append_format(out, "nameserver %s\n", text);
 }
 
 /* Add the bridge's address, which is redirected to the host's DNS server (network_rules.c). */

@@ -22,6 +22,7 @@ static const char table[] =
     "  map pool_to_task { type ipv4_addr : ipv4_addr; }\n"
     "  map task_to_pool { type ipv4_addr : ipv4_addr; }\n"
     "  set own_addresses { type ipv4_addr; }\n"
+    "  set machine_callers { type ipv4_addr; }\n"
     "  set kept_from { type ipv4_addr . inet_service; }\n"
     "  set listeners { type ipv4_addr . inet_service; }\n"
     "  set listeners_anywhere { type inet_service; }\n"
@@ -95,6 +96,8 @@ static const char table[] =
     "    ip daddr 127.0.0.0/8 ct status ! dnat reject\n"
     "    meta l4proto icmp accept\n"
     "    meta l4proto { tcp, udp } th dport 53 accept\n"
+    "    ip daddr . tcp dport @kept_from reject\n"
+    "    ip saddr @machine_callers ip daddr %3$s accept\n"
     "    reject\n"
     "  }\n"
     "  chain through_machine {\n"
@@ -134,6 +137,10 @@ static void write_container(const char *bridge, const Supervise__ContainerNetwor
 
 static void write_network(const char *bridge, const Supervise__Network *network, struct buffer *out)
 {
+    for (size_t i = 0; network->calls_machine && i < network->n_containers; i++)
+        if (network->containers[i]->interface)
+            buffer_append_format(out, "add element ip %s machine_callers { %s }\n", bridge,
+                                 network->containers[i]->interface->address);
     if (network->interface)
         buffer_append_format(out, "add element ip %s own_addresses { %s }\n", bridge,
                              network->interface->address);
@@ -163,6 +170,7 @@ void rules_write_flush(const struct worker_net *net, struct buffer *out)
                          "flush map ip %1$s pool_to_task\n"
                          "flush map ip %1$s task_to_pool\n"
                          "flush set ip %1$s own_addresses\n"
+                         "flush set ip %1$s machine_callers\n"
                          "flush set ip %1$s listeners\n"
                          "flush set ip %1$s listeners_anywhere\n"
                          "flush set ip %1$s udp_listeners\n"
@@ -220,26 +228,30 @@ void rules_write_dns_server(const struct worker_net *net, const char *server, st
 }
 
 /* Host names are skipped: resolving them could take long while other processes wait for the
- * rules. */
-static void write_blocked(const char *bridge, const char *text, struct buffer *out)
+ * rules. A manager on this machine may listen at the gateway too. */
+static void write_blocked(const struct worker_net *net, const char *text, struct buffer *out)
 {
+    static const char format[] = "add element ip %s kept_from { %s . %lu }\n";
     const char *colon = strrchr(text, ':');
-    char host[INET_ADDRSTRLEN];
+    char host[INET_ADDRSTRLEN], gateway[CIDR_TEXT_BYTES];
     struct in_addr address;
+    uint64_t port;
 
-    if (!colon || colon - text >= INET_ADDRSTRLEN)
+    if (!colon || !number_parse(colon + 1, 1, UINT16_MAX, &port))
+        return;
+    buffer_append_format(out, format, net->name, ipv4_print(net->subnet + 1, gateway), port);
+    if (colon - text >= INET_ADDRSTRLEN)
         return;
     snprintf(host, sizeof host, "%.*s", (int)(colon - text), text);
     if (inet_pton(AF_INET, host, &address) == 1)
-        buffer_append_format(out, "add element ip %s kept_from { %s . %lu }\n", bridge, host,
-                             number_prefix(colon + 1));
+        buffer_append_format(out, format, net->name, host, port);
 }
 
 void rules_write_blocked(const struct worker_net *net, const Supervise__Apis *apis,
                          struct buffer *out)
 {
     for (size_t i = 0; i < apis->n_addresses; i++)
-        write_blocked(net->name, apis->addresses[i], out);
+        write_blocked(net, apis->addresses[i], out);
 }
 
 static void write_listener(const char *bridge, const char *line, struct buffer *out)
@@ -291,15 +303,18 @@ void rules_write_netns(bool short_loopback, struct buffer *out)
                          NETNS_API_PORT);
 }
 
+/* Configuration files name the address of Docker's DNS server. */
 void rules_write_netns_dns(uint32_t gateway, struct buffer *out)
 {
-    char address[INET_ADDRSTRLEN];
+    char text[CIDR_TEXT_BYTES];
+    const char *const addresses[] = {ipv4_print(gateway, text), "127.0.0.11"};
 
-    inet_ntop(AF_INET, &(struct in_addr){htonl(gateway)}, address, sizeof address);
-    buffer_append_format(out,
-                         "add rule ip cais metadata ip daddr %1$s udp dport 53 dnat to %2$s:%3$d\n"
-                         "add rule ip cais metadata ip daddr %1$s tcp dport 53 dnat to %2$s:%3$d\n",
-                         address, NETNS_METADATA_ADDRESS, NETNS_DNS_PORT);
+    for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++)
+        buffer_append_format(
+            out,
+            "add rule ip cais metadata ip daddr %1$s udp dport 53 dnat to %2$s:%3$d\n"
+            "add rule ip cais metadata ip daddr %1$s tcp dport 53 dnat to %2$s:%3$d\n",
+            addresses[i], NETNS_METADATA_ADDRESS, NETNS_DNS_PORT);
 }
 
 void rules_write_removal(const struct worker_net *net, struct buffer *out)

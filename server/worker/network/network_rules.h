@@ -16,6 +16,7 @@
  *   * Tasks cannot reach the machine itself, except its DNS server and its load balancers:
  *     managers, workers and the API trust local callers more than a task should be trusted. Nor
  *     can they reach the managers' API elsewhere, or cloud instance metadata at 169.254.169.254.
+ *     A task with HOST_GATEWAY reaches the machine at the gateway's address, but not that API.
  */
 #pragma once
 
@@ -58,7 +59,8 @@ void rules_write_dns_server(const struct worker_net *net, const char *server, st
  * to its loopback addresses. */
 void rules_write_netns(bool short_loopback, struct buffer *out);
 
-/* Append the redirection of the gateway's port 53 to the worker's DNS server (name_port.h). Goes
+/* Append the redirection of port 53 of the gateway and of 127.0.0.11 to the worker's DNS server
+ * (name_port.h). Goes
  * after rules_write_netns(). */
 void rules_write_netns_dns(uint32_t gateway, struct buffer *out);
 

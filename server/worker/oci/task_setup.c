@@ -78,6 +78,7 @@ static char *create_network(const Supervise__Spec *spec, const char *dir,
         .task_id = spec->task_id,
         .cluster = spec->assignment ? spec->assignment->cluster : NULL,
         .member_name = spec->assignment ? spec->assignment->member_name : NULL,
+        .is_of_service = spec->assignment && *spec->assignment->service,
         .virtual_address = spec->assignment ? spec->assignment->virtual_address : 0,
         .mode = definition->has_network_mode ? definition->network_mode
                                              : ECS__NETWORK_MODE__VALUE__bridge,

@@ -5,12 +5,14 @@
 #include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network/virtual_address.h"
+#include "proto/task/container_names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/ecs/service/channel.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/render.h"
 #include "server/api/state/record_cache.h"
 
 static void virtual_free(Network__VirtualService *service)
@@ -224,6 +226,37 @@ static int update_routed(struct apply *a, const State__Task *task, Network__Virt
                : 0;
 }
 
+static void free_texts(char **texts, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        free(texts[i]);
+    free(texts);
+}
+
+/* Give the service the names and the security groups of this task. */
+static int copy_names(struct apply *a, const State__Task *task, Network__VirtualService *service)
+{
+    enum { LEVEL_CONTAINER_NAMES = 4 };
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    uint32_t level = 0;
+    int r = task->attachment ? apply_level(a, &level) : 0;
+
+    if (r < 0 || level < LEVEL_CONTAINER_NAMES)
+        return err_up(r);
+    r = table_task_definition(a->txn, task->family, task->revision, &definition);
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    free_texts(service->container_names, service->n_container_names);
+    service->n_container_names =
+        container_names_of(definition->spec->container_definitions,
+                           definition->spec->n_container_definitions, &service->container_names);
+    free_texts(steal(service->group_ids), service->n_group_ids);
+    service->n_group_ids = 0;
+    for (size_t i = 0; service->n_container_names > 0 && i < task->attachment->n_group_ids; i++)
+        ADD(service, group_ids, mem_string(task->attachment->group_ids[i]));
+    return 0;
+}
+
 static int update(struct apply *a, const State__Task *task, struct entry from, struct entry to)
 {
     scope(virtual_free) Network__VirtualService *service = NULL;
@@ -235,6 +268,10 @@ static int update(struct apply *a, const State__Task *task, struct entry from, s
     if (service->is_routed)
         return err_up(update_routed(a, task, service, to));
     r = to.list == READY ? load_worker(a, task->worker_seq, &worker) : 0;
+    /* A deployment that never gets ready does not change the names of the tasks that serve. */
+    if (r >= 0 && from.list != READY &&
+        (to.list == READY || (from.list == UNLISTED && service->n_ready == 0)))
+        r = copy_names(a, task, service);
     if (r < 0)
         return err_up(r);
     withdraw_flapping(service);

@@ -11,6 +11,7 @@
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/capability.h"
+#include "proto/task/host_access.h"
 #include "proto/task/volume.h"
 #include "server/api/ecs/checks.h"
 
@@ -283,8 +284,13 @@ static bool is_host_name(const char *text)
     return *text && is_one_line(text);
 }
 
+static bool is_host_address(const char *text)
+{
+    return is_address(text) || strcmp(text, HOST_GATEWAY) == 0;
+}
+
 static const struct field_rule host_rules[] = {
-    {"ip_address", .required = true, .valid = is_address,
+    {"ip_address", .required = true, .valid = is_host_address,
      CLIENT_ERROR("Invalid extraHosts.ipAddress setting: '{value}' is not an IP address.")},
     {"hostname", .required = true, .valid = is_host_name,
      CLIENT_ERROR("Invalid extraHosts.hostname setting. It should be a name.")},

@@ -7,6 +7,7 @@
 #include "proto/task/task_network.h"
 #include "proto/task/volume.h"
 #include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/links.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
@@ -213,5 +214,6 @@ void deploy_check(struct deploy *deploy)
     check_owners(deploy, KIND_NAME, "delete that Cloud Map service");
     check_owners(deploy, KIND_RULE, "choose another host or path");
     check_services(deploy);
+    links_check(deploy);
     databases_check(deploy);
 }

@@ -1,6 +1,7 @@
 /* Security groups, and Cloud Map's namespace and names. */
 #include "base/text.h"
 #include "proto/task/task_network.h"
+#include "server/cli/compose/deploy/links.h"
 #include "server/cli/compose/deploy/resources.h"
 
 #define SHARED_TAG     "compose:external"
@@ -87,17 +88,21 @@ static bool update_group(struct deploy *deploy, json_t *record, json_t *wanted)
     if (value_at(record, "owned")) {
         is_changed |= change_rules(deploy, record, wanted, "Egress", false);
         is_changed |= change_rules(deploy, record, wanted, "Egress", true);
+        is_changed |= link_admit(deploy, record, wanted);
     }
     return is_changed;
 }
 
 static bool trim_group(struct deploy *deploy, json_t *record, json_t *wanted)
 {
-    return change_rules(deploy, record, wanted, "Ingress", true);
+    const bool is_changed = change_rules(deploy, record, wanted, "Ingress", true);
+
+    return link_trim(deploy, record, wanted) || is_changed;
 }
 
 static bool remove_group(struct deploy *deploy, json_t *record)
 {
+    link_trim(deploy, record, NULL);
     return call_unless(deploy, "*DependencyViolation", EC2 "DeleteSecurityGroup", "{s:s}",
                        "GroupId", text_at(record, "id"));
 }

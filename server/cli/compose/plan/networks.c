@@ -9,10 +9,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "proto/limits/ecs.h"
+#include "proto/task/container_names.h"
+#include "proto/task/host_access.h"
 #include "server/api/cloudmap/names.h"
 #include "server/cli/compose/plan/translate.h"
 
-#define ANY_SUBNET "subnet-00000000" /* An id from AWS stands for every zone's default subnet. */
+#define ANY_SUBNET  "subnet-00000000" /* An id from AWS stands for every zone's default subnet. */
+#define DOCKER_HOST "host.docker.internal"
+#define RDS_SUFFIX  ".rds.internal"
 
 json_t *plan_join_group(struct compose_plan *plan, struct plan_service *service, const char *name)
 {
@@ -66,10 +70,9 @@ static void join_network(struct compose_plan *plan, struct plan_service *service
     project_set_origin(plan->project, group, NULL, origin_at(plan, network, NULL));
     if (take_flag(plan, network, "external")) {
         set_add(group, "shared");
-        note(plan, network, "external",
-             "is the security group %s, created if it is missing; other projects' "
-             "services are at SERVICE.PROJECT.local",
-             name);
+        note(plan, network, "external", "is the security group %s, created if it is missing%s",
+             name,
+             plan->is_legacy ? "; other projects' services are at SERVICE.PROJECT.local" : "");
     }
 }
 
@@ -86,13 +89,6 @@ static void plan_resolver(struct compose_plan *plan, struct plan_service *servic
     else
         json_object_set(service->container, "dnsServers", take(plan, model, "dns"));
     plan_validate(plan, service, "dns");
-    foreach_item (host, take(plan, model, "extra_hosts")) {
-        json_t *parts = pool_split(plan->project, json_string_value(host), '=');
-
-        append_packed(service->container, "extraHosts", "{s:s, s:s}", "hostname",
-                      text_at(parts, "0"), "ipAddress", text_at(parts, "1"));
-    }
-    plan_validate(plan, service, "extra_hosts");
 }
 
 /* Return whether a string in `value`, other than `address` itself, has that address. */
@@ -110,6 +106,41 @@ static bool mentions(json_t *value, const json_t *address)
         if (mentions(member.value, address))
             return true;
     return false;
+}
+
+static void add_host(struct plan_service *service, const char *name, const char *address)
+{
+    append_packed(service->container, "extraHosts", "{s:s, s:s}", "hostname", name, "ipAddress",
+                  address);
+}
+
+/* Docker Desktop provides this name unasked, and Docker on a server does not. */
+static void plan_docker_host(struct compose_plan *plan, struct plan_service *service)
+{
+    if (array_find(value_at(service->container, "extraHosts"), "hostname", DOCKER_HOST) ||
+        !mentions(service->model, pool_pack(plan->project, "s", DOCKER_HOST)))
+        return;
+    if (plan->is_lab && !plan->is_legacy)
+        add_host(service, DOCKER_HOST, HOST_GATEWAY);
+    else
+        warn(plan, service->model, NULL,
+             "uses " DOCKER_HOST ", which resolves only with `extra_hosts: [" DOCKER_HOST
+             ":" HOST_GATEWAY "]`");
+}
+
+static void plan_extra_hosts(struct compose_plan *plan, struct plan_service *service)
+{
+    foreach_item (host, take(plan, service->model, "extra_hosts")) {
+        json_t *parts = pool_split(plan->project, json_string_value(host), '=');
+
+        add_host(service, text_at(parts, "0"), text_at(parts, "1"));
+        if (text_equals(text_at(parts, "1"), HOST_GATEWAY) && !plan->is_lab)
+            warn(plan, service->model, "extra_hosts",
+                 HOST_GATEWAY " is whichever worker runs the task: run the program on each worker, "
+                              "or add a placement constraint");
+    }
+    plan_validate(plan, service, "extra_hosts");
+    plan_docker_host(plan, service);
 }
 
 static void take_fixed_address(struct compose_plan *plan, const struct plan_service *service,
@@ -153,6 +184,7 @@ void plan_networks(struct compose_plan *plan, struct plan_service *service)
         take(plan, attachment, "aliases");
     }
     plan_resolver(plan, service);
+    plan_extra_hosts(plan, service);
 }
 
 /* ---- names */
@@ -166,38 +198,109 @@ static const char *lower_case(struct project *project, const char *name)
     return pool_format(project, "%s", lower);
 }
 
-/* Return false if the name is invalid, or is another service's. */
-static bool add_alias(struct compose_plan *plan, const char *service, const char *alias)
+static const char *full_name(struct project *project, const char *service)
+{
+    return pool_format(project, "%s.%s", lower_case(project, service), plan_domain(project));
+}
+
+/* Return false if the name is invalid, or has another target. */
+static bool add_alias(struct compose_plan *plan, const char *target, const char *alias)
 {
     struct project *project = plan->project;
     const char *name = lower_case(project, alias);
     const json_t *existing = json_object_get(plan->resources[KIND_NAME], name);
-    json_t *record = pool_pack(project, "{s:s, s:s++}", "type", "CNAME", "target",
-                               lower_case(project, service), ".", plan_domain(project));
+    json_t *record = pool_pack(project, "{s:s, s:s}", "type", "CNAME", "target", target);
 
     foreach_service (other, plan)
         if (strcasecmp(other->name, name) == 0)
-            return strcmp(other->name, service) == 0;
+            return strcmp(full_name(project, name), target) == 0;
     if (existing || !discovery_name_is_valid(name))
         return json_equal(existing, record);
     plan_resource(plan, KIND_NAME, name, record);
     return true;
 }
 
-static void plan_aliases(struct compose_plan *plan, struct plan_service *service)
+/* Add an alias of the service, also to the set `names`. */
+static bool add_own_alias(struct compose_plan *plan, const struct plan_service *service,
+                          const char *alias, json_t *names)
 {
-    json_t *model = service->model;
+    if (!add_alias(plan, full_name(plan->project, service->name), alias))
+        return false;
+    set_add(names, lower_case(plan->project, alias));
+    return true;
+}
+
+/* Return the set of the service's names. */
+static json_t *plan_aliases(struct compose_plan *plan, struct plan_service *service)
+{
+    struct project *project = plan->project;
+    json_t *model = service->model,
+           *names = pool_pack(project, "{s:b}", lower_case(project, service->name), true);
 
     foreach_member (network, value_at(model, "networks"))
         foreach_item (alias, value_at(network.value, "aliases"))
-            if (!add_alias(plan, service->name, json_string_value(alias)))
+            if (!add_own_alias(plan, service, json_string_value(alias), names))
                 refuse(plan, alias, NULL, "must be a DNS name that no other service has");
     for (const char *const *key = (const char *[]){"container_name", "hostname", NULL}; *key; key++)
-        if (take(plan, model, *key) && !add_alias(plan, service->name, text_at(model, *key)))
+        if (take(plan, model, *key) && !add_own_alias(plan, service, text_at(model, *key), names))
             note(plan, model, *key, "others reach this service only as %s", service->name);
     /* Its name in a Swarm stack. */
-    add_alias(plan, service->name,
-              pool_format(plan->project, "%s_%s", plan->project->name, service->name));
+    add_own_alias(plan, service, pool_format(project, "%s_%s", project->name, service->name),
+                  names);
+    if (!value_at(model, "container_name")) /* Docker's name for its first container. */
+        set_add(names, lower_case(project, pool_format(project, "%s-1", service->ecs_name)));
+    return names;
+}
+
+static void label_names(struct compose_plan *plan, struct plan_service *service, json_t *names)
+{
+    scope(buffer_fini) struct buffer list = {0};
+
+    if (plan->is_legacy || service->database)
+        return;
+    foreach_item (name, sorted_keys(plan->project, names))
+        buffer_append_format(&list, "%s%s", list.len ? "," : "", json_string_value(name));
+    set_text(ensure_object(service->container, "dockerLabels"), CONTAINER_NAMES_LABEL,
+             buffer_text(&list));
+}
+
+/* The rest is in deploy/links.h. */
+static void link_instance(struct compose_plan *plan, struct plan_service *service, json_t *link,
+                          const char *host, const char *alias)
+{
+    struct project *project = plan->project;
+    const char *instance =
+        pool_format(project, "%.*s", (int)(strlen(host) - strlen(RDS_SUFFIX)), host);
+    json_t *group = plan_join_group(
+        plan, service, pool_format(project, LINK_GROUP_PREFIX "%s:%s", project->name, instance));
+
+    set_text(group, "instance", instance);
+    project_set_origin(project, group, NULL, origin_at(plan, link, NULL));
+    if (alias && !add_alias(plan, host, alias))
+        refuse(plan, link, NULL, "the alias must be a DNS name that no other service has");
+}
+
+static void plan_external_links(struct compose_plan *plan, struct plan_service *service)
+{
+    foreach_item (link, take(plan, service->model, "external_links")) {
+        json_t *parts = pool_split(plan->project, json_string_value(link), ':');
+        const char *host = lower_case(plan->project, text_at(parts, "0")),
+                   *alias = text_at(parts, "1");
+
+        if (!discovery_name_is_valid(host) || json_array_size(parts) > 2)
+            refuse(plan, link, NULL, "must be NAME or NAME:ALIAS");
+        else if (!value_at(service->model, "networks"))
+            refuse(plan, link, NULL, "needs a network: remove network_mode");
+        else if (text_ends_with(host, RDS_SUFFIX))
+            link_instance(plan, service, link, host, alias);
+        else if (alias && strcasecmp(alias, host) != 0)
+            refuse(plan, link, NULL,
+                   "only a DB instance can have an alias here: add %s to the `aliases` of %s",
+                   alias, host);
+        else
+            note(plan, link, NULL, "as in Docker, %s is reached only through a shared network",
+                 host);
+    }
 }
 
 void plan_names(struct compose_plan *plan, struct plan_service *service)
@@ -209,9 +312,13 @@ void plan_names(struct compose_plan *plan, struct plan_service *service)
     foreach_item (link, take(plan, model, "links")) {
         json_t *parts = pool_split(project, json_string_value(link), ':');
 
-        if (text_at(parts, "1") && !add_alias(plan, text_at(parts, "0"), text_at(parts, "1")))
+        if (text_at(parts, "1") &&
+            !add_alias(plan, full_name(project, text_at(parts, "0")), text_at(parts, "1")))
             refuse(plan, link, NULL, "the alias must be a DNS name that no other service has");
     }
+    plan_external_links(plan, service);
+    if (service->is_job && value_at(model, "networks")) /* It resolves the names of others. */
+        label_names(plan, service, pool_pack(project, "{s:b}", service->ecs_name, true));
     if (service->is_job || !value_at(model, "networks")) {
         take_with_note(plan, model, "container_name", "others cannot reach this service by name");
         foreach_member (network, value_at(model, "networks"))
@@ -228,5 +335,5 @@ void plan_names(struct compose_plan *plan, struct plan_service *service)
         append_packed(service->request, "tags", "{s:s, s:s}", "key", "cais:virtual-address",
                       "value", "on");
     set_text(service->database, "name", lower_case(project, service->name));
-    plan_aliases(plan, service);
+    label_names(plan, service, plan_aliases(plan, service));
 }

@@ -18,6 +18,10 @@
 #define POSTGRES_SCRIPTS "/docker-entrypoint-initdb.d"
 #define INGRESS_NAME     "compose-ingress" /* The load balancer for all projects' Traefik rules. */
 
+#define LINK_GROUP_PREFIX                                                                          \
+    "compose-rds:" /* Of the security groups that may reach a DB instance.                         \
+                    */
+
 /* Workers of 0.2.0 lack this attribute. They would set HOST and PORT, and bypass virtual addresses.
  */
 #define WORKER_ATTRIBUTE SECRET_FILES_ATTRIBUTE

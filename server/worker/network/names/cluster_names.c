@@ -33,7 +33,7 @@ static void reply(struct cluster_names *names, struct name_request *request, str
                   bool is_stale)
 {
     const struct dns_reply adapted = {&request->query, answer, request->is_tcp, is_stale,
-                                      names->rotation++};
+                                      .rotation = names->rotation++};
     scope(buffer_fini) struct buffer out = {0};
 
     dns_reply_write(&adapted, &out);

@@ -66,6 +66,23 @@ static ldns_rr *question_new(const struct dns_query *query)
     return question;
 }
 
+/* Give the records of the name that was answered the name that was queried. */
+static void rename_answers(const ldns_pkt *answer, ldns_pkt *packet)
+{
+    const ldns_rdf *answered = ldns_rr_list_owner(ldns_pkt_question(answer));
+    const ldns_rdf *queried = ldns_rr_list_owner(ldns_pkt_question(packet));
+
+    for (size_t i = 0; answered && i < ldns_pkt_ancount(packet); i++) {
+        ldns_rr *record = ldns_rr_list_rr(ldns_pkt_answer(packet), i);
+
+        if (ldns_dname_compare(ldns_rr_owner(record), answered) != 0)
+            continue;
+        ldns_rdf_deep_free(ldns_rr_owner(record));
+        ldns_rr_set_owner(record, ldns_rdf_clone(queried));
+        mem_must_have(ldns_rr_owner(record));
+    }
+}
+
 /* How many of the answer's records a reply includes. */
 struct record_counts {
     size_t answers, additionals;
@@ -89,6 +106,8 @@ static ldns_pkt *packet_new(const struct dns_reply *reply, const ldns_pkt *answe
         ldns_pkt_set_edns_udp_size(packet, DNS_DATAGRAM_BYTES);
     push(packet, LDNS_SECTION_QUESTION, question_new(query));
     push_copies(reply, ldns_pkt_answer(answer), counts.answers, LDNS_SECTION_ANSWER, packet);
+    if (reply->renames)
+        rename_answers(answer, packet);
     push_copies(reply, ldns_pkt_authority(answer),
                 ldns_rr_list_rr_count(ldns_pkt_authority(answer)), LDNS_SECTION_AUTHORITY, packet);
     push_copies(reply, ldns_pkt_additional(answer), counts.additionals, LDNS_SECTION_ADDITIONAL,

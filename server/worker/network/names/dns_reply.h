@@ -13,6 +13,7 @@ struct dns_reply {
     bool is_tcp;
     bool is_stale;   /* Clamp the records' TTLs to between 1 second and DNS_STALE_TTL_S. */
     size_t rotation; /* Selects which record comes first, because clients use that one. */
+    bool renames;    /* `answer` is for another name, whose records get the queried name. */
 };
 
 /* Append the reply. If it is too long, the additional records are omitted, and then as many others

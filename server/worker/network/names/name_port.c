@@ -140,6 +140,8 @@ static void handle_query(struct name_port *port, struct client *client,
                                           .is_tcp = client,
                                           .vpc_id = port->config.vpc_id,
                                           .cluster = port->config.cluster,
+                                          .search_domain = port->config.search_domain,
+                                          .attachment = port->config.attachment,
                                           .client_id = port->config.client_id,
                                           .answer = send_answer};
     request->port = port;

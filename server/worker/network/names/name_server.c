@@ -20,6 +20,7 @@
 #include "server/worker/network/names/member_names.h"
 #include "server/worker/network/names/name_control.h"
 #include "server/worker/network/names/served_tasks.h"
+#include "server/worker/network/names/short_names.h"
 #include "server/worker/runtime/task_dir.h"
 
 enum {
@@ -67,10 +68,12 @@ static bool query_agent(void *context, struct bytes query)
 }
 
 /* Managers know virtual addresses too, and sooner, but may be down. */
-static void resolve(struct name_server *server, struct name_request *request, struct bytes message)
+static void resolve(void *context, struct name_request *request, struct bytes message)
 {
+    struct name_server *server = context;
     bool is_ours = name_sources_is_ours(server->sources, &request->query, request->vpc_id);
-    uint32_t address = is_ours ? name_sources_find_virtual(server->sources, &request->query) : 0;
+    uint32_t address = is_ours ? name_sources_find_virtual(server->sources, &request->query)
+                               : name_sources_find_container(server->sources, request);
     char text[CIDR_TEXT_BYTES];
 
     if (address)
@@ -88,9 +91,13 @@ static void on_query(void *context, struct name_request *request, struct bytes m
     struct name_server *server = context;
     const char *address =
         name_sources_find_member(server->sources, &request->query, request->cluster);
+    struct dns_query qualified;
 
     if (address)
         member_names_answer(request, address);
+    else if (short_names_qualify(request, &qualified) &&
+             name_sources_is_ours(server->sources, &qualified, request->vpc_id))
+        short_names_resolve(request, message, &qualified, resolve, server);
     else
         resolve(server, request, message);
 }

@@ -114,6 +114,46 @@ uint32_t name_sources_find_virtual(const struct name_sources *sources,
     return 0;
 }
 
+static bool shares_group(const Network__VirtualService *service,
+                         const Network__Attachment *attachment)
+{
+    for (size_t i = 0; i < service->n_group_ids; i++)
+        if (text_in_array(service->group_ids[i], attachment->group_ids, attachment->n_group_ids))
+            return true;
+    return false;
+}
+
+static bool has_container_name(const Network__VirtualService *service,
+                               const struct dns_query *query)
+{
+    for (size_t i = 0; i < service->n_container_names; i++)
+        if (dns_query_is_for(query, service->container_names[i]))
+            return true;
+    return false;
+}
+
+uint32_t name_sources_find_container(const struct name_sources *sources,
+                                     const struct name_request *request)
+{
+    const struct dns_query *query = &request->query;
+    uint32_t found = 0;
+
+    if (!sources->layout || !request->attachment ||
+        (query->type != ns_t_a && query->type != ns_t_aaaa))
+        return 0;
+    for (size_t i = 0; i < sources->layout->n_virtual_services; i++) {
+        const Network__VirtualService *service = sources->layout->virtual_services[i];
+        const char *dot = strchr(service->name, '.');
+
+        if (!has_container_name(service, query) || !shares_group(service, request->attachment))
+            continue;
+        if (dot && text_equals(request->search_domain, dot + 1))
+            return service->address;
+        found = found ? found : service->address;
+    }
+    return found;
+}
+
 int name_sources_save(const char *dir, const Network__Layout *layout)
 {
     Network__Layout domains = NETWORK__LAYOUT__INIT, *saved = NULL;

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 
 #include "proto/network.pb-c.h"
-#include "server/worker/network/names/dns_query.h"
+#include "server/worker/network/names/name_request.h"
 
 enum { MAX_UPSTREAMS = 3 }; /* The C libraries use no more than this. */
 
@@ -42,6 +42,12 @@ bool name_sources_is_hosted(const struct name_sources *sources, const struct dns
  * name_sources_is_ours() has returned true. */
 uint32_t name_sources_find_virtual(const struct name_sources *sources,
                                    const struct dns_query *query);
+
+/* Return the virtual address of a service that has the queried container name, and shares a
+ * security group with the task, or 0. One in the task's search domain is preferred, and then the
+ * oldest. Call it after name_sources_is_ours(). */
+uint32_t name_sources_find_container(const struct name_sources *sources,
+                                     const struct name_request *request);
 
 /* Like member_names_find(), for a name that is one label, alone or in one of the host's search
  * domains: containers have these too, and try them first. The next call may free the result. */

@@ -15,9 +15,9 @@
 
 struct served_task {
     struct list link;
-    char *id, *cluster;
-    char *vpc_id;     /* NULL for a bridge task. */
-    char *netns_path; /* The path of its last namespace. */
+    char *id;
+    Supervise__Network *network; /* The ports borrow from it. */
+    char *netns_path;            /* The path of its last namespace. */
     struct name_port *ports[LIMIT_CONTAINERS];
     size_t count;
 };
@@ -36,25 +36,35 @@ static void drop(struct served_task *task)
         name_port_close(task->ports[i]);
     list_remove(&task->link);
     free(task->netns_path);
-    free(task->vpc_id);
-    free(task->cluster);
+    supervise__network__free_unpacked(task->network, NULL);
     free(task->id);
     free(task);
 }
 
-/* The containers of an awsvpc task all have the same namespace. */
-static int open_ports(struct served_tasks *served, const Supervise__Network *network,
-                      struct served_task *task)
+static const char *vpc_id_of(const Supervise__Network *network)
 {
+    if (network->mode != ECS__NETWORK_MODE__VALUE__awsvpc)
+        return NULL;
+    return network->attachment ? network->attachment->vpc_id : VPC_ID;
+}
+
+/* The containers of an awsvpc task all have the same namespace. */
+static int open_ports(struct served_tasks *served, struct served_task *task)
+{
+    const Supervise__Network *network = task->network;
+
     for (size_t i = 0; i < network->n_containers && task->count < LIMIT_CONTAINERS; i++) {
         const Supervise__ContainerNetwork *container = network->containers[i];
-        const struct name_port_config port = {.netns_path = container->namespace_path,
-                                              .task_id = task->id,
-                                              .vpc_id = task->vpc_id,
-                                              .cluster = task->cluster,
-                                              .client_id = served->ports_opened,
-                                              .on_query = served->on_query,
-                                              .context = served->context};
+        const struct name_port_config port = {
+            .netns_path = container->namespace_path,
+            .task_id = task->id,
+            .vpc_id = vpc_id_of(network),
+            .cluster = network->cluster,
+            .search_domain = *network->search_domain ? network->search_domain : NULL,
+            .attachment = network->n_container_names > 0 ? network->attachment : NULL,
+            .client_id = served->ports_opened,
+            .on_query = served->on_query,
+            .context = served->context};
         int r;
 
         if (!container->interface ||
@@ -81,15 +91,12 @@ static int adopt(struct served_tasks *served, const struct worker_net *net, cons
         return r < 0 ? err_up(r) : 0;
     task = mem_new(struct served_task);
     task->id = mem_string(task_id);
-    task->cluster = mem_string(network->cluster);
-    if (network->mode == ECS__NETWORK_MODE__VALUE__awsvpc)
-        task->vpc_id = mem_string(network->attachment ? network->attachment->vpc_id : VPC_ID);
+    task->network = network;
     list_append(&served->tasks, &task->link);
     if (network->resolves)
-        r = open_ports(served, network, task);
+        r = open_ports(served, task);
     if (r < 0 || task->count == 0)
         drop(task);
-    supervise__network__free_unpacked(network, NULL);
     return err_up(r);
 }
 
